@@ -130,6 +130,33 @@ func TestAServerThatReusedLostGTIDsIsNotCloned(t *testing.T) {
 	}
 }
 
+// A power failure can remove transactions from the binary log that the tables still contain.
+func TestAServerThatLostItsUnsyncedLogIsNotCloned(t *testing.T) {
+	for _, isUnsynced := range []bool{true, false} {
+		b := primary("a").replica("c").orphan("b").policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).
+			change("b", func(st *topology.State) { st.MayLoseCommits = isUnsynced })
+		b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: failover.OwnTransactionsSkipped}}
+		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true})
+		if (no != nil && no.Rule == "last_copy") != isUnsynced {
+			t.Errorf("unsynced: %t, refusal: %v", isUnsynced, no)
+		}
+	}
+}
+
+// The ledger no longer says that b was the primary, but the GTIDs of the primary do.
+func TestAnEarlierPrimaryWithConflictingRowsIsNotCloned(t *testing.T) {
+	b := primary("a").replica("c").replica("b", failedBy(0, 1062)).
+		policy(func(p *policy.Policy) { p.Clone.Command = "copy" })
+	request := failover.RejoinRequest{Instance: at("b"), Clone: true}
+	if _, no := repair.PlanRejoin(&b.c, request); no != nil {
+		t.Errorf("b has never been the primary: %v", no)
+	}
+	b.inst("a").State.ServerID, b.inst("b").State.ServerID = b.inst("b").State.ServerID, b.inst("a").State.ServerID
+	if _, no := repair.PlanRejoin(&b.c, request); no == nil || no.Rule != "last_copy" {
+		t.Errorf("b is cloned: %v", no)
+	}
+}
+
 // MariaDB skips its own transactions when they return, and its position then includes them.
 func TestARestartedMariaDBPrimaryInARingStaysReadOnly(t *testing.T) {
 	b := ring().change("a", func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })

@@ -26,16 +26,18 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 	}
 	x := facts.RowsMayDiffer(f, i.Addr, f.PrimaryAddr)
 	var why string
-	switch src := i.State.Source(); {
+	switch {
 	case !r.Clone || r.AllowDataLoss:
 		return nil
 	case facts.HasLostTransactions(f, i) || x != nil && x.Reason == failover.HistoryShortened:
 		why = "the primary's GTID history was reset"
 	case facts.HasReusedGTIDs(i.State):
 		why = "it lost transactions and then reused their GTIDs for new transactions"
-	case i.State.MayLoseCommits && facts.WasPrimary(f, i) && src != nil && src.SQLErrno != 0:
+	case mayBeAheadOfItsLog(f, i, x):
 		why = "its data no longer matches its GTID position, because it did not flush every commit to disk while it " +
 			"was the primary (see sync_binlog)"
+	case hasUnexplainedRows(f, i):
+		why = "it was the primary, and its data conflicts with new transactions although it has no errant GTIDs"
 	default:
 		return nil
 	}
@@ -43,6 +45,24 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 		Message: fmt.Sprintf("%s may have the only copy of some rows: %s", i.Addr, why),
 		Remedy: "back up the instance, or verify that the primary has all rows. Then repeat the command with " +
 			"--allow-data-loss"}
+}
+
+// mayBeAheadOfItsLog says that the tables of a former primary may contain transactions that a crash
+// has removed from its binary log. `x` is what is recorded about its rows, or nil.
+func mayBeAheadOfItsLog(f *facts.Facts, i *topology.Instance, x *failover.Incomplete) bool {
+	src := i.State.Source()
+	hasLostOwn := x != nil && x.Instance == i.Addr && x.Reason == failover.OwnTransactionsSkipped
+	return i.State.MayLoseCommits &&
+		(hasLostOwn || facts.WasPrimary(f, i) && (!i.State.Lost.Empty() || src != nil && src.SQLErrno != 0))
+}
+
+// hasUnexplainedRows says that replication on a former primary has found a row or a GTID that no
+// errant transaction explains. For example, a restored server has used GTIDs a second time.
+func hasUnexplainedRows(f *facts.Facts, i *topology.Instance) bool {
+	const duplicateKey, outOfOrder = 1062, 1950
+	src := i.State.Source()
+	return src != nil && (src.SQLErrno == duplicateKey || src.SQLErrno == outOfOrder) && facts.WasPrimary(f, i) &&
+		extraTransactions(f, i).Empty()
 }
 
 // FailureReportedFor is how long Remora reports a failed rejoin.

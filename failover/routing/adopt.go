@@ -79,7 +79,10 @@ func refuseReadOnly(f *facts.Facts) *failover.Refusal {
 		Message: fmt.Sprintf("no instance in cluster %s is writable%s", f.Snapshot.Cluster, facts.ForeignSourcesNote(f)),
 		Remedy: "run `SET GLOBAL read_only=0` on the primary. If Remora has not discovered the primary, add it to the " +
 			"cluster's seeds with `remora config apply`"}
-	if r.Subject != "" {
+	if down, ok := xslices.Find(f.Members(), func(i *topology.Instance) bool { return !i.Fresh() }); ok {
+		r.Remedy = fmt.Sprintf("start %s, which is unreachable and may be the primary. If you cannot, promote a replica "+
+			"manually as described in docs/how-to/emergency.md", down.Addr)
+	} else if r.Subject != "" {
 		r.Remedy = fmt.Sprintf("%s has no replication source, and has the transactions of all other instances. If it is "+
 			"the primary, run `SET GLOBAL read_only=0` on it", r.Subject)
 		r.Command = facts.Instruction{}.WithSQL(f, "SET GLOBAL read_only=0", r.Subject).Command

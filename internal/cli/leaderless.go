@@ -192,6 +192,10 @@ func whyLeaderless(nodes []api.NodeStatus, empty []string, newest string) (cause
 		return fmt.Sprintf("The fleet has lost its majority, because data_dir is empty on %s.", phrase.List(empty)),
 			"Stop all sidecars. Also make sure that ProxySQL is stopped on each host that you cannot reach. Then run " +
 				"`remora fleet recover` on " + newest + ". See docs/how-to/emergency.md."
+	case len(runs) >= need && len(runs)-len(empty) < need:
+		return fmt.Sprintf("data_dir is empty on %s, so too few of the running sidecars can vote.", phrase.List(empty)),
+			"Start or reconnect the sidecar on " + choice(need-len(runs)+len(empty), slices.Concat(stopped, silent)) +
+				". If you cannot, see docs/how-to/emergency.md."
 	case len(runs) >= need:
 		return fmt.Sprintf("%d of %d sidecars are running, but they have no leader.", len(runs), total),
 			"Try again in a few seconds. If there is still no leader, check the sidecar logs, and check that the sidecars can " +
