@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
@@ -107,10 +108,13 @@ func TestWhenADivergedServerIsCloned(t *testing.T) {
 		b    *build
 		want string
 	}{
-		"not before the transactions are saved":                   {diverged(), "save errant a:3306"},
-		"cloned when the transactions are saved":                  {diverged().rescued("a", "0-1-105", ""), "clone a:3306 from c:3306"},
-		"not if they are saved incompletely":                      {diverged().rescued("a", "0-1-105", "TRUNCATED"), ""},
-		"not by default":                                          {diverged().rescued("a", "0-1-105", "").policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinAuto }), ""},
+		"not before the transactions are saved":  {diverged(), "save errant a:3306"},
+		"cloned when the transactions are saved": {diverged().rescued("a", "0-1-105", ""), "clone a:3306 from c:3306"},
+		"not if they are saved incompletely":     {diverged().rescued("a", "0-1-105", "TRUNCATED"), ""},
+		"not by default":                         {diverged().rescued("a", "0-1-105", "").policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinAuto }), ""},
+		"not if it may have unlogged rows": {diverged().rescued("a", "0-1-105", "").change("a", func(st *topology.State) {
+			st.MayLoseCommits, st.Lost = true, gtid.MustParse("0-1-(106..110)")
+		}), ""},
 		"not in downtime":                                         {diverged().rescued("a", "0-1-105", "").downtime("a"), ""},
 		"not during another rejoin":                               {diverged().rescued("a", "0-1-105", "").rejoins("a", ""), ""},
 		"an old primary without extra transactions follows":       {primary("b").replica("c").orphan("a").policy(auto), "repoint a:3306 to b:3306"},

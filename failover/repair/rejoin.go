@@ -374,7 +374,7 @@ func donorFor(f *facts.Facts, i *topology.Instance) topology.Addr {
 
 // autoClone clones a diverged instance if the policy allows it and all its transactions are saved,
 // and an instance whose clone was interrupted. An instance with a source outside of the cluster is
-// left alone.
+// left alone, and so is one that may have the last copy of rows.
 func autoClone(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	extra := extraTransactions(f, i)
 	needed := f.UnfinishedClone(i.Addr) != nil ||
@@ -383,7 +383,8 @@ func autoClone(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	leaves := i.State.IsReplica() && f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr)) == nil
 	wanted := f.Policy.Rejoin == policy.RejoinClone && f.UsesGTID && needed && !leaves &&
 		facts.IsFullyReadOnly(i.State) && f.Downtime(i.Addr) == nil && len(f.ReplicasOf(i.Addr)) == 0 &&
-		isSaved(f, i.Addr, extra)
+		isSaved(f, i.Addr, extra) &&
+		(f.UnfinishedClone(i.Addr) != nil || refuseLastCopy(f, i, failover.RejoinRequest{Clone: true}) == nil)
 	if !wanted {
 		return failover.Step{}, false
 	}

@@ -161,6 +161,16 @@ func TestSpan(t *testing.T) {
 	}
 }
 
+func TestANodeWithoutDataDoesNotCountAsAVoter(t *testing.T) {
+	empty, complete := alone("r1"), alone("r3")
+	empty.Index, complete.Index = 0, 7
+	s, _ := leaderless([]nodeAnswer{{node: "r1:3030", status: empty}, {node: "r2:3030", err: context.DeadlineExceeded},
+		{node: "r3:3030", status: complete}})
+	if w := s.Clusters[0].Writes; !strings.Contains(w.Remedy, "reconnect the sidecar on r2") {
+		t.Error(w)
+	}
+}
+
 func TestAMajorityWithoutDataNeedsARecovery(t *testing.T) {
 	for empty, want := range []string{"Try again", "Try again", "run `remora fleet recover` on r3"} {
 		var answers []nodeAnswer

@@ -168,6 +168,7 @@ var (
 	sqlInWords     = regexp.MustCompile("run `([A-Z; ]+)` on (\\S+):(\\d+)")
 	restartInWords = regexp.MustCompile(`ProxySQL on (node\d) is not responding. Stop or restart`)
 	recoverRemedy  = regexp.MustCompile("run `remora fleet recover` on node(\\d)")
+	rejoinVoter    = regexp.MustCompile(`Start or reconnect the sidecar on node(\d)`)
 	serviceRemedy  = regexp.MustCompile(`^ssh (\S+) systemctl (?:start|restart) (remora|proxysql)$`)
 )
 
@@ -205,6 +206,12 @@ func (r *run) followRemedy(ctx context.Context, s status) bool {
 	}
 	if m := recoverRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
 		r.recoverFleet(ctx, r.resolve("sidecar" + m[1])[0])
+		return true
+	}
+	if m := rejoinVoter.FindStringSubmatch(s.Writes.Remedy); m != nil {
+		r.note("starting or reconnecting node%s", m[1])
+		c := r.resolve("sidecar" + m[1])[0]
+		r.endAll(ctx, slices.DeleteFunc(r.inForce(), func(e *episode) bool { return e.target != c }))
 		return true
 	}
 	if line == "" {

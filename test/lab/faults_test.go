@@ -62,22 +62,36 @@ func TestAStalledDiskBlocksWritesUntilItResumes(t *testing.T) {
 }
 
 func TestAPowerFailureLosesOnlyWhatWasNotSynced(t *testing.T) {
-	for _, synced := range []bool{true, false} {
-		t.Run(fmt.Sprint("synced ", synced), func(t *testing.T) {
-			args := []string{"--sync-binlog=0", "--innodb-flush-log-at-trx-commit=2", "--innodb-flush-log-at-timeout=60"}
-			s, load := serverOnDisk(t, args[:map[bool]int{false: len(args)}[synced]]...)
-			ctx := within(t)
-			must(t, s.Disk.Sync(ctx))
-			_, err := load.AwaitWrites(ctx, time.Now())
-			must(t, err)
-			must(t, s.Disk.FailPower(ctx, s.Process))
-			load.Stop()
-			must(t, s.Start(ctx))
-			if v := verify(t, load, s); synced != (len(v.Lost) == 0) {
-				t.Error(v)
+	t.Run("synced", func(t *testing.T) {
+		if lost := lostInPowerFailure(t); lost > 0 {
+			t.Errorf("%d acknowledged writes were lost", lost)
+		}
+	})
+	t.Run("not synced", func(t *testing.T) {
+		// InnoDB and the kernel also sync in the background, sometimes just before the power fails.
+		const attempts = 6
+		for range attempts {
+			if lostInPowerFailure(t, "--sync-binlog=0", "--innodb-flush-log-at-trx-commit=2",
+				"--innodb-flush-log-at-timeout=60") > 0 {
+				return
 			}
-		})
-	}
+		}
+		t.Errorf("nothing was lost in %d power failures", attempts)
+	})
+}
+
+// lostInPowerFailure returns how many acknowledged writes a server with the given options loses.
+func lostInPowerFailure(t *testing.T, args ...string) int {
+	t.Helper()
+	s, load := serverOnDisk(t, args...)
+	ctx := within(t)
+	must(t, s.Disk.Sync(ctx))
+	_, err := load.AwaitWrites(ctx, time.Now())
+	must(t, err)
+	must(t, s.Disk.FailPower(ctx, s.Process))
+	load.Stop()
+	must(t, s.Start(ctx))
+	return len(verify(t, load, s).Lost)
 }
 
 func TestASlowNetworkDelaysEachRoundTrip(t *testing.T) {

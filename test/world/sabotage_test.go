@@ -24,10 +24,13 @@ type edit struct{ file, old, new string }
 
 var sabotages = []sabotage{
 	{
+		// The wait for a proxy that may confirm its route also outlasts a lease from the leader. The
+		// second edit limits that wait to silent proxies.
 		name: "skip the wait for leases", file: "sidecar/heartbeat/evidence.go",
 		old:    "p.Node, p.LeaseExpired = n.Name, left <= 0 && (",
 		new:    "p.Node, p.LeaseExpired = n.Name, left <= 1<<62 || left <= 0 && (",
-		breaks: "invariant 1|invariant 7",
+		breaks: twoWriters,
+		more:   []edit{{"failover/facts/silent.go", "(p.Silent || p.Satisfies(epoch))", "p.Silent"}},
 	},
 	{
 		name: "grant a lease without a quorum round", file: "sidecar/heartbeat/receiver.go",
