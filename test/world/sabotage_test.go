@@ -3,234 +3,224 @@ package world
 import (
 	"bytes"
 	"fmt"
+	"go/parser"
+	"go/token"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// sabotage is a mistake that the simulation must find. It is no switch in the
-// product: the text of a file is replaced in a copy, and a test binary is built
-// with that copy in its place.
+// sabotage is a mistake that the simulation must find. The product has no switch for it. One
+// simulator is built from edited copies of the source files, and contains all mistakes.
 type sabotage struct {
-	name     string
-	file     string // in the module
-	old, new string // old stands in the file exactly once
-	breaks   string // how the failures that count begin, separated by |
-	more     []edit // further places
+	name   string
+	breaks string // how the failures that count begin, separated by |
+	seed   uint64 // where the search starts: a seed that has found it before
+	edits  []edit // in the new text, SABOTAGED is true while this mistake is played
 }
 
+// edit replaces a text that occurs exactly once in a file.
 type edit struct{ file, old, new string }
 
-var sabotages = []sabotage{
-	{
-		// The wait for a proxy that may confirm its route also outlasts a lease from the leader. The
-		// second edit limits that wait to silent proxies.
-		name: "skip the wait for leases", file: "sidecar/heartbeat/evidence.go",
-		old:    "p.Node, p.LeaseExpired = n.Name, left <= 0 && (",
-		new:    "p.Node, p.LeaseExpired = n.Name, left <= 1<<62 || left <= 0 && (",
-		breaks: twoWriters,
-		more:   []edit{{"failover/facts/silent.go", "(p.Silent || p.Satisfies(epoch))", "p.Silent"}},
-	},
-	{
-		name: "grant a lease without a quorum round", file: "sidecar/heartbeat/receiver.go",
-		old:    "if err := verify(ctx); err != nil {",
-		new:    "if err := ctx.Err(); err != nil {",
-		breaks: "leases",
-	},
-	{
-		name: "acknowledge before fencing", file: "sidecar/proxy/reconciler.go",
-		old:    "	p, err := k.Admin.Apply(ctx, want, hg)\n",
-		new:    "	k.report(topology.Proxy{Epoch: want.Epoch, Mode: want.Mode})\n	p, err := k.Admin.Apply(ctx, want, hg)\n",
-		breaks: "invariant 1|invariant 7",
-	},
-	{
-		name: "ignore what the ledger must have reached", file: "sidecar/lease/holder.go",
-		old:    "(newest, enough bool) {\n",
-		new:    "(newest, enough bool) {\n	has = 1 << 62\n",
-		breaks: "invariant 2|invariant 10",
-	},
-	{
-		name: "route before there is a lease", file: "sidecar/lease/holder.go",
-		old:    "last: now, Until: now.Boot,",
-		new:    "last: now, Until: now.Boot + time.Hour,",
-		breaks: "invariant 1|invariant 2|invariant 7|invariant 10",
-	},
-	{
-		// Where errant transactions are seen, they refuse before this is asked.
-		name: "sort divergent sets, and see no errant transactions", file: "failover/facts/position.go",
-		old:    "{ return gtid.OrderOf(p.Covers(o), o.Covers(p)) }",
-		new:    "{\n	return gtid.OrderOf(p.Covers(o) || !o.Covers(p), o.Covers(p))\n}",
-		breaks: "invariant 5",
-		more: []edit{{"failover/facts/errant.go", "if i == nil || i.State == nil || i == f.Primary {",
-			"if i == nil || i.State == nil || i != f.Primary || i == f.Primary {"}},
-	},
-	{
-		name: "promote one with errant transactions", file: "failover/facts/errant.go",
-		old:    "if i == nil || i.State == nil || i == f.Primary {",
-		new:    "if i == nil || i.State == nil || i != f.Primary || i == f.Primary {",
-		breaks: "invariant 5",
-	},
-	{
-		name: "act without verified leadership", file: "sidecar/leader/executor.go",
-		old:    "err := e.raft.Verify(bounded)",
-		new:    "err := bounded.Err()",
-		breaks: "invariant 3",
-	},
-	{
-		name: "promote before the relay log is applied", file: "failover/plan/failover.go",
-		old:    "			gatherTransactions(p, &ch)\n",
-		new:    "",
-		breaks: "invariant 4",
-	},
-	{
-		name: "make a divergent old primary a replica", file: "failover/repair/repairs.go",
-		old:    "return f.Covers(f.Primary.State, i.State) && !facts.RefusesRows(f.Primary.State, i.State) &&",
-		new:    "return !facts.RefusesRows(f.Primary.State, i.State) &&",
-		breaks: "invariant 5",
-	},
-	{
-		name: "commit the route before the promotion", file: "failover/plan/plan.go",
-		old:    "	p.add(append([]failover.Step{step}, p.followBeside(to)...)...)",
-		new:    "	_ = append([]failover.Step{step}, p.followBeside(to)...)",
-		breaks: "invariant 8",
-	},
-	{
-		name: "leave replicas acknowledging for the old primary", file: "failover/plan/durability.go",
-		old:    "	might, unknown := mightAcknowledge(p, ref)\n",
-		new:    "	might, unknown := mightAcknowledge(p, ref)\n	might, unknown = nil, 0\n",
-		breaks: "invariant 1|invariant 4|invariant 7",
-		more: []edit{
-			{"failover/plan/failover.go", "	awaited, why := proxiesToAwait(p)\n	stops := stopSteps(p)\n", "	awaited, why := proxiesToAwait(p)\n	stops := stopSteps(p)[:0]\n"},
-			{"failover/plan/failover.go", "		if !attachReplicas(p) {\n			return\n		}\n", ""},
-		},
-	},
-	{
-		name: "trust a relay log across a restart", file: "failover/promotion/acknowledged.go",
-		old:    "	return !f.Policy.Server(f.PrimaryAddr).Ignore && ",
-		new:    "	return f.Snapshot == nil && ",
-		breaks: "invariant 4",
-		more: []edit{
-			{"failover/promotion/acknowledged.go", "ch.lacking(); words != \"\" &&", "ch.lacking(); words == \"-\" &&"},
-			{"failover/topology/history.go", "		lost = had.SubtractCertain(now)\n", "		_ = had.SubtractCertain(now)\n"},
-		},
-	},
-	{
-		name: "promote without a test write", file: "test/world/acts.go",
-		old:    "	if err := s.admitWrites(); err != nil {\n		return err\n	}\n",
-		new:    "",
-		breaks: "promotion",
-	},
-	{
-		name: "forget to open the old primary when a switchover is rolled back", file: "failover/plan/rollback.go",
-		old:    "	if !untouched && (!from.Fresh() || !from.State.Writable() || lacking) {\n		p.add(failover.Step{Act: failover.SetWritable,",
-		new:    "	if from == nil && lacking && untouched {\n		p.add(failover.Step{Act: failover.SetWritable,",
-		breaks: "invariant 8",
-	},
-	{
-		name: "take each name for a server", file: "failover/topology/merge.go",
-		old:    "	return opt.Members.unite(instances)\n",
-		new:    "	return instances\n",
-		breaks: "invariant 11",
-		more: []edit{admitAll, {"sidecar/leader/discovery.go", "if !c.Snapshot.Instance(c.Snapshot.Resolve(a)).Fresh() {",
-			"if a != \"\" {"}},
-	},
-	{
-		name: "take whoever answers for the instance", file: "failover/topology/merge.go",
-		old:    "marked != nil {",
-		new:    "marked != nil && false {",
-		breaks: "invariant 12",
-		more:   []edit{admitAll},
-	},
-	{
-		name: "without a leader, ignore the source of a replica", file: "failover/topology/confirm.go",
-		old: "case source != l.Source:", new: "case source == \"-\":", breaks: twoWriters,
-	},
-	{
-		name: "without a leader, ignore a replica that cannot be read", file: "failover/topology/confirm.go",
-		old:    "	if v.Reach != Answered || v.State == nil {\n",
-		new:    "	if v.Reach != Answered && l.Addr != r.Writer {\nreturn \"\"\n}\n	if v.Reach != Answered || v.State == nil {\n",
-		breaks: twoWriters,
-	},
-	{
-		name: "without a leader, count the lease from the end of the reading", file: "sidecar/lease/holder.go",
-		old: "confirmation{route, asked.At + ttl}", new: "confirmation{route, now + ttl}", breaks: twoWriters + "|invariant 10",
-	},
-	{
-		name: "without a leader, let the watchdog keep any route", file: "sidecar/proxy/watchdog.go",
-		old: "Confirm(ctx, route); err != nil {\n		return err", new: "Confirm(ctx, route); err != nil {\n		return nil",
-		breaks: twoWriters,
-	},
-	{
-		name: "without a leader, never confirm", file: "sidecar/lease/confirm.go",
-		old: "	k.Lease.Confirm(asked, route, route.LeaseTTL.D())\n", new: "	_ = asked\n", breaks: "invariant 13",
-	},
-	{
-		name: "with a silent proxy, do not remove the source of the new primary", file: "failover/plan/failover.go",
-		old: "	case p.Snapshot.State(p.target).IsReplica() || p.planned(failover.Repoint, p.target):\n",
-		new: "	case len(p.missing()) == 0:\nreturn\ncase false:\n", breaks: twoWriters,
-	},
-	{
-		name: "with a silent proxy, do not wait for its last confirmation", file: "failover/plan/failover.go",
-		old: "p.Snapshot.TakenAt.Sub(since) >= p.Case.LeaseTime.D()", new: "true", breaks: twoWriters,
-	},
-	{
-		name: "with a silent proxy, promote a replica that its route lacks", file: "failover/facts/silent.go",
-		old: "len(nodes) == 0 || slices.Contains(f.Case.Promotable, a)", new: "len(nodes) >= 0 || slices.Contains(f.Case.Promotable, a)",
-		breaks: twoWriters,
-	},
-	{
-		name: "with a silent proxy, consider only the newest route", file: "internal/ledger/route.go",
-		old: "if c.Observed { // no proxy", new: "if true { // no proxy", breaks: twoWriters,
-	},
-	{
-		name: "members: start a fleet although a listed node is silent", file: "sidecar/greeter.go",
-		old: "case len(silent) > 0:", new: "case len(silent) > 2:", breaks: "invariant 14",
-	},
-	{
-		name: "members: do not wait for a proxy that is still draining", file: "internal/ledger/node.go",
-		old: "n.Proxy && n.Phase != Drained && n.Serves(cluster)", new: "n.Proxy && n.Phase == \"\" && n.Serves(cluster)",
-		breaks: twoWriters,
-		more:   []edit{{"sidecar/router.go", "r.closedFor.Store(asked)", "_ = asked"}},
-	},
-	{
-		name: "members: do not wait for an agent", file: "internal/ledger/node.go",
-		old: "n.Proxy && n.Phase != Drained && n.Serves(cluster)", new: "n.Proxy && n.Phase != Drained && n.Role != Agent",
-		breaks: twoWriters,
-	},
-	{
-		name: "members: an agent confirms its route after its removal", file: "sidecar/lease/confirm.go",
-		old: "k.TTL-k.Lease.Left() > *k.Limit", new: "false", breaks: twoWriters + "|invariant 10",
-	},
+// prefix inserts code before a text.
+func prefix(file, code, text string) edit { return edit{file, text, code + text} }
+
+// skip skips a statement.
+func skip(file, statement string) edit {
+	return edit{file, statement, "if !SABOTAGED {\n" + statement + "\n}"}
+}
+
+// always and never make a condition true or false.
+func always(file, condition string) edit {
+	return edit{file, condition, "(SABOTAGED || " + condition + ")"}
+}
+
+func never(file, condition string) edit {
+	return edit{file, condition, "(!SABOTAGED && (" + condition + "))"}
 }
 
 const twoWriters = "invariant 1:|invariant 7"
 
-// admitAll takes away what every act asks a server for besides.
-var admitAll = edit{"sidecar/verify.go", "	return func(a topology.Addr, id string) error {\n",
-	"	return func(a topology.Addr, id string) error {\n		id = \"\"\n"}
+var (
+	seeNoErrant = always("failover/facts/errant.go", "i == nil || i.State == nil || i == f.Primary")
+	// admitAll removes the check of the server's identity before each act.
+	admitAll = edit{"sidecar/verify.go", "	return func(a topology.Addr, id string) error {\n",
+		"	return func(a topology.Addr, id string) error {\nif SABOTAGED {\nid = \"\"\n}\n"}
+)
 
-// TestSabotages proves that the simulation can fail: it finds each mistake within
-// 10,000 schedules. It takes minutes; SIM_SABOTAGE picks some by name, "all" all.
+var sabotages = []sabotage{
+	// The wait for a proxy that may confirm its route also outlasts a lease from the leader. The
+	// second edit limits that wait to silent proxies.
+	{"skip the wait for leases", twoWriters, 1, []edit{
+		{"sidecar/heartbeat/evidence.go", "n.Name, left <= 0 && (", "n.Name, SABOTAGED || left <= 0 && ("},
+		{"failover/facts/silent.go", "p.Silent || p.Satisfies(epoch)", "p.Silent || !SABOTAGED && p.Satisfies(epoch)"},
+	}},
+	{"grant a lease without a quorum round", "leases", 1, []edit{
+		prefix("sidecar/heartbeat/receiver.go", "if SABOTAGED {\nverify = context.Context.Err\n}\n",
+			"if err := verify(ctx); err != nil {"),
+	}},
+	{"acknowledge before fencing", twoWriters, 1, []edit{
+		prefix("sidecar/proxy/reconciler.go", "if SABOTAGED && k.Acknowledged.wait(ctx, k.cluster, want.Epoch) == nil {\n"+
+			"k.report(topology.Proxy{Epoch: want.Epoch, Mode: want.Mode})\n}\n", "p, err := k.Admin.Apply(ctx, want, hg)"),
+	}},
+	{"ignore what the ledger must have reached", "invariant 2|invariant 10", 1, []edit{
+		{"sidecar/lease/holder.go", "(newest, enough bool) {\n", "(newest, enough bool) {\nif SABOTAGED {\nhas = 1 << 62\n}\n"},
+	}},
+	{"route before there is a lease", "invariant 1|invariant 2|invariant 7", 1, []edit{
+		{"sidecar/lease/holder.go", "last: now, Until: now.Boot,",
+			"last: now, Until: now.Boot + map[bool]time.Duration{true: time.Hour}[SABOTAGED],"},
+	}},
+	// Errant transactions that Remora sees cause a refusal before the sets are sorted.
+	{"sort divergent sets, and see no errant transactions", "invariant 5", 1, []edit{
+		{"failover/facts/position.go", "gtid.OrderOf(p.Covers(o), ", "gtid.OrderOf(p.Covers(o) || SABOTAGED && !o.Covers(p), "},
+		seeNoErrant,
+	}},
+	{"promote one with errant transactions", "invariant 5", 1, []edit{seeNoErrant}},
+	{"act without verified leadership", "invariant 3", 1, []edit{
+		{"sidecar/leader/executor.go", "err := e.raft.Verify(bounded)",
+			"err := bounded.Err()\nif !SABOTAGED {\nerr = e.raft.Verify(bounded)\n}"},
+	}},
+	{"promote before the relay log is applied", "invariant 4", 1, []edit{
+		skip("failover/plan/failover.go", "gatherTransactions(p, &ch)"),
+	}},
+	{"make a divergent old primary a replica", "invariant 5", 1, []edit{
+		{"failover/repair/repairs.go", "return f.Covers(f.Primary.State, i.State) && !facts.RefusesRows",
+			"return (SABOTAGED || f.Covers(f.Primary.State, i.State)) && !facts.RefusesRows"},
+	}},
+	{"commit the route before the promotion", "invariant 8", 1, []edit{
+		skip("failover/plan/plan.go", "p.add(append([]failover.Step{step}, p.followBeside(to)...)...)"),
+	}},
+	{"leave replicas acknowledging for the old primary", "invariant 1|invariant 4|invariant 7", 1, []edit{
+		prefix("failover/plan/durability.go", "if SABOTAGED {\nmight, unknown = nil, 0\n}\n",
+			"if len(might)+unknown < ref.SemiSync.WaitCount {"),
+		prefix("failover/plan/failover.go", "if SABOTAGED {\nstops = nil\n}\n",
+			"wait := []failover.Step{{Act: failover.CloseProxies, Mode: p.In.Mode()"),
+		never("failover/plan/failover.go", "!attachReplicas(p)"),
+	}},
+	{"trust a relay log across a restart", "invariant 4", 1, []edit{
+		{"failover/promotion/acknowledged.go", "return !f.Policy.Server(f.PrimaryAddr).Ignore && ",
+			"return !SABOTAGED && !f.Policy.Server(f.PrimaryAddr).Ignore && "},
+		{"failover/promotion/acknowledged.go", "ch.lacking(); words", "ch.lacking(); !SABOTAGED && words"},
+		skip("failover/topology/history.go", "lost = had.SubtractCertain(now)"),
+	}},
+	{"promote without a test write", "promotion", 1, []edit{
+		{"test/world/acts.go", "if err := s.admitWrites(); err != nil {\n		return err\n	}\n",
+			"if !SABOTAGED {\nif err := s.admitWrites(); err != nil {\nreturn err\n}\n}\n"},
+	}},
+	{"forget to open the old primary when a switchover is rolled back", "invariant 8", 1, []edit{
+		never("failover/plan/rollback.go", "!untouched && (!from.Fresh() || !from.State.Writable() || lacking)"),
+	}},
+	{"take each name for a server", "invariant 11", 1, []edit{
+		prefix("failover/topology/merge.go", "if SABOTAGED {\nreturn instances\n}\n", "return opt.Members.unite(instances)"),
+		always("sidecar/leader/discovery.go", "!c.Snapshot.Instance(c.Snapshot.Resolve(a)).Fresh()"),
+		admitAll,
+	}},
+	{"take whoever answers for the instance", "invariant 12", 1, []edit{
+		never("failover/topology/merge.go", "marked != nil"), admitAll,
+	}},
+	{"without a leader, ignore the source of a replica", twoWriters, 1, []edit{
+		never("failover/topology/confirm.go", "source != l.Source"),
+	}},
+	{"without a leader, ignore a replica that cannot be read", twoWriters, 1, []edit{
+		prefix("failover/topology/confirm.go", "if SABOTAGED && v.Reach != Answered && l.Addr != r.Writer {\nreturn \"\"\n}\n",
+			"if v.Reach != Answered || v.State == nil {"),
+	}},
+	{"without a leader, count the lease from the end of the reading", twoWriters + "|invariant 10", 1, []edit{
+		prefix("sidecar/lease/holder.go", "if SABOTAGED {\nasked.At = now\n}\n", "if asked.jumps == l.jumps {"),
+	}},
+	{"without a leader, let the watchdog keep any route", twoWriters, 1, []edit{
+		{"sidecar/proxy/watchdog.go", "Confirm(ctx, route); err != nil {\n",
+			"Confirm(ctx, route); err != nil {\nif SABOTAGED {\nreturn nil\n}\n"},
+	}},
+	{"without a leader, never confirm", "invariant 13", 1, []edit{
+		skip("sidecar/lease/confirm.go", "k.Lease.Confirm(asked, route, route.LeaseTTL.D())"),
+	}},
+	{"with a silent proxy, do not remove the source of the new primary", twoWriters, 1, []edit{
+		prefix("failover/plan/failover.go", "case SABOTAGED && len(p.missing()) == 0:\nreturn\ncase SABOTAGED:\n",
+			"case p.Snapshot.State(p.target).IsReplica() || p.planned(failover.Repoint, p.target):"),
+	}},
+	{"with a silent proxy, do not wait for its last confirmation", twoWriters, 1, []edit{
+		always("failover/plan/failover.go", "p.Snapshot.TakenAt.Sub(since) >= p.Case.LeaseTime.D()"),
+	}},
+	{"with a silent proxy, promote a replica that its route lacks", twoWriters, 1, []edit{
+		always("failover/facts/silent.go", "slices.Contains(f.Case.Promotable, a)"),
+	}},
+	{"with a silent proxy, consider only the newest route", twoWriters, 1, []edit{
+		{"internal/ledger/route.go", "if c.Observed { // no proxy", "if SABOTAGED || c.Observed { // no proxy"},
+	}},
+	{"members: start a fleet although a listed node is silent", "invariant 14", 1, []edit{
+		never("sidecar/greeter.go", "len(silent) > 0"),
+	}},
+	{"members: do not wait for a proxy that is still draining", twoWriters, 1, []edit{
+		prefix("internal/ledger/node.go", "!(SABOTAGED && n.Phase != \"\") && ", "n.Phase != Drained && n.Serves(cluster)"),
+		skip("sidecar/router.go", "r.closedFor.Store(asked)"),
+	}},
+	{"members: do not wait for an agent", twoWriters, 1, []edit{
+		prefix("internal/ledger/node.go", "!(SABOTAGED && n.Role == Agent) && ", "!s.Specs.lacksHostgroups(cluster)"),
+	}},
+	{"members: an agent confirms its route after its removal", twoWriters + "|invariant 10", 1, []edit{
+		never("sidecar/lease/confirm.go", "k.TTL-k.Lease.Left() > *k.Limit"),
+	}},
+}
+
+// envMistake contains the name of the sabotage that a simulator plays.
+const envMistake = "SIM_MISTAKE"
+
+// TestSabotages proves that the simulation can fail: it finds each mistake within 10,000 schedules,
+// or within SIM_N. SIM_SABOTAGE selects mistakes by a part of their name, or "all".
 func TestSabotages(t *testing.T) {
-	pick := os.Getenv("SIM_SABOTAGE")
+	edits, pick := sabotageEdits(t), os.Getenv("SIM_SABOTAGE")
+	if _, err := replacements(t.TempDir(), moduleDir, edits); err != nil { // whether they are played or not
+		t.Fatal(err)
+	}
+	if pick == "" {
+		t.Skip("make sabotage plays them")
+	}
+	bin := newSimulator(t, edits...)
 	for _, s := range sabotages {
+		if pick != "all" && !strings.Contains(s.name, pick) {
+			continue
+		}
 		t.Run(s.name, func(t *testing.T) {
-			edits := append([]edit{{s.file, s.old, s.new}}, s.more...)
-			if _, err := replacements(t.TempDir(), moduleDir, edits); err != nil { // whether it is played or not
-				t.Fatal(err)
-			}
-			if pick == "" || pick != "all" && !strings.Contains(s.name, pick) {
-				t.Skip("make sabotage plays it")
-			}
-			r := run{bin: newSimulator(t, edits...), n: 10000, from: 1, until: strings.Split(s.breaks, "|")}
+			r := run{bin: simulator{bin.path, s.name}, n: number(t, envN, 10000), from: number(t, envSeed, s.seed),
+				until: strings.Split(s.breaks, "|")}
 			r.play(t)
 			if r.failed == nil {
 				t.Fatalf("not found in %d schedules", r.n)
 			}
-			t.Logf("found after %d schedules, seed %d: %s", r.next.Load(), r.failed.Seed, r.why)
+			t.Logf("found after %d schedules, seed %d: %s", r.failed.Seed-r.from+1, r.failed.Seed, r.why)
 		})
 	}
+}
+
+// sabotageEdits returns the edits of all sabotages. Each one takes effect only while envMistake
+// names a sabotage that contains it.
+func sabotageEdits(t *testing.T) (edits []edit) {
+	var files []string
+	conditions := map[edit][]string{}
+	for _, s := range sabotages {
+		for _, e := range s.edits {
+			if conditions[e] == nil {
+				edits, files = append(edits, e), append(files, e.file)
+			}
+			conditions[e] = append(conditions[e], fmt.Sprintf("environment.Getenv(%q) == %q", envMistake, s.name))
+		}
+	}
+	for i, e := range edits {
+		edits[i].new = strings.ReplaceAll(e.new, "SABOTAGED", "("+strings.Join(conditions[e], " || ")+")")
+	}
+	slices.Sort(files)
+	for _, file := range slices.Compact(files) {
+		parsed, err := parser.ParseFile(token.NewFileSet(), filepath.Join(moduleDir, file), nil, parser.PackageClauseOnly)
+		if err != nil {
+			t.Fatal(err)
+		}
+		clause := "package " + parsed.Name.Name + "\n"
+		edits = append(edits, edit{file, clause, clause + "import environment \"os\"\n"})
+	}
+	return edits
 }
 
 const moduleDir = "../.."
@@ -255,7 +245,7 @@ func replacements(dir, root string, edits []edit) (map[string]string, error) {
 		if n := bytes.Count(text, []byte(e.old)); n != 1 {
 			return nil, fmt.Errorf("%s contains %d times what is to be replaced, want once: %q", e.file, n, e.old)
 		}
-		copied := filepath.Join(dir, filepath.Base(e.file))
+		copied := filepath.Join(dir, strings.ReplaceAll(e.file, "/", "_"))
 		if err := os.WriteFile(copied, bytes.Replace(text, []byte(e.old), []byte(e.new), 1), 0o600); err != nil {
 			return nil, err
 		}

@@ -78,7 +78,10 @@ const envSchedule = "SIM_SCHEDULE"
 
 // simulator is a test binary with the edited runtime. Each schedule gets its own process, because a
 // run also depends on what the process did before.
-type simulator string
+type simulator struct {
+	path    string
+	mistake string // the name of the sabotage to play; "": none
+}
 
 // newSimulator builds one. With a runtime that the edits do not fit, runs of one seed differ.
 func newSimulator(t *testing.T, sabotage ...edit) simulator {
@@ -107,7 +110,7 @@ func newSimulator(t *testing.T, sabotage ...edit) simulator {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the simulator: %v\n%s", err, out)
 	}
-	return simulator(bin)
+	return simulator{path: bin}
 }
 
 func runtimeDir(t *testing.T) string {
@@ -133,9 +136,12 @@ func (bin simulator) play(ctx context.Context, s Schedule) (r result) {
 	defer cancel()
 	schedule, unknown := json.Marshal(s)
 	var out, problem bytes.Buffer
-	cmd := exec.CommandContext(ctx, string(bin))
+	cmd := exec.CommandContext(ctx, bin.path)
 	cmd.Args = []string{"world.test", "-test.run=^TestPlayed$"}
 	cmd.Env = []string{"GOMAXPROCS=1", "GOGC=off", envSchedule + "=" + string(schedule)}
+	if bin.mistake != "" {
+		cmd.Env = append(cmd.Env, envMistake+"="+bin.mistake)
+	}
 	cmd.Stdout, cmd.Stderr = &out, &problem
 	if err := errors.Join(unknown, cmd.Run(), ctx.Err(), json.Unmarshal(out.Bytes(), &r)); err != nil {
 		r.Failures = append(r.Failures, fmt.Sprintf("the simulator ended without a result: %v\n%s%s", err, &out, &problem))
