@@ -113,7 +113,7 @@ func (a Act) Info() ActInfo { return actTable[a] }
 
 var actTable = map[Act]ActInfo{
 	CloseProxies: {Name: "proxies: writer MODE", Executor: ByProxies, Limit: usual, Starts: StartsNoReplication},
-	HoldWrites:   {Name: "hold writes to TARGET", Executor: ByLedger, Limit: usual, Starts: StartsNoReplication},
+	HoldWrites:   {Name: "pause writes to TARGET", Executor: ByLedger, Limit: usual, Starts: StartsNoReplication},
 	SetReadOnly:  {Name: "set read only TARGET", Executor: ByServers, Limit: usual, Starts: StartsNoReplication},
 	StopReceiving: {Name: "stop receiving TARGET", Executor: ByServers, Limit: 2 * time.Second,
 		Starts: StartsNoReplication},

@@ -93,7 +93,7 @@ func New(cfg Config, log *slog.Logger, onBreak func()) *Admin {
 		// sufficient.
 		_, password := current()
 		guard := login.New(socket, login.Options{Server: addr, Password: password, TLS: cfg.TLS,
-			Advice: "check which service is listening on proxysql.admin"})
+			Advice: "check which service is listening on the address in proxysql.admin"})
 		a.socket, a.guard = socket, guard // called by connect, which holds the token
 		return guard, nil
 	}

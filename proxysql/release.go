@@ -57,7 +57,7 @@ func (a *Admin) runUndo(ctx context.Context, failed error, statements ...string)
 		failed = a.execAll(ctx, "save settings for a release", append([]string{createUndo}, statements...)...)
 	}
 	if failed != nil {
-		a.log.Warn("original settings not saved, so a release cannot restore them", "error", failed)
+		a.log.Warn("cannot save settings for `remora release`", "error", failed)
 	}
 }
 
@@ -139,8 +139,8 @@ func (p *releasePlan) addRows(s *state, route topology.Route, hg Hostgroups) {
 		case r.Hostgroup == hg.Writer, isPrimary && r.Status != online:
 			p.add(fmt.Sprintf("remove %s from hostgroup %d", r.addr(), r.Hostgroup), "DELETE FROM main.mysql_servers "+where(r))
 		case r.Status != online:
-			p.add(fmt.Sprintf("leave %s as %s in hostgroup %d, because Remora does not route reads to it; set it ONLINE "+
-				"when it is healthy",
+			p.add(fmt.Sprintf("leave %s as %s in hostgroup %d, because Remora does not route reads to this server; when "+
+				"it is healthy, set it ONLINE manually",
 				r.addr(), r.Status, r.Hostgroup))
 		}
 	}
@@ -196,8 +196,8 @@ func (a *Admin) addRule(ctx context.Context, p *releasePlan) error {
 	remove := "DELETE FROM main.mysql_query_rules WHERE comment = " + literal(variablesComment)
 	pending, err := a.pendingRules(ctx)
 	if pending || a.cluster.copies(queryRules) {
-		p.add("delete Remora's query rule from memory; this takes effect at your next LOAD MYSQL QUERY RULES TO "+
-			"RUNTIME", remove)
+		p.add("delete Remora's query rule from memory; this takes effect the next time you run `LOAD MYSQL QUERY RULES "+
+			"TO RUNTIME`", remove)
 		return err
 	}
 	p.add("remove Remora's query rule", remove)

@@ -48,7 +48,8 @@ func (a *Admin) saveAll(ctx context.Context, of []subject) error {
 		return err
 	}
 	if stale, err = a.unsaved(ctx, of); err == nil && stale > 0 {
-		err = fmt.Errorf("proxysql %s: cannot save to disk: %w: %d saved rows differ from the expected values", a.cfg.Addr,
+		err = fmt.Errorf("proxysql %s: cannot save to disk: %w: the number of saved rows that differ from the expected "+
+			"values is %d", a.cfg.Addr,
 			ErrNotReadBack, stale)
 	}
 	return err

@@ -72,7 +72,7 @@ func (s *Sidecar) writesWithoutLeader(cluster string) failover.Writes {
 	w := failover.Writes{
 		Possible: failover.WritesUnknown,
 		Cause:    s.cfg.Node + " cannot reach a leader. Without a leader, Remora cannot fail over.",
-		Remedy: fmt.Sprintf("Make sure that %d of the %d sidecars are running and can reach each other. See "+
+		Remedy: fmt.Sprintf("Make sure that at least %d of the %d voters are running and can reach each other. See "+
 			"docs/how-to/emergency.md.", voters/2+1, voters),
 	}
 	switch p := s.local.States.Of(cluster); {

@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	buildInfo = metric.Gauge("build_info", "Always 1. The label is the version of Remora.", "version")
+	buildInfo = metric.Gauge("build_info", "Always 1. The version label contains the version of Remora.", "version")
 	nodeReady = metric.Gauge("node_ready", "1 if /health/ready returns 200, otherwise 0.")
 	nodeAble  = metric.Gauge("node_can_lead",
 		"1 if this node can vote and become the leader. 0 if a disk or ledger failure prevents this.")

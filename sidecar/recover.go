@@ -52,7 +52,8 @@ func (n *StoppedNode) Recover(state *ledger.State, source, by string) (fleet, ol
 	next := state.Recovered(ledger.Recovery{Fleet: newFleetID(), Source: source, By: by, At: time.Now(),
 		Node: ledger.Node{Name: self.Name, ID: id, Raft: self.Raft, API: self.API, Proxy: !self.Witness}})
 	if err := n.Seed(next, self.Raft); err != nil {
-		return "", old, fmt.Errorf("cannot save the recovered ledger (the old log is in %s): %w", old, err)
+		return "", old, fmt.Errorf("the old Raft log was moved to %s, but the recovered ledger could not be saved: "+
+			"%w", old, err)
 	}
 	return next.Fleet, old, nil
 }

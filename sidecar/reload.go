@@ -137,8 +137,8 @@ func (r *reloader) load() (*config.Config, error) {
 	missing := slices.DeleteFunc(config.Undefined(r.specs().Clusters, next.Definitions()),
 		func(key string) bool { return next.IsAgent() || slices.Contains(r.last().undefined, key) })
 	if len(missing) > 0 {
-		return nil, fmt.Errorf("the fleet still uses %s; first update the cluster configuration with `remora config "+
-			"apply`",
+		return nil, fmt.Errorf("the fleet still uses %s, which the configuration file no longer defines; first update "+
+			"the cluster configuration with `remora config apply`",
 			phrase.List(missing))
 	}
 	return &next, r.apply(&next)
@@ -154,8 +154,8 @@ func (r *reloader) notices() (list []string) {
 			"reload`", first))
 	}
 	if report.failed != nil {
-		list = append(list, fmt.Sprintf("the new configuration was not loaded: %v; fix the problem, and run `remora "+
-			"config reload`", report.failed))
+		list = append(list, fmt.Sprintf("the new configuration was not loaded: %v. After you fix the problem, run "+
+			"`remora config reload`", report.failed))
 	}
 	if len(report.restart) > 0 {
 		list = append(list, "restart the sidecar to apply the changes to "+phrase.List(report.restart))

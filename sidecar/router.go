@@ -178,7 +178,8 @@ func (r *router) storeSpecs(ctx context.Context) {
 			r.setStored(next)
 			r.agreed.Notify()
 		} else if !hasFailed && ctx.Err() == nil {
-			r.logger.Warn("new cluster configuration not saved", "effect", "the proxy keeps the old one", "error", err)
+			r.logger.Warn("new cluster configuration not saved", "effect", "the proxy keeps the previous "+
+				"configuration", "error", err)
 		}
 		if hasFailed = err != nil; hasFailed {
 			async.Sleep(ctx, time.Second)

@@ -156,7 +156,8 @@ func announceStart(cfg *config.Config, log *slog.Logger, version string) {
 	if cfg.Invalid != nil {
 		log.Error("invalid configuration, using last valid copy", "error", cfg.Invalid)
 	} else if err := cfg.SaveCopy(); err != nil {
-		log.Warn("fallback copy of configuration not saved", "effect", "an invalid file would prevent the next start",
+		log.Warn("fallback copy of configuration not saved", "effect", "an invalid configuration file would prevent "+
+			"the next start",
 			"error", err)
 	}
 	log.Info("sidecar started", "node", cfg.Node, "version", version, "api", cfg.API.Listen, "raft", cfg.Raft.Listen)

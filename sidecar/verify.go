@@ -61,7 +61,7 @@ func CheckIdentity(ports *Ports, cluster string) func(a topology.Addr, id string
 		case id == "":
 			return nil
 		case known != "" && known != id:
-			return fmt.Errorf("a different server responds at %s (ID %s, expected %s); nothing was changed", a,
+			return fmt.Errorf("a different server responds at %s: its ID is %s instead of %s; nothing was changed", a,
 				id, known)
 		case a != cl.Route.Writer && id == primary.Identity.ID():
 			return fmt.Errorf("%s has the same ID as primary %s and may be the same server; nothing was changed", a,

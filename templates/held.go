@@ -78,8 +78,8 @@ func checkAssignments(file, inPlace []Assignment, committed map[string]Assignmen
 	for _, a := range inPlace {
 		if want, ok := committed[a.Cluster]; ok && !named[a.Cluster] {
 			return fmt.Sprintf(
-				"cluster %s is missing from Consul or the template, but Remora still routes it (%s); if you removed the cluster, "+
-					"delete the generated file",
+				"cluster %s is missing from Consul or the template, but Remora still has a route to %s. If you removed the "+
+					"cluster, delete the generated file",
 				a.Cluster, want), false
 		}
 	}

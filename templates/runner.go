@@ -226,7 +226,8 @@ func (r *Runner) observe(m *manager.Runner) State {
 			r.set(Status{State: state, Message: "the file matches Consul", File: Assignments(e.Contents)})
 		case e.UnwatchedDeps.Len() == 0 && e.MissingDeps.Len() > 0:
 			state = NoData
-			r.fail(state, fmt.Errorf("Consul has no key for %s, or the token cannot read it; the old file was kept",
+			r.fail(state, fmt.Errorf("Consul returned no data for %s. A key is missing, or the token cannot read it; the "+
+				"old file was kept",
 				e.MissingDeps))
 		}
 	}
@@ -238,7 +239,7 @@ func (r *Runner) render(ctx context.Context, contents []byte) error {
 	r.busy.Store(true)
 	defer r.busy.Store(false)
 	if why := r.hold(ctx, Assignments(contents)); why != "" {
-		return &failure{state: RouteMismatch, err: fmt.Errorf("update skipped: %s; the old file was kept", why)}
+		return &failure{state: RouteMismatch, err: fmt.Errorf("the update was skipped and the old file was kept: %s", why)}
 	}
 	if r.dry != nil {
 		return r.renderDry(ctx, contents)

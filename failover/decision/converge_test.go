@@ -180,7 +180,7 @@ func TestAdopt(t *testing.T) {
 			i := &c.Snapshot.Instances[0]
 			i.Reach, i.Views[0].Reach, i.Views[0].Error = topology.Unclear, topology.Denied, "Error 1045"
 		}), "", "a:3306 rejects Remora's login: Error 1045"},
-		{"managed elsewhere", primary("a", with(func(st *topology.State) { st.ManagedBy = "galera" })), "", "a:3306 is managed by galera"},
+		{"managed elsewhere", primary("a", with(func(st *topology.State) { st.ManagedBy = "galera" })), "", "a:3306 is managed by Galera"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

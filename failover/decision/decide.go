@@ -111,7 +111,7 @@ func signsOfLife(f *facts.Facts) string {
 	case f.Primary.Reach == topology.Up:
 		return "it answers"
 	case len(receivers) > 0:
-		return diagnosis.ReceiversWords(receivers) + " from it"
+		return diagnosis.ReceiversWords(receivers) + " events from it"
 	default:
 		return fmt.Sprintf("its state is %s", f.Primary.Reach)
 	}

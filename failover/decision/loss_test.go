@@ -39,8 +39,8 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 			b.c.Intent.At = a.ReadAt.Add(-a.State.Uptime.D() - time.Second)
 			return b
 		}(), []string{"were not flushed"}},
-		{"a replica that was read later than the new primary", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-95,0-2-140") }), []string{"5 transactions on a:3306", "does not know whether that server committed more"}},
-		{"a replica that has more", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-97") }), []string{"5 transactions on a:3306", "2 transactions on c:3306", "does not know whether that server committed more"}},
+		{"a replica that was read later than the new primary", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-95,0-2-140") }), []string{"5 transactions on a:3306", "may have committed more writes after that"}},
+		{"a replica that has more", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-97") }), []string{"5 transactions on a:3306", "2 transactions on c:3306", "may have committed more writes after that"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -58,7 +58,7 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 	turned := promoted(three())
 	turned.c.Intent.Kind = failover.KindSwitchover
 	if lost := promotion.LostTransactions(&turned.c); len(lost) != 2 || !strings.Contains(lost[1].Message,
-		"whether that server committed more") {
+		"may have committed more writes after that") {
 		t.Errorf("of a switchover whose primary died before it was closed %q is lost", lost)
 	}
 	turned.inst("a").State.ReadOnly = true

@@ -50,8 +50,8 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will start a failover immediately.",
 			f.PrimaryAddr))
 	case !f.Primary.Fresh() || !f.Primary.State.Writable():
-		refuse("primary", "start the primary if it is down and make it writable, or wait until the other tool promotes "+
-			"another instance",
+		refuse("primary", "wait until the other tool promotes another instance, or make the primary writable. If the "+
+			"primary is down, start it first",
 			"primary %s is unavailable or read-only", f.PrimaryAddr)
 	}
 	for _, p := range f.Snapshot.Proxies {
@@ -62,7 +62,9 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 			refuse("proxy", "see docs/reference/proxysql.md#conflicts", "another tool manages the proxy on %s: %s", p.Node,
 				p.Conflict)
 		case p.Error != "":
-			refuse("proxy", "fix that problem, and try again", "the proxy on %s has a problem: %s", p.Node, p.Error)
+			refuse("proxy", "fix the cause of this error, and run `remora manage` "+
+				"again", "the sidecar on %s reports a problem with its proxy: "+
+				"%s", p.Node, p.Error)
 		case p.Mode == topology.Open && p.Writer != f.PrimaryAddr:
 			refuse("proxy", "wait until the other tool corrects the proxy", "the proxy on %s sends writes to %s, not to %s",
 				p.Node, p.Writer, f.PrimaryAddr)
@@ -110,7 +112,8 @@ func PlanRelease(c *failover.Case) failover.ManagePlan {
 		if fault := p.Fault(); fault != "" && p.Conflict == "" {
 			refuse("proxy", fmt.Sprintf("make sure that the sidecar and ProxySQL on %s are running and responding. To "+
 				"release the cluster while the fleet is unavailable, see "+
-				"docs/how-to/emergency.md", p.Node), "the proxy on %s cannot be released: %s", p.Node, fault)
+				"docs/how-to/emergency.md", p.Node), "the proxy on %s cannot be released while its status is "+
+				"\"%s\"", p.Node, fault)
 		}
 	}
 	return t
@@ -128,7 +131,8 @@ func Leftovers(f *facts.Facts) []string {
 			"replica acknowledges them.", f.PrimaryAddr))
 	}
 	if len(f.Snapshot.Publications) > 0 {
-		list = append(list, "The keys in Consul and the rendered files remain, but Remora no longer updates the keys.")
+		list = append(list, "Remora no longer updates this cluster's keys in KV stores such as Consul. The existing "+
+			"keys and the generated files are not deleted.")
 	}
 	return list
 }

@@ -14,7 +14,7 @@ import (
 // It is nil if the primary is alive and commits. `why` says why there is no failover.
 func OutageOf(c *failover.Case, v *failover.Verdict) (in *failover.Intent, why string) {
 	if in := unsyncedRestart(c); in != nil && v.State != failover.StateWriterDown {
-		return in, "the primary restarted without sync_binlog=1 and innodb_flush_log_at_trx_commit=1"
+		return in, "the primary restarted, and it does not use both `sync_binlog=1` and `innodb_flush_log_at_trx_commit=1`"
 	}
 	if in := commitsStalled(c); in != nil {
 		return in, "the primary resumed committing before a failover started"

@@ -108,7 +108,7 @@ func TestSwitchoverPlan(t *testing.T) {
 		{"semi-sync: the acknowledging replicas move before writes are paused",
 			primary("a").replica("b", has("0-1-98", "0-1-98")).replica("c",
 				has("0-1-98", "0-1-98")).semiSync(1).ask(ask).begin(), []string{
-				"stop receiving c:3306", "repoint c:3306 to b:3306", "hold writes to a:3306", "proxies: writer paused",
+				"stop receiving c:3306", "repoint c:3306 to b:3306", "pause writes to a:3306", "proxies: writer paused",
 				"set read only a:3306", "catch up b:3306",
 				"promote b:3306", "commit route b:3306, repoint a:3306 to b:3306", "conclude",
 			}},
@@ -116,7 +116,7 @@ func TestSwitchoverPlan(t *testing.T) {
 			primary("a").replica("b", has("0-1-98", "0-1-98")).replica("c", has("0-1-98", "0-1-98")).replica("d",
 				has("0-1-98", "0-1-98")).replica("e").onMySQL().semiSync(2).ask(ask).begin(), []string{
 				"stop receiving c:3306, stop receiving d:3306", "repoint c:3306 to b:3306, repoint d:3306 to b:3306",
-				"hold writes to a:3306", "proxies: writer paused",
+				"pause writes to a:3306", "proxies: writer paused",
 				"set read only a:3306", "catch up b:3306", "promote b:3306, repoint e:3306 to b:3306",
 				"commit route b:3306, repoint a:3306 to b:3306", "conclude",
 			}},

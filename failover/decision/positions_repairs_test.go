@@ -41,7 +41,7 @@ func TestRepairsByPosition(t *testing.T) {
 	}
 	words := toJSON(diagnosis.Analyze(&behind.c))
 	if !strings.Contains(words,
-		"the replica is at position binlog.000007:90 in the binary log of a:3306, but new primary b:3306 stopped replicating at binlog.000007:100. Without GTID, the two positions must be equal, so rebuild the replica") {
+		"the replica is at position binlog.000007:90 in the binary log of a:3306. Without GTID, Remora can repoint it only at position binlog.000007:100") {
 		t.Errorf("the findings do not say so: %s", words)
 	}
 	unknown := cluster()

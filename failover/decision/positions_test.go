@@ -170,7 +170,7 @@ func TestTheRefusalWithoutGTIDContainsThePositions(t *testing.T) {
 	}
 	first := plan.Remaining(&b.c)[0]
 	if first[0].Act != failover.CatchUp || !strings.Contains(first[0].Reason,
-		"b:3306: the replica is at position binlog.000007:90 in the binary log of a:3306, but new primary c:3306 stopped replicating at binlog.000007:100") {
+		"b:3306: the replica is at position binlog.000007:90 in the binary log of a:3306. Without GTID, Remora can repoint it only at position binlog.000007:100") {
 		t.Errorf("it goes on with %s: %s", first, first[0].Reason)
 	}
 	b.pass(time.Hour)

@@ -43,7 +43,7 @@ func TestAReplicaIsMovedOnlyAfterBothHaveItsTransactions(t *testing.T) {
 				step, step.Until, step.Optional)
 		}
 		b.stages(1)
-		expectPlan(t, plan.Remaining(&b.c)[:2], "repoint c:3306 to b:3306", "hold writes to a:3306")
+		expectPlan(t, plan.Remaining(&b.c)[:2], "repoint c:3306 to b:3306", "pause writes to a:3306")
 	}
 }
 
@@ -96,7 +96,7 @@ func TestThePrimaryDiesWhileReplicasAreMoved(t *testing.T) {
 	for name, stages := range map[string]int{"at once": 0, "one has stopped": 1, "one was moved": 2} {
 		t.Run(name, func(t *testing.T) {
 			b := regrouping().stages(stages).kill("a")
-			if got := b.first().String(); got != "hold writes to a:3306" {
+			if got := b.first().String(); got != "pause writes to a:3306" {
 				t.Fatalf("the first stage is %s", got)
 			}
 			if b.stages(1); !strings.HasPrefix(plan.Remaining(&b.c)[0].String(), "proxies: writer paused") {

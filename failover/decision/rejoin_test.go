@@ -29,7 +29,7 @@ func TestPlanRejoin(t *testing.T) {
 	}{
 		{"contained", primary("b").replica("c").orphan("a"), "a", plain, "repoint a:3306 to b:3306"},
 		{"contained, under any policy", primary("b").replica("c").orphan("a").policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinManual }), "a", plain, "repoint a:3306 to b:3306"},
-		{"diverged", saved(), "a", plain, "refused divergent: a:3306 has 5 transactions that primary b:3306 does not have: 0-1-(101..105); they are saved as SQL"},
+		{"diverged", saved(), "a", plain, "refused divergent: a:3306 has 5 transactions that primary b:3306 does not have: 0-1-(101..105); these transactions are saved as SQL"},
 		{"extra transactions are discarded", saved(), "a", discard, "save errant a:3306, discard a:3306"},
 		{"extra transactions are saved before they are discarded", diverged(), "a", discard, "save errant a:3306, discard a:3306"},
 		{"extra transactions are saved even if the policy saves none", diverged().repair(func(r *policy.Repair) { r.SaveErrant = false }), "a", discard, "save errant a:3306, discard a:3306"},

@@ -122,8 +122,8 @@ func proxyChecks(f *facts.Facts) []facts.Precondition {
 		change = strings.Join(hung, "; ")
 	} else if len(lost) > 0 {
 		change = fmt.Sprintf("start the sidecar on %s, or run `remora switchover %s --force`. If a host is permanently "+
-			"lost, make sure that its ProxySQL is stopped, and remove each such node, for example with `remora node "+
-			"remove %s --force`",
+			"lost, make sure that its ProxySQL is stopped. Then remove that node, for example with `remora node remove "+
+			"%s --force`",
 			phrase.List(lost), f.Snapshot.Cluster, lost[0])
 	}
 	// A hung proxy never confirms that it has paused. So a forced switchover would be rolled back.

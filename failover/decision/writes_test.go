@@ -56,7 +56,7 @@ func TestWrites(t *testing.T) {
 		"paused, semi-sync is off on the replica": {blocked(primary("a").replica("b", with(func(st *topology.State) { st.SemiSync.ReplicaEnabled = false })).semiSync(1).paused(0)),
 			failover.WritesImpossible, "No data has been lost", "Run `remora resume main`"},
 		"paused, degrade": {blocked(primary("a").replica("b").semiSync(1).kill("b").paused(0).policy(func(p *policy.Policy) { p.SemiSync.Blocked = policy.BlockedDegrade })),
-			failover.WritesImpossible, "until replicas return; cluster main is paused by ann", "Start b:3306."},
+			failover.WritesImpossible, "degrade semi-sync, because cluster main is paused by ann", "Start b:3306."},
 		"only the heartbeat waits": {blocked(three().semiSync(1).kill("b", "c")).change("a", func(st *topology.State) { st.BinlogFilters, st.SemiSync.Waiting = "binlog_ignore_db=lab", 1 }),
 			failover.WritesUnknown, "are not affected", "Start b:3306 and c:3306"},
 		"clients wait despite a filter": {blocked(three().semiSync(1).kill("b", "c")).change("a", func(st *topology.State) { st.BinlogFilters, st.SemiSync.Waiting = "binlog_ignore_db=mysql", 5 }),

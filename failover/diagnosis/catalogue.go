@@ -126,7 +126,7 @@ func checkClone(f *facts.Facts, x failover.Finding) failover.Finding {
 	}
 	if _, no := repair.PlanRejoin(f.Case, failover.RejoinRequest{Instance: x.Instance, Clone: true}); no != nil {
 		x.Command, x.Remedy = "", x.Remedy+" However, Remora cannot clone the instance right now. "+
-			phrase.Sentence(no.Remedy)
+			phrase.Sentence(no.Message)+" "+phrase.Sentence(no.Remedy)
 	}
 	return x
 }

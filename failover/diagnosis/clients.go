@@ -186,8 +186,8 @@ func PrivilegedSessions(f *facts.Facts) []facts.Precondition {
 		}
 	}
 	if len(active) == 0 {
-		return []facts.Precondition{facts.MetCheck(name, "%s can write to %s despite read_only; the switchover will "+
-			"disconnect each such session",
+		return []facts.Precondition{facts.MetCheck(name, "the sessions of %s can write to %s despite read_only; the "+
+			"switchover will disconnect these sessions",
 			phrase.List(all), f.PrimaryAddr)}
 	}
 	return []facts.Precondition{facts.FailedCheck(name, failover.Refusal{

@@ -71,8 +71,8 @@ func DescribeStall(f *facts.Facts, s *failover.Stall) string {
 		failover.StalledByLock:            "a session is holding a lock, for example for a backup",
 		failover.StalledByAcknowledgement: "commits are waiting for a semi-sync acknowledgement",
 		failover.StalledByTransaction:     "a large transaction may be committing",
-		failover.StalledByStorage: "its disk is probably hung or full. Remora ruled out locks, semi-sync waits and large " +
-			"transactions",
+		failover.StalledByStorage: "Remora ruled out locks, semi-sync waits and large transactions. The primary's disk " +
+			"is probably hung or full",
 	}[s.Cause]
 	return fmt.Sprintf("primary %s has not committed anything for %s: %s%s", f.PrimaryAddr,
 		phrase.Duration(f.Snapshot.TakenAt.Sub(s.Since)), cause, phrase.Colon(s.Error))
@@ -130,7 +130,8 @@ var heartbeatProblems = []Problem{
 		Command: "remora doctor CLUSTER",
 		Meaning: "Remora cannot use its heartbeat table, so it cannot detect a full disk or a replica that skips " +
 			"transactions. To measure lag, Remora relies on the values that replicas report.",
-		Remedy: "Grant the missing privileges. See docs/reference/privileges.md#heartbeats.",
+		Remedy: "If a privilege is missing, grant it. If the table remora.heartbeat has unexpected columns, rename the " +
+			"table so that Remora can create its own. See docs/reference/privileges.md#heartbeats.",
 		match: func(f *facts.Facts) []hit {
 			h := &f.Case.Heartbeats
 			return hits(h.Primary == f.PrimaryAddr && h.Unavailable != "", func() hit {

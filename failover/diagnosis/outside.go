@@ -51,8 +51,8 @@ var outsideProblems = []Problem{
 				return slices.Contains(facts.OutsideSources(f), a)
 			})
 			return hits(len(stopped) > 0, func() hit {
-				return hitf(f.PrimaryAddr, "replication from %s stopped after %s %s, because this replication was "+
-					"configured on the old primary %s but not on the new primary %s",
+				return hitf(f.PrimaryAddr, "replication from %s stopped after %s %s. This replication was configured on "+
+					"the old primary %s, but not on the new primary %s",
 					topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, f.PrimaryAddr)
 			})
 		},

@@ -16,21 +16,21 @@ var intermediateProblems = []Problem{
 		Code: "DeadIntermediateMaster", Priority: broken, Repaired: true,
 		Title:   "SUBJECT {is|are} down, so {its|their} replicas cannot replicate",
 		Meaning: "An intermediate primary is dead. All of its replicas are reachable.",
-		Remedy:  "Start the dead server. Remora repoints its replicas to the primary.",
+		Remedy:  "Start the dead server. Remora repoints that server's replicas to the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all > 1 && t.valid == t.all }),
 	},
 	{
 		Code: "DeadIntermediateMasterWithSingleReplica", Priority: broken, Repaired: true,
 		Title:   "The {replica|replicas} of SUBJECT {has|have} lost {its|their} source",
 		Meaning: "An intermediate primary with a single replica is dead.",
-		Remedy:  "Start the dead server. Remora repoints its replica to the primary.",
+		Remedy:  "Start the dead server. Remora repoints that server's replica to the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all == 1 && t.valid == 1 && t.connecting == 0 }),
 	},
 	{
 		Code: "DeadIntermediateMasterWithSingleReplicaFailingToConnect", Priority: broken, Repaired: true,
 		Title:   "The {replica|replicas} of SUBJECT cannot connect to {its|their} source",
 		Meaning: "An intermediate primary with a single replica is dead, and that replica is still trying to connect.",
-		Remedy:  "Start the dead server. Remora repoints its replica to the primary.",
+		Remedy:  "Start the dead server. Remora repoints that server's replica to the primary.",
 		match:   intermediate(true, func(t tally) bool { return t.all == 1 && t.valid == 1 && t.connecting == 1 }),
 	},
 	{
@@ -76,7 +76,7 @@ var intermediateProblems = []Problem{
 		Code: "AllIntermediateMasterReplicasNotReplicating", Priority: broken,
 		Title:   "No replica of SUBJECT is replicating",
 		Meaning: "An intermediate primary is reachable, but none of its replicas is replicating.",
-		Remedy:  "Run SHOW REPLICA STATUS on its replicas.",
+		Remedy:  "Run `SHOW REPLICA STATUS` on each replica of the intermediate primary.",
 		match: intermediate(false, func(t tally) bool {
 			return t.all > 0 && t.valid == t.all && t.running == 0 && t.connecting < t.valid
 		}),
@@ -109,7 +109,7 @@ func intermediate(dead bool, count func(tally) bool) func(*facts.Facts) []hit {
 			if f.Dead(i.Addr) != dead || !dead && !i.Fresh() || !count(t) {
 				continue
 			}
-			words := fmt.Sprintf("intermediate primary %s is up and has %s: %d reachable, %d replicating",
+			words := fmt.Sprintf("intermediate primary %s is up and has %s (%d reachable, %d replicating)",
 				i.Addr, phrase.Count(t.all, "replica"), t.valid, t.running)
 			if dead {
 				words = fmt.Sprintf("intermediate primary %s is dead and has %s (%d reachable)",

@@ -127,8 +127,8 @@ var primaryProblems = []Problem{
 			holder, _ := facts.LostByPrimary(f)
 			return hits(f.Primary.Fresh() && !f.Primary.State.Lost.Empty() && holder == nil, func() hit {
 				lost := f.Primary.State.Lost
-				return hitf(f.PrimaryAddr, "%s is the primary, but its executed GTID set is missing %s (%s). Someone may "+
-					"have run `RESET MASTER`", f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"), facts.ClipSet(lost))
+				return hitf(f.PrimaryAddr, "the executed GTID set of primary %s is missing %s: %s. Someone may have run "+
+					"`RESET MASTER`", f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"), facts.ClipSet(lost))
 			})
 		},
 	},
@@ -223,7 +223,8 @@ func unreachable(f *facts.Facts, ring, lagging bool) []hit {
 		if len(observers) > len(f.Snapshot.Observers)/2 {
 			why = "Remora is waiting for the other sidecars to check the primary"
 		}
-		sentence := fmt.Sprintf("%s cannot reach primary %s (%d of %d sidecars); %s", phrase.List(observers), f.PrimaryAddr,
+		sentence := fmt.Sprintf("%s cannot reach primary %s. The failure is reported by %d of %d sidecars; "+
+			"%s", phrase.List(observers), f.PrimaryAddr,
 			len(observers), len(f.Snapshot.Observers), why)
 		return []hit{hitAt(f.PrimaryAddr, sentence,
 			append(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr)...)...)}

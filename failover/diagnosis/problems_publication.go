@@ -20,12 +20,14 @@ var publicationProblems = []Problem{
 		Code: "KVBehind", Priority: broken, Title: "A KV store may list an outdated primary",
 		Meaning: "Remora could not update a KV store such as Consul. Applications that look up the primary in that store " +
 			"may get the address of the old primary.",
-		Remedy: "Run `remora kv show` to see the differences. See docs/how-to/consul.md.",
+		Remedy: "Fix the cause of the error. To compare the keys with the current route, run `remora kv show`. See " +
+			"docs/how-to/consul.md.",
 		match: publications(func(f *facts.Facts, p topology.Publication) string {
 			if p.Error == "" {
 				return ""
 			}
-			return fmt.Sprintf("KV store %s is at epoch %d, not %d: %s", p.Store, p.Epoch, expectedEpoch(f), p.Error)
+			return fmt.Sprintf("Remora cannot update KV store %s: %s%s", p.Store, p.Error, phrase.When(
+				p.Epoch != expectedEpoch(f), ". The store is at epoch %d, not %d", p.Epoch, expectedEpoch(f)))
 		}),
 	},
 	{
@@ -36,7 +38,7 @@ var publicationProblems = []Problem{
 			if len(p.Drift) == 0 || f.Snapshot.TakenAt.Sub(p.DriftAt) > driftShown {
 				return ""
 			}
-			return fmt.Sprintf("another tool changed store %s %s: %s", p.Store, f.Ago(p.DriftAt), phrase.List(p.Drift))
+			return fmt.Sprintf("another tool changed KV store %s %s: %s", p.Store, f.Ago(p.DriftAt), phrase.List(p.Drift))
 		}),
 	},
 	{
@@ -49,7 +51,8 @@ var publicationProblems = []Problem{
 			var found []hit
 			for _, file := range f.Snapshot.Files {
 				if !file.Valid {
-					h := hit{node: file.Node, sentence: fmt.Sprintf("%s of %s: %s", file.Destination, file.Node, file.Message)}
+					h := hit{node: file.Node, sentence: fmt.Sprintf("cannot generate %s on %s: %s", file.Destination,
+						file.Node, file.Message)}
 					if file.Output != "" {
 						h.evidence = []string{file.Output}
 					}

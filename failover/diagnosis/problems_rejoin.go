@@ -89,7 +89,7 @@ func startNote(f *facts.Facts, a topology.Addr) string {
 func rejoinFailure(f *facts.Facts, a topology.Addr) string {
 	for _, r := range f.Case.Rejoins {
 		if r.Instance == a && r.Error != "" {
-			return fmt.Sprintf("; it failed at %s: %s", r.Activity, r.Error)
+			return fmt.Sprintf(". The last rejoin failed at the step %q: %s", r.Activity, r.Error)
 		}
 	}
 	return ""

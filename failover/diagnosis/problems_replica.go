@@ -34,9 +34,9 @@ var replicaProblems = []Problem{
 		Remedy:  "Start the replica. If it no longer exists, run `remora forget`.",
 		match: func(f *facts.Facts) []hit {
 			found := withViews(f, each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				return fmt.Sprintf("%s is unreachable from %d of %d sidecars; last seen %s", i.Addr,
+				return fmt.Sprintf("%s is unreachable from %d of %d sidecars; %s", i.Addr,
 						len(facts.ObserversOfFailure(f, i)),
-						len(f.Snapshot.Observers), f.Ago(i.ReadAt)),
+						len(f.Snapshot.Observers), f.LastSeen(i)),
 					i.Reach == topology.Down && facts.ReplacedView(i) == nil
 			}))
 			for n, h := range found {

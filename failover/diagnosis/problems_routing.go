@@ -165,18 +165,19 @@ var routingProblems = []Problem{
 			case p.Override != nil:
 				return p.Override.String() + ", and the fleet has not recorded this change yet"
 			case p.CutoffMethod != "":
-				return fmt.Sprintf("the proxy on %s is fenced (method: %s) and routes no traffic, because it stopped "+
-					"responding%s",
+				return fmt.Sprintf("the proxy on %s is fenced and routes no traffic (method: %s). Remora fenced the proxy "+
+					"because it stopped responding%s",
 					p.Node, p.CutoffMethod, phrase.Colon(p.Error))
 			case p.ProcessEnded:
 				return fmt.Sprintf("the proxy on %s is not running", p.Node)
 			case p.NeverReached:
-				return fmt.Sprintf("the proxy on %s is not responding%s. Remora does not know where it sends writes; %s",
+				return fmt.Sprintf("the proxy on %s is not responding%s. Remora does not know where this proxy sends "+
+					"writes; %s",
 					p.Node, phrase.Colon(p.Error), describeProxyWait(f))
 			case p.Hung && f.Snapshot.TakenAt.Sub(p.Seen) > f.Policy.Detection.MaxAge.D() && !p.LeaseExpired:
-				return fmt.Sprintf("the proxy on %s was not responding when its sidecar last reported (%s), so the proxy may "+
-					"still route writes after the sidecar's lease expires. Stop the proxy, then run `remora node confirm-fenced "+
-					"%s`. Note: %s", p.Node, f.Ago(p.Seen), p.Node, describeProxyWait(f))
+				return fmt.Sprintf("the proxy on %s was not responding when its sidecar last reported %s. The proxy may "+
+					"therefore still route writes after the sidecar's lease expires. Stop the proxy, then run `remora node "+
+					"confirm-fenced %s`. Note that %s", p.Node, f.Ago(p.Seen), p.Node, describeProxyWait(f))
 			case p.Hung:
 				return fmt.Sprintf("the proxy on %s is not responding%s. Remora cannot fence the proxy. %s Configure "+
 					"proxysql.fencing so that Remora can stop a proxy that does not "+
@@ -184,8 +185,8 @@ var routingProblems = []Problem{
 			case p.Seen.IsZero():
 				return fmt.Sprintf("the sidecar on %s has not reported to the current leader", p.Node)
 			case p.LeaseExpired:
-				return fmt.Sprintf("the sidecar on %s is not reporting (last report %s). Its proxy last applied routing epoch %d, "+
-					"and the current epoch is %d", p.Node, f.Ago(p.Seen), p.Epoch, want)
+				return fmt.Sprintf("the sidecar on %s is not reporting; it last reported %s. Its proxy last applied "+
+					"routing epoch %d, and the current epoch is %d", p.Node, f.Ago(p.Seen), p.Epoch, want)
 			}
 			return fmt.Sprintf("the proxy on %s has outdated routing (epoch %d instead of %d); its sidecar last reported %s%s",
 				p.Node, p.Epoch, want, f.Ago(p.Seen), phrase.Colon(p.Error))

@@ -44,7 +44,7 @@ var structureProblems = []Problem{
 		Code: "MultipleMajorVersionsLoggingReplicasStructureWarning", Priority: Advice,
 		Title:   "Replicas run different major versions",
 		Meaning: "Replicas run different major versions. An older server cannot replicate from a newer one.",
-		Remedy:  "Finish the upgrade, starting with the replicas.",
+		Remedy:  "Upgrade the replicas that run an older version. Upgrade the primary last.",
 		match: func(f *facts.Facts) []hit {
 			groups := group(loggingReplicas(f), func(st *topology.State) string { return facts.ReleaseSeries(st) })
 			return hits(len(groups) > 1, func() hit {
@@ -81,8 +81,8 @@ var structureProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			words := "Remora will not promote it"
 			if !f.UsesGTID {
-				words = "after a failover, you must clone this replica, unless it stopped at the same position in the old " +
-					"primary's binary log as the new primary"
+				words = "after a failover, you must rebuild this replica by cloning, unless it and the new primary stopped " +
+					"at the same position in the old primary's binary log"
 			}
 			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
 				return fmt.Sprintf("replica %s does not use GTID positioning: %s", r.Addr, words),
@@ -111,7 +111,7 @@ var structureProblems = []Problem{
 			"and promotes it only in a forced failover. If this replica is the only one that received a transaction, " +
 			"either Remora refuses the failover or the transaction is lost.",
 		Remedy: "If the filters are intentional, add a rule with `ignore: true` for the replica to policy.servers, and " +
-			"disable semi-sync on the replica. Otherwise remove the filters and clone the replica.",
+			"disable semi-sync on the replica. Otherwise remove the filters and rebuild the replica by cloning.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := routing.DescribeOwnFilters(f, i)

@@ -21,8 +21,8 @@ var writerProblems = []Problem{
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, f.PrimaryAddr)
 				if last := f.Case.Last; last != nil && last.Intent.From == i.Addr && last.Intent.Code == "PrimaryCannotCommit" {
-					words += "; commits hung on this server before the failover, so setting read_only may also hang until its disk " +
-						"recovers"
+					words += ". The writable server is the old primary, where commits hung before the failover. Setting it " +
+						"read-only may also hang until its disk recovers"
 				}
 				return words, i.Fresh() && i.State.Writable() && !i.State.IsReplica()
 			})
@@ -68,7 +68,8 @@ var writerProblems = []Problem{
 				if t == nil || t.Login == "" {
 					return "", false
 				}
-				return fmt.Sprintf("Remora cannot log in to %s, so it cannot promote or reconfigure that server: %s", i.Addr,
+				return fmt.Sprintf("Remora cannot promote or reconfigure %s, because it cannot log in to that server: "+
+					"%s", i.Addr,
 					t.Login), true
 			})
 		},
@@ -89,11 +90,11 @@ var writerProblems = []Problem{
 				case t == nil || t.Replication == "":
 					return "", false
 				case i.Addr == f.PrimaryAddr:
-					return fmt.Sprintf("primary %s rejects the replication account, so replicas would not be able to connect to a "+
-						"new primary: %s", i.Addr, t.Replication), true
+					return fmt.Sprintf("replicas would not be able to connect to a new primary, because primary %s rejects "+
+						"the replication account: %s", i.Addr, t.Replication), true
 				}
-				return fmt.Sprintf("%s rejects the replication account, so replicas would not be able to connect to this "+
-					"server if it became the primary: %s", i.Addr, t.Replication), true
+				return fmt.Sprintf("if %s became the primary, replicas would not be able to connect to it, because it "+
+					"rejects the replication account: %s", i.Addr, t.Replication), true
 			})
 		},
 	},
@@ -157,9 +158,9 @@ func ReadOnlyPrimary(f *facts.Facts) string {
 	words := fmt.Sprintf("primary %s is read-only (%s), so clients cannot write", f.PrimaryAddr,
 		ReadOnlyWords(f.Primary.State))
 	if why := repair.WhyNotOpen(f); why != "" {
-		return fmt.Sprintf("%s; Remora will not make the primary writable: %s", words, why)
+		return fmt.Sprintf("%s. Remora will not make the primary writable: %s", words, why)
 	}
-	return words + "; Remora is making it writable"
+	return words + ". Remora is making the primary writable"
 }
 
 // ReadOnlyWords names the variable that makes a server read-only.

@@ -67,8 +67,8 @@ func removeObstacle(f *facts.Facts, opens string) facts.Instruction {
 		case i.Reach == topology.Down:
 		case !i.Fresh():
 			return facts.Instruct("Restore the sidecars' access to %s, or stop that server. %s", i.Addr, opens).Else(
-				makeWritable(f, "If all other instances are read-only and you accept losing any transactions that exist "+
-					"only on those instances, run"))
+				makeWritable(f, "Alternatively, if all instances are read-only and you accept losing any transactions that "+
+					"the primary lacks, run"))
 		case i.State.Writable() && i.State.IsReplica() && !f.Policy.Repair.WritableReplica:
 			return facts.Instruct("Run `SET GLOBAL read_only=1` on %s. %s", i.Addr, opens).
 				WithSQL(f, "SET GLOBAL read_only=1", i.Addr)

@@ -138,12 +138,14 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 		}
 		clone := fmt.Sprintf("remora rejoin %s %s --clone", f.Snapshot.Cluster, i.Addr.ShellWord())
 		if _, no := repair.PlanRejoin(f.Case, failover.RejoinRequest{Instance: i.Addr, Clone: true}); no == nil {
-			return facts.InstructCommand(clone, "To replace all data on %s with a clone, run COMMAND.", i.Addr)
+			return facts.InstructCommand(clone, "To rebuild %s by cloning, run COMMAND. This replaces all data on that "+
+				"replica.", i.Addr)
 		}
 		if _, no := repair.PlanRejoin(f.Case,
 			failover.RejoinRequest{Instance: i.Addr, Clone: true, AllowDataLoss: true}); no == nil {
 			return facts.InstructCommand(clone+" --allow-data-loss",
-				"%s may have rows that the primary does not have, so back up the replica first. Then run COMMAND.", i.Addr)
+				"%s may have rows that the primary does not have, so back up that replica first. Then run COMMAND to "+
+					"rebuild the replica by cloning.", i.Addr)
 		}
 	}
 	return facts.Instruction{}

@@ -80,11 +80,11 @@ func RepointAt(f *Facts, a, source topology.Addr, at, stands topology.Coordinate
 	}
 }
 
-// DescribeMissedAnchor says why a replica cannot follow the new primary of a recovery.
-func DescribeMissedAnchor(stands topology.Coordinates, in *failover.Intent) string {
-	return fmt.Sprintf("the replica is at position %s in the binary log of %s, but new primary %s stopped "+
-		"replicating at %s. Without GTID, the two positions must be equal, so rebuild the replica by "+
-		"cloning", stands, in.From, in.Anchor.Target, in.Anchor.Source)
+// DescribeMissedAnchor says why a replica that is at a position in the binary log of its source
+// cannot follow another server. It would have to be at the position `required`.
+func DescribeMissedAnchor(source topology.Addr, position, required topology.Coordinates) string {
+	return fmt.Sprintf("the replica is at position %s in the binary log of %s. Without GTID, Remora can repoint it only "+
+		"at position %s. Restore a backup of the primary on the replica", position, source, required)
 }
 
 // Received is everything that has arrived at an instance, executed or not.

@@ -46,7 +46,7 @@ func ReplicaEvidence(f *Facts, source topology.Addr) []string {
 		src := f.Snapshot.ChannelTo(r, source)
 		switch {
 		case !r.Fresh():
-			lines = append(lines, fmt.Sprintf("%s: unavailable (%s), last seen %s", r.Addr, r.Reach.Describe(), f.Ago(r.ReadAt)))
+			lines = append(lines, fmt.Sprintf("%s: unavailable (%s), %s", r.Addr, r.Reach.Describe(), f.LastSeen(r)))
 		case src.Silence != nil:
 			lines = append(lines, fmt.Sprintf("%s: IO thread running: %s; last event %s ago",
 				r.Addr, OrUnknown(src.IO), phrase.Duration(src.Silence.D())))
@@ -112,4 +112,12 @@ func (f *Facts) Ago(t time.Time) string {
 		return "never"
 	}
 	return phrase.Duration(f.Snapshot.TakenAt.Sub(t)) + " ago"
+}
+
+// LastSeen says when an instance was last read: "last seen 3 s ago" or "never seen".
+func (f *Facts) LastSeen(i *topology.Instance) string {
+	if i.ReadAt.IsZero() {
+		return "never seen"
+	}
+	return "last seen " + f.Ago(i.ReadAt)
 }

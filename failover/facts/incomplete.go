@@ -115,7 +115,10 @@ func describeRowDifference(f *Facts, a topology.Addr) string {
 	if x.Reason == failover.OwnTransactionsSkipped && x.Instance == a {
 		return fmt.Sprintf("%s is missing transactions from primary %s: %s", a, f.PrimaryAddr, x.Reason)
 	}
+	where := x.Primary
+	if x.Reason == failover.OwnTransactionsSkipped {
+		where = x.Instance
+	}
 	return fmt.Sprintf("the rows on %s may differ from those on primary %s although the GTIDs match. Cause: %s on %s "+
-		"(%s)", a,
-		f.PrimaryAddr, x.Reason, x.Primary, f.Ago(x.Since))
+		"(%s)", a, f.PrimaryAddr, x.Reason, where, f.Ago(x.Since))
 }

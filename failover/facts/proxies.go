@@ -46,7 +46,8 @@ func CompareAccounts(f *Facts, a, model topology.Addr) string {
 		}
 	}
 	return phrase.When(len(refused) > 0,
-		"ProxySQL cannot log in as %s on %s: the account is missing, locked or expired, or its authentication plugin is not loaded", phrase.List(slices.Sorted(maps.Keys(refused))), a)
+		"ProxySQL cannot log in as %s on %s. Possible causes are a missing, locked or expired account, or an "+
+			"authentication plugin that is not loaded", phrase.List(slices.Sorted(maps.Keys(refused))), a)
 }
 
 // ClosedProxy returns the reason why a proxy does not send writes to the primary, and what to do.
@@ -59,7 +60,8 @@ func ClosedProxy(f *Facts, p topology.Proxy) (cause string, action Instruction) 
 		return fmt.Sprintf("ProxySQL on %s is not running.", p.Node),
 			Instruct("Start ProxySQL on %s.", p.Node).withService(p, "start", "proxysql")
 	case p.CutoffMethod != "":
-		return fmt.Sprintf("ProxySQL on %s stopped responding and was fenced.", p.Node), restart()
+		return fmt.Sprintf("ProxySQL on %s stopped responding and was cut off from the database "+
+			"servers.", p.Node), restart()
 	case p.NeverReached:
 		return fmt.Sprintf("ProxySQL on %s is not responding: %s.", p.Node, strings.TrimSuffix(p.Error, ".")),
 			Instruct("If ProxySQL is not running on %s, start it. Otherwise correct proxysql.admin on that node.", p.Node)

@@ -31,11 +31,12 @@ const (
 		"rebuild the replica by cloning. Do not just skip the transaction"
 	adviseSchema = "the replica's schema differs from the source's. Compare the affected database or table on both " +
 		"servers, then fix the replica's schema or rebuild the replica by cloning"
-	adviseLogin = "check the host, privileges and TLS settings of the replication account on the source"
+	adviseLogin = "on the source, check the replication account's host, password, authentication plugin, privileges " +
+		"and TLS settings"
 	adviseSpace = "if the error recurs, free some disk space on the replica"
 	adviseSetup = "check the replica's error log, and configure replication again"
 	adviseTwin  = "give each server a unique server_id and server_uuid (auto.cnf), then start replication"
-	adviseRoom  = "raise the limit named in the error on both servers, then start replication"
+	adviseRoom  = "on both servers, raise the limit named in the error message, then start replication"
 )
 
 // ReplicationErrors lists the known errors of both flavors by number. Numbers above 13000 are those
@@ -103,7 +104,7 @@ var ReplicationErrors = map[int]replicationError{
 	1146: {ByHand, "the table does not exist", adviseSchema},
 	1396: {ByHand, "the account to create already exists, or the account to change does not exist",
 		"make the account on the replica match the one on the source, then start replication"},
-	1666: {ByHand, "the source uses binlog_format=ROW, but the replica uses STATEMENT",
+	1666: {ByHand, "the source uses `binlog_format=ROW`, but the replica uses `binlog_format=STATEMENT`",
 		"set `binlog_format=ROW` on the replica, then start replication"},
 	1535: {ByHand, "the tables differ", adviseSchema},
 	1677: {ByHand, "a column has a different type", adviseSchema},

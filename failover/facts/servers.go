@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -62,7 +63,8 @@ func ManagedBy(i *topology.Instance) string {
 	if i == nil || i.State == nil {
 		return ""
 	}
-	return i.State.ManagedBy
+	return cmp.Or(map[string]string{"galera": "Galera", "group_replication": "Group Replication"}[i.State.ManagedBy],
+		i.State.ManagedBy)
 }
 
 // StoppedChannel is the first stopped channel of a readable replica, with the errors that stopped

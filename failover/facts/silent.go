@@ -3,9 +3,11 @@ package facts
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // ProxiesKeepingRoute names the nodes that will not acknowledge a failover, and whose proxies may
@@ -37,13 +39,12 @@ func DescribeUnlisted(f *Facts, a topology.Addr) string {
 		"writes to %s", phrase.List(nodes), a, f.PrimaryAddr)
 }
 
-// ConfirmFencedCommand returns the command with which an operator confirms that the first proxy
-// that may keep the old route is stopped; empty if there is none.
+// ConfirmFencedCommand returns the command with which an operator confirms that all proxies that
+// may keep the old route are stopped; empty if there are none.
 func ConfirmFencedCommand(f *Facts) string {
-	if nodes := ProxiesKeepingRoute(f); len(nodes) > 0 {
-		return "remora node confirm-fenced " + nodes[0]
-	}
-	return ""
+	return strings.Join(xslices.Map(ProxiesKeepingRoute(f), func(node string) string {
+		return "remora node confirm-fenced " + node
+	}), " && ")
 }
 
 // OnlyWritable returns the one instance that accepts writes as a primary. It is empty if there are

@@ -85,7 +85,7 @@ func refuseUnusable(f *facts.Facts, a topology.Addr) *failover.Refusal {
 		return refuse("stale", a, tryLater, "%s cannot be read (%s)", a, i.Reach.Describe())
 	case i.State.ManagedBy != "":
 		return refuse("member", a, "use the Group Replication or Galera tools "+
-			"instead", "%s is managed by %s", a, i.State.ManagedBy)
+			"instead", "%s is managed by %s", a, facts.ManagedBy(i))
 	case facts.ActiveRejoin(f, a) != nil || f.UnfinishedClone(a) != nil:
 		return refuse("busy", a, "complete the rejoin first", "%s is being rejoined", a)
 	}
@@ -112,8 +112,8 @@ func refuseSource(f *facts.Facts, i *topology.Instance, source topology.Addr) *f
 	case why == "":
 		return nil
 	case !f.Compatible(to.State, i.State):
-		return refuse("cannot_follow", i.Addr, "choose a source that runs the same product as the replica, MySQL or "+
-			"MariaDB, in the same or an older version. Also check that the binlog_format settings are compatible", "%s", why)
+		return refuse("cannot_follow", i.Addr, "choose a source whose version is not newer than the replica's, and do "+
+			"not mix MySQL and MariaDB. Also check that the binlog_format settings are compatible", "%s", why)
 	default:
 		return refuse("cannot_follow", i.Addr, otherSource+", or see `remora doctor`", "%s", why)
 	}

@@ -249,7 +249,7 @@ func awaitFollowers(p *Planner) {
 	for _, i := range p.Members() {
 		src := facts.ChannelByPosition(p.Facts, i, p.In.From)
 		if src != nil && i.Addr != p.target && i.Fresh() && an != nil && src.AppliedTo != an.Source {
-			why += fmt.Sprintf("; %s: %s", i.Addr, facts.DescribeMissedAnchor(src.AppliedTo, p.In))
+			why += fmt.Sprintf("; %s: %s", i.Addr, facts.DescribeMissedAnchor(p.In.From, src.AppliedTo, an.Source))
 			waits = i.Addr
 		}
 	}
@@ -342,7 +342,7 @@ func (p *Planner) endConfirmations() {
 			phrase.List(nodes), p.In.From, p.Case.LeaseTime)}
 	switch since := p.Case.FirstSeen.Detached; {
 	case facts.DescribeUnlisted(p.Facts, p.target) != "":
-		wait.OnlyWaits, wait.Reason = true, fmt.Sprintf("%s; stop that ProxySQL, then run `%s`",
+		wait.OnlyWaits, wait.Reason = true, fmt.Sprintf("%s; stop ProxySQL there, then run `%s`",
 			facts.DescribeUnlisted(p.Facts, p.target), facts.ConfirmFencedCommand(p.Facts))
 	case p.Snapshot.State(p.target).IsReplica() || p.planned(failover.Repoint, p.target):
 		if p.Snapshot.State(p.target).Writable() {

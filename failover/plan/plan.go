@@ -133,8 +133,8 @@ func (p *Planner) promote() {
 			"has too few semi-sync replicas left to commit transactions", phrase.List(missing), p.In.From)
 	}
 	if len(p.Snapshot.Proxies) == 0 && p.Policy.Durability == policy.SemiSync && !p.Primary.Fresh() && mayCommit(p) != "" {
-		why += fmt.Sprintf("; there is no proxy to block client access to %s, which could still commit writes because "+
-			"%s", p.In.From, mayCommit(p))
+		why += fmt.Sprintf(". There is no proxy to block client access to %s. The old primary could still commit "+
+			"writes, because %s", p.In.From, mayCommit(p))
 	}
 	step := failover.Step{Act: failover.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
 		Reason: why}

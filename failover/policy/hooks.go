@@ -97,7 +97,7 @@ func (h *Hooks) TimeoutOf(hook Hook) time.Duration {
 func (h *Hooks) validate(bad func(key string, value any, allowed string)) {
 	bound := func(key string, d Duration) {
 		if d <= 0 || d > longestHook {
-			bad(key, d, fmt.Sprintf("more than 0s and at most %s, because a recovery waits for this hook", longestHook))
+			bad(key, d, fmt.Sprintf("more than 0s and at most %s, because a recovery waits for its hooks", longestHook))
 		}
 	}
 	bound("hooks.timeout", h.Timeout)

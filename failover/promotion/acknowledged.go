@@ -133,8 +133,8 @@ func UnknownReplicas(f *facts.Facts, read, known int) string {
 	if n == 0 || read >= known+n-requiredAcknowledgements(f)+1 {
 		return ""
 	}
-	return fmt.Sprintf("a replica that is unknown to Remora (%s) may have the only copy of some acknowledged "+
-		"transactions from primary %s", strings.Join(list, ", "), f.PrimaryAddr)
+	return fmt.Sprintf("at least one replica is unknown to Remora: %s. An unknown replica may have the only copy of "+
+		"some acknowledged transactions from primary %s", strings.Join(list, ", "), f.PrimaryAddr)
 }
 
 // requiredAcknowledgements is how many replicas have acknowledged each commit.
@@ -347,8 +347,8 @@ func (ch *Choice) awaitMore() {
 		ch.Wait = true
 		ch.Refusals = append(ch.Refusals, failover.Refusal{
 			Rule: "known_loss", Subject: i.Addr, Overridable: true,
-			Message: fmt.Sprintf("%s has just started and is missing %s that %s had when that server was last seen %s. "+
-				"Remora is waiting for %s to come back (%s left). Missing transactions: %s",
+			Message: fmt.Sprintf("%s has just started and is missing %s that %s had when last seen %s. Remora is waiting "+
+				"for %s to come back (%s left). Missing transactions: %s",
 				ch.Best.Addr(), rest.Amount(), i.Addr, ch.Ago(i.ReadAt), i.Addr, phrase.Duration(left), rest),
 			Remedy: fmt.Sprintf("start %s, or wait", i.Addr),
 		})

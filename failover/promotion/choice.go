@@ -109,8 +109,8 @@ func (ch *Choice) refuseDivergent(sources []*Candidate) {
 			if a.Counted.Compare(b.Counted) == gtid.Divergent {
 				ch.Refusals = append(ch.Refusals, failover.Refusal{
 					Rule: "divergent", Subject: a.Addr(), Overridable: true, Message: divergence(a, b),
-					Remedy: "force a failover and choose the new primary with --to. Transactions that exist only on the " +
-						"other server will be lost",
+					Remedy: "run `remora failover`, and choose the new primary with --to. Transactions that exist only on " +
+						"the other server will be lost",
 				})
 			}
 		}
@@ -140,7 +140,7 @@ func (ch *Choice) refuseNobody() {
 		case target == ch.PrimaryAddr:
 			sentence = fmt.Sprintf("%s is already the primary", target)
 		case ch.Policy.Server(target).Ignore:
-			sentence = fmt.Sprintf("%s is excluded by a rule in policy.servers", target)
+			sentence = fmt.Sprintf("%s is excluded, because a rule in `policy.servers` sets `ignore: true`", target)
 		}
 		ch.Refusals = append(ch.Refusals, failover.Refusal{Rule: "target", Subject: target, Message: sentence,
 			Remedy: "choose one of the primary's replicas"})

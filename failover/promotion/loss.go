@@ -53,7 +53,8 @@ func LostTransactions(c *failover.Case) []failover.LostPart {
 			"transaction"), i.Addr, f.Ago(i.ReadAt), c.Intent.To, facts.ClipSet(rest))
 		part := failover.LostPart{Message: sentence, IsEstimate: i.Addr == c.Intent.From}
 		if i.Addr == c.Intent.From && f.Policy.Durability == policy.SemiSync && !c.Intent.Forced {
-			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged these transactions", true
+			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged any transaction in this "+
+				"set", true
 		}
 		lost = append(lost, part)
 	}
@@ -102,7 +103,7 @@ func discardedTransactions(f *facts.Facts, to *topology.Instance) []failover.Los
 		if rest := facts.KeepOrigin(i.State.Lost,
 			from).SubtractCertain(to.State.Executed.Union(from.Executed)); !rest.Empty() {
 			lost = append(lost, failover.LostPart{Message: fmt.Sprintf(
-				"%s that %s received but no longer has, and that the new primary %s does not have either: %s",
+				"%s that %s received and later lost, and that the new primary %s does not have: %s",
 				phrase.Count(rest.Count(), "transaction"), i.Addr, to.Addr, facts.ClipSet(rest))})
 		}
 	}
@@ -135,8 +136,8 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 				in.From)}
 	case !from.Fresh():
 		return failover.LostPart{IsEstimate: true,
-			Message: fmt.Sprintf("%s was last seen %s before the %s started, so Remora does not know whether that server "+
-				"committed more writes", in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
+			Message: fmt.Sprintf("%s was last seen %s before the %s started, and may have committed more writes after "+
+				"that", in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
 	case from.ReadAt.Add(-from.State.Uptime.D()).After(in.At), !from.State.Lost.Empty(),
 		in.Code == facts.CodePrimaryLostTransactions:
 		return failover.LostPart{Message: fmt.Sprintf(

@@ -82,7 +82,7 @@ func replicasLeftOut(f *facts.Facts, in *failover.Intent) []string {
 				"to %s in the binary log of %s", an.Target, i.Addr, f.Ago(i.ReadAt), an.Source, held, in.From))
 		case src.AppliedTo != an.Source:
 			list = append(list, fmt.Sprintf("%s cannot follow %s: %s", i.Addr, an.Target,
-				facts.DescribeMissedAnchor(src.AppliedTo, in)))
+				facts.DescribeMissedAnchor(in.From, src.AppliedTo, in.Anchor.Source)))
 		}
 	}
 	return list

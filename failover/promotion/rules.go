@@ -151,7 +151,7 @@ var PromotionChecks = []PromotionCheck{
 	}},
 	{"writes", func(s *selection, x *Candidate) string {
 		if s.Tested(x.Addr()) == nil {
-			return fmt.Sprintf("Remora knows of no problem that prevents writes to %s, but it has not tested the login",
+			return fmt.Sprintf("Remora has not tested the login to %s, but knows of no problem that prevents writes",
 				x.Addr())
 		}
 		return fmt.Sprintf("Remora can log in to %s, and nothing is blocking writes", x.Addr())

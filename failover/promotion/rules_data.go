@@ -39,7 +39,8 @@ func withoutGTID(s *selection, x *Candidate) string {
 
 func severalSources(_ *selection, x *Candidate) string {
 	return phrase.When(x.St.MultiSource(),
-		"%s replicates from several sources (%s), and a promotion would remove all of these replication channels", x.Addr(), ChannelsOf(x.St))
+		"%s replicates from several sources: %s. A promotion would remove all of these replication "+
+			"channels", x.Addr(), ChannelsOf(x.St))
 }
 
 // ChannelsOf lists the sources of a replica, each with the name of its channel.
@@ -69,7 +70,8 @@ func filtered(_ *selection, x *Candidate) string {
 	if src == nil || src.Filters == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s has replication filters and may be missing data%s", x.Addr(), phrase.Colon(src.Filters))
+	return fmt.Sprintf("%s may be missing data, because it has replication "+
+		"filters%s", x.Addr(), phrase.Colon(src.Filters))
 }
 
 func delayedOnPurpose(_ *selection, x *Candidate) string {
@@ -160,7 +162,7 @@ func lagsTooMuch(s *selection, x *Candidate) string {
 	case !x.lagKnown:
 		return fmt.Sprintf("%s has not applied its entire relay log, and its lag is unknown", x.Addr())
 	case x.lag <= limit.D():
-		return fmt.Sprintf("%s must fetch %s from %s, which may take longer than %s", x.Addr(),
+		return fmt.Sprintf("%s must fetch %s from %s, which may take longer than the lag limit of %s", x.Addr(),
 			phrase.Count(x.fetch, "transaction"), x.donor.Addr(), limit)
 	default:
 		return fmt.Sprintf("%s is lagging by %s, which exceeds the limit of %s", x.Addr(), phrase.Duration(x.lag), limit)

@@ -11,13 +11,15 @@ var otherRules = []Rule{
 		Name: "alive", Overridable: true, Title: "The primary is still running",
 		Command: "remora switchover CLUSTER",
 		Meaning: "An operator requested a failover, but the primary is still running.",
-		Remedy:  "use `remora switchover CLUSTER`, or run `remora failover CLUSTER` to fail over anyway",
+		Remedy: "to change the primary safely, run `remora switchover CLUSTER`. To fail over anyway, run `remora " +
+			"failover CLUSTER`",
 	},
 	{
 		Name: "anti_flap", Overridable: true, Title: "The last failover was too recent",
 		Command: "remora ack CLUSTER",
 		Meaning: "The last failover ended within the `anti_flap` period.",
-		Remedy:  "run `remora ack CLUSTER` to allow the next automatic failover, or run `remora failover CLUSTER`",
+		Remedy: "to allow the next automatic failover, run `remora ack CLUSTER`. To fail over now, run `remora " +
+			"failover CLUSTER`",
 	},
 	{
 		Name: "clone_command", Title: "The policy has no clone command",
@@ -48,12 +50,13 @@ var otherRules = []Rule{
 		Meaning: "The best candidate has just restarted, and servers that are still down have more transactions. " +
 			"Remora waits up to lag.wait for these servers to come back. This rule also applies if the primary has lost " +
 			"transactions and a replica is unavailable.",
-		Remedy: "start these servers, or wait until they return. To accept the loss instead, run `remora failover CLUSTER`",
+		Remedy: "start the servers that are down, or wait until they return. To accept the loss instead, run `remora " +
+			"failover CLUSTER`",
 	},
 	{
 		Name: "left_behind", Title: "A proxy may still send writes to SUBJECT",
 		Meaning: "A proxy missed the last failover and may still send writes to the instance.",
-		Remedy:  "check the proxy on the node named in the message",
+		Remedy:  "wait until the proxy uses the new primary or its lease expires. If the proxy is not responding, stop it",
 	},
 	{
 		Name: "manual", Overridable: true, Title: "Automatic failover is turned off",
@@ -64,7 +67,7 @@ var otherRules = []Rule{
 	},
 	{
 		Name: "no_candidate", Title: "No server can be promoted",
-		Meaning: "No instance can be promoted. The reasons for each instance follow.",
+		Meaning: "No instance can be promoted. Remora lists the reasons for each instance.",
 		Remedy:  "fix the problems listed for one of the instances",
 	},
 	{
@@ -84,7 +87,7 @@ var otherRules = []Rule{
 			"the pause, run `remora failover CLUSTER`",
 	},
 	{
-		Name: "primary", Overridable: true, Title: "The primary is not ready for a switchover",
+		Name: "primary", Overridable: true, Title: "The primary is not ready for this operation",
 		Meaning: "A switchover requires a reachable, writable primary. With --force, the primary can be read-only, but it " +
 			"must still be reachable.",
 		Remedy: "if the primary is read-only, make it writable. If it is dead, run `remora failover CLUSTER`",

@@ -7,7 +7,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "stale", Title: "Remora cannot read SUBJECT",
 			Meaning: "Remora cannot read the current status of the instance.",
-			Remedy:  "start the server, or fix the network connection to it",
+			Remedy:  "if the server is down, start it. Otherwise, make sure that the sidecars can connect to it",
 		},
 		Check: "candidate reachable", find: unread,
 	},
@@ -67,7 +67,8 @@ var PromotionRules = []promotionRule{
 			Name: "log_bin", Title: "SUBJECT does not log the transactions that it applies",
 			Meaning: "The server does not write replicated transactions to its binary log, so other servers would not be able " +
 				"to replicate from it.",
-			Remedy: "enable log_bin and log_replica_updates (log_slave_updates) on the server",
+			Remedy: "enable log_bin and log_replica_updates in the server's option file, and restart the server. On " +
+				"MariaDB, the second setting is called log_slave_updates",
 		},
 		Check: "binary log", find: withoutLog,
 	},
@@ -91,7 +92,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "must_not", Overridable: true, Title: "The policy forbids promoting SUBJECT",
 			Meaning: "A rule in policy.servers forbids the promotion.",
-			Remedy:  "change the server's promotion rule",
+			Remedy:  "change the server's promotion rule in `policy.servers`",
 		},
 		Check: "promotion rule", find: mustNot,
 	},
@@ -116,8 +117,8 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "binlog_filters", Overridable: true, Title: "SUBJECT has binary log filters",
-			Meaning: "The server's binary log excludes some databases (binlog_do_db, binlog_ignore_db), so its replicas would " +
-				"not receive changes to those databases.",
+			Meaning: "The server uses binlog_do_db or binlog_ignore_db to exclude some databases from its binary log. " +
+				"Its replicas would not receive changes to those databases.",
 			Remedy: "remove the binary log filters from the option file, and restart the server",
 		},
 		Check: "binary log", find: logFiltered,
@@ -267,7 +268,7 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "stopped", Title: "Replication is stopped on SUBJECT",
-			Meaning: "Replication is stopped on the instance. A switchover requires it to be running.",
+			Meaning: "Replication is stopped on the instance. A switchover requires both replication threads to be running.",
 			Remedy:  "start its replication",
 		},
 		Check: "candidate replicates directly", find: replicationStopped,
@@ -294,7 +295,8 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "log_in", Title: "Remora cannot log in to SUBJECT",
 			Meaning: "The server rejects Remora's login.",
-			Remedy:  "fix the account on the server, or correct mysql.user and mysql.password on the sidecars",
+			Remedy: "if the credentials on the sidecars are wrong, correct mysql.user and mysql.password. Otherwise, " +
+				"fix the account on the server",
 		},
 		Check: "writes", phase: usability, find: refusesLogIn,
 	},
@@ -309,9 +311,9 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "replication_account", Overridable: true, Title: "The replication user cannot log in to SUBJECT",
-			Meaning: "The server rejects the replication account, so replicas could not connect to it.",
-			Remedy: "fix the account on the server, or correct mysql.replication_user and mysql.replication_password on the " +
-				"sidecars",
+			Meaning: "The server rejects the replication account, so replicas would not be able to connect to the server.",
+			Remedy: "if the credentials on the sidecars are wrong, correct mysql.replication_user and " +
+				"mysql.replication_password. Otherwise, fix the account on the server",
 		},
 		Check: "writes", phase: usability, find: refusesReplication,
 	},

@@ -19,8 +19,8 @@ func refusesUsers(s *selection, x *Candidate) string {
 // These promotion rules are about the server itself, its settings, and the policy.
 
 func unread(s *selection, x *Candidate) string {
-	return phrase.When(!x.Inst.Fresh(), "Remora cannot read the status of %s: %s (last seen %s)", x.Addr(),
-		x.Inst.Reach.Describe(), s.Ago(x.Inst.ReadAt))
+	return phrase.When(!x.Inst.Fresh(), "Remora cannot read the status of %s: %s (%s)", x.Addr(),
+		x.Inst.Reach.Describe(), s.LastSeen(x.Inst))
 }
 
 func managedElsewhere(_ *selection, x *Candidate) string {
@@ -29,7 +29,7 @@ func managedElsewhere(_ *selection, x *Candidate) string {
 
 func otherFlavor(s *selection, x *Candidate) string {
 	return phrase.When(x.Inst.Fresh() && x.St.Flavor != facts.ClusterFlavor(s.Facts),
-		"%s runs %s, but the other servers run %s and could not replicate from it",
+		"%s runs %s, but the other servers run %s and would not be able to replicate from it",
 		x.Addr(), x.St.Flavor, facts.ClusterFlavor(s.Facts))
 }
 
@@ -58,7 +58,7 @@ func DescribeDowntime(f *facts.Facts, a topology.Addr) string {
 
 func withoutLog(_ *selection, x *Candidate) string {
 	return phrase.When(x.Inst.Fresh() && (!x.St.LogBin || !x.St.LogReplicaUpdates),
-		"%s does not log replicated transactions, so other servers could not replicate from it", x.Addr())
+		"%s does not log replicated transactions, so other servers would not be able to replicate from it", x.Addr())
 }
 
 func logFiltered(s *selection, x *Candidate) string { return DescribeBinlogFilters(s.Facts, x.Inst) }
@@ -70,7 +70,8 @@ func DescribeBinlogFilters(f *facts.Facts, i *topology.Instance) string {
 	}
 	own := i.State.BinlogFilters
 	same := f.Primary != nil && f.Primary.State != nil && f.Primary.State.BinlogFilters == own // it never received them
-	return phrase.When(own != "" && !same, "%s has binary log filters (%s), so its replicas would be missing data",
+	return phrase.When(own != "" && !same, "replicas of %s would be missing data, because that server has binary log "+
+		"filters: %s",
 		i.Addr, own)
 }
 
@@ -91,14 +92,14 @@ func Crosses(from, to string) bool { return from != "" && to != "" && from != to
 
 func tooNew(s *selection, x *Candidate) string {
 	below, of := s.countLost(x, func(o *Candidate) bool { return facts.TooOld(s.Facts, o.St, x.St) })
-	return phrase.When(2*below > of, "%s runs %s, which is newer than the version on most replicas: %d of %d replicas "+
-		"could not replicate from it", x.Addr(), x.St.Version, below, of)
+	return phrase.When(2*below > of, "%s runs %s, which is newer than the version on most replicas. %d of %d "+
+		"replicas would not be able to replicate from this server", x.Addr(), x.St.Version, below, of)
 }
 
 func logsRows(s *selection, x *Candidate) string {
 	refuse, of := s.countLost(x, func(o *Candidate) bool { return facts.RefusesRows(x.St, o.St) })
-	return phrase.When(2*refuse > of, "%s uses binlog_format ROW, but %d of %d replicas use STATEMENT and could not "+
-		"replicate from it", x.Addr(), refuse, of)
+	return phrase.When(2*refuse > of, "%s uses binlog_format ROW, but %d of %d replicas use STATEMENT and would not "+
+		"be able to replicate from this server", x.Addr(), refuse, of)
 }
 
 func tooFewAcknowledge(s *selection, x *Candidate) string {

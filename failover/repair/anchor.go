@@ -45,7 +45,7 @@ func JoinAtAnchor(f *facts.Facts, i *topology.Instance) (step failover.Step, why
 				"to primary %s",
 			stands, other, f.PrimaryAddr)
 	case src != nil && src.AppliedTo != stands:
-		return failover.Step{}, facts.DescribeMissedAnchor(src.AppliedTo, in)
+		return failover.Step{}, facts.DescribeMissedAnchor(other, src.AppliedTo, stands)
 	case !f.Covers(f.Primary.State, i.State):
 		return failover.Step{}, fmt.Sprintf("the replica has transactions that primary %s does not have", f.PrimaryAddr)
 	}

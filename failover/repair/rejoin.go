@@ -18,7 +18,7 @@ import (
 // which Remora cannot identify or save.
 func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest) *failover.Refusal {
 	if holder, lost := facts.LostByPrimary(f); holder != nil {
-		return &failover.Refusal{Rule: "last_copy", Subject: i.Addr,
+		return &failover.Refusal{Rule: "last_copy", Subject: holder.Addr,
 			Message: fmt.Sprintf("primary %s has lost %s that %s still has", f.PrimaryAddr, phrase.Count(lost.Count(),
 				"transaction"),
 				holder.Addr),
@@ -34,8 +34,8 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 	case facts.HasReusedGTIDs(i.State):
 		why = "it lost transactions and then reused their GTIDs for new transactions"
 	case mayBeAheadOfItsLog(f, i, x):
-		why = "its data no longer matches its GTID position, because it did not flush every commit to disk while it " +
-			"was the primary (see sync_binlog)"
+		why = "it did not flush every commit to disk while it was the primary, so its data may no longer match its " +
+			"GTID position (see sync_binlog)"
 	case hasUnexplainedRows(f, i):
 		why = "it was the primary, and its data conflicts with new transactions although it has no errant GTIDs"
 	default:
@@ -95,7 +95,7 @@ func PlanRejoin(c *failover.Case, r failover.RejoinRequest) ([]failover.Step, *f
 		}
 	}
 	if r.Clone && CloneWouldWait(f, i) {
-		return nil, &failover.Refusal{Rule: "clone", Subject: i.Addr,
+		return nil, &failover.Refusal{Rule: "primary", Subject: f.PrimaryAddr,
 			Message: fmt.Sprintf("MySQL cannot clone primary %s while commits wait for a semi-sync replica", f.PrimaryAddr),
 			Remedy:  "start another replica. Alternatively, to allow writes without any replica, " + phrase.Clause(ReleaseForClone(f).Text)}
 	}
@@ -273,15 +273,17 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 	case i.State.ManagedBy != "":
 		return no("member", "rejoin the instance with the Group Replication or Galera "+
 			"tools", "%s is managed by %s", i.Addr,
-			i.State.ManagedBy)
+			facts.ManagedBy(i))
 	case i.State.MultiSource():
-		return no("channels", "keep only one channel, or configure the replica manually",
-			"%s replicates from several sources (%s), and Remora does not reconfigure multi-source replicas", i.Addr, promotion.ChannelsOf(i.State))
+		return no("channels", "remove all replication channels except one, or configure the replica manually",
+			"%s replicates from several sources: %s. Remora does not reconfigure multi-source "+
+				"replicas", i.Addr, promotion.ChannelsOf(i.State))
 	case facts.ActiveRejoin(f, i.Addr) != nil:
 		return no("busy", "wait for the rejoin to finish", "a rejoin of %s is already running (step: %s, started %s)", i.Addr,
 			facts.ActiveRejoin(f, i.Addr).Activity, f.Ago(facts.ActiveRejoin(f, i.Addr).Since))
 	case i.State.Flavor != f.Primary.State.Flavor:
-		return no("version", "use a server that runs the same database product", "%s runs %s, but primary %s runs %s",
+		return no("flavor", "replace the instance with a server that runs the same database product as the "+
+			"primary", "%s runs %s, but primary %s runs %s",
 			i.Addr, i.State.Flavor, f.PrimaryAddr, f.Primary.State.Flavor)
 	case !facts.IsFullyReadOnly(i.State):
 		return no("writable", "on the instance, run `SET GLOBAL read_only=1` (MariaDB) or "+
@@ -294,7 +296,7 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 	}
 	isAlive := func(x *topology.Instance) bool { return x.Reach != topology.Down } // a dead one cannot be repointed
 	if list := xslices.Filter(f.ReplicasOf(i.Addr), isAlive); (r.Discard || r.Clone) && len(list) > 0 {
-		return no("replicas", "repoint its replicas to the primary first", "%s is still the source of %s", i.Addr,
+		return no("replicas", "first repoint each listed replica to the primary", "%s is still the source of %s", i.Addr,
 			topology.JoinAddrs(facts.Addrs(list)))
 	}
 	return nil

@@ -53,7 +53,7 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 	case f.Downtime(i.Addr) != nil:
 		return promotion.DescribeDowntime(f, i.Addr)
 	case f.Manual(i.Addr).IsHold():
-		return "an operator stopped replication through Remora"
+		return "an operator used Remora to stop replication"
 	case i.State.MultiSource():
 		return "the replica has several sources, and Remora does not reconfigure multi-source replicas"
 	case NeedsRepairByHand(f, i, stops):
@@ -227,7 +227,7 @@ func whyOthersKeepItReadOnly(f *facts.Facts) string {
 			// It cannot be read now. Its last reading may still show more transactions than the primary
 			// has.
 		case !i.Fresh():
-			return fmt.Sprintf("%s might be writable, and Remora cannot check this because %s", i.Addr, i.Reach.Describe())
+			return fmt.Sprintf("%s might be writable and cannot be checked, because %s", i.Addr, i.Reach.Describe())
 		case i.State.Writable():
 			return fmt.Sprintf("%s accepts writes", i.Addr)
 		}

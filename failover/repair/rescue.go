@@ -121,14 +121,17 @@ func ObsoleteRescues(c *failover.Case) (files []string) {
 
 // DescribeSavedTransactions says whether the extra transactions of an instance are saved.
 func DescribeSavedTransactions(f *facts.Facts, i *topology.Instance, set gtid.Set) string {
-	s := savingsOf(f, i.Addr, set)
+	s, subject := savingsOf(f, i.Addr, set), "these transactions are "
+	if set.Count() == 1 {
+		subject = "this transaction is "
+	}
 	switch {
 	case s.untried.Empty():
-		return "they are " + s.String()
+		return subject + s.String()
 	case len(s.files) > 0:
 		return fmt.Sprintf("transactions %s are %s; the others are %s", facts.ClipSet(s.untried), whyUnsaved(f, i), s)
 	default:
-		return "they are " + whyUnsaved(f, i)
+		return subject + whyUnsaved(f, i)
 	}
 }
 

@@ -150,7 +150,8 @@ func sourceAdjustment(f *facts.Facts) (*failover.SemiSyncPlan, string) {
 			readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.SourceEnabled && !wasForced(f):
 		return facts.SourceSemiSync(f, want), fmt.Sprintf(
-			"semi-sync is off on primary %s; Remora is enabling it because `semi_sync.blocked` is set to `wait` (%s)",
+			"semi-sync is off on primary %s. Remora is enabling semi-sync, because `semi_sync.blocked` is set to `wait`. "+
+				"Currently, %s",
 			f.PrimaryAddr, readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade:
 		return nil, ""
@@ -250,12 +251,13 @@ func BlockedResolution(f *facts.Facts) string {
 			phrase.When(f.Primary.State.Flavor == "mysql",
 				". Do not shut down the primary: during a shutdown, it would report the waiting commits as successful")
 	case facts.RefuseInactive(f) != nil:
-		return "writes are blocked until replicas return; " + facts.RefuseInactive(f).Message
+		return "writes are blocked until replicas return. Remora will not degrade semi-sync, because " +
+			facts.RefuseInactive(f).Message
 	case rest > 0:
-		return fmt.Sprintf("Remora will lower the semi-sync wait count in %s, because `semi_sync.blocked` is set to "+
-			"`degrade`", phrase.Duration(rest))
+		return fmt.Sprintf("in %s, Remora will stop waiting for the missing replicas, because `semi_sync.blocked` is set "+
+			"to `degrade`", phrase.Duration(rest))
 	default:
-		return "Remora is lowering the semi-sync wait count, because `semi_sync.blocked` is set to `degrade`"
+		return "Remora is about to stop waiting for the missing replicas, because `semi_sync.blocked` is set to `degrade`"
 	}
 }
 
@@ -269,7 +271,7 @@ func WhyNoAcknowledgements(f *facts.Facts, r *topology.Instance) string {
 	if unmet := plan.Unmet(r.State); unmet != "" && facts.Delayed(r.State) {
 		return fmt.Sprintf(
 			"replica %s does not match the policy: %s. If this delayed replica is the only one to acknowledge a "+
-				"transaction, a failover must wait for that transaction",
+				"transaction, a failover must wait until the replication delay has passed",
 			r.Addr, unmet)
 	} else if unmet != "" {
 		return fmt.Sprintf("replica %s does not match the policy: %s", r.Addr, unmet)

@@ -31,14 +31,14 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 		case i.State.ManagedBy != "":
 			return refuse(i.Addr, "manage this cluster with the Group Replication or Galera tools instead of "+
 				"Remora", "%s is managed by %s",
-				i.Addr, i.State.ManagedBy)
+				i.Addr, facts.ManagedBy(i))
 		case i.State.Writable():
 			writable = append(writable, i.Addr)
 		}
 	}
 	switch {
 	case len(f.Members()) == 0:
-		return refuse("", "name the instances", "cluster %s has no instances", f.Snapshot.Cluster)
+		return refuse("", "add the address of an instance to the cluster's `seeds`", "cluster %s has no instances", f.Snapshot.Cluster)
 	case len(writable) == 0 && len(down) == 1 && wasRoutedTo(f, down[0]):
 		return RouteTo(c, down[0]), nil
 	case len(writable) == 0:
@@ -52,8 +52,9 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 	primary := writable[0]
 	if f.Snapshot.State(primary).IsReplica() && !facts.ReplicatesFromOutside(f, primary) {
 		return refuse(primary,
-			"if the source is the primary, make it the only writable instance. If the source is missing from this cluster, "+
-				"add it. If it belongs to another cluster, add a rule with `ignore: true` for it to policy.servers",
+			"if the source is the primary, make it the only writable instance. If the source is missing from this "+
+				"cluster, add it to the cluster's seeds. If the source belongs to another cluster, exclude it: add a rule "+
+				"with `ignore: true` to policy.servers",
 			"%s is writable, but it replicates from %s", primary, f.Snapshot.SourceOf(primary))
 	}
 	testimony := 0
@@ -70,7 +71,7 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 	}
 	if len(down) > 0 && testimony == 0 {
 		return refuse(primary, "start each unreachable instance, or remove it from the cluster",
-			"%s is writable, but Remora cannot reach %s, and no replica confirms that %s is the primary", primary,
+			"%s is writable, but Remora cannot reach %s, so no replica confirms that %s is the primary", primary,
 			topology.JoinAddrs(down), primary)
 	}
 	return RouteTo(c, primary), nil

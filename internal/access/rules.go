@@ -88,7 +88,7 @@ func (r *rules) clientConfig(addr string, out *verified) *tls.Config {
 			}
 			if host, _, _ := net.SplitHostPort(addr); len(r.Members) == 0 && !hasName(s.PeerCertificates[0], host) {
 				return fmt.Errorf("expected a certificate for %s, but got one for %s", host,
-					strings.Join(namesIn(s.PeerCertificates[0]), ", "))
+					cmp.Or(strings.Join(namesIn(s.PeerCertificates[0]), ", "), "no host name"))
 			}
 			if want := r.memberAt(addr); want != "" && want != out.node {
 				return fmt.Errorf("%s is configured as the address of node %s, but the server at %s presented the certificate "+
@@ -198,7 +198,8 @@ func (r *rules) nodeOf(cert *x509.Certificate) (string, error) {
 				cert.Subject.CommonName, strings.Join(found, ", "))
 		}
 	}
-	names := cmp.Or(strings.Join(namesIn(cert), ", "), "no host name; add a subject alternative name, such as DNS:"+r.Node)
+	names := cmp.Or(strings.Join(namesIn(cert), ", "),
+		"no host name. Add the name of its node as a subject alternative name")
 	return "", fmt.Errorf("the certificate for %q does not match any known node; it lists %s",
 		cert.Subject.CommonName, names)
 }

@@ -79,7 +79,7 @@ func Read(name string) ([]byte, error) {
 	}
 	defer f.Close()
 	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() > maxSize {
-		return nil, cmp.Or(err, fmt.Errorf("%s is not a regular file, or is too large", name))
+		return nil, cmp.Or(err, fmt.Errorf("%s is not a regular file, or is larger than 256 MiB", name))
 	}
 	return io.ReadAll(io.LimitReader(f, maxSize))
 }

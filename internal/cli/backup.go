@@ -94,14 +94,14 @@ func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state
 			source))
 	}
 	if running := node.RunningVoters(ctx, state); len(running) > 0 {
-		return exitWith(exitRefused, fmt.Errorf("cannot %s: a sidecar is still running on %s; stop the sidecar on "+
-			"every voter first", what,
+		return exitWith(exitRefused, fmt.Errorf("cannot %s: Remora is still running on %s; stop the sidecar on every "+
+			"voter first", what,
 			phrase.List(running)))
 	}
 	if !yes {
 		events, _ := state.Events.After(0)
 		a.showOnStderr(func(p *page) {
-			p.say(0, plain, "The ledger contains %s and lists these voters: %s.",
+			p.say(0, plain, "The ledger contains %s. Voters: %s.",
 				phrase.Plural(len(state.Specs.Clusters), "cluster",
 					"clusters"), phrase.List(state.Voters()))
 			if n := len(events); n > 0 {

@@ -125,8 +125,8 @@ func (a *app) fileAndFleet(ctx context.Context, f *fleet, args []string) (map[st
 func modeWarnings(current, file map[string]policy.Cluster) (list []string) {
 	for _, name := range slices.Sorted(maps.Keys(file)) {
 		if now, ok := current[name]; ok && now.Mode != file[name].Mode {
-			list = append(list, fmt.Sprintf("ignored the mode in the file: cluster %s stays in %s mode. To change the "+
-				"mode, run `remora manage` or `remora release`",
+			list = append(list, fmt.Sprintf("the file has a different mode, but cluster %s stays in %s mode. To change "+
+				"the mode, run `remora manage` or `remora release`",
 				name, now.Mode))
 		}
 	}
@@ -198,7 +198,8 @@ changes. This command works only on voters; run it on each one. On an agent, sen
 					p.say(0, plain, "Changed: %s.", strings.Join(reply.Applied, ", "))
 				}
 				if len(reply.NeedsRestart) > 0 {
-					p.say(0, warn, "Restart the sidecar to apply the changes to %s.", strings.Join(reply.NeedsRestart, ", "))
+					p.say(0, warn, "The changes to %s take effect only after you restart the "+
+						"sidecar.", strings.Join(reply.NeedsRestart, ", "))
 				}
 				if len(reply.Clusters) > 0 {
 					p.say(0, warn, "The clusters in the file differ from the fleet's configuration; see `remora config "+
@@ -281,7 +282,7 @@ custom policy, define the cluster in a file and run ` + "`remora config apply`" 
 	fl.IntVar(&spec.Hostgroups.Reader, "reader-hostgroup", 0, "`ID` of the reader hostgroup in ProxySQL")
 	fl.StringVar(&spec.Account, "account", "", "use the account `NAME` from mysql.accounts")
 	fl.StringVar(&like, "like", "", "copy the policy and the account from an existing `CLUSTER`")
-	fl.BoolVar(&observe, "observe", false, "only monitor the cluster until you run remora manage")
+	fl.BoolVar(&observe, "observe", false, "only monitor the cluster until you run 'remora manage'")
 	fl.BoolVar(&r.DryRun, "dry-run", false, "check whether the cluster can be added, without adding it")
 	_ = c.MarkFlagRequired("seed") // the flag exists
 	c.MarkFlagsRequiredTogether("writer-hostgroup", "reader-hostgroup")

@@ -248,8 +248,8 @@ func (a *app) askForNodes(ctx context.Context, o *initOptions, given func(string
 
 func (o *initOptions) nextSteps(nodes []config.Node) []initStep {
 	self := topology.Addr(nodes[0].API).Host()
-	join := []string{fmt.Sprintf("ssh %s sudo remora init export%s | sudo remora init join", self,
-		phrase.When(o.Dir != configDir, " --dir %s", o.Dir)), startServices}
+	join := append([]string{fmt.Sprintf("ssh %s sudo remora init export%s | sudo remora init join%[2]s", self,
+		phrase.When(o.Dir != configDir, " --dir %s", o.Dir))}, o.startStep().Commands...)
 	others := initStep{"Install Remora on every other host with a ProxySQL, and run these commands there. Remora " +
 		"cannot fence a ProxySQL that has no sidecar.", join}
 	if len(nodes) > 1 {

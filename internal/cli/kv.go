@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 func (a *app) kvCommand() *cobra.Command {
@@ -39,7 +40,12 @@ func (a *app) kv(ctx context.Context, f *fleet, args []string, submit bool) erro
 		if err != nil {
 			return err
 		}
-		clusters = clusterNames(&s)
+		// Nothing is published for a cluster in observe mode. That is an error only if all are.
+		managed := s
+		managed.Clusters = xslices.Filter(s.Clusters, func(c api.ClusterStatus) bool { return !c.Observed })
+		if clusters = clusterNames(&managed); len(clusters) == 0 {
+			clusters = clusterNames(&s)
+		}
 	}
 	list := []api.KVReply{}
 	for _, cluster := range clusters {

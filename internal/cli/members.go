@@ -40,7 +40,7 @@ func (a *app) nodeCommand() *cobra.Command {
 		}),
 	}
 	fenced := &cobra.Command{
-		Use: "confirm-fenced NODE", Short: "Confirm that ProxySQL is stopped on a node whose sidecar is not reporting",
+		Use: "confirm-fenced NODE", Short: "Confirm that ProxySQL is stopped on a node that is not reporting",
 		Long: `Tells Remora that you have stopped ProxySQL on NODE. Remora cannot verify this. Before you run
 this command, stop that ProxySQL or power off its host. Warning: if ProxySQL is still running,
 clients may write to both the old and the new primary.
@@ -178,7 +178,7 @@ a failover.`, Args: takes("NODE"),
 			if err := f.askOnce(what, "see `remora node list`").RemoveNode(ctx, name, r); err != nil {
 				return err
 			}
-			return a.done("Removed %s from the fleet. Stop the sidecar on that node.", name)
+			return a.done("Removed %s from the fleet. If the sidecar on that node is still running, stop it.", name)
 		}),
 	}
 	c.Flags().BoolVar(&r.Force, "force", false, "remove a node that is not reporting; use only if its ProxySQL is "+
@@ -222,7 +222,7 @@ func (a *app) prepareRemoval(ctx context.Context, f *fleet, name string, force b
 func (a *app) resetCommand() *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
-		Use: "reset", Short: "Reset a stopped node's Raft log so that the node can rejoin the fleet",
+		Use: "reset", Short: "Reset a stopped node so that it can join the fleet again",
 		Long: `Moves this host's Raft log to a subdirectory of data_dir. At its next start, the sidecar joins
 the fleet as a new member. Use this command after the node was removed, after you ran
 ` + "`remora fleet recover`" + ` on another node, or if this node's Raft log is damaged. The rest of the
@@ -230,8 +230,8 @@ fleet must be running and have a leader.`, Args: takes(),
 		RunE: func(*cobra.Command, []string) error {
 			return a.onStoppedNode(func(cfg *config.Config, node *sidecar.StoppedNode) error {
 				if !yes {
-					if err := a.confirm("reset "+cfg.Node, fmt.Sprintf("%s will lose its vote and its copy of the ledger until it "+
-						"has joined again. Continue? [y/N] ", cfg.Node), "y", "yes"); err != nil {
+					if err := a.confirm("reset "+cfg.Node, fmt.Sprintf("%s will lose its vote and its copy of the ledger "+
+						"until it joins the fleet again. Continue? [y/N] ", cfg.Node), "y", "yes"); err != nil {
 						return err
 					}
 				}

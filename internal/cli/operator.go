@@ -22,8 +22,8 @@ import (
 func (a *app) confirm(what, question string, answers ...string) error {
 	refusal := what + ": not confirmed, nothing was changed"
 	if !a.interactive {
-		return exitWith(exitRefused, errors.New(refusal+"\ncannot ask for confirmation in non-interactive mode; add --yes "+
-			"to continue"))
+		return exitWith(exitRefused, errors.New(refusal+"\ncannot ask for confirmation "+
+			map[bool]string{true: "with --json", false: "in non-interactive mode"}[a.flags.json]+"; add --yes to continue"))
 	}
 	_, _ = io.WriteString(a.err, question) // without the question nobody types the answer
 	line, _ := bufio.NewReader(a.in).ReadString('\n')
@@ -43,9 +43,10 @@ func (a *app) ackCommand() *cobra.Command {
 	var comment string
 	c := &cobra.Command{
 		Use: "ack CLUSTER [ID]", Short: "Acknowledge past failovers to allow automatic failover again",
-		Long: `Acknowledges failover ID, or all of the cluster's past failovers if you omit ID. After a
-failover, automatic failovers are blocked for the time in policy.anti_flap (default: 10m). This
-command lifts that block and removes the warning about lost transactions.
+		Long: `Acknowledges the failover with the given ID. Without ID, the command acknowledges all of the
+cluster's past failovers. After a failover, automatic failovers are blocked for the time in
+policy.anti_flap (default: 10m). This command lifts that block and removes the warning about
+lost transactions.
 
 Warning: if the current primary is dead, this command starts a failover immediately.`, Args: takes("CLUSTER", "[ID]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {

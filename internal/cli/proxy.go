@@ -206,11 +206,11 @@ func leadersObjection(s *api.Status, o *topology.Override) string {
 		c.Recovery == nil:
 		return "" // the operator has promoted a server, and the leader will adopt it
 	case slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Name == o.Node && n.Leased }):
-		return fmt.Sprintf("the leader %s controls this proxy and would revert the change; check `remora status`, and "+
-			"use `remora failover` to replace the primary or `remora release` to stop managing the cluster", s.Leader)
+		return fmt.Sprintf("the leader %s controls this proxy and would revert the change; check `remora status`. To "+
+			"replace the primary, run `remora failover`. To stop managing the cluster, run `remora release`", s.Leader)
 	case o.Mode == topology.Open && c.Primary != o.Primary:
-		return fmt.Sprintf("the leader %s routes writes to %s, not to the server that you "+
-			"specified", s.Leader, orNobody(c.Primary))
+		return fmt.Sprintf("the server that you specified is not the primary, according to the leader %s (current "+
+			"primary: %s)", s.Leader, orNobody(c.Primary))
 	case o.Mode != topology.Fenced && !c.Observed && c.Paused == nil:
 		return fmt.Sprintf("the leader %s can still start a failover, and would not be able to fence this proxy; start "+
 			"the sidecar on this host, or first run `remora pause %s`", s.Leader, c.Name)

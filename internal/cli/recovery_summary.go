@@ -58,8 +58,8 @@ func oldPrimaryWords(i *api.InstanceStatus, c *api.ClusterStatus) string {
 	}
 	switch {
 	case i.Reach == topology.Down:
-		return fmt.Sprintf("%s is down. After you start it, Remora makes it a replica again if it has no errant "+
-			"transactions and the policy allows rejoins.", i.Addr)
+		return fmt.Sprintf("%s is down. After you start it, Remora makes the instance a replica again, unless the "+
+			"instance has errant transactions or the policy does not allow rejoins.", i.Addr)
 	case i.Reach == topology.Up && i.Source != "":
 		return fmt.Sprintf("%s is a replica of %s.", i.Addr, i.Source)
 	default:

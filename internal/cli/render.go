@@ -82,7 +82,7 @@ func (a *app) render(c *cobra.Command, f *renderFlags) error {
 	if f.permissions != "" {
 		mode, err := strconv.ParseUint(f.permissions, 8, 32)
 		if err != nil {
-			return fmt.Errorf("--permissions %q: use octal digits such as 0640", f.permissions)
+			return fmt.Errorf("--permissions %q is not a valid file mode: use octal digits such as 0640", f.permissions)
 		}
 		f.cfg.Permissions = fs.FileMode(mode)
 	}

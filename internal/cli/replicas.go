@@ -39,10 +39,11 @@ func locate(ctx context.Context, f *fleet, names ...string) (list []located, _ e
 			return nil, fmt.Errorf("instance %q is not in any cluster\n"+
 				"use an address shown by `remora status`", name)
 		case len(found) > 1:
-			return nil, fmt.Errorf("the alias %q is ambiguous: it matches both %s and "+
-				"%s", name, found[0].Addr, found[1].Addr)
+			return nil, fmt.Errorf("the alias %q is ambiguous: it matches both %s and %s; use the instance's address "+
+				"instead", name, found[0].Addr, found[1].Addr)
 		case len(list) > 0 && list[0].cluster != found[0].cluster:
-			return nil, exitWith(exitRefused, fmt.Errorf("%s is in cluster %s, but %s is in cluster %s", list[0].Addr,
+			return nil, exitWith(exitRefused, fmt.Errorf("%s is in cluster %s, but %s is in cluster %s; choose a source "+
+				"in the same cluster as the replica", list[0].Addr,
 				list[0].cluster.Name, found[0].Addr, found[0].cluster.Name))
 		}
 		list = append(list, found[0])
@@ -204,7 +205,7 @@ func viewMoves(p *page, cluster string, plan api.MoveReply, isDryRun bool) {
 	what := xslices.Join(plan.Moves, ", ", failover.Move.String)
 	switch {
 	case len(plan.Plan) == 0:
-		p.row(0, cell{cluster + ":", bold}, "no changes are needed to", what)
+		p.row(0, cell{cluster + ":", bold}, "no changes are needed; this is already in effect:", what)
 	case isDryRun:
 		p.row(0, cell{cluster + ":", bold}, "it is possible to", what+". Nothing was changed.")
 	default:

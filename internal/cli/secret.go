@@ -75,7 +75,8 @@ func authorities(cfg clientConfig) ([]byte, error) {
 	case cfg.TLS.CA != "":
 		return os.ReadFile(cfg.TLS.CA)
 	case cfg.Secret == config.Secret{}:
-		return nil, errors.New("the API does not use HTTPS, because the configuration has no secret and no certificates")
+		return nil, errors.New("there is no CA certificate: the configuration has no secret and no certificates, so " +
+			"the API does not use HTTPS")
 	}
 	secret, err := cfg.Secret.Read()
 	if err != nil {

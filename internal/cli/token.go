@@ -155,7 +155,8 @@ func parseExpiry(text string, now time.Time, zone *time.Location) (time.Time, er
 	}
 	switch {
 	case err != nil:
-		return time.Time{}, fmt.Errorf("%q: use a duration such as 30d or 12h, or a date such as 2027-12-31", text)
+		return time.Time{}, fmt.Errorf("invalid value %q; use a duration such as 30d or 12h, or a date such as "+
+			"2027-12-31", text)
 	case !at.After(now):
 		return time.Time{}, errors.New(text + " is not in the future")
 	}

@@ -20,8 +20,8 @@ func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxy
 	failed := func(l sidecar.LoginCheck) bool { return l.Error != "" }
 	switch {
 	case slices.ContainsFunc(logIns, isRefused):
-		p.row(0, cell{"Failed:", bad}, file+" is valid, but some instances reject Remora's login, or the login will "+
-			"fail after they restart. See Logins below.")
+		p.row(0, cell{"Failed:", bad}, file+" is valid, but some instances reject Remora's login, or will reject it "+
+			"after their next restart. See Logins below.")
 	case proxyError != "", slices.ContainsFunc(logIns, failed):
 		p.row(0, cell{"Incomplete:", warn}, file+" is valid, but not everything could be checked.")
 	default:
@@ -91,8 +91,8 @@ func viewConfig(p *page, c *config.Config) {
 // configWarnings returns warnings about settings that are valid, but probably mistakes.
 func configWarnings(c *config.Config) (list []string) {
 	if n := len(c.Nodes); n > 0 && n%2 == 0 && len(c.Join) == 0 {
-		list = append(list, fmt.Sprintf("With %d sidecars, the fleet loses its majority if more than %d fail. A fleet "+
-			"of %d tolerates the same number of failures. Add a witness on another host.", n, n/2-1, n-1))
+		list = append(list, fmt.Sprintf("With %d sidecars, the number of node failures that the fleet tolerates is %d. "+
+			"A fleet of %d tolerates the same number. Add a witness on another host.", n, n/2-1, n-1))
 	}
 	if len(c.Clusters) == 0 && len(c.Join) == 0 {
 		list = append(list, "The file does not define any clusters, so a new fleet starts empty. To add a cluster, use "+
@@ -212,7 +212,7 @@ func publicKeys(c *config.MySQL) string {
 	case c.PublicKeys != "":
 		return "sends the password only to instances whose public key is in " + c.PublicKeys
 	case c.TLS.Mode == "verify":
-		return "sends the password to instances with a valid certificate"
+		return "sends the password only to instances with a valid certificate"
 	}
 	return "caching_sha2_password logins work only while the server has the password cached (see mysql.public_keys)"
 }

@@ -135,9 +135,9 @@ func planWords(in *failover.Intent, plan []failover.Stage) string {
 		text := s.String()
 		switch s.Act {
 		case failover.CloseProxies:
-			text = cmp.Or(map[topology.Mode]string{topology.Paused: "hold writes"}[s.Mode], "block writes in the proxies")
+			text = cmp.Or(map[topology.Mode]string{topology.Paused: "pause writes"}[s.Mode], "block writes in the proxies")
 		case failover.HoldWrites:
-			text = "hold writes"
+			text = "pause writes"
 		case failover.SetReadOnly:
 			text = fmt.Sprintf("set %s read-only", s.Target)
 		case failover.StopReceiving:

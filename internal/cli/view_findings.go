@@ -68,8 +68,8 @@ func viewRefusals(p *page, in int, list []failover.Refusal) {
 		hasRemedy[r.Subject] = true
 	}
 	if len(list) > 0 && !slices.ContainsFunc(list, func(r failover.Refusal) bool { return !r.Overridable }) {
-		p.say(in, dim, "To override these checks, run `remora switchover --force`. If the primary has failed, run "+
-			"`remora failover`, which can lose transactions.")
+		p.say(in, dim, "To override these checks, run `remora switchover CLUSTER --force`. If the primary has failed, "+
+			"run `remora failover CLUSTER`, which can lose transactions.")
 	}
 }
 
@@ -88,7 +88,8 @@ func viewTopology(p *page, t *api.TopologyReply) {
 	for _, line := range t.Lines {
 		p.say(0, plain, "%s", line)
 	}
-	p.say(0, dim, "[lag, state, version, rw or ro, binlog_format, >> if log_replica_updates is on, GTID, semi-sync]")
+	p.say(0, dim, "Legend: [lag, state, version, rw or ro, binlog_format, >> if log_replica_updates is on, GTID, "+
+		"semi-sync]")
 	for _, x := range t.Snapshot.Proxies {
 		p.say(0, plain, "ProxySQL of %s: writes %s", x.Node, joined(" to ", modeCell(x.Mode).text, string(x.Writer)))
 	}

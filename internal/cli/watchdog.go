@@ -53,8 +53,8 @@ func (a *app) configureWatchdog(cfg *proxy.WatchdogConfig, given func(option str
 		cfg.Confirmer, err = sidecar.NewConfirmer(&file)
 	}
 	if err != nil {
-		log.Error("cannot read the configuration, so the watchdog will block writes whenever the sidecar is "+
-			"down", "error", err)
+		log.Error("cannot read the configuration", "error", err,
+			"effect", "the watchdog will block writes whenever the sidecar is down")
 	}
 	return nil
 }

@@ -34,7 +34,8 @@ func advice(err error) string {
 			"data from the other nodes. Reset only one node at a time"},
 		{syscall.ENOSPC, "free some space on the file system"},
 		{syscall.EDQUOT, "raise the disk quota or free some space"},
-		{syscall.EROFS, "make the file system writable; check the kernel log to see why the file system is read-only"},
+		{syscall.EROFS, "check the kernel log to see why the file system is read-only, and then make the file system " +
+			"writable"},
 		{syscall.EIO, "check the disk; the kernel log has the details"},
 		{syscall.EMFILE, "raise the open files limit (LimitNOFILE in the systemd unit)"},
 		{fs.ErrPermission, "make Remora's user the owner of the file and its directory"},

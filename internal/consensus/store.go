@@ -177,14 +177,17 @@ func claim(dir string, fresh identity) (id string, err error) {
 	}
 	var stored identity
 	if err := json.Unmarshal(data, &stored); err != nil || stored.ID == "" {
-		return "", fmt.Errorf("cannot read %s: %w, or the file is damaged; check that data_dir names the right "+
-			"directory. If it does, empty the directory to join the fleet again", path,
+		return "", fmt.Errorf("cannot read %s: %w, or the file is damaged. Check that data_dir names the right "+
+			"directory. If data_dir is correct, empty the directory so that this node can join the fleet again", path,
 			ErrForeignDir)
 	}
-	if stored.Version != 1 || stored.Node != fresh.Node {
-		return "", fmt.Errorf("cannot open %s: %w: it belongs to node %q (format %d), but this is node "+
-			"%q", dir, ErrForeignDir,
-			stored.Node, stored.Version, fresh.Node)
+	if stored.Version != 1 {
+		return "", fmt.Errorf("cannot open %s: the directory has format %d, which this version of Remora cannot read; "+
+			"upgrade Remora on this node", dir, stored.Version)
+	}
+	if stored.Node != fresh.Node {
+		return "", fmt.Errorf("cannot open %s: %w: it belongs to node %q, but this is node %q; correct data_dir or the "+
+			"node name", dir, ErrForeignDir, stored.Node, fresh.Node)
 	}
 	if _, err := os.Stat(filepath.Join(dir, logFile)); errors.Is(err, fs.ErrNotExist) {
 		return fresh.ID, writeIdentity(dir, fresh)
@@ -201,7 +204,8 @@ func claimEmpty(dir string, id identity) error {
 	}
 	for _, e := range entries {
 		if e.Name() != identityFile+".new" && e.Name() != "lost+found" {
-			return fmt.Errorf("cannot initialize %s: %w: it has no %s file but already contains %s", dir, ErrForeignDir,
+			return fmt.Errorf("cannot initialize %s: %w: the directory has no %s file but already contains %s; check "+
+				"that data_dir names the right directory", dir, ErrForeignDir,
 				identityFile, e.Name())
 		}
 	}

@@ -38,7 +38,8 @@ var accountChecks = []Check{
 		Name:    "replication_account",
 		Meaning: "The replication account is not configured, has the wrong password, or is missing a privilege.",
 		Why:     "After a failover, servers use this account to replicate from the new primary.",
-		Remedy:  "Fix the account on the server, or correct mysql.replication_user and mysql.replication_password.",
+		Remedy: "If the account does not exist or is missing a privilege, create the account or grant the privilege. " +
+			"Otherwise correct mysql.replication_user and mysql.replication_password.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if c.Want.ReplicationUser == "" && s.Addr == c.Writer {
 				add(diagnostics.Error, "Set mysql.replication_user and mysql.replication_password in Remora's configuration.",
@@ -46,8 +47,8 @@ var accountChecks = []Check{
 			}
 			if s.ReplicationRefused != "" {
 				add(diagnostics.Error,
-					"Correct mysql.replication_password in Remora's configuration, or fix the account on the primary. See "+
-						"docs/how-to/security.md#change-a-password.",
+					"If mysql.replication_password is wrong, correct it in Remora's configuration. Otherwise fix the account "+
+						"on the primary. See docs/how-to/security.md#change-a-password.",
 					"replicas would not be able to connect to a new primary, because the current primary rejects the "+
 						"replication account: %s",
 					s.ReplicationRefused)
@@ -140,7 +141,7 @@ var accountChecks = []Check{
 				}
 				if end := s.CertificateUntil; !end.IsZero() && s.Cipher != "" && end.Sub(f.TakenAt) < certificateSoon {
 					add(diagnostics.Warning, "This statement only reloads the certificate files, so replace the files before "+
-						"you run it.", "the server's TLS certificate expires on %s",
+						"you run it.", "the server's TLS certificate is valid only until %s",
 						end.UTC().Format(time.DateOnly)).run(diagnostics.ReloadTLS, diagnostics.OnServer, s.reloadTLS())
 				}
 			})(f, found)
@@ -202,11 +203,13 @@ func (h *hit) grant(c *Cluster, s *Server, use Use) {
 // a promotion removes these settings.
 func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 	want, advice := c.Want, "In Remora's configuration, set `mysql.replication_tls` to `on`"
-	if ch.Files.CA != "" && ch.Verifies {
+	if ch.Verifies && (ch.Files.CA != "" || !s.mariadb()) {
 		advice = "In Remora's configuration, set `mysql.replication_tls` to `verify`"
 	}
 	if ch.Files != (ChannelFiles{}) {
 		advice += " and `mysql.replication_tls_files` to `" + ch.Files.String() + "`"
+	} else if want.Files != ch.Files {
+		advice += ", and remove `mysql.replication_tls_files`"
 	}
 	advice += "."
 	switch {
@@ -222,8 +225,8 @@ func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 			of(ch.Name))
 	case ch.TLS && ch.Files != want.Files:
 		add(diagnostics.Warning, advice,
-			"%sthis server replicates with the TLS files %s, but an old primary would rejoin with %s "+
-				"(mysql.replication_tls_files)", of(ch.Name),
+			"%sthis server replicates with the TLS files %s, but an old primary would rejoin with %s, the value of "+
+				"mysql.replication_tls_files", of(ch.Name),
 			ch.Files, want.Files)
 	case ch.TLS && want.Verify && !ch.Verifies:
 		add(diagnostics.Warning, "", "%sthis server does not verify its source's certificate, but "+

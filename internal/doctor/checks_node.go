@@ -47,7 +47,8 @@ var nodeChecks = []Check{
 				if n.Error == "" && f.Leader != "" && n.Raft.Leader != f.Leader {
 					found.at("", n.Name)(diagnostics.Warning,
 						"Run `remora doctor` again. If the problem persists, check this sidecar's network.",
-						"this sidecar reports the leader as %s, but %s reports %s", orWord(n.Raft.Leader), f.Node, f.Leader)
+						"this sidecar reports the leader as %s, but %s reports the leader as "+
+							"%s", orWord(n.Raft.Leader), f.Node, f.Leader)
 				}
 			}
 		},
@@ -168,7 +169,8 @@ var nodeChecks = []Check{
 	},
 	{
 		Name: "node_settings", Meaning: "The sidecars have different configurations.",
-		Why:    "Remora uses the leader's configuration, so its behavior can change when another sidecar becomes the leader.",
+		Why: "Remora uses the leader's configuration, so Remora can behave differently when another sidecar becomes " +
+			"the leader.",
 		Remedy: alignSettings,
 		look: nodes(func(f *Facts, n *Node, add adder) {
 			first := f.answered()
@@ -218,7 +220,8 @@ var storeChecks = []Check{
 			switch {
 			case s.Denied:
 				add(diagnostics.Error,
-					"Give the sidecar's token a key_prefix rule with write access. See docs/how-to/consul.md.", "%s",
+					"In Consul, add a key_prefix rule with write access to the ACL policy of the sidecar's token. See "+
+						"docs/how-to/consul.md.", "%s",
 					s.Error)
 			case s.Error != "":
 				add(diagnostics.Unknown, "Check the Consul agent and the network connection to it.", "%s", s.Error)
@@ -234,7 +237,7 @@ var storeChecks = []Check{
 				if have := s.Epochs[c.Name]; c.Epoch > 0 && have > c.Epoch {
 					add(diagnostics.Error,
 						"If another Remora installation uses the same keys, give each installation its own prefix. Otherwise "+
-							"delete the cluster's keys and run `remora kv submit`.",
+							"delete the cluster's keys from Consul, and run `remora kv submit`.",
 						"Consul has epoch %d for cluster %s, but the sidecars are at epoch %d", have, c.Name, c.Epoch)
 				}
 			}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -61,8 +62,8 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_login", Meaning: "ProxySQL rejects Remora's password on new connections.",
-		Why: "An existing connection keeps working. If the sidecar or ProxySQL restarts, Remora cannot configure this " +
-			"proxy, and the proxy's clients cannot write.",
+		Why: "Remora's existing connection keeps working. However, after the sidecar or ProxySQL restarts, Remora " +
+			"cannot configure this proxy, and the proxy's clients cannot write.",
 		Remedy: "Correct proxysql.password, and run `remora config reload`.",
 		look: func(f *Facts, found *hits) {
 			for _, n := range f.Nodes {
@@ -101,7 +102,8 @@ var proxyChecks = []Check{
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			isManaged := slices.ContainsFunc(f.Clusters, func(c Cluster) bool { return !c.Observed })
 			if isManaged && p.Peers > 0 && number(p.Runtime[varSync]) > 0 {
-				add(diagnostics.Error, "", "", "proxysql_servers has %d rows, and %s is %s", p.Peers, varSync, p.Runtime[varSync]).
+				add(diagnostics.Error, "", "", "proxysql_servers has %s, and %s is %s", phrase.Count(p.Peers, "row"),
+					varSync, p.Runtime[varSync]).
 					onProxy(n.Name, diagnostics.Setting{Name: varSync, Value: "0"})
 			}
 		}),
@@ -128,7 +130,8 @@ var proxyChecks = []Check{
 		Meaning: "mysql-connect_timeout_server_max is below 20 s, or below switchover.timeout plus 5 s.",
 		Why: "This variable limits how long ProxySQL queues statements during a failover or switchover. After that time, " +
 			"clients get an error.",
-		Remedy: "Increase the variable that the finding names.",
+		Remedy: "Increase mysql-connect_timeout_server_max to 20 s or to switchover.timeout plus 5 s, whichever is " +
+			"longer. The variable is in milliseconds.",
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			least := holdLeast
 			for _, c := range f.Clusters {
@@ -194,8 +197,8 @@ var proxyChecks = []Check{
 				}
 				if len(names) > 0 {
 					add(diagnostics.Hint, c.Name, "See docs/explanation/applications.md.",
-						"some sessions are pinned to the primary: %s",
-						strings.Join(names[:min(len(names), 5)], ", "))
+						"some sessions are pinned to the primary: %s%s",
+						strings.Join(names[:min(len(names), 5)], ", "), phrase.When(len(names) > 5, " and %d more", len(names)-5))
 				}
 			}
 		}),
@@ -220,7 +223,7 @@ var proxyChecks = []Check{
 				return
 			}
 			version := primary.greeting()
-			add(diagnostics.Warning, "", "Existing client connections still see the old version.",
+			add(diagnostics.Warning, "", "After this change, existing client connections still see the old version.",
 				"%s is %s, but %s reports %s", varVersion, have, primary.Addr, version).setProxy(varVersion, version)
 		}),
 	},
@@ -248,7 +251,8 @@ var proxyChecks = []Check{
 	{
 		Name: "proxy_monitor", Fixable: true,
 		Meaning: "ProxySQL's monitor cannot log in, or mysql-shun_recovery_time_sec is above 10.",
-		Why:     "ProxySQL does not use a shunned server, and it cannot check a server that rejects the monitor's login.",
+		Why: "ProxySQL cannot check a server that rejects the monitor's login. A long recovery time delays the " +
+			"return of a shunned server.",
 		Remedy: "If the monitor cannot log in, correct mysql-monitor_username and mysql-monitor_password. If " +
 			"mysql-shun_recovery_time_sec is above 10, set it to 10.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
@@ -265,7 +269,7 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_layers", Meaning: "A ProxySQL variable's runtime value differs from its value in memory or on disk.",
-		Why:    "The value will change at the next LOAD or restart.",
+		Why:    "The runtime value will change at the next LOAD statement or ProxySQL restart.",
 		Remedy: "Run the statement that `remora doctor` prints.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, name := range slices.Sorted(maps.Keys(p.Runtime)) {
@@ -299,11 +303,12 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name:    "proxy_users",
-		Meaning: "A ProxySQL user has transaction_persistent = 0, or its default_hostgroup is not a writer hostgroup with servers.",
-		Why:     "An application's writes must reach the primary, and a transaction must stay on one server.",
-		Remedy:  "Correct the user's default_hostgroup and transaction_persistent.",
-		look:    proxies(proxyUsers),
+		Name: "proxy_users",
+		Meaning: "A ProxySQL user has `transaction_persistent = 0`, or the user's default_hostgroup is not a writer " +
+			"hostgroup with servers.",
+		Why:    "An application's writes must reach the primary, and a transaction must stay on one server.",
+		Remedy: "Correct the user's default_hostgroup and transaction_persistent.",
+		look:   proxies(proxyUsers),
 	},
 	{
 		Name: "proxy_admin", Meaning: "Other hosts can reach ProxySQL's admin interface.",

@@ -41,18 +41,21 @@ var replicationChecks = []Check{
 		Name: "channel_password", Meaning: "A replica still uses an old replication password.",
 		Why: "The replica cannot reconnect to its source once the old password is no longer valid.",
 		Remedy: "Remora updates one replica at a time. If a replica keeps the old password, set the new password with " +
-			"`CHANGE REPLICATION SOURCE`.",
+			"`CHANGE REPLICATION SOURCE`, or with `CHANGE MASTER` on MariaDB.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
-			src := s.State.Source()
+			src, statement := s.State.Source(), "`CHANGE MASTER`."
+			if !s.mariadb() && s.since("8.0.23") {
+				statement = "`CHANGE REPLICATION SOURCE`."
+			}
 			switch {
 			case src == nil:
 			case src.IOErrno == topology.AccessDenied:
 				add(diagnostics.Error, "If mysql.replication_password is wrong, correct it. Otherwise set the password on "+
-					"the replica with `CHANGE REPLICATION SOURCE`.",
+					"the replica with "+statement,
 					"the source rejects this replica's replication password")
 			case slices.Contains(c.OldPassword, s.Addr):
 				add(diagnostics.Warning, "Wait for Remora to update the replica. If the warning persists, set the password "+
-					"with `CHANGE REPLICATION SOURCE`.",
+					"with "+statement,
 					"this replica does not use the new replication password yet")
 			}
 		}),
@@ -141,8 +144,8 @@ var replicationChecks = []Check{
 					add(diagnostics.Error, "", "%sreplication heartbeats are disabled", of(src.Channel)).
 						change(s, "HEARTBEAT_PERIOD", want, src.Channel)
 				case timeout > 0 && src.Heartbeat.D() >= timeout:
-					add(diagnostics.Error, "", "%sthe heartbeat period (%s) is too long: the replica reconnects after %s without a "+
-						"heartbeat", of(src.Channel), src.Heartbeat, timeout).
+					add(diagnostics.Error, "", "%sthe heartbeat period of %s is too long: the replica reconnects after %s "+
+						"without a heartbeat", of(src.Channel), src.Heartbeat, timeout).
 						change(s, "HEARTBEAT_PERIOD", want, src.Channel)
 				}
 			}
@@ -182,7 +185,7 @@ var replicationChecks = []Check{
 	},
 	{
 		Name: "relay_log", Meaning: "On MySQL, relay_log_recovery is ON although the cluster uses `durability: " +
-			"semi_sync`, or it is OFF on a replica that does not use GTIDs.",
+			"semi_sync`, or the variable is OFF on a replica that does not use GTIDs.",
 		Why: "A replica acknowledges a transaction after writing it to the relay log. If the replica discards that log " +
 			"during a restart, it loses acknowledged transactions.",
 		Remedy: "Change the setting in the option file. See docs/how-to/doctor.md#relay_log_recovery-under-semi-sync.",
@@ -219,9 +222,10 @@ var replicationChecks = []Check{
 	{
 		Name: "replica_start", Meaning: "skip_replica_start (skip_slave_start) is ON.",
 		Why:    "After a restart, the server does not replicate until someone starts replication.",
-		Remedy: "Remove the setting from the option file, or set `repair.stopped: start`.",
-		look: servers(func(_ *Cluster, s *Server, add adder) {
-			if name, v, ok := s.either("skip_replica_start", "skip_slave_start"); ok && !off(v) {
+		Remedy: "Remove the setting from the option file, or set `repair.stopped: start` in the policy.",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			if name, v, ok := s.either("skip_replica_start", "skip_slave_start"); ok && !off(v) &&
+				c.Policy.Repair.Stopped != policy.StoppedStart {
 				add(diagnostics.Warning, "Remove "+name+" from the server's option file, or set `repair.stopped` to "+
 					"`start` in the policy.",
 					"%s is ON", name)
@@ -230,7 +234,7 @@ var replicationChecks = []Check{
 	},
 	{
 		Name:    "semi_sync_plugin",
-		Meaning: "durability is semi_sync, but a MySQL server is missing a semi-sync plugin.",
+		Meaning: "The cluster uses `durability: semi_sync`, but a MySQL server is missing a semi-sync plugin.",
 		Why: "Every server needs both semi-sync plugins (source and replica), because any server can become the " +
 			"primary or a replica.",
 		Remedy: "Run the statement that `remora doctor` prints.",

@@ -47,13 +47,13 @@ var serverChecks = []Check{
 	},
 	{
 		Name: "binlog_format", Meaning: "binlog_format is not ROW, or binlog_row_image is not FULL.",
-		Why: "With statement-based logging, a statement can give a different result on a replica. Also, Remora can " +
-			"revert only row events.",
+		Why: "With statement-based logging, a statement can give a different result on a replica. Remora also needs " +
+			"row events to revert the transactions of a diverged server.",
 		Remedy: "Set binlog_format = ROW and binlog_row_image = FULL.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if f := s.State.BinlogFormat; s.State.LogBin && f != "" && f != "ROW" {
-				add(diagnostics.Warning, "Also set `binlog_format = ROW` in the server's option file. The change affects "+
-					"only new sessions.",
+				add(diagnostics.Warning, "The change affects only new sessions. Also set `binlog_format = ROW` in the "+
+					"server's option file.",
 					"binlog_format is %s", f).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_format = 'ROW'")
 			}
@@ -90,8 +90,9 @@ var serverChecks = []Check{
 		Name: "read_only_at_boot", Fixable: true,
 		Meaning: "A server is writable at startup, or has a persisted read_only value.",
 		Why:     "If a server starts writable after a crash, it accepts writes before Remora can set it read-only.",
-		Remedy:  "Set `read_only = ON` in the option file, and remove the persisted value.",
-		look:    servers(readOnlyAtBoot),
+		Remedy: "Set `read_only = ON` in the option file. If a value is persisted, remove it with `RESET PERSIST " +
+			"read_only`.",
+		look: servers(readOnlyAtBoot),
 	},
 	{
 		Name: "super_read_only", Fixable: true, Meaning: "A MySQL replica has read_only but not super_read_only.",
@@ -108,8 +109,8 @@ var serverChecks = []Check{
 		Name:    "server_id",
 		Meaning: "Two servers have the same server_id or server_uuid.",
 		Why:     "A replica silently skips transactions from any server that has the same server_id.",
-		Remedy: "Change the server_id on one server. If the server_uuid is duplicated, stop one server, delete its " +
-			"auto.cnf, and start it again.",
+		Remedy: "If the server_id is duplicated, change it on one server. If the server_uuid is duplicated, stop one " +
+			"server, delete its auto.cnf, and start the server again.",
 		look: duplicates,
 	},
 	{
@@ -147,7 +148,8 @@ var serverChecks = []Check{
 		look:    servers(eventScheduler),
 	},
 	{
-		Name: "versions", Meaning: "A replica runs an older version, or MySQL and MariaDB are mixed.",
+		Name: "versions", Meaning: "A replica runs an older version than the primary, or the cluster mixes MySQL and " +
+			"MariaDB.",
 		Why:    "An older server may be unable to replicate from a newer one.",
 		Remedy: "Upgrade replicas before the primary. Do not mix MySQL and MariaDB in one cluster.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
@@ -157,7 +159,8 @@ var serverChecks = []Check{
 			}
 			switch {
 			case w.State.Flavor != s.State.Flavor:
-				add(diagnostics.Error, "Do not mix MySQL and MariaDB in one cluster.",
+				add(diagnostics.Error, "Replace this server, or remove it from the cluster. Do not mix MySQL and MariaDB "+
+					"in one cluster.",
 					"this server runs %s, but the primary runs %s", s.State.Flavor, w.State.Flavor)
 			case older(s.State.Version, w.State.Version):
 				severity := diagnostics.Hint // a release of the same series
@@ -212,7 +215,8 @@ func unreadable(f *Facts, found *hits) {
 				continue
 			case s.Denied:
 				h := add(diagnostics.Error,
-					"Fix the account on the server, or correct mysql.password. See docs/how-to/security.md#change-a-password.",
+					"If mysql.password is wrong, correct it. Otherwise correct Remora's account on the server. See "+
+						"docs/how-to/security.md#change-a-password.",
 					"Remora cannot log in: %s", s.Error)
 				h.why = "Existing connections keep working after a password change, but a failover needs new connections."
 				continue
@@ -261,7 +265,7 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 		switch {
 		case !persisted:
 		case off(value):
-			add(diagnostics.Error, "", "this server is writable at startup, because `%s = OFF` is persisted", name).
+			add(diagnostics.Error, "", "this server may accept writes at startup, because `%s = OFF` is persisted", name).
 				onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Reset, Name: name})
 		case c.primary(s) && c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyNever:
 			add(diagnostics.Warning, "Alternatively, set `repair.read_only_primary` to `restarted` in the policy.",

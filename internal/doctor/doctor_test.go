@@ -89,7 +89,7 @@ var sicknesses = []sick{
 	{"channel_heartbeat", diagnostics.Error, "b:3306", "heartbeats are disabled", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
 	{"channel_heartbeat", diagnostics.Error, "y:3306", "heartbeats are disabled", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat = 0 })},
 	{"channel_heartbeat", diagnostics.Error, "y:3306", "performance_schema is OFF", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat, s.Variables["performance_schema"] = 0, "OFF" })},
-	{"channel_heartbeat", diagnostics.Error, "b:3306", "heartbeat period (30s)", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 30 * second; s.Variables["slave_net_timeout"] = "20" })},
+	{"channel_heartbeat", diagnostics.Error, "b:3306", "heartbeat period of 30s", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 30 * second; s.Variables["slave_net_timeout"] = "20" })},
 	{"net_timeout", diagnostics.Warning, "b:3306", "slave_net_timeout is 3600 s", "SET GLOBAL slave_net_timeout = 60", main(1, variable("slave_net_timeout", "3600"))},
 	{"net_timeout", diagnostics.Warning, "y:3306", "replica_net_timeout is 3600 s", "SET PERSIST replica_net_timeout = 60", shop(1, variable("replica_net_timeout", "3600"))},
 	{"appliers", diagnostics.Hint, "b:3306", "one transaction at a time", "", main(1, variable("slave_parallel_threads", "0"))},
@@ -182,7 +182,7 @@ var sicknesses = []sick{
 
 	{"node_unreachable", diagnostics.Unknown, "n2", "no route", "", func(f *Facts) { f.Nodes[1] = Node{Name: "n2", Error: "no route"} }},
 	{"leader", diagnostics.Error, "fleet", "n1 does not know of any leader", "", func(f *Facts) { f.Leader = "" }},
-	{"leader", diagnostics.Warning, "n2", "this sidecar reports the leader as n3, but n1 reports n1", "", func(f *Facts) { f.Nodes[1].Raft.Leader = "n3" }},
+	{"leader", diagnostics.Warning, "n2", "this sidecar reports the leader as n3, but n1 reports the leader as n1", "", func(f *Facts) { f.Nodes[1].Raft.Leader = "n3" }},
 	{"raft_members", diagnostics.Error, "n2", "n9 was removed, but it is still a Raft voter", "", func(f *Facts) { f.Nodes[1].Raft.Members = append(f.Nodes[1].Raft.Members, RaftMember{Name: "n9"}) }},
 	{"raft_members", diagnostics.Error, "n2", "n3 has no vote", "", func(f *Facts) { f.Nodes[1].Raft.Members = f.Nodes[1].Raft.Members[:2] }},
 	{"channel_account", diagnostics.Warning, "b:3306", "the replication account old instead of repl", "", func(f *Facts) { f.Clusters[0].Servers[1].Channels[0].User = "old" }},

@@ -52,7 +52,7 @@ func (s *Server) setting(name, value string) diagnostics.Setting {
 
 // optionFileAdvice says how a setting remains after a restart; empty if the server persists it.
 func (s *Server) optionFileAdvice() string {
-	return phrase.When(s.mariadb(), "Also set this in the server's option file.")
+	return phrase.When(s.mariadb(), "Also set this variable in the server's option file.")
 }
 
 // change adds the statements that set an option of a channel. A replica must not lose its relay

@@ -116,7 +116,7 @@ func (c *conversion) nodes() {
 		peers, keys = []string{"127.0.0.1"}, nil
 	}
 	if len(peers) < 3 {
-		c.warn("The fleet has only %s, so it cannot tolerate a node failure. List three nodes in "+
+		c.warn("The fleet has only %s, so it cannot tolerate a node failure. List at least three nodes in "+
 			"`nodes`.", phrase.Count(len(peers), "node"))
 	}
 	var list []node
@@ -164,7 +164,7 @@ func (c *conversion) api() {
 		c.Steps = append(c.Steps, "Set api.proxy_login.from to the address of your reverse proxy. Anyone who can "+
 			"connect from that address can act as any user.")
 	default:
-		c.note(Unsupported, "use tokens, or a reverse proxy with api.proxy_login", "AuthenticationMethod")
+		c.note(Unsupported, "use API tokens, or a reverse proxy with api.proxy_login", "AuthenticationMethod")
 	}
 }
 

@@ -23,8 +23,8 @@ var others = []struct {
 		Unnecessary, "Remora's defaults are faster than orchestrator's; to change them, see `policy.detection` and " +
 			"`sharding`"},
 	{"*HostnameResolve* SkipBinlogServerUnresolveCheck", Unnecessary,
-		"Remora identifies a server by its server ID or UUID, not by its host name. It shows the host names from the " +
-			"replication settings and from `seeds`"},
+		"Remora identifies a server by its server ID or UUID, not by its host name. The host names that Remora shows " +
+			"come from the replication settings and from `seeds`"},
 	{"DiscoverByShowSlaveHosts SkipMaxScaleCheck UseSuperReadOnly VerifyReplicationFilters MySQLTopologyUseMixedTLS " +
 		"ExpectFailureAnalysisConcensus *IfSQLThreadNotUpToDate Postpone* DetachLost* MasterFailover* CoMaster* " +
 		"FailureDetectionPeriodBlockMinutes ReasonableMaintenanceReplicationLagSeconds RecoverNonWriteableMaster " +
@@ -57,7 +57,7 @@ var others = []struct {
 		"start a downtime for the instance, or set `ignore: true` for it in policy.servers"},
 	{"ReplicationCredentialsQuery", Unsupported, "set mysql.replication_user and mysql.replication_password"},
 	{"UseSSL UseMutualTLS SSL* StatusOUVerify", Unsupported, "the API uses HTTPS if `secret` or `tls` is set"},
-	{"OAuth* PowerAuthGroups", Unsupported, "use tokens, or a reverse proxy with api.proxy_login"},
+	{"OAuth* PowerAuthGroups", Unsupported, "use API tokens, or a reverse proxy with api.proxy_login"},
 	{"ConsulCrossDataCenterDistribution", Unsupported, "add one entry to `consul` for each data center"},
 	{"StatusEndpoint", Unsupported, "the status endpoint requires authentication; point load balancer checks to " +
 		"/api/health"},

@@ -127,7 +127,7 @@ func endedEvent(r *failover.Recovery) event.Event {
 			in.Cluster, r.To, strings.TrimSuffix(cmp.Or(r.Error, "no reason was recorded"), "."))
 	default:
 		x.Title = fmt.Sprintf("Cancelled the %s from %s", in.Kind, in.From)
-		x.Message = fmt.Sprintf("The %s of cluster %s was cancelled before it began: %s.", in.Kind, in.Cluster,
+		x.Message = fmt.Sprintf("The %s of cluster %s was cancelled before it started. Reason: %s.", in.Kind, in.Cluster,
 			strings.TrimSuffix(r.Error, "."))
 	}
 	if w := r.Interruption(); w != nil {
@@ -179,7 +179,7 @@ var titles = map[event.Kind]string{
 	event.NodeFenced:     "Marked a node as fenced",
 	event.LeaderChanged:  "The leader changed", event.TokenCreated: "Created an API token",
 	event.TokenRevoked: "Revoked an API token", event.SettingFixed: "Applied a doctor fix",
-	event.ReplicaChanged:  "An operator moved, stopped or started replica SUBJECT",
+	event.ReplicaChanged:  "An operator requested a replication change on SUBJECT",
 	event.InstanceChanged: "Changed the properties of SUBJECT",
 	event.ConfigChanged:   "The configuration changed",
 }

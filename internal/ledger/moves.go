@@ -27,7 +27,8 @@ func (b *BeginMoves) change(_ *State, c *Cluster, e entry) Result {
 	case c.Intent != nil:
 		return c.refuseRunning()
 	case c.Moves.Current() != nil:
-		return refuse(RuleInUse, "another request is running (%s); try again when it has finished", c.Moves.Current())
+		return refuse(RuleInUse, "an earlier request to %s is still running; try again when it has "+
+			"finished", c.Moves.Current())
 	case b.List.ID == "" || len(b.List.Moves) == 0:
 		return refuse(RuleCommand, "the list of replication changes is empty or has no ID")
 	}

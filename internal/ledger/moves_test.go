@@ -15,7 +15,7 @@ func TestARecoveryCancelsMovesAndKeepsHolds(t *testing.T) {
 		Moves: []failover.Move{{Instance: c, Action: failover.MoveStop}, {Instance: b, Action: failover.MoveDetach}}}}
 	bk.must(list)
 	bk.refuses(list, RuleInUse,
-		"cannot change the replicas: another request is running (stop c:3306); try again when it has finished")
+		"cannot change the replicas: an earlier request to stop c:3306 is still running; try again when it has finished")
 	bk.must(&EndMove{Cluster: "main", ID: "m"})
 	bk.refuses(&EndMove{Cluster: "main", ID: "m"}, RuleDone, "cannot end the move: it has already ended")
 	bk.must(begin("f", failover.KindFailover, bk.main().Route.Epoch))

@@ -3,6 +3,7 @@ package ledger
 import (
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 )
 
 // Pause pauses all automatic actions of a cluster, or of the fleet. It does not pause
@@ -47,7 +48,9 @@ func (r *Resume) apply(s *State, e entry) Result {
 				list(s.pausedClusters(e)))
 		}
 		s.Paused = nil
-		s.note(e, event.Event{Kind: event.Resumed, Message: "Resumed all clusters."})
+		still := s.pausedClusters(e)
+		s.note(e, event.Event{Kind: event.Resumed, Message: "Resumed all clusters." + phrase.When(len(still) > 0,
+			" Individual pauses remain in effect for: %s.", list(still))})
 		return Result{}
 	}
 	return s.change(r.Cluster, func(c *Cluster) Result {

@@ -36,7 +36,8 @@ func (a *actor) inject(ctx context.Context, step failover.Step) error {
 		return err
 	}
 	if !r.State.Executed.Contains(step.Until) {
-		return a.failed("it committed the empty transactions but is still missing %s", step.Until.Subtract(r.State.Executed))
+		return a.failed("it committed the empty transactions, but its GTID set is still missing "+
+			"%s", step.Until.Subtract(r.State.Executed))
 	}
 	return nil
 }

@@ -145,8 +145,9 @@ func (a *actor) endLostStatements(ctx context.Context) error {
 }
 
 func (a *actor) stillRunning(s lostStatement) error {
-	return a.failed("Remora did not send any statements, because %q from a cancelled operation is still running in "+
-		"session %d and could take effect later. Remora has killed that session and will retry", s.shown, s.id)
+	return a.failed("Remora did not send any statements, because the statement %q of a cancelled operation is still "+
+		"running in session %d. That statement could take effect later. Remora has killed the session and will "+
+		"retry", s.shown, s.id)
 }
 
 // sessionExists says whether the session of a lost statement still exists. After a restart of the

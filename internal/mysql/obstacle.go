@@ -67,7 +67,7 @@ func (w *applierWatch) check(ctx context.Context, r *dialect.Reading) {
 	default:
 		w.locked++
 		holders := lockHolders(list, open, w.a.cfg.User, w.a.cfg.ReplicationUser)
-		w.obstacle = fmt.Sprintf("its applier waits (%s); %s", wait, holderWords(holders, open))
+		w.obstacle = fmt.Sprintf("its SQL thread is waiting (%s); %s", wait, holderWords(holders, open))
 		if w.a.becomesPrimary && w.locked > 1 {
 			err = w.endHolders(ctx, holders)
 		}

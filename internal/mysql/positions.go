@@ -189,7 +189,7 @@ func (a *actor) unsettled(c *dialect.Channel, missing string, err error) error {
 		what = "apply the event " + missing + " from the binary log of " + string(c.Addr)
 	}
 	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it did not %s in time. It received up to %s and executed "+
-		"up to %s (SQL thread state: %s): %w", what, c.ReadTo, c.AppliedTo, c.ApplierState, err)}
+		"up to %s. SQL thread state: \"%s\". Cause: %w", what, c.ReadTo, c.AppliedTo, c.ApplierState, err)}
 }
 
 // readPosition reads the state of a server. Its default channel must not use GTID and must have a
@@ -252,7 +252,8 @@ func (a *actor) awaitPosition(ctx context.Context, at topology.Coordinates) erro
 
 func (a *actor) notAt(c *dialect.Channel, at topology.Coordinates, err error) error {
 	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it is not at the required position. It received up to %s "+
-		"in the binary log of %s and executed up to %s, but must be at %s: %w", c.ReadTo, c.Addr, c.AppliedTo, at, err)}
+		"in the binary log of %s. It executed up to %s, but must be at %s. Remora stopped waiting: "+
+		"%w", c.ReadTo, c.Addr, c.AppliedTo, at, err)}
 }
 
 // repointByPosition makes the server a replica of step.Source from step.At on. It must be at
@@ -266,14 +267,14 @@ func (a *actor) repointByPosition(ctx context.Context, r *dialect.Reading, step 
 			return err
 		}
 		if rest != "" {
-			return a.failed("after position %s, its binary log has an event (%s) that is missing on %s, so it cannot be "+
-				"repointed by binlog position", step.CurrentPosition, rest, step.Source)
+			return a.failed("after position %s, its binary log has the event %s, which is missing on %s. Remora "+
+				"therefore cannot repoint by binlog position", step.CurrentPosition, rest, step.Source)
 		}
 	} else {
 		stood, err := a.stopReplication(ctx, r)
 		if err == nil {
 			if _, c, err = a.readPosition(ctx); err == nil && c.AppliedTo != step.CurrentPosition {
-				err = a.failed("it is at %s in the binary log of %s instead of %s, so it cannot be repointed to %s by binlog "+
+				err = a.failed("it is at %s in the binary log of %s, but must be at %s to be repointed to %s by binlog "+
 					"position", c.AppliedTo, c.Addr, step.CurrentPosition, step.Source)
 			}
 		}
@@ -370,7 +371,7 @@ func (a *actor) eventAfter(ctx context.Context, at topology.Coordinates, size ui
 func (a *actor) ask(ctx context.Context, query string) (sqltext.Result, error) {
 	res, err := a.session.QueryOne(ctx, query)
 	if client.LacksPrivilege(err) {
-		err = fmt.Errorf("a privilege is missing (`remora doctor` shows which one): %w", err)
+		err = fmt.Errorf("a privilege is missing: %w", err)
 	}
 	return res, a.fail(sqltext.Plain("%s", query), err)
 }

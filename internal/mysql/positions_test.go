@@ -169,7 +169,7 @@ func TestAFailoverByPosition(t *testing.T) {
 
 	// A replica that is behind is refused with both positions, and stays unchanged.
 	follow.Target = addr(behind)
-	refused(t, follow, "it is at "+standsAt(t, behind).String(), "instead of "+an.Source.String())
+	refused(t, follow, "it is at "+standsAt(t, behind).String(), "but must be at "+an.Source.String())
 	wait := failover.Step{Act: failover.CatchUp, Target: addr(behind), Position: an.Source,
 		Wait: policy.Duration(time.Second)}
 	refused(t, wait, "executed up to "+standsAt(t, behind).String(), "but must be at "+an.Source.String())
@@ -197,7 +197,7 @@ func TestAFailoverByPosition(t *testing.T) {
 		}
 	}
 	earlier := standsAt(t, behind)
-	elsewhere(earlier, "after position "+earlier.String(), "so it cannot be repointed by binlog position")
+	elsewhere(earlier, "after position "+earlier.String(), "cannot repoint by binlog position")
 	elsewhere(topology.Coordinates{File: an.Source.File, Pos: an.Source.Pos + 1<<20}, "the server has lost transactions")
 	elsewhere(topology.Coordinates{File: "binlog.000099", Pos: 4}, "binlog.000099 is no longer on the server")
 	refused(t, failover.Step{Act: failover.CatchUp, Target: addr(a), Position: an.Source}, "it has no source")

@@ -143,7 +143,8 @@ func (a *actor) startReplica(ctx context.Context, step failover.Step) error {
 	}
 	c := r.ChannelFrom(step.Source)
 	if c == nil {
-		return a.failed("it does not replicate from %s as expected; someone else may be repointing it", step.Source)
+		return a.failed("it does not replicate from %s as expected; someone else may be repointing the "+
+			"replica", step.Source)
 	}
 	if _, err := a.semiSync(r, step.SemiSync); err != nil {
 		return err
@@ -257,7 +258,7 @@ func (a *actor) sourceAccount(c *dialect.Channel) (user, password string, err er
 	switch {
 	case a.cfg.ReplicationUser == "" && !keeps:
 		return "", "", a.finalError("set mysql.replication_user",
-			"it has no replication user set, and mysql.replication_user is not configured")
+			"it has no replication user, and mysql.replication_user is not configured in Remora")
 	case a.mayReceivePasswords():
 		return a.cfg.ReplicationUser, a.cfg.ReplicationPassword, nil
 	case !keeps:
@@ -320,7 +321,8 @@ func (a *actor) receives(ctx context.Context, step failover.Step) error {
 		c := r.ChannelFrom(step.Source)
 		switch {
 		case c == nil:
-			return a.failed("its source was set to %s but has changed again; someone else may be repointing it", step.Source)
+			return a.failed("its source was set to %s but has changed again; someone else may be repointing the "+
+				"replica", step.Source)
 		case c.SQLErrno != 0:
 			return a.stoppedAtError(*c)
 		case c.IO == topology.ThreadNo && c.IOErrno != 0:

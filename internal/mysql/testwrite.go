@@ -88,8 +88,8 @@ func (a *actor) removeObstacles(ctx context.Context, r *dialect.Reading) error {
 		for _, scope := range []string{"GLOBAL", "SESSION"} {
 			switch err := a.do(ctx, sqltext.Plain("SET %s TRANSACTION READ WRITE", scope)); {
 			case client.LacksPrivilege(err): // MariaDB requires SUPER, which Remora does not have
-				return a.failed("new transactions are read-only on this server: %w. To fix this, run `SET GLOBAL "+
-					"TRANSACTION READ WRITE` as an administrator", err)
+				return a.failed("new transactions are read-only on this server, and Remora lacks the privilege to change "+
+					"that: %w. To fix this, run `SET GLOBAL TRANSACTION READ WRITE` as an administrator", err)
 			case err != nil:
 				return err
 			}

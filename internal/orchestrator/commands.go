@@ -84,25 +84,27 @@ var refusals = table(map[string]string{
 	"locate-gtid-errant": "Remora saves errant transactions as SQL instead. Run `remora rescued list`",
 	"gtid-errant-reset-master": "the errant row changes would remain on the server. To revert them, run `remora " +
 		"rejoin CLUSTER HOST:PORT --discard`",
-	"gtid-errant-inject-empty": "the policy controls how errant transactions are handled. Set `errant: inject`",
+	"gtid-errant-inject-empty": "the policy controls how errant transactions are handled. To inject empty " +
+		"transactions, set `errant: inject` in the policy",
 	"enable-semi-sync-master disable-semi-sync-master enable-semi-sync-replica disable-semi-sync-replica": "the " +
 		"policy controls semi-sync replication. Change the durability setting in the policy, and run `remora config " +
 		"apply`",
-	"restart-replica-statements": "Remora does not print statements. Use stop-replica, run your statement, and use " +
-		"start-replica",
+	"restart-replica-statements": "Remora does not generate the statements that restart replication. Use " +
+		"stop-replica, run your statement, and use start-replica",
 	"delay-replication": "Remora does not change the replication delay. Use stop-replica, set MASTER_DELAY or " +
 		"SOURCE_DELAY, and use start-replica",
 	"flush-binary-logs purge-binary-logs": "Remora does not manage binary logs. Run the statement on the server",
-	"last-pseudo-gtid":                    "Remora uses GTIDs instead of Pseudo-GTID. To see the GTID set, use the instance command",
+	"last-pseudo-gtid": "Remora uses GTIDs instead of Pseudo-GTID. To see the GTID set, use the " +
+		"`instance` command",
 	"enable-gtid disable-gtid": "Remora does not change GTID positioning. Run `remora doctor` to see the required " +
 		"statements",
 	"regroup-replicas regroup-replicas-gtid regroup-replicas-pgtid regroup-replicas-bls": "Remora regroups replicas " +
 		"only during a recovery. Use take-siblings",
 	"set-cluster-alias": "Remora cannot rename a cluster. Remove it with `remora cluster remove`, then " +
 		"add it again with `remora cluster add`",
-	"kill-query": "Remora does not kill queries on request. Run KILL on the server",
-	"raft-add-peer raft-remove-peer": "to add a node, set the join key in its configuration file. To remove a node, " +
-		"run `remora node remove`",
+	"kill-query": "Remora does not kill queries on request. Run `KILL QUERY` on the server",
+	"raft-add-peer raft-remove-peer": "to add a node, set `join` in its configuration file. To remove a node, run " +
+		"`remora node remove`",
 	"audit-recovery-steps audit-failure-detection blocked-recoveries": "Remora stores its history in a different " +
 		"format. Run `remora recoveries`, `remora events` or `remora status`",
 })

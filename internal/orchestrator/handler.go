@@ -108,7 +108,7 @@ func (h *Handler) answer(r *http.Request) (any, error) {
 	case isRefused:
 		return nil, fmt.Errorf("Remora does not support %s: %s", c.name, why) //nolint:staticcheck // a name
 	case !isKnown:
-		return nil, fmt.Errorf("unknown route %.60s; docs/how-to/from-orchestrator.md lists the routes", c.name)
+		return nil, fmt.Errorf("unknown API route %.60s; docs/how-to/from-orchestrator.md lists the routes", c.name)
 	case cmd.access == public:
 		return cmd.run(c)
 	case cmd.access == changes:
@@ -131,7 +131,7 @@ func (h *Handler) answer(r *http.Request) (any, error) {
 func (h *Handler) refuseChange(r *http.Request) error {
 	switch header := r.Header; {
 	case h.ReadOnly:
-		return errors.New("this API is read-only; set api.orchestrator to read_write, or use the remora command")
+		return errors.New("this API is read-only; set `api.orchestrator` to `read_write`, or use the `remora` command")
 	case r.Method != http.MethodGet:
 		return errors.New("changes require GET")
 	case header.Get("Sec-Fetch-Site")+header.Get("Origin")+header.Get("Referer") != "",

@@ -10,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -156,7 +157,7 @@ func (c *call) moveReplicas() (any, error) {
 	for n := range moved {
 		moved[n] = cl.find(moved[n].addr)
 	}
-	return ok(moved, "Moved %d replicas of %s below %s", len(moved), from.addr, to.addr), nil
+	return ok(moved, "Moved %s of %s below %s", phrase.Count(len(moved), "replica"), from.addr, to.addr), nil
 }
 
 // confirmAccess succeeds if an instance already is writable or read-only as its role requires.

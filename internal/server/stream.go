@@ -112,7 +112,8 @@ func (s *server) admitStream(w http.ResponseWriter, r *http.Request) bool {
 	s.streams.add(r, -1)
 	w.Header().Set("Retry-After", "10")
 	s.write(w, http.StatusServiceUnavailable, api.ErrorReply{Error: fmt.Sprintf(
-		"%s allows at most %d event streams in total and %d per token; close some browser tabs", s.node.Name(), maxStreams, maxOwnStreams)})
+		"%s allows at most %d event streams in total and %d per token; close some browser tabs, or stop other clients "+
+			"that follow events", s.node.Name(), maxStreams, maxOwnStreams)})
 	return false
 }
 

@@ -154,7 +154,7 @@ func TestTheNumberOfStreamsIsLimited(t *testing.T) {
 		t.Errorf("one more: %d", status)
 	} else {
 		wantLine(t, lines,
-			`{"error":"n1 allows at most 200 event streams in total and 150 per token; close some browser tabs"}`)
+			`{"error":"n1 allows at most 200 event streams in total and 150 per token; close some browser tabs, or stop other clients that follow events"}`)
 	}
 	if _, err := client(t, s, token).Status(t.Context()); err != nil {
 		t.Errorf("another request: %v", err)

@@ -100,7 +100,7 @@ func ReadProxy(ctx context.Context, addr string, a Account) (proxysql.Layout, er
 	layout, err := admin.Layout(ctx)
 	if err != nil {
 		return layout, fmt.Errorf("cannot query ProxySQL at %s as %s: %w\n"+
-			"check the address of the admin interface, and that the user and password match "+
+			"check the address of the admin interface; the user and password must match "+
 			"admin-admin_credentials", addr, a.User, err)
 	}
 	return layout, nil
@@ -163,8 +163,8 @@ func (c *Cluster) addReplica(ctx context.Context, addr topology.Addr) error {
 		return err
 	}
 	if chain[len(chain)-1] != c.Servers[0] {
-		return fmt.Errorf("%s does not replicate from the primary %s, so it will not receive queries after `remora "+
-			"manage`", addr,
+		return fmt.Errorf("%s will not receive queries after `remora manage`, because it does not replicate from the "+
+			"primary %s", addr,
 			c.Servers[0].Addr)
 	}
 	for _, s := range chain {

@@ -3,7 +3,9 @@ package setup
 import (
 	"fmt"
 	"slices"
+	"strconv"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/proxysql"
@@ -46,7 +48,8 @@ func only(role string, chosen int, candidates []int) (int, error) {
 	case len(candidates) == 0:
 		return 0, fmt.Errorf("no ProxySQL hostgroup contains only the primary; set --%s-hostgroup", role)
 	case len(candidates) > 1:
-		return 0, fmt.Errorf("any of the hostgroups %v could be the %s hostgroup; set --%s-hostgroup", candidates, role,
+		return 0, fmt.Errorf("any of the hostgroups %s could be the %s hostgroup; set --%s-hostgroup",
+			phrase.List(xslices.Map(candidates, strconv.Itoa)), role,
 			role)
 	case candidates[0] == 0:
 		return 0, fmt.Errorf("the %s hostgroup is 0, which Remora cannot manage; see "+

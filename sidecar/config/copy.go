@@ -46,7 +46,7 @@ func (c *Config) SaveCopy() error {
 	if c.File == "" || c.text == nil {
 		return nil
 	}
-	err := errors.New("there is no state directory; set STATE_DIRECTORY")
+	err := errors.New("there is no state directory; set the environment variable STATE_DIRECTORY")
 	for _, path := range copyPaths(c.File) {
 		if old, readErr := os.ReadFile(path); readErr == nil && bytes.Equal(old, c.text) {
 			return nil

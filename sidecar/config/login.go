@@ -61,7 +61,7 @@ func (c *Config) validateLogin(report reportFunc) {
 		report("api.proxy_login.from", "expected the IP addresses or networks of the reverse proxies; a network that "+
 			"matches every address is not allowed")
 	case len(l.Admin)+len(l.Operate)+len(l.Read) == 0:
-		report("api.proxy_login", "no user has a role; set admin, operate or read")
+		report("api.proxy_login", "no user has a role; add users to `admin`, `operate` or `read`")
 	case !c.authenticated():
 		report("api.proxy_login", "this setting requires `secret` or `tls`, so that the leader can trust the other nodes")
 	}

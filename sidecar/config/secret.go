@@ -21,7 +21,7 @@ type Secret struct {
 func (s Secret) Read() (string, error) {
 	switch {
 	case s.File != "" && s.Env != "":
-		return "", errors.New("both file and env are set; use only one of them")
+		return "", errors.New("both `file` and `env` are set; use only one of them")
 	case s.File != "":
 		raw, err := os.ReadFile(s.File)
 		if errors.Is(err, fs.ErrPermission) {

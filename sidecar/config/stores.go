@@ -107,7 +107,8 @@ func (c *Config) validateStores(report reportFunc) {
 		at := fmt.Sprintf("consul[%d]", i)
 		s := &c.Consul[i]
 		if len(s.Addresses) == 0 {
-			report(at+".addresses", "set at least one agent address: host:port, http://…, https://… or unix:///socket")
+			report(at+".addresses", "set at least one Consul agent address: host:port, http://…, https://… or "+
+				"unix:///socket")
 			continue
 		}
 		s.Name = cmp.Or(s.Name, s.Addresses[0])

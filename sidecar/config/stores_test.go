@@ -8,7 +8,7 @@ import (
 func TestStoresAndTemplatesAreChecked(t *testing.T) {
 	const east = `consul: [{name: east, addresses: ["127.0.0.1:8500"]}]` + "\n"
 	for text, want := range map[string]string{
-		`consul: [{name: east}]` + "\n" + `templates: [{source: "embedded:haproxy.cfg.ctmpl", destination: /f}]`:                                     "consul[0].addresses: set at least one agent",
+		`consul: [{name: east}]` + "\n" + `templates: [{source: "embedded:haproxy.cfg.ctmpl", destination: /f}]`:                                     "consul[0].addresses: set at least one Consul agent",
 		`consul: [{name: east, addresses: ["ftp://x"]}]`:                                                                                             "consul[0].addresses[0]: ",
 		`consul: [{name: a, addresses: ["h:1"]}, {name: a, addresses: ["h:2"]}]`:                                                                     `"a" is already used by consul[0]`,
 		`consul: [{addresses: ["h:1"], timeout: 1ms}]`:                                                                                               "consul[0].timeout: 1ms is too short",

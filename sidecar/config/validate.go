@@ -176,7 +176,7 @@ func (c *Config) validateTimes(report reportFunc) {
 		report("lease.ttl", "%s is too short; the minimum is %s (4 times lease.heartbeat)", l.TTL, 4*l.Heartbeat)
 	}
 	if l.TTL <= 2*r.Election {
-		report("lease.ttl", "%s is too short, so the lease could expire during an election; it must be more than twice "+
+		report("lease.ttl", "%s is too short, so the lease could expire during an election; use more than twice "+
 			"raft.election (%s)", l.TTL, r.Election)
 	}
 }
@@ -195,8 +195,11 @@ func (c *Config) validateSecrets(report reportFunc) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.MySQL.Accounts)) {
 		at, a := "mysql.accounts."+name, c.MySQL.Accounts[name]
-		if a.User == "" || !namePattern.MatchString(name) {
-			report(at, "the account requires `user`, and the account name may contain only letters, digits, - and _")
+		if a.User == "" {
+			report(at, "the account requires `user`")
+		}
+		if !namePattern.MatchString(name) {
+			report(at, "an account name may contain only letters, digits, - and _")
 		}
 		for key, s := range map[string]Secret{"password": a.Password, "replication_password": a.ReplicationPassword} {
 			if _, err := s.Read(); err != nil {

@@ -101,8 +101,9 @@ func (all *Webhooks) Notices() (list []string) {
 	for _, d := range all.list {
 		d.mu.Lock()
 		if !d.failing.IsZero() && time.Since(d.failing) > noticeAfter {
-			list = append(list, fmt.Sprintf("webhook %s has been failing since %s (queued events: %d): %v; run `remora "+
-				"events test %s`", d.Name, d.failing.UTC().Format(time.RFC3339), d.totals.Waiting, d.err, d.Name))
+			list = append(list, fmt.Sprintf("webhook %s has been failing since %s. Queued events: %d. Last error: %v. To "+
+				"test the webhook, run `remora events test %s`",
+				d.Name, d.failing.UTC().Format(time.RFC3339), d.totals.Waiting, d.err, d.Name))
 		}
 		d.mu.Unlock()
 	}

@@ -117,10 +117,12 @@ func (r *Receiver) checkAgent(a *peer.AgentHeartbeat, state *ledger.State) error
 	switch err := checkSecret(name, a.Position.Secret, state); {
 	case err != nil:
 		return err
-	case len(a.Clusters) > maxPatterns || len(strings.Join(a.Clusters, "")) > 4*maxMessageLength ||
-		a.RemoveAfter < 0 || a.RemoveAfter > 2*config.LongestConfirmation:
-		return fmt.Errorf("%w: on %s, agent.clusters is too long or agent.confirm_for is out of "+
-			"range", api.ErrBadInput, name)
+	case len(a.Clusters) > maxPatterns || len(strings.Join(a.Clusters, "")) > 4*maxMessageLength:
+		return fmt.Errorf("%w: agent.clusters on %s is too long; use at most %d short patterns", api.ErrBadInput, name,
+			maxPatterns)
+	case a.RemoveAfter < 0 || a.RemoveAfter > 2*config.LongestConfirmation:
+		return fmt.Errorf("%w: agent.confirm_for on %s must be between 0s and %s", api.ErrBadInput, name,
+			config.LongestConfirmation)
 	case a.Heartbeat.FenceTime > r.Config.Lease.FenceTime:
 		return api.Refusef("lease.fence_time on %s must not exceed the leader's value (%s)", name,
 			r.Config.Lease.FenceTime)

@@ -104,7 +104,8 @@ func (r *Receiver) grant(ctx context.Context, h peer.Heartbeat, want ledger.Node
 	// The confirmation must start after the request arrived. A leader that was replaced or frozen may
 	// not know it. Its lease could then last longer than the new leader waits.
 	if err := verify(ctx); err != nil {
-		return none, fmt.Errorf("no lease was granted to sidecar %s: %w: %w", h.Node, api.ErrNotLeader, err)
+		return none, fmt.Errorf("no lease was granted to sidecar %s, because the responding node is %w: "+
+			"%w", h.Node, api.ErrNotLeader, err)
 	}
 	isGranted := r.Evidence.Leases.Grant(h.Node, r.Clock().Boot)
 	state := r.Consensus.State()
@@ -172,10 +173,11 @@ func (r *Receiver) leaseRefusal(h peer.Heartbeat) string {
 	case waits == "":
 		return ""
 	case len(h.Problems) > 0:
-		return fmt.Sprintf("%s is waiting for that node's proxy, but the node has a problem: %s", waits,
+		return fmt.Sprintf("%s is waiting for the requesting node's proxy, but that node has a problem: %s", waits,
 			strings.Join(h.Problems, "; "))
 	case late:
-		return fmt.Sprintf("%s is waiting for that node's proxy, but the node's ledger has been behind for %s", waits,
+		return fmt.Sprintf("%s is waiting for the requesting node's proxy, but that node's ledger has been behind for "+
+			"%s", waits,
 			behind.Round(100*time.Millisecond))
 	}
 	return ""

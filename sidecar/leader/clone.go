@@ -91,8 +91,7 @@ func (d *dataCloner) withdrawReads(ctx context.Context, a topology.Addr) error {
 		}
 		if async.Sleep(ctx, IdleCycle); ctx.Err() != nil {
 			return fmt.Errorf("ProxySQL on %s may still send reads to %s, so nothing was changed. If a sidecar is down, "+
-				"start it. Alternatively, stop its ProxySQL and run `remora node "+
-				"confirm-fenced`", strings.Join(nodes, ", "), a)
+				"start it, or stop its ProxySQL and run `remora node confirm-fenced NODE`", strings.Join(nodes, ", "), a)
 		}
 	}
 }

@@ -87,8 +87,8 @@ func (t *Term) manageAgain(ctx context.Context, before *ledger.State, clusters [
 			continue
 		}
 		if _, err := ctl.Manage(ctx, api.ManageRequest{By: by}); err != nil && t.Ports.Consensus.State().Observes(name) {
-			failed = errors.Join(failed, fmt.Errorf("cluster %s remains in observe mode, without automatic failovers; "+
-				"try to remove the cluster again, or run `remora manage %[1]s`", name))
+			failed = errors.Join(failed, fmt.Errorf("cluster %s is now in observe mode, so it has no automatic "+
+				"failovers; try to remove the cluster again, or run `remora manage %[1]s`", name))
 		}
 	}
 	return failed
@@ -115,7 +115,8 @@ func commandFor(state *ledger.State, next map[string]policy.Cluster, changes []p
 			i := slices.IndexFunc(spec.Seeds, func(a topology.Addr) bool { return slices.Contains(c.Instances, a) })
 			if _, stays := next[name]; i >= 0 && stays && added != name && !slices.Contains(state.Spec(added).Seeds,
 				spec.Seeds[i]) {
-				return cmd, api.Refusef("cannot change the configuration: seed %s of cluster %s is an instance of cluster %s",
+				return cmd, api.Refusef("cannot change the configuration: seed %s of cluster %s is already an instance of "+
+					"cluster %s; a server can belong to only one cluster",
 					spec.Seeds[i], added, name)
 			}
 		}

@@ -72,7 +72,7 @@ func (f *fitness) reason() string {
 	case len(f.trouble) > 0:
 		return f.trouble[0]
 	case f.undefined > 0:
-		return "its configuration file does not define a command or an account that the fleet uses"
+		return "its configuration file is missing a command or an account that the fleet uses"
 	case f.logIns != nil && f.logIns.Servers.Count > 0:
 		return "its mysql.password is rejected by " + f.logIns.Servers.String()
 	case len(f.unreachable) > 0:
@@ -221,7 +221,7 @@ func (t *Term) mayHandOver(self *fitness) bool {
 // handOver transfers the leadership to another node because of the problems of this one. Meanwhile
 // this node starts no recovery.
 func (t *Term) handOver(ctx context.Context, self fitness, to string) {
-	why := fmt.Sprintf("%s is transferring leadership to %s. The problem of %[1]s: %[3]s", t.Config.Node, to,
+	why := fmt.Sprintf("%s is transferring leadership to %s, because %[1]s has a problem: %[3]s", t.Config.Node, to,
 		self.reason())
 	t.Log.Warn("transferring the leadership", "to", to, "reason", self.reason())
 	*t.NextHandover = time.Now().Add(handoverPause)
@@ -283,8 +283,8 @@ func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 		}
 	}
 	if under := t.rejoinUnderWay(); under != "" {
-		return "", api.Refusef("%s remains the leader, because %s. A transfer would interrupt the rejoin; try again when "+
-			"it has finished (see `remora status`)", t.Config.Node, under)
+		return "", api.Refusef("%s remains the leader, because %s. A transfer would interrupt the rejoin. Try again "+
+			"when `remora status` shows that the rejoin has finished", t.Config.Node, under)
 	}
 	self, others := t.fitnesses()
 	self.logIns = t.Tests.LoginFailures()
@@ -307,6 +307,6 @@ func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 		}
 		against = append(against, o.node+": "+words)
 	}
-	return "", api.Refusef("%s remains the leader, because no other node is suitable (%s); "+
-		"see `remora status`", t.Config.Node, strings.Join(against, "; "))
+	return "", api.Refusef("%s remains the leader, because no other node is suitable. %s. See `remora "+
+		"status`", t.Config.Node, strings.Join(against, "; "))
 }

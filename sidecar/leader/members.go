@@ -144,7 +144,8 @@ func (t *Term) refuseAdmission(h peer.Hello, state *ledger.State) string {
 			"%[1]s`",
 			h.Name, old.API)
 	case isKnown && (h.Name == t.Config.Node || !t.Evidence.IsSilent(h.Name, t.Ports.Clock().Boot)):
-		return fmt.Sprintf("another sidecar with the name %s is still reporting", h.Name)
+		return fmt.Sprintf("another sidecar with the name %s is still reporting; if two hosts use this name, give this "+
+			"node a different name", h.Name)
 	}
 	return ""
 }

@@ -29,7 +29,7 @@ var (
 	failoverBlocked = metric.Gauge("cluster_failover_blocked",
 		"1 if a rule would block a failover right now. `remora help refusals` explains the rules.", "cluster", "rule")
 	lastRecovery = metric.Gauge("cluster_last_recovery_timestamp_seconds",
-		"End time of the last recovery of each kind (failover, switchover or outage).", "cluster", "kind")
+		"End time of the last failover, switchover or outage, by kind.", "cluster", "kind")
 	lostTransactions = metric.Gauge("cluster_lost_transactions",
 		"Number of transactions that are known to have been lost during recoveries. `remora ack` resets this number.", "cluster")
 

@@ -133,7 +133,7 @@ func (j *rejoiner) acceptRestored(ctx context.Context, r api.RejoinRequest, refu
 		return "", fmt.Errorf("%s: could not record that the data on %s is complete: %w", j.cluster, r.Instance, err)
 	}
 	j.log.Warn("operator confirmed the restored data", "instance", r.Instance, "by", r.By)
-	return fmt.Sprintf("the data on %s is now marked as complete; ", r.Instance), nil
+	return fmt.Sprintf("the data on %s is now marked as complete, but ", r.Instance), nil
 }
 
 // previewRejoin returns the plan, and checks whether the extra transactions could be reverted.

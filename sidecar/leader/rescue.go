@@ -96,13 +96,14 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 				saved.NotFound))
 		}
 		if saved.Comments > 0 {
-			notes = append(notes, fmt.Sprintf("%s could not be converted to exact SQL, so review the file before you run it "+
-				"(for example: %s)",
+			notes = append(notes, fmt.Sprintf("review the file before you run it, because %s could not be converted to "+
+				"exact SQL (for example: %s)",
 				phrase.Count(saved.Comments, "change"), saved.Why))
 		}
 		r.Transactions, r.Changes, r.Note = saved.Transactions, saved.Changes, strings.Join(notes, "; ")
 		r.Heartbeats, r.Idle = saved.Heartbeats, saved.Idle
-		_, err = fmt.Fprintf(w, "\n-- Total: %d transactions, %d changes. %s\n", r.Transactions, r.Changes, r.Note)
+		_, err = fmt.Fprintf(w, "\n-- Total: %s, %s. %s\n", phrase.Count(r.Transactions, "transaction"),
+			phrase.Count(r.Changes, "change"), r.Note)
 		return err
 	})
 	if err != nil {

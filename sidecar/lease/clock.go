@@ -62,7 +62,7 @@ func (now Instant) HasJumpedSince(before Instant) bool { return jumped(before, n
 func jumped(before, now Instant) string {
 	ran := now.Boot - before.Boot
 	if slept := ran - (now.Mono - before.Mono); slept.Abs() > jumpBound {
-		return fmt.Sprintf("the machine was suspended for %s", slept.Round(time.Millisecond))
+		return fmt.Sprintf("the host was suspended for %s", slept.Round(time.Millisecond))
 	}
 	switch set := now.Wall.Sub(before.Wall) - ran; {
 	case set > jumpBound:

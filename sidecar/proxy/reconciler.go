@@ -255,7 +255,7 @@ func (k *reconciler) prepare(ctx context.Context, in *failover.Intent) {
 		return
 	}
 	if _, err := k.Admin.AllowSessionMoves(ctx, k.cluster, on); err != nil {
-		k.Log.Warn("proxy's switchover setting not changed", "prepare", on, "error", err)
+		k.Log.Warn("cannot change ProxySQL's switchover setting", "prepare", on, "error", err)
 		return
 	}
 	k.prepared = &on

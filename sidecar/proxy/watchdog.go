@@ -127,8 +127,8 @@ func (w *Watchdog) fenceAll(ctx context.Context, overdue []*guarded) error {
 		}
 		switch {
 		case err != nil:
-			failed = append(failed, fmt.Errorf("this node has no valid lease for %s (%w), and writes could not be "+
-				"blocked: %w", g.name,
+			failed = append(failed, fmt.Errorf("this node has no valid lease for %s: %w. Writes could not be blocked: "+
+				"%w", g.name,
 				why, err))
 		case how != "":
 			closed = append(closed, fmt.Sprintf("%s (%v)", how, why))
@@ -205,7 +205,8 @@ func (w *Watchdog) writers() map[string]int {
 func (w *Watchdog) due() (due []*guarded, err error) {
 	writers, before := w.writers(), w.clusters
 	if len(writers)+len(w.record.ObservedHostgroups) == 0 && w.stale != nil {
-		return nil, fmt.Errorf("%w, and no hostgroups are known; set --hostgroup or --config", w.stale)
+		return nil, fmt.Errorf("%w. The watchdog cannot block writes, because no hostgroups are known; set "+
+			"`--hostgroup` or `--config`", w.stale)
 	}
 	w.clusters = map[string]*guarded{}
 	for name, hg := range writers {
@@ -368,7 +369,7 @@ func (w *Watchdog) fence(ctx context.Context, g *guarded) (how string, err error
 	if g.cut = cut; cutErr != nil {
 		return "", fmt.Errorf("%w; external fencing also failed: %w", err, cutErr)
 	}
-	return fmt.Sprintf("hostgroup %d (%s, because fencing through the admin interface failed)", g.writer, cut.Method), nil
+	return fmt.Sprintf("hostgroup %d externally, because the admin interface failed (method: %s)", g.writer, cut.Method), nil
 }
 
 // fenceWriter uses the admin interface. It also ends the sessions on the writer, because one with

@@ -54,9 +54,13 @@ const (
 // RunWatchdog runs a [Watchdog] until ctx ends. With Once, it returns an error if a writer had to
 // be fenced and could not be.
 func RunWatchdog(ctx context.Context, cfg WatchdogConfig, log *slog.Logger) error {
-	if cfg.LeaseFile == "" || cfg.Interval <= 0 || cfg.Grace < 0 {
-		return errors.New("watchdog: a lease file is required, the interval must be positive, and the grace period must " +
-			"not be negative")
+	switch {
+	case cfg.LeaseFile == "":
+		return errors.New("watchdog: a lease file is required")
+	case cfg.Interval <= 0:
+		return errors.New("watchdog: the interval must be positive")
+	case cfg.Grace < 0:
+		return errors.New("watchdog: the grace period must not be negative")
 	}
 	if groups := slices.Sorted(maps.Values(cfg.Hostgroups)); len(groups) > 0 && groups[0] < 0 {
 		return fmt.Errorf("watchdog: invalid hostgroups %v; a hostgroup must not be negative", groups)

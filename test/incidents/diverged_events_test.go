@@ -43,7 +43,7 @@ func TestTheEventsOfAnOldPrimaryEndWhenItReturns(t *testing.T) {
 	if old.Flavor() == lab.MariaDB {
 		eventually(t, ctx, "its transactions to be saved", func() (bool, string) {
 			said := finds(t, ctx, f, "OldPrimaryDiverged", old.Addr).Message
-			return strings.Contains(said, "they are saved as SQL"), said
+			return strings.Contains(said, "saved as SQL") && !strings.Contains(said, "not all saved"), said
 		})
 		saved := time.Now()
 		eventually(t, ctx, "the primary to be seen in service after that", func() (bool, string) {

@@ -53,11 +53,11 @@ var (
 var sabotages = []sabotage{
 	// The wait for a proxy that may confirm its route also outlasts a lease from the leader. The
 	// second edit limits that wait to silent proxies.
-	{"skip the wait for leases", twoWriters, 1, []edit{
+	{"skip the wait for leases", twoWriters, 266, []edit{
 		{"sidecar/heartbeat/evidence.go", "n.Name, left <= 0 && (", "n.Name, SABOTAGED || left <= 0 && ("},
 		{"failover/facts/silent.go", "p.Silent || p.Satisfies(epoch)", "p.Silent || !SABOTAGED && p.Satisfies(epoch)"},
 	}},
-	{"grant a lease without a quorum round", "leases", 1, []edit{
+	{"grant a lease without a quorum round", "leases", 2, []edit{
 		prefix("sidecar/heartbeat/receiver.go", "if SABOTAGED {\nverify = context.Context.Err\n}\n",
 			"if err := verify(ctx); err != nil {"),
 	}},
@@ -68,12 +68,12 @@ var sabotages = []sabotage{
 	{"ignore what the ledger must have reached", "invariant 2|invariant 10", 1, []edit{
 		{"sidecar/lease/holder.go", "(newest, enough bool) {\n", "(newest, enough bool) {\nif SABOTAGED {\nhas = 1 << 62\n}\n"},
 	}},
-	{"route before there is a lease", "invariant 1|invariant 2|invariant 7", 1, []edit{
+	{"route before there is a lease", "invariant 1|invariant 2|invariant 7", 30, []edit{
 		{"sidecar/lease/holder.go", "last: now, Until: now.Boot,",
 			"last: now, Until: now.Boot + map[bool]time.Duration{true: time.Hour}[SABOTAGED],"},
 	}},
 	// Errant transactions that Remora sees cause a refusal before the sets are sorted.
-	{"sort divergent sets, and see no errant transactions", "invariant 5", 1, []edit{
+	{"sort divergent sets, and see no errant transactions", "invariant 5", 86, []edit{
 		{"failover/facts/position.go", "gtid.OrderOf(p.Covers(o), ", "gtid.OrderOf(p.Covers(o) || SABOTAGED && !o.Covers(p), "},
 		seeNoErrant,
 	}},

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"runtime"
@@ -85,14 +86,16 @@ type run struct {
 func (r *run) play(t *testing.T) {
 	r.began = time.Now()
 	defer r.progress()()
+	ctx, found := context.WithCancel(t.Context())
+	defer found()
 	var workers sync.WaitGroup
 	for range runtime.NumCPU() {
-		workers.Go(func() { r.work(t) })
+		workers.Go(func() { r.work(ctx, t, found) })
 	}
 	workers.Wait()
 }
 
-func (r *run) work(t *testing.T) {
+func (r *run) work(ctx context.Context, t *testing.T, found func()) {
 	for {
 		i := r.next.Add(1) - 1
 		r.mu.Lock()
@@ -102,13 +105,14 @@ func (r *run) work(t *testing.T) {
 			return
 		}
 		s := NewSchedule(r.from + i)
-		out := r.bin.play(t.Context(), s)
+		out := r.bin.play(ctx, s)
 		r.acked.Add(int64(out.Acked))
 		if why := wanted(out.Failures, r.until); why != "" {
 			r.mu.Lock()
 			if r.failed == nil {
 				r.failed, r.why = &s, why
 				t.Logf("%s  => %s", s, why) // shrinking can take minutes
+				found()
 			}
 			r.mu.Unlock()
 		}

@@ -132,7 +132,11 @@ type result struct {
 // play runs a schedule in a new process. Its environment is always the same: the addresses of
 // allocated memory, and with them the order of maps, depend on it.
 func (bin simulator) play(ctx context.Context, s Schedule) (r result) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	limit := 5 * time.Minute
+	if bin.mistake != "" {
+		limit = 10 * time.Second // a mistake can cause an endless loop
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	schedule, unknown := json.Marshal(s)
 	var out, problem bytes.Buffer

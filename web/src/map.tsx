@@ -68,7 +68,7 @@ export function proxyState(proxy: Proxy, cluster: Cluster): [Tone, string, strin
   if (cluster.observed) return ['unknown', 'Not managed', `writes to ${writer}`];
   if (proxy.conflict) return ['bad', 'Conflict', 'managed by another tool'];
   if (epoch < cluster.epoch) return ['bad', 'Behind', `${writer}, epoch ${epoch} instead of ${cluster.epoch}`];
-  if (proxy.mode === 'paused') return ['warn', 'Holds writes', `for ${writer}, epoch ${epoch}`];
+  if (proxy.mode === 'paused') return ['warn', 'Writes paused', `for ${writer}, epoch ${epoch}`];
   if (proxy.mode === 'fenced' || !proxy.writer) return ['warn', 'Sends no writes', `epoch ${epoch}`];
   const down = cluster.instances?.some(({ addr, reach }) => addr === writer && reach === 'down');
   return [down ? 'warn' : 'ok', down ? writerDown : current, `writes to ${writer}, epoch ${epoch}`];

@@ -48,7 +48,7 @@ func (p *Publisher) checkCluster(ctx context.Context, k kv.Keys) (epoch uint64, 
 	}
 	switch err := p.write(ctx, ops); {
 	case err == nil:
-		return 0, errors.New("the server accepted a check-and-set with an invalid index, so it is not Consul")
+		return 0, errors.New("the server is not a Consul server: it accepted a check-and-set with an invalid index")
 	case !errors.Is(err, kv.ErrConflict):
 		return 0, err
 	}

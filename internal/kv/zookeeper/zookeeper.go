@@ -58,7 +58,7 @@ func (c Config) Validate() error {
 		}
 	}
 	if root := c.root(); root == "/" || path.Clean(root) != root {
-		return fmt.Errorf("prefix %q: expected names separated by single slashes", c.Prefix)
+		return fmt.Errorf("invalid prefix %q: expected names separated by single slashes", c.Prefix)
 	}
 	return nil
 }

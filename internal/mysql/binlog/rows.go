@@ -127,7 +127,7 @@ func newImage(t *table, values []any) image {
 		lit, exact, ok := literal(v, col)
 		i.literals[k], i.usable[k] = lit, exact
 		if col.kind == "json" && v != nil { // MySQL's
-			i.inexact = fmt.Sprintf("column %s in %s is JSON, and decimal and time values inside it become strings when "+
+			i.inexact = fmt.Sprintf("column %s in %s is JSON; decimal and time values in this column become strings when "+
 				"written as SQL", col.name,
 				t.name)
 			i.fixed = i.inexact

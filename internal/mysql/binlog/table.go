@@ -65,13 +65,14 @@ func (r *transactionReader) table(ctx context.Context, db, name string) (*table,
 	}
 	switch {
 	case len(t.columns) == 0:
-		t.fixed = "the table's columns cannot be read"
+		t.fixed = fmt.Sprintf("Remora cannot read the columns of table %s", key)
 	case results[1].First()["n"] != "0":
-		t.fixed = "a changed table has triggers, which would fire again"
+		t.fixed = fmt.Sprintf("table %s has triggers, and they would fire again", key)
 	case results[2].First()["n"] != "0":
-		t.fixed = "a cascading foreign key references a changed table, and cascaded changes are not in the binary log"
+		t.fixed = fmt.Sprintf("a cascading foreign key references table %s, and cascaded changes are not in the binary "+
+			"log", key)
 	case !strings.EqualFold(t.engine, "InnoDB"):
-		t.fixed = "a changed table does not use InnoDB, so its changes cannot be rolled back"
+		t.fixed = fmt.Sprintf("table %s does not use InnoDB, so its changes cannot be rolled back", key)
 	}
 	if len(r.tables) == keptDefinitions {
 		clear(r.tables)
