@@ -57,7 +57,7 @@ var sabotages = []sabotage{
 		{"sidecar/heartbeat/evidence.go", "n.Name, left <= 0 && (", "n.Name, SABOTAGED || left <= 0 && ("},
 		{"failover/facts/silent.go", "p.Silent || p.Satisfies(epoch)", "p.Silent || !SABOTAGED && p.Satisfies(epoch)"},
 	}},
-	{"grant a lease without a quorum round", "leases", 2, []edit{
+	{"grant a lease without a quorum round", "leases", 3, []edit{
 		prefix("sidecar/heartbeat/receiver.go", "if SABOTAGED {\nverify = context.Context.Err\n}\n",
 			"if err := verify(ctx); err != nil {"),
 	}},
@@ -73,16 +73,16 @@ var sabotages = []sabotage{
 			"last: now, Until: now.Boot + map[bool]time.Duration{true: time.Hour}[SABOTAGED],"},
 	}},
 	// Errant transactions that Remora sees cause a refusal before the sets are sorted.
-	{"sort divergent sets, and see no errant transactions", "invariant 5", 86, []edit{
+	{"sort divergent sets, and see no errant transactions", "invariant 5", 154, []edit{
 		{"failover/facts/position.go", "gtid.OrderOf(p.Covers(o), ", "gtid.OrderOf(p.Covers(o) || SABOTAGED && !o.Covers(p), "},
 		seeNoErrant,
 	}},
-	{"promote one with errant transactions", "invariant 5", 1, []edit{seeNoErrant}},
-	{"act without verified leadership", "invariant 3", 1, []edit{
+	{"promote one with errant transactions", "invariant 5", 154, []edit{seeNoErrant}},
+	{"act without verified leadership", "invariant 3", 2, []edit{
 		{"sidecar/leader/executor.go", "err := e.raft.Verify(bounded)",
 			"err := bounded.Err()\nif !SABOTAGED {\nerr = e.raft.Verify(bounded)\n}"},
 	}},
-	{"promote before the relay log is applied", "invariant 4", 1, []edit{
+	{"promote before the relay log is applied", "invariant 4", 196, []edit{
 		skip("failover/plan/failover.go", "gatherTransactions(p, &ch)"),
 	}},
 	{"make a divergent old primary a replica", "invariant 5", 1, []edit{
@@ -92,7 +92,7 @@ var sabotages = []sabotage{
 	{"commit the route before the promotion", "invariant 8", 1, []edit{
 		skip("failover/plan/plan.go", "p.add(append([]failover.Step{step}, p.followBeside(to)...)...)"),
 	}},
-	{"leave replicas acknowledging for the old primary", "invariant 1|invariant 4|invariant 7", 1, []edit{
+	{"leave replicas acknowledging for the old primary", "invariant 1|invariant 4|invariant 7", 5, []edit{
 		prefix("failover/plan/durability.go", "if SABOTAGED {\nmight, unknown = nil, 0\n}\n",
 			"if len(might)+unknown < ref.SemiSync.WaitCount {"),
 		prefix("failover/plan/failover.go", "if SABOTAGED {\nstops = nil\n}\n",
@@ -117,50 +117,50 @@ var sabotages = []sabotage{
 		always("sidecar/leader/discovery.go", "!c.Snapshot.Instance(c.Snapshot.Resolve(a)).Fresh()"),
 		admitAll,
 	}},
-	{"take whoever answers for the instance", "invariant 12", 1, []edit{
+	{"take whoever answers for the instance", "invariant 12", 16, []edit{
 		never("failover/topology/merge.go", "marked != nil"), admitAll,
 	}},
-	{"without a leader, ignore the source of a replica", twoWriters, 1, []edit{
+	{"without a leader, ignore the source of a replica", twoWriters, 10, []edit{
 		never("failover/topology/confirm.go", "source != l.Source"),
 	}},
-	{"without a leader, ignore a replica that cannot be read", twoWriters, 1, []edit{
+	{"without a leader, ignore a replica that cannot be read", twoWriters, 108, []edit{
 		prefix("failover/topology/confirm.go", "if SABOTAGED && v.Reach != Answered && l.Addr != r.Writer {\nreturn \"\"\n}\n",
 			"if v.Reach != Answered || v.State == nil {"),
 	}},
 	{"without a leader, count the lease from the end of the reading", twoWriters + "|invariant 10", 1, []edit{
 		prefix("sidecar/lease/holder.go", "if SABOTAGED {\nasked.At = now\n}\n", "if asked.jumps == l.jumps {"),
 	}},
-	{"without a leader, let the watchdog keep any route", twoWriters, 1, []edit{
+	{"without a leader, let the watchdog keep any route", twoWriters, 10, []edit{
 		{"sidecar/proxy/watchdog.go", "Confirm(ctx, route); err != nil {\n",
 			"Confirm(ctx, route); err != nil {\nif SABOTAGED {\nreturn nil\n}\n"},
 	}},
-	{"without a leader, never confirm", "invariant 13", 1, []edit{
+	{"without a leader, never confirm", "invariant 13", 29, []edit{
 		skip("sidecar/lease/confirm.go", "k.Lease.Confirm(asked, route, route.LeaseTTL.D())"),
 	}},
-	{"with a silent proxy, do not remove the source of the new primary", twoWriters, 1, []edit{
+	{"with a silent proxy, do not remove the source of the new primary", twoWriters, 30, []edit{
 		prefix("failover/plan/failover.go", "case SABOTAGED && len(p.missing()) == 0:\nreturn\ncase SABOTAGED:\n",
 			"case p.Snapshot.State(p.target).IsReplica() || p.planned(failover.Repoint, p.target):"),
 	}},
-	{"with a silent proxy, do not wait for its last confirmation", twoWriters, 1, []edit{
+	{"with a silent proxy, do not wait for its last confirmation", twoWriters, 30, []edit{
 		always("failover/plan/failover.go", "p.Snapshot.TakenAt.Sub(since) >= p.Case.LeaseTime.D()"),
 	}},
-	{"with a silent proxy, promote a replica that its route lacks", twoWriters, 1, []edit{
+	{"with a silent proxy, promote a replica that its route lacks", twoWriters, 111, []edit{
 		always("failover/facts/silent.go", "slices.Contains(f.Case.Promotable, a)"),
 	}},
-	{"with a silent proxy, consider only the newest route", twoWriters, 1, []edit{
+	{"with a silent proxy, consider only the newest route", twoWriters, 111, []edit{
 		{"internal/ledger/route.go", "if c.Observed { // no proxy", "if SABOTAGED || c.Observed { // no proxy"},
 	}},
-	{"members: start a fleet although a listed node is silent", "invariant 14", 1, []edit{
+	{"members: start a fleet although a listed node is silent", "invariant 14", 231, []edit{
 		never("sidecar/greeter.go", "len(silent) > 0"),
 	}},
-	{"members: do not wait for a proxy that is still draining", twoWriters, 1, []edit{
+	{"members: do not wait for a proxy that is still draining", twoWriters, 90, []edit{
 		prefix("internal/ledger/node.go", "!(SABOTAGED && n.Phase != \"\") && ", "n.Phase != Drained && n.Serves(cluster)"),
 		skip("sidecar/router.go", "r.closedFor.Store(asked)"),
 	}},
-	{"members: do not wait for an agent", twoWriters, 1, []edit{
+	{"members: do not wait for an agent", twoWriters, 125, []edit{
 		prefix("internal/ledger/node.go", "!(SABOTAGED && n.Role == Agent) && ", "!s.Specs.lacksHostgroups(cluster)"),
 	}},
-	{"members: an agent confirms its route after its removal", twoWriters + "|invariant 10", 1, []edit{
+	{"members: an agent confirms its route after its removal", twoWriters + "|invariant 10", 67, []edit{
 		never("sidecar/lease/confirm.go", "k.TTL-k.Lease.Left() > *k.Limit"),
 	}},
 }
