@@ -221,3 +221,38 @@ func (d *drawer) outdatedList() (faults []Fault) {
 	at := d.between(faultsFrom, back)
 	return append(faults, d.silence(n, at, until-at), d.hidePrimary(n, back+d.between(time.Second, 5*time.Second), until))
 }
+
+// hungProxy is the failover of a living primary while one proxy hangs.
+func (d *drawer) hungProxy() []Fault {
+	n, at := pick(d.r, nodeNames...), d.between(faultsFrom, 4*time.Second)
+	return []Fault{d.hidePrimary("", at, healed),
+		{At: at + d.between(0, 3*time.Second/2), For: d.between(time.Second, 7*time.Second), Kind: FreezeProxy,
+			Who: []string{n}}}
+}
+
+// outdatedLedger is a node that misses a failover. It returns over a slow network, so it can get a
+// lease before it has the new entries of the ledger.
+func (d *drawer) outdatedLedger() []Fault {
+	const until = 18 * time.Second
+	n, at := pick(d.r, nodeNames...), d.between(faultsFrom, 4*time.Second)
+	back := at + d.between(5*time.Second, 12*time.Second)
+	return []Fault{
+		{At: at, For: back - at, Kind: Partition, Who: []string{n}, OtherSide: without(nodeNames, n)},
+		d.hidePrimary(n, at, until),
+		{At: back, For: until - back, Kind: Slow, Who: []string{n}, OtherSide: without(nodeNames, n),
+			Delay: d.between(time.Second/50, time.Second/4)},
+	}
+}
+
+// slowConfirmation is a failover while a silent node needs long to read the old primary. So its
+// reading of the new primary is old when the confirmation ends.
+func (d *drawer) slowConfirmation() []Fault {
+	const until = 18 * time.Second
+	n, at := pick(d.r, nodeNames...), d.between(faultsFrom, 4*time.Second)
+	return []Fault{
+		{At: at, For: until - at, Kind: Partition, Who: []string{n}, OtherSide: without(nodeNames, n)},
+		{At: at, For: until - at, Kind: Slow, Who: []string{n}, OtherSide: []string{"a"},
+			Delay: d.between(time.Second/4, 3*time.Second/4)},
+		d.hidePrimary(n, at+d.between(time.Second, 5*time.Second), until),
+	}
+}

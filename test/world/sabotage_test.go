@@ -61,11 +61,11 @@ var sabotages = []sabotage{
 		prefix("sidecar/heartbeat/receiver.go", "if SABOTAGED {\nverify = context.Context.Err\n}\n",
 			"if err := verify(ctx); err != nil {"),
 	}},
-	{"acknowledge before fencing", twoWriters, 1, []edit{
+	{"acknowledge before fencing", twoWriters, 9, []edit{
 		prefix("sidecar/proxy/reconciler.go", "if SABOTAGED && k.Acknowledged.wait(ctx, k.cluster, want.Epoch) == nil {\n"+
 			"k.report(topology.Proxy{Epoch: want.Epoch, Mode: want.Mode})\n}\n", "p, err := k.Admin.Apply(ctx, want, hg)"),
 	}},
-	{"ignore what the ledger must have reached", "invariant 2|invariant 10", 1, []edit{
+	{"ignore what the ledger must have reached", twoWriters + "|invariant 2|invariant 10", 41, []edit{
 		{"sidecar/lease/holder.go", "(newest, enough bool) {\n", "(newest, enough bool) {\nif SABOTAGED {\nhas = 1 << 62\n}\n"},
 	}},
 	{"route before there is a lease", "invariant 1|invariant 2|invariant 7", 30, []edit{
@@ -99,20 +99,20 @@ var sabotages = []sabotage{
 			"wait := []failover.Step{{Act: failover.CloseProxies, Mode: p.In.Mode()"),
 		never("failover/plan/failover.go", "!attachReplicas(p)"),
 	}},
-	{"trust a relay log across a restart", "invariant 4", 1, []edit{
+	{"trust a relay log across a restart", "invariant 4", 541, []edit{
 		{"failover/promotion/acknowledged.go", "return !f.Policy.Server(f.PrimaryAddr).Ignore && ",
 			"return !SABOTAGED && !f.Policy.Server(f.PrimaryAddr).Ignore && "},
 		{"failover/promotion/acknowledged.go", "ch.lacking(); words", "ch.lacking(); !SABOTAGED && words"},
 		skip("failover/topology/history.go", "lost = had.SubtractCertain(now)"),
 	}},
-	{"promote without a test write", "promotion", 1, []edit{
+	{"promote without a test write", "promotion", 2622, []edit{
 		{"test/world/acts.go", "if err := s.admitWrites(); err != nil {\n		return err\n	}\n",
 			"if !SABOTAGED {\nif err := s.admitWrites(); err != nil {\nreturn err\n}\n}\n"},
 	}},
-	{"forget to open the old primary when a switchover is rolled back", "invariant 8", 1, []edit{
+	{"forget to open the old primary when a switchover is rolled back", "invariant 8", 254, []edit{
 		never("failover/plan/rollback.go", "!untouched && (!from.Fresh() || !from.State.Writable() || lacking)"),
 	}},
-	{"take each name for a server", "invariant 11", 1, []edit{
+	{"take each name for a server", "invariant 11", 291, []edit{
 		prefix("failover/topology/merge.go", "if SABOTAGED {\nreturn instances\n}\n", "return opt.Members.unite(instances)"),
 		always("sidecar/leader/discovery.go", "!c.Snapshot.Instance(c.Snapshot.Resolve(a)).Fresh()"),
 		admitAll,
@@ -127,7 +127,7 @@ var sabotages = []sabotage{
 		prefix("failover/topology/confirm.go", "if SABOTAGED && v.Reach != Answered && l.Addr != r.Writer {\nreturn \"\"\n}\n",
 			"if v.Reach != Answered || v.State == nil {"),
 	}},
-	{"without a leader, count the lease from the end of the reading", twoWriters + "|invariant 10", 1, []edit{
+	{"without a leader, count the lease from the end of the reading", twoWriters + "|invariant 10", 416, []edit{
 		prefix("sidecar/lease/holder.go", "if SABOTAGED {\nasked.At = now\n}\n", "if asked.jumps == l.jumps {"),
 	}},
 	{"without a leader, let the watchdog keep any route", twoWriters, 10, []edit{

@@ -89,6 +89,9 @@ func NewSchedule(seed uint64) Schedule {
 		}
 	}
 	s.mild()
+	if d.r = draws(seed, 8); d.r.IntN(10) == 0 {
+		s.Faults = pick(d.r, d.hungProxy, d.outdatedLedger, d.slowConfirmation)()
+	}
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 	return s
 }
