@@ -78,7 +78,7 @@ var sabotages = []sabotage{
 		seeNoErrant,
 	}},
 	{"promote one with errant transactions", "invariant 5", 154, []edit{seeNoErrant}},
-	{"act without verified leadership", "invariant 3", 2, []edit{
+	{"act without verified leadership", "invariant 3", 4, []edit{
 		{"sidecar/leader/executor.go", "err := e.raft.Verify(bounded)",
 			"err := bounded.Err()\nif !SABOTAGED {\nerr = e.raft.Verify(bounded)\n}"},
 	}},
@@ -105,7 +105,7 @@ var sabotages = []sabotage{
 		{"failover/promotion/acknowledged.go", "ch.lacking(); words", "ch.lacking(); !SABOTAGED && words"},
 		skip("failover/topology/history.go", "lost = had.SubtractCertain(now)"),
 	}},
-	{"promote without a test write", "promotion", 2622, []edit{
+	{"promote without a test write", "promotion", 3669, []edit{
 		{"test/world/acts.go", "if err := s.admitWrites(); err != nil {\n		return err\n	}\n",
 			"if !SABOTAGED {\nif err := s.admitWrites(); err != nil {\nreturn err\n}\n}\n"},
 	}},
@@ -123,7 +123,7 @@ var sabotages = []sabotage{
 	{"without a leader, ignore the source of a replica", twoWriters, 10, []edit{
 		never("failover/topology/confirm.go", "source != l.Source"),
 	}},
-	{"without a leader, ignore a replica that cannot be read", twoWriters, 108, []edit{
+	{"without a leader, ignore a replica that cannot be read", twoWriters, 130, []edit{
 		prefix("failover/topology/confirm.go", "if SABOTAGED && v.Reach != Answered && l.Addr != r.Writer {\nreturn \"\"\n}\n",
 			"if v.Reach != Answered || v.State == nil {"),
 	}},
