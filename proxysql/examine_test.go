@@ -73,7 +73,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 			{"proxy_monitor_tables", "mysql_replication_hostgroups refers to Remora's hostgroups (10, 11)",
 				[]string{"INSERT INTO mysql_replication_hostgroups (writer_hostgroup, reader_hostgroup) VALUES (10, 11)",
 					"LOAD MYSQL SERVERS TO RUNTIME"}, false},
-			{"proxy_cluster_sync", "proxysql_servers has 1 rows", append(set("admin-cluster_mysql_servers_diffs_before_sync", "3"),
+			{"proxy_cluster_sync", "proxysql_servers has 1 row,", append(set("admin-cluster_mysql_servers_diffs_before_sync", "3"),
 				keepAdminVariablesLocal, "LOAD ADMIN VARIABLES TO RUNTIME",
 				"INSERT INTO proxysql_servers (hostname, port) VALUES ('127.0.0.1', 1)", "LOAD PROXYSQL SERVERS TO RUNTIME"), true},
 			{"proxy_one_writer", "for hostgroup 10 is not 1", []string{"DELETE FROM mysql_hostgroup_attributes", "LOAD MYSQL SERVERS TO RUNTIME"}, false},

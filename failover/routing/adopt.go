@@ -38,7 +38,8 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 	}
 	switch {
 	case len(f.Members()) == 0:
-		return refuse("", "add the address of an instance to the cluster's `seeds`", "cluster %s has no instances", f.Snapshot.Cluster)
+		return refuse("", "add the address of an instance to the cluster's `seeds`", "cluster %s has no instances",
+			f.Snapshot.Cluster)
 	case len(writable) == 0 && len(down) == 1 && wasRoutedTo(f, down[0]):
 		return RouteTo(c, down[0]), nil
 	case len(writable) == 0:

@@ -170,8 +170,8 @@ func TestUnusableDirectory(t *testing.T) {
 		err   error
 		want  string
 	}{
-		"another node's":       {map[string]string{identityFile: `{"version":1,"node":"n7","id":"n7"}`}, ErrForeignDir, `written by node "n7" in format 1, but this is node "n1"`},
-		"a newer format":       {map[string]string{identityFile: `{"version":2,"node":"n1","id":"n1"}`}, ErrForeignDir, `written by node "n1" in format 2, but this is node "n1"`},
+		"another node's":       {map[string]string{identityFile: `{"version":1,"node":"n7","id":"n7"}`}, ErrForeignDir, `it belongs to node "n7", but this is node "n1"`},
+		"a newer format":       {map[string]string{identityFile: `{"version":2,"node":"n1","id":"n1"}`}, nil, "has format 2, which this version of Remora cannot read"},
 		"a torn identity":      {map[string]string{identityFile: `{"ver`}, ErrForeignDir, "the file is damaged"},
 		"a log without a name": {map[string]string{logFile: "log"}, ErrForeignDir, "has no node.json file but already contains raft.db"},
 		"something else":       {map[string]string{"ibdata1": "tables"}, ErrForeignDir, "has no node.json file but already contains ibdata1"},
@@ -186,7 +186,8 @@ func TestUnusableDirectory(t *testing.T) {
 				}
 			}
 			_, err := Start(c.config("n1"))
-			if !errors.Is(err, tc.err) || !strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), tc.want) {
+			if err == nil || tc.err != nil && !errors.Is(err, tc.err) ||
+				!strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), tc.want) {
 				t.Errorf("got  %v\nwant %s", err, tc.want)
 			}
 			for file, content := range tc.files {

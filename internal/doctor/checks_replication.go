@@ -43,19 +43,16 @@ var replicationChecks = []Check{
 		Remedy: "Remora updates one replica at a time. If a replica keeps the old password, set the new password with " +
 			"`CHANGE REPLICATION SOURCE`, or with `CHANGE MASTER` on MariaDB.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
-			src, statement := s.State.Source(), "`CHANGE MASTER`."
-			if !s.mariadb() && s.since("8.0.23") {
-				statement = "`CHANGE REPLICATION SOURCE`."
-			}
+			src := s.State.Source()
 			switch {
 			case src == nil:
 			case src.IOErrno == topology.AccessDenied:
-				add(diagnostics.Error, "If mysql.replication_password is wrong, correct it. Otherwise set the password on "+
-					"the replica with "+statement,
+				add(diagnostics.Error, "If mysql.replication_password is wrong, correct it. Otherwise change the password "+
+					"of this replica's replication channel.",
 					"the source rejects this replica's replication password")
 			case slices.Contains(c.OldPassword, s.Addr):
-				add(diagnostics.Warning, "Wait for Remora to update the replica. If the warning persists, set the password "+
-					"with "+statement,
+				add(diagnostics.Warning, "Wait for Remora to update the replica. If the warning persists, change the "+
+					"password of its replication channel.",
 					"this replica does not use the new replication password yet")
 			}
 		}),

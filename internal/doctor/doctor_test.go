@@ -138,7 +138,7 @@ var sicknesses = []sick{
 	{"tls", diagnostics.Hint, "y:3306", "when an old primary rejoins: Source_SSL_Crl", "", all(tlsWanted, shop(1, func(s *Server) {
 		s.Channels[0].TLS, s.Channels[0].Files.CA, s.Channels[0].OtherTLS = true, "/other.pem", []string{"Source_SSL_Crl"}
 	}))},
-	{"tls", diagnostics.Warning, "a:3306", "expires on 2027-01-20", "", main(0, func(s *Server) { s.Cipher, s.CertificateUntil = "AES", noon.AddDate(0, 0, 12) })},
+	{"tls", diagnostics.Warning, "a:3306", "valid only until 2027-01-20", "", main(0, func(s *Server) { s.Cipher, s.CertificateUntil = "AES", noon.AddDate(0, 0, 12) })},
 
 	{"proxy_unreachable", diagnostics.Unknown, "n2's proxy", "connection refused", "", func(f *Facts) { f.Nodes[1].Proxy = &Proxy{Error: "connection refused"} }},
 	{"proxy_monitor_tables", diagnostics.Error, "n2's proxy", "mysql_galera_hostgroups refers to", "", func(f *Facts) {

@@ -112,7 +112,7 @@ func TestDiscardRefusesWhatItCannotRevert(t *testing.T) {
 		{"a statement", []string{"INSERT INTO lab.writes VALUES (1, 2)", "CREATE TABLE lab.more (a INT)"}, nil,
 			"it was logged as a statement instead of rows: CREATE TABLE", nil},
 		{"a trigger", []string{"INSERT INTO lab.writes VALUES (1, 2)"},
-			[]string{"CREATE TRIGGER lab.tr BEFORE DELETE ON lab.writes FOR EACH ROW SET @x=1"}, "changed a table that has triggers",
+			[]string{"CREATE TRIGGER lab.tr BEFORE DELETE ON lab.writes FOR EACH ROW SET @x=1"}, "has triggers",
 			[]string{"DROP TRIGGER lab.tr"}},
 		{"without the privilege to see triggers", []string{"INSERT INTO lab.writes VALUES (1, 2)"},
 			[]string{"REVOKE TRIGGER ON *.* FROM remora@`%`"}, "Remora's account is missing privileges",

@@ -369,7 +369,8 @@ func (w *Watchdog) fence(ctx context.Context, g *guarded) (how string, err error
 	if g.cut = cut; cutErr != nil {
 		return "", fmt.Errorf("%w; external fencing also failed: %w", err, cutErr)
 	}
-	return fmt.Sprintf("hostgroup %d externally, because the admin interface failed (method: %s)", g.writer, cut.Method), nil
+	return fmt.Sprintf("hostgroup %d externally, because the admin interface failed (method: %s)", g.writer,
+		cut.Method), nil
 }
 
 // fenceWriter uses the admin interface. It also ends the sessions on the writer, because one with

@@ -99,7 +99,7 @@ var sabotages = []sabotage{
 			"wait := []failover.Step{{Act: failover.CloseProxies, Mode: p.In.Mode()"),
 		never("failover/plan/failover.go", "!attachReplicas(p)"),
 	}},
-	{"trust a relay log across a restart", "invariant 4", 541, []edit{
+	{"trust a relay log across a restart", "invariant 4", 547, []edit{
 		{"failover/promotion/acknowledged.go", "return !f.Policy.Server(f.PrimaryAddr).Ignore && ",
 			"return !SABOTAGED && !f.Policy.Server(f.PrimaryAddr).Ignore && "},
 		{"failover/promotion/acknowledged.go", "ch.lacking(); words", "ch.lacking(); !SABOTAGED && words"},
@@ -124,7 +124,8 @@ var sabotages = []sabotage{
 		never("failover/topology/confirm.go", "source != l.Source"),
 	}},
 	{"without a leader, ignore a replica that cannot be read", twoWriters, 130, []edit{
-		prefix("failover/topology/confirm.go", "if SABOTAGED && v.Reach != Answered && l.Addr != r.Writer {\nreturn \"\"\n}\n",
+		prefix("failover/topology/confirm.go",
+			"if SABOTAGED && v.Reach != Answered && l.Addr != r.Writer {\nreturn \"\"\n}\n",
 			"if v.Reach != Answered || v.State == nil {"),
 	}},
 	{"without a leader, count the lease from the end of the reading", twoWriters + "|invariant 10", 416, []edit{

@@ -92,6 +92,9 @@ func NewSchedule(seed uint64) Schedule {
 	if d.r = draws(seed, 8); d.r.IntN(10) == 0 {
 		s.Faults = pick(d.r, d.hungProxy, d.outdatedLedger, d.slowConfirmation)()
 	}
+	if d.r = draws(seed, 9); d.r.IntN(40) == 0 {
+		s.Faults = d.lostRelayLog()
+	}
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 	return s
 }
@@ -170,6 +173,19 @@ func (d *drawer) blackout(first time.Duration) (faults []Fault) {
 		}
 	}
 	return faults
+}
+
+// lostRelayLog is a replica that alone has received the last transactions, and has not applied
+// them. It crashes together with the primary, and returns first.
+func (d *drawer) lostRelayLog() []Fault {
+	at := d.between(faultsFrom, 3*time.Second)
+	crash := at + d.between(time.Second/10, 2*time.Second)
+	return []Fault{
+		{At: at, For: crash - at, Kind: Lag, Who: []string{"b"}},
+		{At: at, For: crash - at, Kind: Partition, Who: []string{"a"}, OtherSide: d.replicas()[1:]},
+		{At: crash, For: d.between(time.Second/10, 2*time.Second), Kind: Crash, Who: []string{"b"}},
+		{At: crash, For: healed - crash, Kind: Crash, Who: []string{"a"}},
+	}
 }
 
 // draws returns one of several random streams of a seed.
