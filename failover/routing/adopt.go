@@ -17,10 +17,6 @@ import (
 // also adopts a dead primary, so that the usual failover can replace it.
 func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 	f := facts.FactsOf(c)
-	refuse := func(subject topology.Addr, change, format string, args ...any) (topology.Route, *failover.Refusal) {
-		return topology.Route{}, &failover.Refusal{Rule: "adopt", Subject: subject, Message: fmt.Sprintf(format, args...),
-			Remedy: change}
-	}
 	var writable, down []topology.Addr
 	for _, i := range f.Members() {
 		switch {
@@ -50,7 +46,16 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 				"cluster, exclude it: add a rule with `ignore: true` to policy.servers",
 			"%s accept writes", topology.JoinAddrs(writable))
 	}
-	primary := writable[0]
+	return adoptWritable(f, writable[0], down)
+}
+
+func refuse(subject topology.Addr, remedy, format string, args ...any) (topology.Route, *failover.Refusal) {
+	return topology.Route{}, &failover.Refusal{Rule: "adopt", Subject: subject, Message: fmt.Sprintf(format, args...),
+		Remedy: remedy}
+}
+
+// adoptWritable adopts the only writable instance, if the replicas confirm that it is the primary.
+func adoptWritable(f *facts.Facts, primary topology.Addr, down []topology.Addr) (topology.Route, *failover.Refusal) {
 	if f.Snapshot.State(primary).IsReplica() && !facts.ReplicatesFromOutside(f, primary) {
 		return refuse(primary,
 			"if the source is the primary, make it the only writable instance. If the source is missing from this "+
@@ -75,7 +80,7 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 			"%s is writable, but Remora cannot reach %s, so no replica confirms that %s is the primary", primary,
 			topology.JoinAddrs(down), primary)
 	}
-	return RouteTo(c, primary), nil
+	return RouteTo(f.Case, primary), nil
 }
 
 // wasRoutedTo says that Remora has managed the cluster before, and that an instance was its last

@@ -202,16 +202,7 @@ func (h *hit) grant(c *Cluster, s *Server, use Use) {
 // replicationTLS compares the encryption of a channel with that of a returning old primary, because
 // a promotion removes these settings.
 func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
-	want, advice := c.Want, "In Remora's configuration, set `mysql.replication_tls` to `on`"
-	if ch.Verifies && (ch.Files.CA != "" || !s.mariadb()) {
-		advice = "In Remora's configuration, set `mysql.replication_tls` to `verify`"
-	}
-	if ch.Files != (ChannelFiles{}) {
-		advice += " and `mysql.replication_tls_files` to `" + ch.Files.String() + "`"
-	} else if want.Files != ch.Files {
-		advice += ", and remove `mysql.replication_tls_files`"
-	}
-	advice += "."
+	want, advice := c.Want, adviceToMatchTLS(c, s, ch)
 	switch {
 	case want.ReplicationTLS && !ch.TLS:
 		add(diagnostics.Warning, "", "%sthis server replicates without TLS, but mysql.replication_tls requires "+
@@ -243,4 +234,18 @@ func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 			"%sthis server replicates with TLS options that Remora would not set when an old primary rejoins: "+
 				"%s", of(ch.Name), strings.Join(ch.OtherTLS, ", "))
 	}
+}
+
+// adviceToMatchTLS names the settings with which an old primary would rejoin like a channel.
+func adviceToMatchTLS(c *Cluster, s *Server, ch Channel) string {
+	advice := "In Remora's configuration, set `mysql.replication_tls` to `on`"
+	if ch.Verifies && (ch.Files.CA != "" || !s.mariadb()) {
+		advice = "In Remora's configuration, set `mysql.replication_tls` to `verify`"
+	}
+	if ch.Files != (ChannelFiles{}) {
+		advice += " and `mysql.replication_tls_files` to `" + ch.Files.String() + "`"
+	} else if c.Want.Files != ch.Files {
+		advice += ", and remove `mysql.replication_tls_files`"
+	}
+	return advice + "."
 }

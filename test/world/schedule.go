@@ -89,14 +89,19 @@ func NewSchedule(seed uint64) Schedule {
 		}
 	}
 	s.mild()
-	if d.r = draws(seed, 8); d.r.IntN(10) == 0 {
-		s.Faults = pick(d.r, d.hungProxy, d.outdatedLedger, d.slowConfirmation)()
-	}
-	if d.r = draws(seed, 9); d.r.IntN(40) == 0 {
-		s.Faults = d.lostRelayLog()
-	}
+	d.directed()
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 	return s
+}
+
+// directed sometimes replaces the faults with a sequence that random faults almost never produce.
+func (d *drawer) directed() {
+	if d.r = draws(d.s.Seed, 8); d.r.IntN(10) == 0 {
+		d.s.Faults = pick(d.r, d.hungProxy, d.outdatedLedger, d.slowConfirmation)()
+	}
+	if d.r = draws(d.s.Seed, 9); d.r.IntN(40) == 0 {
+		d.s.Faults = d.lostRelayLog()
+	}
 }
 
 // mild removes faults that Remora does not promise to survive. If a ProxySQL hangs while its
