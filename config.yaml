@@ -485,7 +485,7 @@ policy:
     wrong_source: true
     # Remora moves the replicas of a dead intermediate primary.
     orphans: true
-    # Remora restarts replication after a temporary error.
+    # Remora restarts replication after a temporary error or a lost connection.
     broken_replication: true
     # Remora sets detection.heartbeat on the replicas. Each of them reconnects once.
     heartbeat: true

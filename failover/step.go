@@ -39,6 +39,8 @@ type Step struct {
 	ProxiesDrained bool `json:"-"`
 	// Mode is what the proxies must acknowledge for CloseProxies.
 	Mode topology.Mode `json:"mode,omitempty"`
+	// Reconnect makes StartReplica restart a running IO thread.
+	Reconnect bool `json:"-"`
 	// NewPassword makes Repoint set the replication account even if the source stays the same.
 	NewPassword bool `json:"new_password,omitempty"`
 	// SemiSync says how to set semi-sync on Target (Promote, Repoint, SetSemiSync).

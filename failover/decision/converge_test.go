@@ -129,32 +129,6 @@ func TestAReadOnlyPrimaryIsNamedOnlyIfItHasEverything(t *testing.T) {
 	}
 }
 
-// The proxies still have their epochs after the fleet has lost its ledger.
-func TestADeadPrimaryIsAdoptedOnlyAfterTheLossOfTheLedger(t *testing.T) {
-	managed := topology.Proxy{Node: "n1", NewestEpoch: 7}
-	dead := func() *build { return primary("a").replica("b").replica("c", under("b")).kill("a") }
-	for name, tt := range map[string]struct {
-		b     *build
-		proxy topology.Proxy
-		want  topology.Addr
-	}{
-		"all others replicate from it": {dead(), managed, at("a")},
-		"the first start":              {dead(), topology.Proxy{Node: "n1"}, ""},
-		"only an agent has an epoch":   {dead(), topology.Proxy{Node: "n1", NewestEpoch: 7, Agent: true}, ""},
-		"the writer of a proxy is unknown": {dead(),
-			topology.Proxy{Node: "n1", NewestEpoch: 7, Rows: []topology.Row{{Name: at("x"), Writer: true}}}, ""},
-		"observe mode":                     {dead().with(func(c *failover.Case) { c.Observed = true }), managed, ""},
-		"a replica is down too":            {dead().kill("c"), managed, ""},
-		"a replica was being promoted":     {primary("a").replica("b").orphan("c").kill("a"), managed, ""},
-		"there is nothing to fail over to": {primary("a").kill("a"), managed, ""},
-	} {
-		tt.b.c.Snapshot.Route, tt.b.c.Snapshot.Proxies = topology.Route{}, []topology.Proxy{tt.proxy}
-		if route, refusal := routing.Adopt(&tt.b.c); route.Writer != tt.want {
-			t.Errorf("%s: adopted %q, refusal %v", name, route.Writer, refusal)
-		}
-	}
-}
-
 func TestAdopt(t *testing.T) {
 	closedPrimary := with(func(st *topology.State) { st.ReadOnly = true })
 	tests := []struct {

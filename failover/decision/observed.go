@@ -59,7 +59,7 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 		case p.Seen.IsZero() || p.Silent || p.LeaseExpired:
 			refuse("proxy", "start the sidecar", "the sidecar on %s is not reporting", p.Node)
 		case p.Conflict != "":
-			refuse("proxy", "see docs/reference/proxysql.md#conflicts", "another tool manages the proxy on %s: %s", p.Node,
+			refuse("proxy", "see docs/reference/proxysql.md#conflicts", "Remora cannot manage the proxy on %s: %s", p.Node,
 				p.Conflict)
 		case p.Error != "":
 			refuse("proxy", "fix the cause of this error, and run `remora manage` "+

@@ -1,6 +1,7 @@
 package decision
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -210,6 +211,35 @@ func TestRepairsOfTheWriter(t *testing.T) {
 				t.Errorf("the finding says %q", sentence)
 			}
 		})
+	}
+}
+
+func TestAReplicaReconnectsOnlyIfItsSourceHasClosedTheConnection(t *testing.T) {
+	silent := func(d time.Duration, listed ...topology.Addr) *build {
+		return primary("a").replica("b").replica("c").
+			change("a", func(st *topology.State) { st.Replicas = listed }).
+			change("c", func(st *topology.State) { st.Sources[0].Silence = (*topology.Duration)(&d) })
+	}
+	lost := func() *build { return silent(6*time.Second, at("b")) }
+	for name, tt := range map[string]struct {
+		b    *build
+		want bool
+	}{
+		"the source lists only the other replica": {lost(), true},
+		"the silence is short":                    {silent(time.Second, at("b")), false},
+		"the source is sending a large event":     {silent(time.Minute, at("b"), at("c")), false},
+		"a replica has no report_host":            {silent(time.Minute, ""), false},
+		"a replica has an unknown name":           {silent(time.Minute, at("x")), false},
+		"the source is down":                      {lost().kill("a"), false},
+		"the replica is in downtime":              {lost().downtime("c"), false},
+		"the policy forbids it":                   {lost().repair(func(r *policy.Repair) { r.BrokenReplication = false }), false},
+		"a restart could discard the relay log": {
+			lost().change("c", func(st *topology.State) { st.Sources[0].SQL = topology.ThreadNo }), false},
+	} {
+		steps := repair.Repairs(&tt.b.c)
+		if slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Reconnect }) != tt.want {
+			t.Errorf("%s: repairs are %v", name, steps)
+		}
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
@@ -220,4 +222,15 @@ func (b *build) refusedPromotion() *build {
 		Last:  at,
 		Error: "locked for backup"}}
 	return b
+}
+
+// A transaction keeps its locks while it waits for an acknowledgement.
+func TestAWaitingCommitExplainsALock(t *testing.T) {
+	for waiting, want := range []string{"a lock", "acknowledgement"} {
+		b := primary("a").replica("b").semiSync(1).test("a", failover.ServerTest{Write: "a lock"}).
+			change("a", func(st *topology.State) { st.SemiSync.Clients, st.SemiSync.Waiting = 1-waiting, waiting })
+		if got := diagnosis.ClientWrites(facts.FactsOf(&b.c)).Cause; !strings.Contains(got, want) {
+			t.Errorf("%d commits wait: %s", waiting, got)
+		}
+	}
 }

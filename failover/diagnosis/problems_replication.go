@@ -179,7 +179,8 @@ func notEnoughSemiSync(f *facts.Facts) []hit {
 func following(count func(tally) bool, words string) func(*facts.Facts) []hit {
 	return func(f *facts.Facts) []hit {
 		return hits(f.Primary.Fresh() && f.CoPrimary == nil && count(tallyOf(f, f.PrimaryAddr)), func() hit {
-			sentence := fmt.Sprintf("primary %s answers, but %s%s", f.PrimaryAddr, words, facts.DowntimeNote(f, f.PrimaryAddr))
+			sentence := fmt.Sprintf("primary %s is reachable, but %s%s", f.PrimaryAddr, words,
+				facts.DowntimeNote(f, f.PrimaryAddr))
 			return hitAt(f.PrimaryAddr, sentence, facts.ReplicaEvidence(f, f.PrimaryAddr)...)
 		})
 	}

@@ -96,16 +96,18 @@ func explainWrites(f *facts.Facts) failover.Writes {
 }
 
 // writesToWritable is the answer for a primary that is not read-only. Commits that wait also take
-// all connections, so they come first.
+// all connections and keep their locks, so they come first.
 func writesToWritable(f *facts.Facts) failover.Writes {
 	isFull := f.Primary.State.HasTooManyConnections()
-	if why := facts.RefusesWrites(f, f.Primary); why != "" && !isFull {
+	w := writesThatWait(f)
+	waits := w.Possible != failover.WritesPossible && f.Primary.State.SemiSync.Waiting > 0 &&
+		f.Primary.State.Obstacle() == ""
+	if why := facts.RefusesWrites(f, f.Primary); why != "" && !isFull && !waits {
 		return impossible(fmt.Sprintf("Primary %s is not read-only, but applications cannot write: %s.",
 			f.PrimaryAddr, strings.TrimSuffix(why, ".")),
 			facts.Instruct("Fix the cause on %s. Remora does not fix it automatically, and a failover would not help.",
 				f.PrimaryAddr))
 	}
-	w := writesThatWait(f)
 	if s := facts.StallOf(f); s != nil && w.Possible == failover.WritesPossible {
 		w = writesThatStall(f, s)
 	}

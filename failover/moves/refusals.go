@@ -175,9 +175,13 @@ func refuseLastAcknowledger(f *facts.Facts, i *topology.Instance) *failover.Refu
 	if have >= want || !acknowledges(f, i) && (!isReceiving || !f.Primary.State.SemiSync.SourceEnabled) {
 		return nil
 	}
+	left := "no replica"
+	if have > 0 {
+		left = "only " + phrase.Count(have, "replica")
+	}
 	return refuse("acknowledgements", i.Addr, "first make another replica replicate directly from the primary",
-		"each commit on %s waits for %s. Without %s, %s", f.PrimaryAddr, phrase.Count(want, "acknowledgement"), i.Addr,
-		phrase.Plural(have, "replica can acknowledge", "replicas can acknowledge"))
+		"each commit on %s waits for %s. Without %s, %s would be left to acknowledge commits", f.PrimaryAddr,
+		phrase.Count(want, "acknowledgement"), i.Addr, left)
 }
 
 // refuseDetach refuses a detach that attach cannot revert, or that prevents automatic failovers.

@@ -10,7 +10,8 @@ type Repair struct {
 	WrongSource bool `yaml:"wrong_source" json:"wrong_source"`
 	// Orphans moves the replicas of a dead intermediate primary.
 	Orphans bool `yaml:"orphans" json:"orphans"`
-	// BrokenReplication restarts replication after an error that may have been temporary.
+	// BrokenReplication restarts replication after an error that may have been temporary. It
+	// also reconnects a replica that is waiting on a connection that its source has closed.
 	BrokenReplication bool `yaml:"broken_replication" json:"broken_replication"`
 	// Stopped says whether to start replication that was stopped without an error. Remora first waits
 	// for Grace.

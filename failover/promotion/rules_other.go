@@ -176,8 +176,8 @@ var otherRules = []Rule{
 			"the command with --allow-data-loss",
 	},
 	{
-		Name: "privileged_session", Overridable: true, Title: "A tool on the primary can bypass read_only",
-		Meaning: "A tool on the primary is using an account that can write even when read_only is on.",
+		Name: "privileged_session", Overridable: true, Title: "A client of the primary can bypass read_only",
+		Meaning: "A client has an active session on the primary, and its account can write even when read_only is on.",
 		Remedy:  "stop the tool, or revoke SUPER and READ_ONLY ADMIN from its account",
 	},
 }

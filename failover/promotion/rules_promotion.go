@@ -276,8 +276,8 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "outdated", Overridable: true, Title: "SUBJECT is missing too many transactions",
-			Meaning: "The instance received no events for longer than lag.max while the primary was running. No other " +
-				"instance has the missing transactions.",
+			Meaning: "The instance is missing transactions from the primary and is more than lag.max behind. No other " +
+				"replica has these transactions.",
 			Remedy: "start the old primary. If you force a failover instead, the missing transactions will be lost",
 		},
 		Check: "complete data", phase: outdatedness, find: outdated,

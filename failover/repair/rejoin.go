@@ -96,8 +96,10 @@ func PlanRejoin(c *failover.Case, r failover.RejoinRequest) ([]failover.Step, *f
 	}
 	if r.Clone && CloneWouldWait(f, i) {
 		return nil, &failover.Refusal{Rule: "primary", Subject: f.PrimaryAddr,
-			Message: fmt.Sprintf("MySQL cannot clone primary %s while commits wait for a semi-sync replica", f.PrimaryAddr),
-			Remedy:  "start another replica. Alternatively, to allow writes without any replica, " + phrase.Clause(ReleaseForClone(f).Text)}
+			Message: fmt.Sprintf("MySQL cannot clone from primary %s while commits wait for a semi-sync replica",
+				f.PrimaryAddr),
+			Remedy: "start another replica. Alternatively, to allow writes without any replica, " +
+				phrase.Clause(ReleaseForClone(f).Text)}
 	}
 	if no := refuseLastCopy(f, i, r); no != nil && (r.Clone || r.Discard) {
 		return nil, no

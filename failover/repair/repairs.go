@@ -136,6 +136,7 @@ func repairReplica(f *facts.Facts, i *topology.Instance, add func(step failover.
 		return
 	}
 	add(restartStep(f, i))
+	add(reconnectStep(f, i))
 }
 
 // fenceRogueWriter sets an instance read-only that is writable and no replica. The policy cannot

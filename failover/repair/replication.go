@@ -43,6 +43,37 @@ func restartStep(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	return step, true
 }
 
+// lostConnectionAfter is how long a replica may wait for a source that does not list it.
+const lostConnectionAfter = 5 * time.Second
+
+// hasLostConnection says that a replica still waits on a connection that its source has closed. The
+// replica notices this only after replica_net_timeout, which is 60 s by default. Silence alone
+// proves nothing, because the source may be idle or may be sending a large event.
+func hasLostConnection(f *facts.Facts, i *topology.Instance) bool {
+	src, source := i.State.Source(), f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr))
+	if src == nil || src.IO != topology.ThreadYes || src.Silence == nil || src.Silence.D() < lostConnectionAfter ||
+		!i.Fresh() || !source.Fresh() {
+		return false
+	}
+	return !slices.ContainsFunc(source.State.Replicas, func(a topology.Addr) bool {
+		listed := f.Snapshot.Instance(f.Snapshot.Resolve(a))
+		return listed == nil || listed.Addr == i.Addr // an unknown name may be this replica
+	})
+}
+
+// reconnectStep restarts the IO thread of a replica that has lost its connection. The SQL thread
+// must be running, because otherwise MariaDB would discard the relay log.
+func reconnectStep(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
+	src := i.State.Source()
+	if !hasLostConnection(f, i) || src.SQL != topology.ThreadYes || !f.Policy.Repair.BrokenReplication ||
+		WhyNotRestart(f, i, src) != "" {
+		return failover.Step{}, false
+	}
+	return failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: src.Addr, Reconnect: true,
+		SemiSync: facts.ReplicaSemiSync(f, i),
+		Reason:   fmt.Sprintf("%s is waiting on a replication connection that its source has closed", i.Addr)}, true
+}
+
 // WhyNotRestart says why stopped replication is not started; empty if it is. On MariaDB a start
 // discards the relay log if both threads are stopped, so the source must be healthy and have its
 // content.

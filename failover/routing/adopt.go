@@ -13,8 +13,8 @@ import (
 // Adopt finds the first route of a cluster that has none: exactly one instance accepts writes and
 // is no replica, and all others replicate from it. Everything else is refused, because a wrong
 // first route would split the cluster. An instance may be down if a replica shows who the primary
-// is. An instance that is neither readable nor down is refused. A fleet that has lost its ledger
-// also adopts a dead primary, so that the usual failover can replace it.
+// is. An instance that is neither readable nor down is refused. A dead primary is never adopted:
+// without the ledger, nothing shows how far behind its replicas are, or that it was the last one.
 func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 	f := facts.FactsOf(c)
 	var writable, down []topology.Addr
@@ -36,8 +36,6 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 	case len(f.Members()) == 0:
 		return refuse("", "add the address of an instance to the cluster's `seeds`", "cluster %s has no instances",
 			f.Snapshot.Cluster)
-	case len(writable) == 0 && len(down) == 1 && wasRoutedTo(f, down[0]):
-		return RouteTo(c, down[0]), nil
 	case len(writable) == 0:
 		return topology.Route{}, refuseReadOnly(f)
 	case len(writable) > 1:
@@ -81,25 +79,6 @@ func adoptWritable(f *facts.Facts, primary topology.Addr, down []topology.Addr) 
 			topology.JoinAddrs(down), primary)
 	}
 	return RouteTo(f.Case, primary), nil
-}
-
-// wasRoutedTo says that Remora has managed the cluster before, and that an instance was its last
-// primary: all other instances replicate from it, and no proxy has an unknown server as its writer.
-func wasRoutedTo(f *facts.Facts, a topology.Addr) bool {
-	isManaged := false
-	for _, p := range f.Snapshot.Proxies {
-		if p.Agent {
-			continue
-		}
-		if slices.ContainsFunc(p.Rows, func(r topology.Row) bool {
-			return r.Writer && f.Snapshot.Instance(f.Snapshot.Resolve(r.Name)) == nil
-		}) {
-			return false
-		}
-		isManaged = isManaged || p.NewestEpoch > 0
-	}
-	return isManaged && !f.Case.Observed && len(f.Members()) > 1 && !slices.ContainsFunc(f.Members(),
-		func(i *topology.Instance) bool { return i.Addr != a && !f.Snapshot.ReplicatesFrom(i.Addr, a) })
 }
 
 // refuseReadOnly explains what to do if no instance is writable.

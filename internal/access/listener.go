@@ -148,7 +148,8 @@ func (l *Listener) authenticate(c *Conn) error {
 
 // wantsHTTPS is the answer to a client that uses HTTP instead of HTTPS.
 const wantsHTTPS = "HTTP/1.0 400 Bad Request\r\nContent-Type: application/json\r\nConnection: close\r\n\r\n" +
-	`{"error":"this API is served over HTTPS: use https:// and verify it with the certificate that ` +
+	`{"error":"this API is served over HTTPS: use an https:// URL, and verify the server with the ` +
+	`certificate that ` +
 	"`remora secret ca`" + ` prints"}` + "\n"
 
 // endOutdated closes the connections that do not use the current method. The other side then

@@ -164,7 +164,8 @@ To begin, run ` + "`remora init`" + `. The documentation is at ` + documentation
 	})
 	f := root.PersistentFlags()
 	f.StringArrayVar(&a.flags.nodes, "node", nil, "`HOST:PORT` of a sidecar's API; can be repeated (default: "+
-		"$REMORA_NODES as a comma-separated list, then the nodes in the configuration, then "+defaultNode+")")
+		"the comma-separated list in $REMORA_NODES if set, otherwise the nodes in the configuration, otherwise "+
+		defaultNode+")")
 	f.StringVar(&a.flags.config, "config", "", "configuration `FILE` (default: $REMORA_CONFIG if set, otherwise "+
 		"/etc/remora/config.yaml)")
 	f.StringVar(&a.flags.tokenFile, "token-file", "",

@@ -15,17 +15,17 @@ import (
 func (a *app) kvCommand() *cobra.Command {
 	show := &cobra.Command{
 		Use: "show [CLUSTER]", Short: "Check whether the addresses in Consul or ZooKeeper are up to date",
-		Long: "Reads the published server addresses from every configured Consul and ZooKeeper, and lists the\n" +
-			"keys that are out of date. Without CLUSTER, it checks all clusters. The exit code is 2 if a key\n" +
-			"is out of date, or if Consul or ZooKeeper is not responding.",
+		Long: "Reads the published server addresses from every configured key-value store, and lists the keys\n" +
+			"that are out of date. If you omit CLUSTER, the command checks all clusters. The exit code is 2\n" +
+			"if a key is out of date, or if Consul or ZooKeeper is not responding.",
 		Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, false) }),
 	}
 	submit := &cobra.Command{
 		Use: "submit [CLUSTER]", Short: "Write the current addresses to Consul or ZooKeeper",
-		Long: `Writes the server addresses to every configured Consul and ZooKeeper. Without CLUSTER, it writes
-the addresses of all clusters. The leader normally does this automatically, so you need this
-command only after repairing Consul or ZooKeeper. The command never overwrites newer data.`,
+		Long: `Writes the server addresses to every configured key-value store. If you omit CLUSTER, the
+command writes the addresses of all clusters. The leader normally does this automatically, so you
+need this command only after repairing Consul or ZooKeeper. It never overwrites newer data.`,
 		Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, true) }),
 	}

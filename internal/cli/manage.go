@@ -57,12 +57,13 @@ func (a *app) releaseCommand() *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use: "release CLUSTER", Short: "Stop managing a cluster, and remove Remora's changes from every ProxySQL",
-		Long: `Returns a cluster to observe mode. Remora removes its rows and its query rule from each
-ProxySQL, in memory and on disk. It restores the settings that ` + "`remora manage`" + ` removed, and
-leaves the current primary in the writer hostgroup. Clients are not affected.
+		Long: `Returns a cluster to observe mode. Remora removes the table rows and the query rule that it
+added to each ProxySQL, in memory and on disk. It restores the settings that ` + "`remora manage`" + `
+removed, and leaves the current primary in the writer hostgroup. Clients are not affected.
 
-Afterwards, ProxySQL no longer starts with writes blocked, and Remora performs no failovers for
-this cluster. To manage the cluster again, run ` + "`remora manage`" + `.`,
+While Remora manages a cluster, a restarted ProxySQL blocks writes until its sidecar allows them.
+After the release, a restarted ProxySQL accepts writes immediately, and Remora no longer fails
+over this cluster. To manage the cluster again, run ` + "`remora manage`" + `.`,
 		Example: `  remora release main --dry-run
   remora release main`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {

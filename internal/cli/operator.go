@@ -43,10 +43,10 @@ func (a *app) ackCommand() *cobra.Command {
 	var comment string
 	c := &cobra.Command{
 		Use: "ack CLUSTER [ID]", Short: "Acknowledge past failovers to allow automatic failover again",
-		Long: `Acknowledges the failover with the given ID. Without ID, the command acknowledges all of the
-cluster's past failovers. After a failover, automatic failovers are blocked for the time in
-policy.anti_flap (default: 10m). This command lifts that block and removes the warning about
-lost transactions.
+		Long: `Acknowledges the failover with the given ID. If you omit ID, the command acknowledges all of
+the cluster's past failovers. After a failover, Remora blocks automatic failovers for the period
+set by policy.anti_flap (default: 10m). This command lifts that block and removes the warning
+about lost transactions.
 
 Warning: if the current primary is dead, this command starts a failover immediately.`, Args: takes("CLUSTER", "[ID]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {

@@ -53,13 +53,13 @@ func (a *app) proxyCommand() *cobra.Command {
 command refuses if it finds another writable server. The sidecar and the watchdog will not fence
 this proxy, so you must make sure that no other server accepts writes.
 
-When the sidecar reconnects to a leader, Remora records the change and manages the proxy again.
-If you promoted another server manually, Remora accepts it as the primary. See
-docs/how-to/emergency.md.`,
+When the sidecar reconnects to a leader, Remora records this manual override in its history and
+manages the proxy again. If you promoted another server manually, Remora accepts it as the
+primary. See docs/how-to/emergency.md.`,
 		Example: "  remora proxy open main --primary db1:3306",
 	})
 	_ = open.MarkFlagRequired("primary") // the flag exists
-	return group("proxy", "Change this host's ProxySQL while there is no leader", nil, open,
+	return group("proxy", "Control this host's ProxySQL manually while there is no leader", nil, open,
 		command(topology.Fenced, &cobra.Command{
 			Use: "close CLUSTER", Short: "Block writes in this host's ProxySQL",
 			Long: `Blocks writes in this host's ProxySQL while there is no leader, and disconnects the sessions

@@ -28,8 +28,8 @@ type renderFlags struct {
 func (a *app) renderCommand() *cobra.Command {
 	var f renderFlags
 	c := &cobra.Command{
-		Use: "render --template FILE --destination FILE", Short: "Generate a proxy configuration from a template and " +
-			"addresses in Consul",
+		Use: "render --template FILE --destination FILE", Short: "Generate a proxy configuration with the " +
+			"server addresses from Consul",
 		Long: `Generates a proxy configuration file from a template and the server addresses in Consul.
 It keeps the file up to date until SIGINT or SIGTERM.
 It validates each new file before replacing the old one. After an error, it keeps the old file

@@ -54,8 +54,8 @@ For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora
 	}
 	o.flags(c)
 	c.Flags().DurationVar(&o.timeout, "timeout", 0,
-		"time limit for pausing writes, separate from the global --timeout; after this time the switchover is rolled "+
-			"back (default: switchover.timeout in the policy)")
+		"maximum time that writes stay paused before the switchover is rolled back "+
+			"(default: switchover.timeout in the policy)")
 	c.Flags().DurationVar(&transactions, "wait-for-transactions", 0,
 		"before pausing writes, wait up to `TIME` for long transactions to finish; a transaction is long if it has "+
 			"been open for at least 1 second")

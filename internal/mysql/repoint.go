@@ -156,12 +156,13 @@ func (a *actor) startReplica(ctx context.Context, step failover.Step) error {
 // without differences continues undisturbed.
 func (a *actor) resume(ctx context.Context, r *dialect.Reading, c *dialect.Channel, step failover.Step) error {
 	semiSync, untuned := a.checkSemiSync(r, step.SemiSync) != nil, a.hasOtherTimes(r, c)
+	reconnect := semiSync || untuned || step.Reconnect
 	running := c.IO != topology.ThreadNo && c.SQL != topology.ThreadNo
-	if running && !semiSync && !untuned {
+	if running && !reconnect {
 		return a.receives(ctx, step)
 	}
 	start := a.session.dialect.Start(c.Channel)
-	if (semiSync || untuned) && c.IO != topology.ThreadNo {
+	if reconnect && c.IO != topology.ThreadNo {
 		if c.SQL == topology.ThreadYes { // otherwise MariaDB would delete its relay log at the start
 			a.restart = start
 		}

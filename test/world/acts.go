@@ -311,6 +311,9 @@ func (s *server) startReplica(ctx context.Context, step failover.Step) error {
 		s.stopIO()
 		s.setSemiSync(p)
 	}
+	if step.Reconnect {
+		s.stopIO()
+	}
 	s.startSQL()
 	s.startIO()
 	s.notify()

@@ -3479,7 +3479,10 @@ export interface components {
             wrong_source: boolean;
             /** @description Orphans moves the replicas of a dead intermediate primary. */
             orphans: boolean;
-            /** @description BrokenReplication restarts replication after an error that may have been temporary. */
+            /**
+             * @description BrokenReplication restarts replication after an error that may have been temporary. It
+             *     also reconnects a replica that is waiting on a connection that its source has closed.
+             */
             broken_replication: boolean;
             /**
              * @description Stopped says whether to start replication that was stopped without an error. Remora first waits
