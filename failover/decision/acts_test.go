@@ -30,11 +30,11 @@ func TestEachActIsDescribed(t *testing.T) {
 
 func TestStepsAreNamedByTheirActs(t *testing.T) {
 	for want, step := range map[string]failover.Step{
-		"repoint b:3306 to c:3306":       {Act: failover.Repoint, Target: "b:3306", Source: "c:3306"},
-		"set read only a:3306":           {Act: failover.SetReadOnly, Target: "a:3306"},
-		"proxies: writer paused":         {Act: failover.CloseProxies, Mode: topology.Paused},
-		"conclude":                       {Act: failover.Conclude, Target: "a:3306"},
-		"set semi-sync a:3306 (replica)": {Act: failover.SetSemiSync, Target: "a:3306", SemiSync: &failover.SemiSyncPlan{Replica: true}},
+		"repoint b:3306 to c:3306":          {Act: failover.Repoint, Target: "b:3306", Source: "c:3306"},
+		"set a:3306 read-only":              {Act: failover.SetReadOnly, Target: "a:3306"},
+		"proxies: writer paused":            {Act: failover.CloseProxies, Mode: topology.Paused},
+		"finish":                            {Act: failover.Conclude, Target: "a:3306"},
+		"set semi-sync on a:3306 (replica)": {Act: failover.SetSemiSync, Target: "a:3306", SemiSync: &failover.SemiSyncPlan{Replica: true}},
 	} {
 		if got := step.String(); got != want {
 			t.Errorf("got %q, want %q", got, want)

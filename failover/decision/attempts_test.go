@@ -171,12 +171,12 @@ func TestABlockedTargetIsReplaced(t *testing.T) {
 		b    *build
 		want string
 	}{
-		{"a failed step is tried again at first", tried(begin(), "b", time.Second), "drain b:3306"},
-		{"a candidate that is ready replaces it", tried(begin(), "b", 6*time.Second), "retarget c:3306"},
-		{"a candidate that must also apply transactions does not replace it", tried(begin(behind), "b", 6*time.Second), "drain b:3306"},
-		{"after lag.wait, a candidate that must also apply transactions replaces it", tried(begin(behind), "b", time.Minute), "retarget c:3306"},
-		{"a candidate that received less never replaces it", tried(begin(has("0-1-99", "0-1-99")), "b", time.Hour), "drain b:3306"},
-		{"a candidate that is also stuck does not replace it", tried(tried(begin(behind), "b", time.Minute), "c", time.Second), "drain b:3306"},
+		{"a failed step is tried again at first", tried(begin(), "b", time.Second), "apply the relay log on b:3306"},
+		{"a candidate that is ready replaces it", tried(begin(), "b", 6*time.Second), "choose c:3306 as the new primary"},
+		{"a candidate that must also apply transactions does not replace it", tried(begin(behind), "b", 6*time.Second), "apply the relay log on b:3306"},
+		{"after lag.wait, a candidate that must also apply transactions replaces it", tried(begin(behind), "b", time.Minute), "choose c:3306 as the new primary"},
+		{"a candidate that received less never replaces it", tried(begin(has("0-1-99", "0-1-99")), "b", time.Hour), "apply the relay log on b:3306"},
+		{"a candidate that is also stuck does not replace it", tried(tried(begin(behind), "b", time.Minute), "c", time.Second), "apply the relay log on b:3306"},
 	} {
 		if got := plan.Remaining(&c.b.c)[0].String(); got != c.want {
 			t.Errorf("%s: the next step is %q, want %q", c.name, got, c.want)
@@ -218,7 +218,7 @@ func TestWithAsyncANewPrimaryDoesNotWaitForMissingReplicas(t *testing.T) {
 	waits(b, b.inst("b"))
 	source(b.inst("b")).Lag = ptr(topology.Duration(time.Hour)) // its applier is blocked
 	b.inst("b").State.SemiSync.ReplicaEnabled, b.inst("b").State.SemiSync.ReplicaActive = true, true
-	if steps := repair.Repairs(&b.c); len(steps) == 0 || steps[0].String() != "set semi-sync b:3306 (replica)" {
+	if steps := repair.Repairs(&b.c); len(steps) == 0 || steps[0].String() != "set semi-sync on b:3306 (replica)" {
 		t.Errorf("the repairs are %v", steps)
 	}
 }

@@ -23,16 +23,16 @@ func TestRepairs(t *testing.T) {
 		want string
 	}{
 		{"nothing to repair", primary("a").replica("b"), ""},
-		{"a writable replica is closed", primary("a").replica("b", writable()), "set read only b:3306"},
-		{"an old primary that comes back writable is closed first", primary("b").replica("c").orphan("a", writable()), "set read only a:3306"},
+		{"a writable replica is closed", primary("a").replica("b", writable()), "set b:3306 read-only"},
+		{"an old primary that comes back writable is closed first", primary("b").replica("c").orphan("a", writable()), "set a:3306 read-only"},
 		{"an old primary that comes back read-only follows the new one", primary("b").replica("c").orphan("a"), "repoint a:3306 to b:3306"},
-		{"an old primary with extra transactions does not follow", primary("b").replica("c").orphan("a", has("", "0-1-105")), "save errant a:3306"},
+		{"an old primary with extra transactions does not follow", primary("b").replica("c").orphan("a", has("", "0-1-105")), "save errant transactions of a:3306"},
 		{"an old primary does not follow if the policy is manual", primary("b").replica("c").orphan("a").policy(manual), ""},
-		{"a writable old primary is closed even if the policy is manual", primary("b").replica("c").orphan("a", writable()).policy(manual), "set read only a:3306"},
+		{"a writable old primary is closed even if the policy is manual", primary("b").replica("c").orphan("a", writable()).policy(manual), "set a:3306 read-only"},
 		{"an old primary in downtime does not follow", primary("b").replica("c").orphan("a").downtime("a"), ""},
 		{"a replica of a dead former primary is moved", primary("b").replica("c", under("a")).orphan("a").kill("a"), "repoint c:3306 to b:3306"},
 		{"a replica is moved together with its own replicas", primary("b").replica("c", under("a")).replica("d", under("c")).orphan("a").kill("a"), "repoint c:3306 to b:3306"},
-		{"a replica with extra transactions is not moved", primary("b").replica("c", under("a"), has("0-1-105", "0-1-105")).orphan("a").kill("a"), "save errant c:3306"},
+		{"a replica with extra transactions is not moved", primary("b").replica("c", under("a"), has("0-1-105", "0-1-105")).orphan("a").kill("a"), "save errant transactions of c:3306"},
 		{"a source outside the cluster is left alone", primary("b").replica("c", under("x")), ""},
 		{"the orphans of a dead intermediate", primary("a").replica("b").replica("c", under("b")).kill("b"), "repoint c:3306 to a:3306"},
 		{"a repoint that was cut short is finished", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo), untried()).replica("c"), "repoint b:3306 to a:3306"},
@@ -40,7 +40,7 @@ func TestRepairs(t *testing.T) {
 		{"a replica whose SQL thread still runs is not repointed", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadYes), untried()).replica("c"), ""},
 		{"a read-only writer is not opened", primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), ""},
 		{"nothing is moved under a primary that is unavailable", primary("b").replica("c").orphan("a").kill("b"), ""},
-		{"under semi-sync, an old primary that returns acknowledges", primary("b").replica("c").orphan("a").policy(func(p *policy.Policy) { p.Durability = policy.SemiSync }), "repoint a:3306 to b:3306, set semi-sync c:3306 (replica)"},
+		{"under semi-sync, an old primary that returns acknowledges", primary("b").replica("c").orphan("a").policy(func(p *policy.Policy) { p.Durability = policy.SemiSync }), "repoint a:3306 to b:3306, set semi-sync on c:3306 (replica)"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

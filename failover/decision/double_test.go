@@ -78,83 +78,83 @@ func TestAFailureDuringARecovery(t *testing.T) {
 		plan []string
 	}{
 		{"the candidate dies at once", func(*testing.T) *build { return four().kill("b") },
-			[]string{"proxies: writer fenced", "retarget c:3306", "promote c:3306", "commit route c:3306",
-				"repoint d:3306 to c:3306", "conclude"}},
+			[]string{"proxies: writer fenced", "choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306",
+				"repoint d:3306 to c:3306", "finish"}},
 		{"the candidate dies when the proxies are closed", func(t *testing.T) *build { return four().until(t, failover.CloseProxies).kill("b") },
-			[]string{"retarget c:3306", "promote c:3306", "commit route c:3306", "repoint d:3306 to c:3306", "conclude"}},
+			[]string{"choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306", "repoint d:3306 to c:3306", "finish"}},
 		{"the candidate dies when it was promoted", func(t *testing.T) *build { return four().until(t, failover.Promote).kill("b") },
-			[]string{"retarget c:3306", "promote c:3306", "commit route c:3306", "repoint d:3306 to c:3306", "conclude"}},
+			[]string{"choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306", "repoint d:3306 to c:3306", "finish"}},
 		{"the candidate is not heard when it was promoted, nor called dead", func(t *testing.T) *build {
 			b := four().until(t, failover.Promote)
 			b.inst("b").Reach = topology.Unclear
 			return b
-		}, []string{"promote b:3306", "commit route b:3306",
-			"repoint c:3306 to b:3306, repoint d:3306 to b:3306", "conclude"}},
+		}, []string{"promote b:3306", "route writes to b:3306",
+			"repoint c:3306 to b:3306, repoint d:3306 to b:3306", "finish"}},
 		{"another replica dies", func(t *testing.T) *build { return four().until(t, failover.Promote).kill("c") },
-			[]string{"commit route b:3306", "repoint d:3306 to b:3306", "conclude"}},
+			[]string{"route writes to b:3306", "repoint d:3306 to b:3306", "finish"}},
 		{"all other replicas die", func(t *testing.T) *build { return four().until(t, failover.CloseProxies).kill("c", "d") },
-			[]string{"promote b:3306", "commit route b:3306", "conclude"}},
+			[]string{"promote b:3306", "route writes to b:3306", "finish"}},
 		{"the new primary dies when it is routed", func(t *testing.T) *build { return four().until(t, failover.CommitRoute).kill("b") },
-			[]string{"conclude"}},
+			[]string{"finish"}},
 		{"the new primary is not heard when it is routed", func(t *testing.T) *build {
 			b := four().until(t, failover.CommitRoute)
 			b.inst("b").Reach = topology.Unclear
 			return b
-		}, []string{"catch up b:3306", "repoint c:3306 to b:3306, repoint d:3306 to b:3306", "conclude"}},
+		}, []string{"wait for b:3306 to catch up", "repoint c:3306 to b:3306, repoint d:3306 to b:3306", "finish"}},
 		{"the old primary comes back before the promotion", func(t *testing.T) *build {
 			return four().until(t, failover.CloseProxies).returns("a", writable())
-		}, []string{"drain b:3306, set read only a:3306", "promote b:3306", "commit route b:3306",
-			"repoint a:3306 to b:3306, repoint c:3306 to b:3306, repoint d:3306 to b:3306", "conclude"}},
+		}, []string{"apply the relay log on b:3306, set a:3306 read-only", "promote b:3306", "route writes to b:3306",
+			"repoint a:3306 to b:3306, repoint c:3306 to b:3306, repoint d:3306 to b:3306", "finish"}},
 		{"the old primary comes back after it", func(t *testing.T) *build {
 			return four().until(t, failover.Promote).returns("a", writable())
-		}, []string{"commit route b:3306",
-			"set read only a:3306, repoint c:3306 to b:3306, repoint d:3306 to b:3306", "conclude"}},
+		}, []string{"route writes to b:3306",
+			"set a:3306 read-only, repoint c:3306 to b:3306, repoint d:3306 to b:3306", "finish"}},
 		{"the old primary comes back when all candidates are dead", func(t *testing.T) *build {
 			return four().until(t, failover.CloseProxies).kill("b", "c", "d").returns("a", writable())
-		}, []string{"roll back a:3306"}},
+		}, []string{"roll back to a:3306"}},
 		// With semi_sync, transactions that only one server received may be acknowledged. So the plan
 		// waits for it.
 		{"the donor is not read for a while", func(t *testing.T) *build {
 			return donorAlone().until(t, failover.CloseProxies).unread("c")
-		}, []string{"catch up c:3306"}},
+		}, []string{"wait for c:3306 to catch up"}},
 		{"the donor is not read for a while, and comes back", func(t *testing.T) *build {
 			return donorAlone().until(t, failover.CloseProxies).unread("c").returns("c")
-		}, []string{"repoint b:3306 to c:3306", "catch up b:3306", "drain b:3306",
-			"repoint c:3306 to b:3306, repoint d:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude"}},
+		}, []string{"repoint b:3306 to c:3306", "wait for b:3306 to catch up", "apply the relay log on b:3306",
+			"repoint c:3306 to b:3306, repoint d:3306 to b:3306", "promote b:3306", "route writes to b:3306", "finish"}},
 		{"the donor dies", func(t *testing.T) *build { return donorAlone().until(t, failover.CloseProxies).kill("c") },
-			[]string{"catch up c:3306"}},
+			[]string{"wait for c:3306 to catch up"}},
 		{"the donor dies, and the old primary comes back", func(t *testing.T) *build {
 			return donorAlone().until(t, failover.CloseProxies).kill("c").returns("a", writable())
-		}, []string{"repoint b:3306 to a:3306, repoint d:3306 to a:3306", "roll back a:3306"}},
+		}, []string{"repoint b:3306 to a:3306, repoint d:3306 to a:3306", "roll back to a:3306"}},
 		{"the candidate that alone has everything restarts", func(t *testing.T) *build {
 			return aheadAlone().until(t, failover.CloseProxies).kill("c")
-		}, []string{"catch up c:3306"}},
+		}, []string{"wait for c:3306 to catch up"}},
 		{"the candidate that alone has everything is forgotten", func(t *testing.T) *build {
 			return aheadAlone().until(t, failover.CloseProxies).kill("c").rule("c", policy.ServerRule{Ignore: true})
-		}, []string{"retarget b:3306", "repoint d:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude"}},
+		}, []string{"choose b:3306 as the new primary", "repoint d:3306 to b:3306", "promote b:3306", "route writes to b:3306", "finish"}},
 		{"the candidate dies when others were moved to it", func(t *testing.T) *build {
 			b := donorAlone().until(t, failover.Promote)
 			return b.kill("b").until(t, failover.Retarget)
-		}, []string{"repoint d:3306 to c:3306", "catch up d:3306", "drain d:3306", "repoint c:3306 to d:3306",
-			"promote d:3306", "commit route d:3306", "conclude"}},
+		}, []string{"repoint d:3306 to c:3306", "wait for d:3306 to catch up", "apply the relay log on d:3306", "repoint c:3306 to d:3306",
+			"promote d:3306", "route writes to d:3306", "finish"}},
 		{"one that may have acknowledged what nobody else has dies before it was stopped", func(t *testing.T) *build {
 			return primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a").begin().kill("d").
 				acknowledge().stop("b", "c")
-		}, []string{"catch up d:3306"}},
+		}, []string{"wait for d:3306 to catch up"}},
 		{"the same dies when it was stopped", func(t *testing.T) *build {
 			return primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a").begin().
 				until(t, failover.CloseProxies).died("d")
-		}, []string{"repoint c:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude"}},
+		}, []string{"repoint c:3306 to b:3306", "promote b:3306", "route writes to b:3306", "finish"}},
 		{"the candidate of a switchover dies", func(t *testing.T) *build {
 			return primary("a").replica("b").replica("c").ask(failover.Request{ID: "s", Kind: failover.KindSwitchover,
 				To: at("b")}).begin().
 				until(t, failover.SetReadOnly).kill("b")
-		}, []string{"set writable a:3306", "roll back a:3306"}},
+		}, []string{"set a:3306 writable", "roll back to a:3306"}},
 		{"the primary of a switchover dies", func(t *testing.T) *build {
 			return primary("a").replica("b").replica("c").ask(failover.Request{ID: "s", Kind: failover.KindSwitchover,
 				To: at("b")}).begin().
 				until(t, failover.SetReadOnly).kill("a")
-		}, []string{"promote b:3306", "commit route b:3306", "repoint c:3306 to b:3306", "conclude"}},
+		}, []string{"promote b:3306", "route writes to b:3306", "repoint c:3306 to b:3306", "finish"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -163,7 +163,7 @@ func TestAFailureDuringARecovery(t *testing.T) {
 			if !slices.Equal(got, tt.plan) {
 				t.Errorf("the plan is\n%s\nwant\n%s", indent(got), indent(tt.plan))
 			}
-			if len(got) == 1 && strings.HasPrefix(got[0], "catch up") {
+			if len(got) == 1 && strings.HasSuffix(got[0], "to catch up") {
 				return // the plan waits for a server
 			}
 			for range 20 { // the recovery must end, and there must never be two writers

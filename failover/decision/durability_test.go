@@ -53,10 +53,10 @@ func (b *build) stop(names ...string) *build {
 
 func TestTheDurabilityFenceReplacesTheWaitForASilentProxy(t *testing.T) {
 	b := stale()
-	expectPlan(t, plan.Remaining(&b.c), "proxies: writer fenced, stop receiving b:3306, stop receiving c:3306",
-		"repoint c:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude")
+	expectPlan(t, plan.Remaining(&b.c), "proxies: writer fenced, stop the IO thread on b:3306, stop the IO thread on c:3306",
+		"repoint c:3306 to b:3306", "promote b:3306", "route writes to b:3306", "finish")
 	b.acknowledge().stop("b", "c")
-	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude")
+	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to b:3306", "promote b:3306", "route writes to b:3306", "finish")
 	why := plan.Remaining(&b.c)[1][0].Reason
 	if !strings.Contains(why, "s2 stopped sending writes") {
 		t.Errorf("the promotion does not name who was not waited for: %s", why)
@@ -79,19 +79,19 @@ func TestReplicasThatMayHaveAcknowledgedMoreAreStoppedFirst(t *testing.T) {
 		b.proxyOf("s2").LeaseExpired = true
 		return b
 	}
-	rest := []string{"promote b:3306", "commit route b:3306", "conclude"}
+	rest := []string{"promote b:3306", "route writes to b:3306", "finish"}
 
 	b := unreached("b")
-	expectPlan(t, plan.Remaining(&b.c), append([]string{"stop receiving c:3306", "repoint c:3306 to b:3306"}, rest...)...)
+	expectPlan(t, plan.Remaining(&b.c), append([]string{"stop the IO thread on c:3306", "repoint c:3306 to b:3306"}, rest...)...)
 	if plan.Remaining(&b.c)[0][0].Optional {
 		t.Error("c may be moved while it is being stopped")
 	}
 	b.stop("c")
 	source(b.inst("c")).Received = gtid.MustParse("0-1-101")
-	expectPlan(t, plan.Remaining(&b.c)[:1], "retarget c:3306")
+	expectPlan(t, plan.Remaining(&b.c)[:1], "choose c:3306 as the new primary")
 
 	b = unreached("c")
-	expectPlan(t, plan.Remaining(&b.c), append([]string{"drain b:3306", "repoint c:3306 to b:3306"}, rest...)...)
+	expectPlan(t, plan.Remaining(&b.c), append([]string{"apply the relay log on b:3306", "repoint c:3306 to b:3306"}, rest...)...)
 }
 
 func TestWhatPreventsTheDurabilityFence(t *testing.T) {
@@ -171,7 +171,7 @@ func (b *build) unsettled(name string, until time.Time) {
 func TestReplicasThatMayStillStartAreStopped(t *testing.T) {
 	b := stale().acknowledge().stop("b", "c")
 	b.unsettled("c", time.Time{})
-	const want = "proxies: writer fenced, stop receiving c:3306"
+	const want = "proxies: writer fenced, stop the IO thread on c:3306"
 	if first := plan.Remaining(&b.c)[0]; first.String() != want {
 		t.Errorf("the first stage is %s", first)
 	}
@@ -200,10 +200,10 @@ func TestWithAsyncAFailoverWaitsForEachLease(t *testing.T) {
 func TestAnAnsweringPrimaryBecomesReadOnlyBeforeItsReplicasStop(t *testing.T) {
 	b := primary("a").replica("b").replica("c").semiSync(1).ask(failover.Request{ID: "r", Kind: failover.KindFailover,
 		Force: true}).begin()
-	if first := plan.Remaining(&b.c)[0]; first.String() != "proxies: writer fenced, set read only a:3306" {
+	if first := plan.Remaining(&b.c)[0]; first.String() != "proxies: writer fenced, set a:3306 read-only" {
 		t.Errorf("the first stage is %s", first)
 	}
-	want := "proxies: writer fenced, stop receiving b:3306, stop receiving c:3306, set read only a:3306"
+	want := "proxies: writer fenced, stop the IO thread on b:3306, stop the IO thread on c:3306, set a:3306 read-only"
 	if first := plan.Remaining(&b.pass(plan.Promptly).c)[0]; first.String() != want {
 		t.Errorf("when it is not closed for long, the first stage is %s", first)
 	}
@@ -243,20 +243,20 @@ func TestARollbackMovesReplicasBack(t *testing.T) {
 		st.Sources[0].Addr = at("b")
 	})
 	b.kill("b")
-	expectPlan(t, plan.Remaining(&b.c), "set writable a:3306", "repoint c:3306 to a:3306", "roll back a:3306")
+	expectPlan(t, plan.Remaining(&b.c), "set a:3306 writable", "repoint c:3306 to a:3306", "roll back to a:3306")
 	b.c.Intent.Replicas = nil
 	// this recovery did not create the chain
-	expectPlan(t, plan.Remaining(&b.c), "set writable a:3306", "roll back a:3306")
+	expectPlan(t, plan.Remaining(&b.c), "set a:3306 writable", "roll back to a:3306")
 }
 
 func TestTheDurabilityFenceDeletesNoRelayLog(t *testing.T) {
 	b := stale(func(b *build) { sqlError("Duplicate entry")(b, b.inst("c")) })
-	if first := plan.Remaining(&b.c)[0]; first.String() != "proxies: writer fenced, stop receiving b:3306" {
+	if first := plan.Remaining(&b.c)[0]; first.String() != "proxies: writer fenced, stop the IO thread on b:3306" {
 		t.Errorf("the first stage is %s", first)
 	}
 	b = stale(func(b *build) { sqlError("")(b, b.inst("c")) })
 	first := plan.Remaining(&b.c)[0]
-	if first.String() != "proxies: writer fenced, stop receiving b:3306, stop receiving c:3306" {
+	if first.String() != "proxies: writer fenced, stop the IO thread on b:3306, stop the IO thread on c:3306" {
 		t.Errorf("c was stopped by hand, and the first stage is %s", first)
 	}
 }
@@ -268,15 +268,15 @@ func TestRollingBackLetsReplicasReceiveAgain(t *testing.T) {
 			policy.ServerRule{Match: "c", Promotion: policy.MustNot})
 	})
 	b.inst("a").Reach = topology.Up
-	want := []string{"repoint b:3306 to a:3306, repoint c:3306 to a:3306", "roll back a:3306"}
+	want := []string{"repoint b:3306 to a:3306, repoint c:3306 to a:3306", "roll back to a:3306"}
 	expectPlan(t, plan.Remaining(&b.c), want...)
 	late := *b
 	expectPlan(t, plan.Remaining(&late.pass(plan.Patience).c),
-		"roll back a:3306, repoint b:3306 to a:3306, repoint c:3306 to a:3306")
+		"roll back to a:3306, repoint b:3306 to a:3306, repoint c:3306 to a:3306")
 	b.perform(plan.Remaining(&b.c)[0])
-	expectPlan(t, plan.Remaining(&b.c), "roll back a:3306")
+	expectPlan(t, plan.Remaining(&b.c), "roll back to a:3306")
 	b.stop("c")
 	c := b.inst("c").State
 	c.Executed = c.Executed.Union(gtid.MustParse("0-9-999"))
-	expectPlan(t, plan.Remaining(&b.c), "roll back a:3306")
+	expectPlan(t, plan.Remaining(&b.c), "roll back to a:3306")
 }

@@ -196,7 +196,7 @@ func TestTransactionsThatChangeNoData(t *testing.T) {
 	}
 	old := func() *build { return primary("b").replica("c").orphan("a", has("", "0-1-102")) }
 	b := saved(old(), "a", "0-1-100", 2, 0)
-	if v := Examine(&b.c); failover.Stage(v.Repairs).String() != "discard a:3306" || hasFinding(&v, "OldPrimaryDiverged") {
+	if v := Examine(&b.c); failover.Stage(v.Repairs).String() != "revert errant transactions on a:3306" || hasFinding(&v, "OldPrimaryDiverged") {
 		t.Errorf("heartbeats: %v, %v", v.Repairs, v.Findings)
 	}
 	for name, change := range map[string]func(*failover.Rescued){
@@ -205,13 +205,13 @@ func TestTransactionsThatChangeNoData(t *testing.T) {
 		"an obsolete file":        func(r *failover.Rescued) { r.Obsolete = true },
 	} {
 		b := saved(old(), "a", "0-1-100", 1, 0)
-		if change(&b.c.Rescued[0]); strings.Contains(failover.Stage(repair.Repairs(&b.c)).String(), "discard") {
+		if change(&b.c.Rescued[0]); strings.Contains(failover.Stage(repair.Repairs(&b.c)).String(), "revert") {
 			t.Errorf("%s is discarded", name)
 		}
 	}
 	b = saved(three().oracle(map[string]string{"a": "a:1-100", "b": "a:1-100,b:1", "c": "a:1-100"}), "b",
 		uuid("a")+":1-100", 0, 1)
-	if got := failover.Stage(repair.Repairs(&b.c)).String(); got != "inject a:3306" {
+	if got := failover.Stage(repair.Repairs(&b.c)).String(); got != "inject empty transactions on a:3306" {
 		t.Errorf("FLUSH on a replica: the repairs are %q", got)
 	}
 	if files := repair.ObsoleteRescues(&b.c); files != nil {

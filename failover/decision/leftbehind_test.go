@@ -36,7 +36,7 @@ func left(change ...func(*build)) *build {
 func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 	s2 := func(change func(*topology.Proxy)) func(*build) { return func(b *build) { change(b.proxyOf("s2")) } }
 	semi := func(change func(*topology.SemiSync)) func(*build) { return func(b *build) { b.semi("a", change) } }
-	const waits, joins, made = "", "repoint a:3306 to b:3306", "set semi-sync a:3306 (wait for 1)"
+	const waits, joins, made = "", "repoint a:3306 to b:3306", "set semi-sync on a:3306 (wait for 1)"
 	tests := []struct {
 		name   string
 		change func(*build)
@@ -101,7 +101,7 @@ func TestNoRepairEndsTheSemiSyncOfAnOldPrimary(t *testing.T) {
 		change func(*build)
 		then   string
 	}{
-		"a ring": {func(b *build) { b.inst("a").State.Sources = slices.Clone(b.inst("c").State.Sources) }, "set semi-sync a:3306 (replica)"},
+		"a ring": {func(b *build) { b.inst("a").State.Sources = slices.Clone(b.inst("c").State.Sources) }, "set semi-sync on a:3306 (replica)"},
 		"a clone": {func(b *build) {
 			b.policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinClone })
 			has("", "0-1-105")(b, b.inst("a"))
@@ -133,9 +133,9 @@ func TestAFailoverDoesNotRejoinAnOldPrimaryThatMayGetWrites(t *testing.T) {
 		return b
 	}
 	rest := []string{"repoint c:3306 to b:3306", "promote b:3306"}
-	expectPlan(t, plan.Remaining(&back(true).c), append(rest, "commit route b:3306", "conclude")...)
+	expectPlan(t, plan.Remaining(&back(true).c), append(rest, "route writes to b:3306", "finish")...)
 	expectPlan(t, plan.Remaining(&back(false).c),
-		append(rest, "commit route b:3306, repoint a:3306 to b:3306", "conclude")...)
+		append(rest, "route writes to b:3306, repoint a:3306 to b:3306", "finish")...)
 
 	b := back(true)
 	for n := 0; b.c.Intent != nil && n < 10; n++ {

@@ -19,71 +19,71 @@ func TestFailoverPlan(t *testing.T) {
 		want []string
 	}{
 		{"a killed primary", primary("a").replica("b").replica("c").kill("a").begin(), []string{
-			"proxies: writer fenced", "promote b:3306", "commit route b:3306", "repoint c:3306 to b:3306", "conclude",
+			"proxies: writer fenced", "promote b:3306", "route writes to b:3306", "repoint c:3306 to b:3306", "finish",
 		}},
 		{"a relay log to apply", primary("a").replica("b", has("0-1-100", "0-1-95")).replica("c",
 			has("0-1-99", "0-1-99")).kill("a").begin(), []string{
-			"proxies: writer fenced", "drain b:3306", "promote b:3306", "commit route b:3306",
-			"repoint c:3306 to b:3306", "conclude",
+			"proxies: writer fenced", "apply the relay log on b:3306", "promote b:3306", "route writes to b:3306",
+			"repoint c:3306 to b:3306", "finish",
 		}},
 		{"a frozen primary whose connections still stand", primary("a").replica("b").replica("c").freeze("a",
 			2*time.Second).begin(), []string{
-			"proxies: writer fenced", "drain b:3306", "promote b:3306", "commit route b:3306",
-			"repoint c:3306 to b:3306", "conclude",
+			"proxies: writer fenced", "apply the relay log on b:3306", "promote b:3306", "route writes to b:3306",
+			"repoint c:3306 to b:3306", "finish",
 		}},
 		{"the most advanced must not be promoted: it is the donor",
 			primary("a").replica("b", has("0-1-90", "0-1-90")).replica("c").rule("c",
 				policy.ServerRule{Promotion: policy.MustNot}).kill("a").begin(), []string{
-				"proxies: writer fenced", "repoint b:3306 to c:3306", "catch up b:3306", "drain b:3306", "promote b:3306",
-				"commit route b:3306", "repoint c:3306 to b:3306", "conclude",
+				"proxies: writer fenced", "repoint b:3306 to c:3306", "wait for b:3306 to catch up", "apply the relay log on b:3306", "promote b:3306",
+				"route writes to b:3306", "repoint c:3306 to b:3306", "finish",
 			}},
 		{"a preferred replica that received less fetches the rest",
 			primary("a").replica("b", has("0-1-90", "0-1-90")).replica("c").rule("b",
 				policy.ServerRule{Promotion: policy.Prefer}).kill("a").begin(), []string{
-				"proxies: writer fenced", "repoint b:3306 to c:3306", "catch up b:3306", "drain b:3306", "promote b:3306",
-				"commit route b:3306", "repoint c:3306 to b:3306", "conclude",
+				"proxies: writer fenced", "repoint b:3306 to c:3306", "wait for b:3306 to catch up", "apply the relay log on b:3306", "promote b:3306",
+				"route writes to b:3306", "repoint c:3306 to b:3306", "finish",
 			}},
 		{"a lagging replica that received more is only the donor",
 			primary("a").replica("b", has("0-1-100", "0-1-5"), lag(2*time.Hour)).replica("c",
 				has("0-1-99", "0-1-99")).kill("a").begin(), []string{
-				"proxies: writer fenced", "drain b:3306", "repoint c:3306 to b:3306", "catch up c:3306", "drain c:3306",
-				"promote c:3306", "commit route c:3306", "repoint b:3306 to c:3306", "conclude",
+				"proxies: writer fenced", "apply the relay log on b:3306", "repoint c:3306 to b:3306", "wait for c:3306 to catch up", "apply the relay log on c:3306",
+				"promote c:3306", "route writes to c:3306", "repoint b:3306 to c:3306", "finish",
 			}},
 		{"a donor that has the position of the target applies the rest while the target fetches it",
 			primary("a").replica("b", has("0-1-100", "0-1-90"), lag(2*time.Hour)).replica("c",
 				has("0-1-90", "0-1-90")).kill("a").begin(), []string{
-				"proxies: writer fenced", "repoint c:3306 to b:3306", "drain b:3306, catch up c:3306", "drain c:3306",
-				"promote c:3306", "commit route c:3306", "repoint b:3306 to c:3306", "conclude",
+				"proxies: writer fenced", "repoint c:3306 to b:3306", "apply the relay log on b:3306, wait for c:3306 to catch up", "apply the relay log on c:3306",
+				"promote c:3306", "route writes to c:3306", "repoint b:3306 to c:3306", "finish",
 			}},
 		{"a replica that cannot apply rows is left",
 			primary("a").replica("b").replica("c", logs("STATEMENT")).replica("d").onMySQL().
 				rule("b", policy.ServerRule{Promotion: policy.Prefer}).kill("a").begin(), []string{
-				"proxies: writer fenced", "promote b:3306", "commit route b:3306", "repoint d:3306 to b:3306", "conclude",
+				"proxies: writer fenced", "promote b:3306", "route writes to b:3306", "repoint d:3306 to b:3306", "finish",
 			}},
 		{"the target is a replica for cluster its donor, but its IO thread is stopped",
 			primary("a").replica("b").replica("c", under("b"), has("0-1-90", "0-1-90"), failedBy(-1, 0)).rule("b",
 				policy.ServerRule{Promotion: policy.MustNot}).kill("a").begin(), []string{
-				"proxies: writer fenced", "repoint c:3306 to b:3306", "catch up c:3306", "drain c:3306", "promote c:3306",
-				"commit route c:3306", "repoint b:3306 to c:3306", "conclude",
+				"proxies: writer fenced", "repoint c:3306 to b:3306", "wait for c:3306 to catch up", "apply the relay log on c:3306", "promote c:3306",
+				"route writes to c:3306", "repoint b:3306 to c:3306", "finish",
 			}},
 		{"a delayed replica is moved last", primary("a").replica("b").replica("c",
 			delay(time.Hour)).replica("d").kill("a").begin(), []string{
-			"proxies: writer fenced", "promote b:3306", "commit route b:3306", "repoint d:3306 to b:3306",
-			"repoint c:3306 to b:3306", "conclude",
+			"proxies: writer fenced", "promote b:3306", "route writes to b:3306", "repoint d:3306 to b:3306",
+			"repoint c:3306 to b:3306", "finish",
 		}},
 		{"semi-sync: the acknowledging replicas move before the target is opened",
 			primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a").begin(), []string{
-				"proxies: writer fenced, stop receiving b:3306, stop receiving c:3306, stop receiving d:3306",
-				"repoint c:3306 to b:3306, repoint d:3306 to b:3306", "promote b:3306", "commit route b:3306", "conclude",
+				"proxies: writer fenced, stop the IO thread on b:3306, stop the IO thread on c:3306, stop the IO thread on d:3306",
+				"repoint c:3306 to b:3306, repoint d:3306 to b:3306", "promote b:3306", "route writes to b:3306", "finish",
 			}},
 		{"a replica moves together with its own replicas", primary("a").replica("b").replica("c").replica("d", under("c")).kill("a").begin(),
 			[]string{
-				"proxies: writer fenced", "promote b:3306", "commit route b:3306", "repoint c:3306 to b:3306", "conclude",
+				"proxies: writer fenced", "promote b:3306", "route writes to b:3306", "repoint c:3306 to b:3306", "finish",
 			}},
 		{"forced, with a living primary", primary("a").replica("b").replica("c").ask(failover.Request{ID: "r1", Kind: failover.KindFailover,
 			Force: true}).begin(), []string{
-			"proxies: writer fenced, set read only a:3306", "drain b:3306", "promote b:3306", "commit route b:3306",
-			"repoint a:3306 to b:3306, repoint c:3306 to b:3306", "conclude",
+			"proxies: writer fenced, set a:3306 read-only", "apply the relay log on b:3306", "promote b:3306", "route writes to b:3306",
+			"repoint a:3306 to b:3306, repoint c:3306 to b:3306", "finish",
 		}},
 	}
 	for _, tt := range tests {
@@ -102,30 +102,30 @@ func TestSwitchoverPlan(t *testing.T) {
 		want []string
 	}{
 		{"planned", primary("a").replica("b", has("0-1-98", "0-1-98")).replica("c").ask(ask).begin(), []string{
-			"proxies: writer paused", "set read only a:3306", "catch up b:3306", "promote b:3306", "commit route b:3306",
-			"repoint a:3306 to b:3306, repoint c:3306 to b:3306", "conclude",
+			"proxies: writer paused", "set a:3306 read-only", "wait for b:3306 to catch up", "promote b:3306", "route writes to b:3306",
+			"repoint a:3306 to b:3306, repoint c:3306 to b:3306", "finish",
 		}},
 		{"semi-sync: the acknowledging replicas move before writes are paused",
 			primary("a").replica("b", has("0-1-98", "0-1-98")).replica("c",
 				has("0-1-98", "0-1-98")).semiSync(1).ask(ask).begin(), []string{
-				"stop receiving c:3306", "repoint c:3306 to b:3306", "pause writes to a:3306", "proxies: writer paused",
-				"set read only a:3306", "catch up b:3306",
-				"promote b:3306", "commit route b:3306, repoint a:3306 to b:3306", "conclude",
+				"stop the IO thread on c:3306", "repoint c:3306 to b:3306", "pause writes to a:3306", "proxies: writer paused",
+				"set a:3306 read-only", "wait for b:3306 to catch up",
+				"promote b:3306", "route writes to b:3306, repoint a:3306 to b:3306", "finish",
 			}},
 		{"semi-sync: only the necessary number of replicas is moved early",
 			primary("a").replica("b", has("0-1-98", "0-1-98")).replica("c", has("0-1-98", "0-1-98")).replica("d",
 				has("0-1-98", "0-1-98")).replica("e").onMySQL().semiSync(2).ask(ask).begin(), []string{
-				"stop receiving c:3306, stop receiving d:3306", "repoint c:3306 to b:3306, repoint d:3306 to b:3306",
+				"stop the IO thread on c:3306, stop the IO thread on d:3306", "repoint c:3306 to b:3306, repoint d:3306 to b:3306",
 				"pause writes to a:3306", "proxies: writer paused",
-				"set read only a:3306", "catch up b:3306", "promote b:3306, repoint e:3306 to b:3306",
-				"commit route b:3306, repoint a:3306 to b:3306", "conclude",
+				"set a:3306 read-only", "wait for b:3306 to catch up", "promote b:3306, repoint e:3306 to b:3306",
+				"route writes to b:3306, repoint a:3306 to b:3306", "finish",
 			}},
 		{"semi-sync: no replica can be moved before the old primary is closed",
 			primary("a").replica("b", has("0-1-98",
 				"0-1-98")).replica("c").replica("d").onMySQL().semiSync(2).ask(ask).begin(), []string{
-				"proxies: writer paused", "set read only a:3306", "catch up b:3306",
+				"proxies: writer paused", "set a:3306 read-only", "wait for b:3306 to catch up",
 				"promote b:3306, repoint c:3306 to b:3306, repoint d:3306 to b:3306",
-				"commit route b:3306, repoint a:3306 to b:3306", "conclude",
+				"route writes to b:3306, repoint a:3306 to b:3306", "finish",
 			}},
 	}
 	for _, tt := range tests {
@@ -140,9 +140,9 @@ func TestSwitchoverPlan(t *testing.T) {
 // because the target would otherwise never receive the missing transactions.
 func TestASwitchoverStartsTheStoppedTarget(t *testing.T) {
 	ask := failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: at("b"), By: "ann"}
-	const pause, start = "proxies: writer paused", "start replica b:3306"
-	rest := []string{"promote b:3306", "commit route b:3306", "repoint a:3306 to b:3306, repoint c:3306 to b:3306",
-		"conclude"}
+	const pause, start = "proxies: writer paused", "start replication on b:3306"
+	rest := []string{"promote b:3306", "route writes to b:3306", "repoint a:3306 to b:3306, repoint c:3306 to b:3306",
+		"finish"}
 	lags := func() *build { return primary("a").replica("b", has("0-1-98", "0-1-98")).replica("c") }
 	tests := []struct {
 		name   string
@@ -150,11 +150,11 @@ func TestASwitchoverStartsTheStoppedTarget(t *testing.T) {
 		closed bool
 		want   []string
 	}{
-		{"the target lags", lags(), false, []string{pause, start, "set read only a:3306", "catch up b:3306"}},
-		{"the target lags, and the old primary is already closed", lags(), true, []string{pause, start, "catch up b:3306"}},
+		{"the target lags", lags(), false, []string{pause, start, "set a:3306 read-only", "wait for b:3306 to catch up"}},
+		{"the target lags, and the old primary is already closed", lags(), true, []string{pause, start, "wait for b:3306 to catch up"}},
 		{"the target has everything, and the old primary is already closed", primary("a").replica("b").replica("c"), true, []string{pause}},
 		{"without GTID", primary("a").replica("b", stands(90, 90)).replica("c").byPosition(), false,
-			[]string{pause, start, "set read only a:3306", "locate b:3306"}},
+			[]string{pause, start, "set a:3306 read-only", "read the position of b:3306"}},
 	}
 	halt := func(b *build, ioError string) {
 		b.ask(ask).begin()
@@ -173,7 +173,7 @@ func TestASwitchoverStartsTheStoppedTarget(t *testing.T) {
 	}
 	b := lags()
 	halt(b, "could not find the log file")
-	expectPlan(t, plan.Remaining(&b.c), append([]string{pause, "set read only a:3306", "catch up b:3306"}, rest...)...)
+	expectPlan(t, plan.Remaining(&b.c), append([]string{pause, "set a:3306 read-only", "wait for b:3306 to catch up"}, rest...)...)
 }
 
 // The test interrupts each kind of recovery after every step.
@@ -227,10 +227,10 @@ func TestASwitchoverWaitsForAnUnreachablePrimary(t *testing.T) {
 		change func(*policy.Policy)
 		want   string
 	}{
-		{"the primary has time until the deadline", time.Second, func(*policy.Policy) {}, "set read only a:3306"},
-		{"after the deadline, there is a failover", time.Minute, func(*policy.Policy) {}, "retarget c:3306"},
+		{"the primary has time until the deadline", time.Second, func(*policy.Policy) {}, "set a:3306 read-only"},
+		{"after the deadline, there is a failover", time.Minute, func(*policy.Policy) {}, "choose c:3306 as the new primary"},
 		{"with semi-sync, there is a failover at once", time.Second, func(p *policy.Policy) { p.Durability = policy.SemiSync },
-			"retarget c:3306"},
+			"choose c:3306 as the new primary"},
 		{"without automatic failover, the switchover waits", time.Minute, func(p *policy.Policy) { p.Failover = policy.Manual },
 			"run `remora failover main`"},
 	} {
@@ -245,7 +245,7 @@ func TestASwitchoverWaitsForAnUnreachablePrimary(t *testing.T) {
 func TestSwitchoverDoesNotPromoteWhileTheOldPrimaryIsNotKnownToBeClosed(t *testing.T) {
 	b := rollback(3).pass(-time.Minute)
 	b.inst("a").Reach = topology.Unclear
-	if first := plan.Remaining(&b.c)[0]; first.String() != "set read only a:3306" {
+	if first := plan.Remaining(&b.c)[0]; first.String() != "set a:3306 read-only" {
 		t.Errorf("the first stage is %s", first)
 	}
 }
@@ -255,30 +255,30 @@ func TestRetarget(t *testing.T) {
 	closed := func(b *build) *build { b.perform(plan.Remaining(&b.c)[0]); return b }
 	t.Run("the chosen one died", func(t *testing.T) {
 		b := closed(open()).kill("b")
-		expectPlan(t, plan.Remaining(&b.c), "retarget c:3306", "promote c:3306", "commit route c:3306", "conclude")
+		expectPlan(t, plan.Remaining(&b.c), "choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306", "finish")
 		interrupt(t, b)
 	})
 	t.Run("another one received more", func(t *testing.T) {
 		b := closed(open())
 		has("0-1-105", "0-1-105")(b, b.inst("c"))
-		expectPlan(t, plan.Remaining(&b.c), "retarget c:3306", "promote c:3306", "commit route c:3306",
-			"repoint b:3306 to c:3306", "conclude")
+		expectPlan(t, plan.Remaining(&b.c), "choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306",
+			"repoint b:3306 to c:3306", "finish")
 	})
 	t.Run("it was opened and died before a client came: given up", func(t *testing.T) {
 		b := closed(open())
 		b.perform(plan.Remaining(&b.c)[0])
 		b.kill("b")
-		expectPlan(t, plan.Remaining(&b.c), "retarget c:3306", "promote c:3306", "commit route c:3306", "conclude")
+		expectPlan(t, plan.Remaining(&b.c), "choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306", "finish")
 	})
 	t.Run("whether it was opened is not known: wait", func(t *testing.T) {
 		b := closed(open())
 		b.inst("b").Reach = topology.Partial
-		expectPlan(t, plan.Remaining(&b.c), "drain b:3306")
+		expectPlan(t, plan.Remaining(&b.c), "apply the relay log on b:3306")
 	})
 	t.Run("nobody is left, and the old primary answers again", func(t *testing.T) {
 		b := closed(open()).kill("b", "c")
 		b.inst("a").Reach = topology.Up
-		expectPlan(t, plan.Remaining(&b.c), "roll back a:3306")
+		expectPlan(t, plan.Remaining(&b.c), "roll back to a:3306")
 	})
 }
 
@@ -287,8 +287,8 @@ func TestReplicasThatCannotBeMovedDoNotDelayTheEnd(t *testing.T) {
 	for range 3 {
 		b.perform(plan.Remaining(&b.c)[0])
 	}
-	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to b:3306", "conclude")
-	expectPlan(t, plan.Remaining(&b.pass(plan.Patience).c), "conclude")
+	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to b:3306", "finish")
+	expectPlan(t, plan.Remaining(&b.pass(plan.Patience).c), "finish")
 	b.perform(plan.Remaining(&b.c)[0])
 	if got := failover.Stage(repair.Repairs(&b.c)).String(); got != "repoint c:3306 to b:3306" {
 		t.Errorf("repairs: %q", got)
@@ -302,17 +302,17 @@ func TestAReplicaThatHoldsMoreThanTheNewPrimaryIsNotMoved(t *testing.T) {
 		b.perform(plan.Remaining(&b.c)[0])
 	}
 	b.inst("c").Reach = topology.Up
-	expectPlan(t, plan.Remaining(&b.c), "conclude")
+	expectPlan(t, plan.Remaining(&b.c), "finish")
 	b.perform(plan.Remaining(&b.c)[0])
-	if got := failover.Stage(repair.Repairs(&b.c)).String(); got != "save errant c:3306" {
+	if got := failover.Stage(repair.Repairs(&b.c)).String(); got != "save errant transactions of c:3306" {
 		t.Errorf("repairs: %s", got)
 	}
 }
 
 func TestAWritableReplicaIsNotPromotedYet(t *testing.T) {
 	b := primary("a").replica("b", writable()).replica("c").kill("a").begin()
-	expectPlan(t, plan.Remaining(fencedCase(b)), "promote b:3306", "commit route b:3306", "repoint c:3306 to b:3306",
-		"conclude")
+	expectPlan(t, plan.Remaining(fencedCase(b)), "promote b:3306", "route writes to b:3306", "repoint c:3306 to b:3306",
+		"finish")
 }
 
 func fencedCase(b *build) *failover.Case { b.perform(plan.Remaining(&b.c)[0]); return &b.c }
@@ -322,11 +322,11 @@ func TestOnMySQLReadOnlyAloneDoesNotCloseAPrimary(t *testing.T) {
 	for _, name := range []string{"a", "b", "c"} {
 		b.inst(name).State.Flavor = "mysql"
 	}
-	if first := plan.Remaining(&b.c)[0]; first.String() != "set read only a:3306" {
+	if first := plan.Remaining(&b.c)[0]; first.String() != "set a:3306 read-only" {
 		t.Errorf("with read_only=1 and super_read_only=0 the first stage is %s", first)
 	}
 	b.inst("a").State.SuperReadOnly = true
-	if first := plan.Remaining(&b.c)[0]; first.String() != "catch up b:3306" {
+	if first := plan.Remaining(&b.c)[0]; first.String() != "wait for b:3306 to catch up" {
 		t.Errorf("with super_read_only=1 the first stage is %s", first)
 	}
 }

@@ -73,7 +73,7 @@ func TestAReadOnlyPrimaryWithoutGTIDIsOpenedOnlyWhenItsReplicasReceive(t *testin
 			Open: noon.Add(-time.Minute)}
 		return b
 	}
-	if got := failover.Stage(repair.Repairs(&restarted(topology.ThreadYes).c)).String(); got != "set writable a:3306" {
+	if got := failover.Stage(repair.Repairs(&restarted(topology.ThreadYes).c)).String(); got != "set a:3306 writable" {
 		t.Errorf("its replica receives: %q", got)
 	}
 	if got := failover.Stage(repair.Repairs(&restarted(topology.ThreadConnecting).c)).String(); got != "" {
@@ -99,11 +99,11 @@ func TestTheOldPrimaryOfARingIsNotStartedAutomatically(t *testing.T) {
 		return b
 	}
 	b := ringed(5)
-	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to b:3306", "conclude")
+	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to b:3306", "finish")
 	for _, tt := range []struct {
 		applied uint64
 		want    string
-	}{{5, ""}, {4, ""}, {9, "start replica a:3306"}} { // it has continued after a repoint by Remora
+	}{{5, ""}, {4, ""}, {9, "start replication on a:3306"}} { // it has continued after a repoint by Remora
 		b := ringed(tt.applied)
 		b.c.Last = &failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, To: at("b"), EndedAt: noon}
 		for b.c.Intent != nil {
@@ -162,7 +162,7 @@ func TestADrainedReplicaDoesNotDisableGTIDForTheCluster(t *testing.T) {
 	if facts.WithoutGTIDPositioning(facts.FactsOf(&b.c)) {
 		t.Error("it is taken for one without GTID")
 	}
-	if got := failover.Stage(repair.Repairs(&b.c)).String(); strings.Contains(got, "start replica") {
+	if got := failover.Stage(repair.Repairs(&b.c)).String(); strings.Contains(got, "start replication") {
 		t.Errorf("repairs: %q", got)
 	}
 }

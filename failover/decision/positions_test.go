@@ -129,20 +129,20 @@ func TestPlansByPosition(t *testing.T) {
 		want []string
 	}{
 		{"a killed primary", primary("a").replica("b").replica("c").byPosition().kill("a").begin(), []string{
-			"proxies: writer fenced", "locate b:3306", "promote b:3306", "commit route b:3306",
-			"repoint c:3306 to b:3306", "conclude",
+			"proxies: writer fenced", "read the position of b:3306", "promote b:3306", "route writes to b:3306",
+			"repoint c:3306 to b:3306", "finish",
 		}},
 		{"a replica that is behind is not moved", primary("a").replica("b").replica("c", stands(90, 90)).replica("d").byPosition().kill("a").begin(), []string{
-			"proxies: writer fenced", "locate b:3306", "promote b:3306", "commit route b:3306",
-			"repoint d:3306 to b:3306", "conclude",
+			"proxies: writer fenced", "read the position of b:3306", "promote b:3306", "route writes to b:3306",
+			"repoint d:3306 to b:3306", "finish",
 		}},
 		{"semi-sync", primary("a").replica("b").replica("c").semiSync(1).byPosition().kill("a").begin(), []string{
-			"proxies: writer fenced, stop receiving b:3306, stop receiving c:3306", "locate b:3306", "repoint c:3306 to b:3306",
-			"promote b:3306", "commit route b:3306", "conclude",
+			"proxies: writer fenced, stop the IO thread on b:3306, stop the IO thread on c:3306", "read the position of b:3306", "repoint c:3306 to b:3306",
+			"promote b:3306", "route writes to b:3306", "finish",
 		}},
 		{"a switchover", primary("a").replica("b", stands(98, 98)).replica("c").byPosition().ask(ask).begin(), []string{
-			"proxies: writer paused", "set read only a:3306", "locate b:3306", "promote b:3306", "commit route b:3306",
-			"repoint a:3306 to b:3306, repoint c:3306 to b:3306", "conclude",
+			"proxies: writer paused", "set a:3306 read-only", "read the position of b:3306", "promote b:3306", "route writes to b:3306",
+			"repoint a:3306 to b:3306, repoint c:3306 to b:3306", "finish",
 		}},
 	}
 	for _, tt := range tests {
@@ -180,8 +180,8 @@ func TestTheRefusalWithoutGTIDContainsThePositions(t *testing.T) {
 	// The old primary answers, so the failover is rolled back.
 	b.inst("a").Reach, b.inst("a").ReadAt, b.inst("a").State.SuperReadOnly = topology.Up, b.c.Snapshot.TakenAt, true
 	plan := words(plan.Remaining(&b.c))
-	if plan[len(plan)-1][:18] != "roll back a:3306, " ||
-		!strings.Contains(strings.Join(plan, "\n"), "start replica b:3306") {
+	if plan[len(plan)-1][:18] != "roll back to a:3306, " ||
+		!strings.Contains(strings.Join(plan, "\n"), "start replication on b:3306") {
 		t.Errorf("the plan is\n%s", indent(plan))
 	}
 }
@@ -261,35 +261,35 @@ func TestAnInvalidAnchorIsReplaced(t *testing.T) {
 		for range 2 {
 			b.perform(plan.Remaining(&b.c)[0])
 		}
-		expectPlan(t, plan.Remaining(&b.c), "promote b:3306", "commit route b:3306", "repoint c:3306 to b:3306", "conclude")
+		expectPlan(t, plan.Remaining(&b.c), "promote b:3306", "route writes to b:3306", "repoint c:3306 to b:3306", "finish")
 		return b
 	}
 	b := located()
 	b.inst("b").State.Sources[0].SQL = topology.ThreadYes
-	expectPlan(t, plan.Remaining(&b.c)[:2], "locate b:3306", "promote b:3306")
+	expectPlan(t, plan.Remaining(&b.c)[:2], "read the position of b:3306", "promote b:3306")
 
 	b = located()
 	b.inst("b").State.Sources[0].AppliedTo = place(101)
-	expectPlan(t, plan.Remaining(&b.c)[:2], "locate b:3306", "promote b:3306")
+	expectPlan(t, plan.Remaining(&b.c)[:2], "read the position of b:3306", "promote b:3306")
 
 	// Only a part of a transaction was received. The SQL thread was killed, and reports that as an
 	// error.
 	b = located()
 	b.inst("b").State.Sources[0].ReadTo, b.inst("b").State.Sources[0].SQLError = place(105), "1756 the workers are stopped"
-	expectPlan(t, plan.Remaining(&b.c), "promote b:3306", "commit route b:3306", "repoint c:3306 to b:3306", "conclude")
+	expectPlan(t, plan.Remaining(&b.c), "promote b:3306", "route writes to b:3306", "repoint c:3306 to b:3306", "finish")
 
 	// The same error before the commit of the anchor.
 	b = primary("a").replica("b", stands(105, 100), failedBy(0, promotion.ErrWorkersStopped), lastLag(0, time.Second)).
 		replica("c", stands(90, 90)).byPosition().kill("a").begin()
 	b.perform(plan.Remaining(&b.c)[0])
-	expectPlan(t, plan.Remaining(&b.c)[:2], "locate b:3306", "promote b:3306")
+	expectPlan(t, plan.Remaining(&b.c)[:2], "read the position of b:3306", "promote b:3306")
 
 	b = located()
 	b.unreachable("b", "s1", "s2", "s3")
 	source(b.inst("c")).IO, source(b.inst("c")).SQL = topology.ThreadNo, topology.ThreadNo
-	expectPlan(t, plan.Remaining(&b.c)[:3], "retarget c:3306", "locate c:3306", "promote c:3306")
+	expectPlan(t, plan.Remaining(&b.c)[:3], "choose c:3306 as the new primary", "read the position of c:3306", "promote c:3306")
 	b.perform(plan.Remaining(&b.c)[0])
-	expectPlan(t, plan.Remaining(&b.c)[:2], "locate c:3306", "promote c:3306")
+	expectPlan(t, plan.Remaining(&b.c)[:2], "read the position of c:3306", "promote c:3306")
 }
 
 // An interrupted promotion leaves a target without a source. Its position is still known from the
@@ -303,7 +303,7 @@ func TestATargetWithoutASourceDoesNotBlockTheRecovery(t *testing.T) {
 		b.inst("b").State.Sources = nil
 		return b
 	}
-	expectPlan(t, plan.Remaining(&forgot(stands(100, 90)).c)[:2], "promote b:3306", "commit route b:3306")
+	expectPlan(t, plan.Remaining(&forgot(stands(100, 90)).c)[:2], "promote b:3306", "route writes to b:3306")
 
 	behind := forgot(stands(90, 90)).policy(func(p *policy.Policy) { p.Durability = policy.SemiSync })
 	behind.kill("b")
@@ -314,14 +314,14 @@ func TestATargetWithoutASourceDoesNotBlockTheRecovery(t *testing.T) {
 	}
 
 	b := forgot().kill("b")
-	for _, want := range []string{"retarget c:3306", "locate c:3306"} {
+	for _, want := range []string{"choose c:3306 as the new primary", "read the position of c:3306"} {
 		if got := plan.Remaining(&b.c)[0].String(); got != want {
 			t.Errorf("its next is %s, want %s", got, want)
 		}
 		b.perform(plan.Remaining(&b.c)[0])
 	}
 	b.inst("b").Reach, b.inst("b").ReadAt = topology.Up, b.c.Snapshot.TakenAt
-	expectPlan(t, plan.Remaining(&b.c)[:2], "promote c:3306", "commit route c:3306")
+	expectPlan(t, plan.Remaining(&b.c)[:2], "promote c:3306", "route writes to c:3306")
 }
 
 // An instance that must not be promoted has received more transactions. Without GTID it cannot be a

@@ -38,7 +38,7 @@ func TestAReplicaIsMovedOnlyAfterBothHaveItsTransactions(t *testing.T) {
 	for _, behind := range []string{"b", "c"} {
 		b := regrouping().stages(1).change(behind, func(st *topology.State) { st.Executed = gtid.MustParse("0-1-99") })
 		step := b.first()
-		if step.String() != "catch up "+behind+":3306" || step.Until.String() != "0-1-100" || !step.Optional {
+		if step.String() != "wait for "+behind+":3306 to catch up" || step.Until.String() != "0-1-100" || !step.Optional {
 			t.Errorf("c:3306 received 0-1-100 and %s:3306 has executed 0-1-99: the next is %s until %s, optional %v", behind,
 				step, step.Until, step.Optional)
 		}
@@ -143,7 +143,7 @@ func TestMovedReplicasFollowTheFinalTarget(t *testing.T) {
 // moved replicas must receive from the old primary again before the recovery ends.
 func TestTheRegroupingCanFail(t *testing.T) {
 	half := policy.Default().Switchover.Timeout.D() / 2
-	back := []string{"repoint c:3306 to a:3306", "roll back a:3306"}
+	back := []string{"repoint c:3306 to a:3306", "roll back to a:3306"}
 	tests := []struct {
 		name string
 		b    *build
@@ -152,15 +152,15 @@ func TestTheRegroupingCanFail(t *testing.T) {
 	}{
 		{"the target dies", regrouping().stages(2).kill("b"), "a:3306 has too few semi-sync replicas left", back},
 		{"the target stops receiving", regrouping().stages(2).change("b", func(st *topology.State) { st.Sources[0].IO = topology.ThreadNo }),
-			"too few semi-sync replicas left", []string{"repoint b:3306 to a:3306, repoint c:3306 to a:3306", "roll back a:3306"}},
+			"too few semi-sync replicas left", []string{"repoint b:3306 to a:3306, repoint c:3306 to a:3306", "roll back to a:3306"}},
 		{"someone opens the target", regrouping().stages(1).change("b", func(st *topology.State) { st.Sources, st.ReadOnly = nil, false }),
-			"b:3306 is writable, but it is not the primary", append([]string{"set read only b:3306"},
-				"repoint c:3306 to a:3306", "roll back a:3306, repoint b:3306 to a:3306")},
+			"b:3306 is writable, but it is not the primary", append([]string{"set b:3306 read-only"},
+				"repoint c:3306 to a:3306", "roll back to a:3306, repoint b:3306 to a:3306")},
 		{"the target falls behind", regrouping().stages(2).change("b", func(st *topology.State) { st.Sources[0].Lag = ptr(topology.Duration(time.Hour)) }).pass(half),
 			"b:3306 is lagging by 1h0m0s, which exceeds", back},
 		{"the old primary is unavailable", regrouping().stages(1).unclear("a").pass(half), "the current status of both a:3306 and b:3306", back},
 		{"a replica has an errant transaction", regrouping().stages(1).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-100,1-3-5") }).unclear("a").pass(half),
-			"the current status of both a:3306 and b:3306", []string{"roll back a:3306"}},
+			"the current status of both a:3306 and b:3306", []string{"roll back to a:3306"}},
 		{"a replica that was read later has more", regrouping().stages(1).change("c", func(st *topology.State) { st.Sources[0].Received = gtid.MustParse("0-1-101") }).kill("b"),
 			"too few semi-sync replicas left", back},
 	}
@@ -209,7 +209,7 @@ func TestTheNextLeaderContinuesTheRegrouping(t *testing.T) {
 	}
 	b = regrouping().stages(1)
 	b.c.PendingStatements = []failover.PendingStatement{{Instance: at("c")}}
-	if got := b.first().String(); got != "stop receiving c:3306" {
+	if got := b.first().String(); got != "stop the IO thread on c:3306" {
 		t.Errorf("c:3306 may yet be started: the next is %s", got)
 	}
 }

@@ -30,15 +30,15 @@ func TestPlanRejoin(t *testing.T) {
 		{"contained", primary("b").replica("c").orphan("a"), "a", plain, "repoint a:3306 to b:3306"},
 		{"contained, under any policy", primary("b").replica("c").orphan("a").policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinManual }), "a", plain, "repoint a:3306 to b:3306"},
 		{"diverged", saved(), "a", plain, "refused divergent: a:3306 has 5 transactions that primary b:3306 does not have: 0-1-(101..105); these transactions are saved as SQL"},
-		{"extra transactions are discarded", saved(), "a", discard, "save errant a:3306, discard a:3306"},
-		{"extra transactions are saved before they are discarded", diverged(), "a", discard, "save errant a:3306, discard a:3306"},
-		{"extra transactions are saved even if the policy saves none", diverged().repair(func(r *policy.Repair) { r.SaveErrant = false }), "a", discard, "save errant a:3306, discard a:3306"},
-		{"extra transactions with an incomplete file are saved again", diverged().rescued("a", "0-1-105", "TRUNCATED"), "a", discard, "save errant a:3306, discard a:3306"},
-		{"extra transactions with a complete file are saved again", saved().rescued("a", "0-1-105", "TRUNCATED"), "a", discard, "save errant a:3306, discard a:3306"},
+		{"extra transactions are discarded", saved(), "a", discard, "save errant transactions of a:3306, revert errant transactions on a:3306"},
+		{"extra transactions are saved before they are discarded", diverged(), "a", discard, "save errant transactions of a:3306, revert errant transactions on a:3306"},
+		{"extra transactions are saved even if the policy saves none", diverged().repair(func(r *policy.Repair) { r.SaveErrant = false }), "a", discard, "save errant transactions of a:3306, revert errant transactions on a:3306"},
+		{"extra transactions with an incomplete file are saved again", diverged().rescued("a", "0-1-105", "TRUNCATED"), "a", discard, "save errant transactions of a:3306, revert errant transactions on a:3306"},
+		{"extra transactions with a complete file are saved again", saved().rescued("a", "0-1-105", "TRUNCATED"), "a", discard, "save errant transactions of a:3306, revert errant transactions on a:3306"},
 		{"no extra transactions to discard", primary("b").replica("c").orphan("a"), "a", discard, "repoint a:3306 to b:3306"},
-		{"extra transactions of a replica are discarded", primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).rescued("b", "0-2-(1..101)", ""), "b", discard, "save errant b:3306, discard b:3306"},
-		{"cloned from a replica", saved(), "a", clone, "save errant a:3306, clone a:3306 from c:3306"},
-		{"cloned from the primary if no replica is healthy", saved().change("c", func(st *topology.State) { st.Sources[0].SQL = topology.ThreadNo }), "a", clone, "save errant a:3306, clone a:3306 from b:3306"},
+		{"extra transactions of a replica are discarded", primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).rescued("b", "0-2-(1..101)", ""), "b", discard, "save errant transactions of b:3306, revert errant transactions on b:3306"},
+		{"cloned from a replica", saved(), "a", clone, "save errant transactions of a:3306, clone a:3306 from c:3306"},
+		{"cloned from the primary if no replica is healthy", saved().change("c", func(st *topology.State) { st.Sources[0].SQL = topology.ThreadNo }), "a", clone, "save errant transactions of a:3306, clone a:3306 from b:3306"},
 		{"an empty server is cloned", primary("b").replica("c").orphan("a", has("", "")), "a", clone, "clone a:3306 from c:3306"},
 		{"a broken replica is cloned", primary("b").replica("c").replica("d", failedBy(1236, 0)), "d", clone, "clone d:3306 from c:3306"},
 		{"a healthy replica is not cloned", primary("b").replica("c").replica("d"), "d", clone, "refused contained"},
@@ -51,7 +51,7 @@ func TestPlanRejoin(t *testing.T) {
 		{"a server with replicas", saved().replica("d", under("a")), "a", discard, "refused replicas: a:3306 is still the source of d:3306"},
 		{"discard and clone in one request", saved(), "a", failover.RejoinRequest{Discard: true, Clone: true}, "refused request"},
 		{"a second request during the first", saved().rejoins("a", ""), "a", discard, "refused busy: a rejoin of a:3306 is already running (step: clone"},
-		{"again after a failure", saved().rejoins("a", "no disk"), "a", discard, "save errant a:3306, discard a:3306"},
+		{"again after a failure", saved().rejoins("a", "no disk"), "a", discard, "save errant transactions of a:3306, revert errant transactions on a:3306"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -108,19 +108,21 @@ func TestWhenADivergedServerIsCloned(t *testing.T) {
 		b    *build
 		want string
 	}{
-		"not before the transactions are saved":  {diverged(), "save errant a:3306"},
+		"not before the transactions are saved":  {diverged(), "save errant transactions of a:3306"},
 		"cloned when the transactions are saved": {diverged().rescued("a", "0-1-105", ""), "clone a:3306 from c:3306"},
 		"not if they are saved incompletely":     {diverged().rescued("a", "0-1-105", "TRUNCATED"), ""},
 		"not by default":                         {diverged().rescued("a", "0-1-105", "").policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinAuto }), ""},
 		"not if it may have unlogged rows": {diverged().rescued("a", "0-1-105", "").change("a", func(st *topology.State) {
 			st.MayLoseCommits, st.Lost = true, gtid.MustParse("0-1-(106..110)")
 		}), ""},
+		"not a former primary that did not sync its commits": {diverged().rescued("a", "0-1-105", "").
+			change("a", func(st *topology.State) { st.MayLoseCommits = true }), ""},
 		"not in downtime":                                         {diverged().rescued("a", "0-1-105", "").downtime("a"), ""},
 		"not during another rejoin":                               {diverged().rescued("a", "0-1-105", "").rejoins("a", ""), ""},
 		"an old primary without extra transactions follows":       {primary("b").replica("c").orphan("a").policy(auto), "repoint a:3306 to b:3306"},
 		"a clone that failed is repeated":                         {primary("b").replica("c").replica("a").emptied("a").policy(auto), "clone a:3306 from c:3306"},
 		"a failed clone stays if the policy is not clone":         {primary("b").replica("c").replica("a", failedBy(0, 1213)).emptied("a"), ""},
-		"a failed clone because super_read_only is off is closed": {primary("b").replica("c").replica("a").emptied("a").onMySQL().change("a", func(st *topology.State) { st.ReadOnly, st.SuperReadOnly = true, false }), "set read only a:3306"},
+		"a failed clone because super_read_only is off is closed": {primary("b").replica("c").replica("a").emptied("a").onMySQL().change("a", func(st *topology.State) { st.ReadOnly, st.SuperReadOnly = true, false }), "set a:3306 read-only"},
 		"not a replica of an unknown server":                      {primary("b").replica("c").replica("a", under("x"), has("", "0-1-105")).rescued("a", "0-1-105", "").policy(auto), ""},
 		"not a replica with errant transactions":                  {primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).rescued("b", "0-2-101", "").policy(auto), ""},
 	} {

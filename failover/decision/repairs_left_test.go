@@ -41,7 +41,7 @@ func TestReplicasLeftByARecoveryAreMoved(t *testing.T) {
 		}()), "repoint c:3306 to b:3306", true},
 		{"not under a third", primary("b").replica("a").replica("d").replica("c", under("d")).last(ended(failover.Succeeded, "a", "b", "b", at("c"))), "", false},
 		{"not without a recovery", chain(), "", false},
-		{"not what the primary lacks", primary("b").replica("a").replica("c", under("a"), has("0-3-105", "0-3-105")).last(ended(failover.Succeeded, "a", "b", "b", at("c"))), "save errant c:3306", true},
+		{"not what the primary lacks", primary("b").replica("a").replica("c", under("a"), has("0-3-105", "0-3-105")).last(ended(failover.Succeeded, "a", "b", "b", at("c"))), "save errant transactions of c:3306", true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -75,13 +75,13 @@ func TestEventsAreDisabledOnAnOldPrimaryThatReturns(t *testing.T) {
 		name, want string
 		b          *build
 	}{
-		{"diverged", "disable events c:3306, save errant c:3306", primary("a").replica("b").orphan("c", has("", "0-1-100,0-3-105"), events)},
-		{"events are disabled before it replicates again", "disable events c:3306, repoint c:3306 to a:3306", primary("a").replica("b").orphan("c", events)},
-		{"events are disabled if the policy does not repoint it", "disable events c:3306", primary("a").replica("b").orphan("c", events).policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })},
+		{"diverged", "disable events on c:3306, save errant transactions of c:3306", primary("a").replica("b").orphan("c", has("", "0-1-100,0-3-105"), events)},
+		{"events are disabled before it replicates again", "disable events on c:3306, repoint c:3306 to a:3306", primary("a").replica("b").orphan("c", events)},
+		{"events are disabled if the policy does not repoint it", "disable events on c:3306", primary("a").replica("b").orphan("c", events).policy(func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })},
 		{"not on the primary", "", primary("a", events).replica("b")},
 		{"not in downtime", "", primary("a").replica("b").orphan("c", events).downtime("c")},
 		{"there are no events", "repoint c:3306 to a:3306", primary("a").replica("b").orphan("c", unknown)},
-		{"a writable server is closed, which disables events", "set read only c:3306", primary("a").replica("b").orphan("c", events, writable())},
+		{"a writable server is closed, which disables events", "set c:3306 read-only", primary("a").replica("b").orphan("c", events, writable())},
 	} {
 		if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
 			t.Errorf("%s: repairs are %q, want %q", tt.name, got, tt.want)
@@ -104,18 +104,18 @@ func TestAnOldPrimaryThatARecoveryLeftStoppedIsStarted(t *testing.T) {
 		stopped time.Duration // before now
 		want    string
 	}{
-		{"ReplicationStopped", threads(topology.ThreadNo, topology.ThreadYes), time.Minute, "start replica a:3306"},
+		{"ReplicationStopped", threads(topology.ThreadNo, topology.ThreadYes), time.Minute, "start replication on a:3306"},
 		{"ReplicationStopped", threads(topology.ThreadNo, topology.ThreadYes), 30 * time.Second, ""}, // not by the recovery
 		{"ReplicationStopped", threads(topology.ThreadNo, topology.ThreadYes), time.Hour, ""},
-		{"ReplicationBroken", unreachable, time.Minute, "start replica a:3306"},
+		{"ReplicationBroken", unreachable, time.Minute, "start replication on a:3306"},
 		{"ReplicationBroken", unreachable, 30 * time.Second, ""},
 		// During the recovery, the new primary had not logged the position of the replica yet.
-		{"ReplicationBroken", failedBy(1236, 0), time.Minute, "start replica a:3306"},
+		{"ReplicationBroken", failedBy(1236, 0), time.Minute, "start replication on a:3306"},
 		{"ReplicationBroken", failedBy(1236, 0), 30 * time.Second, ""},
 		{"ReplicationBroken", func(b *build, i *topology.Instance) {
 			failedBy(1236, 0)(b, i)
 			has("0-1-900", "0-1-900")(b, i)
-		}, time.Minute, "save errant a:3306"},
+		}, time.Minute, "save errant transactions of a:3306"},
 	} {
 		b := primary("b").replica("a", tt.state).replica("c").
 			noticed(tt.code, "a", tt.stopped).last(&failover.Recovery{
@@ -130,7 +130,7 @@ func TestAnOldPrimaryThatARecoveryLeftStoppedIsStarted(t *testing.T) {
 }
 
 func TestAReplicaOfAReplicaThatARecoveryDrainedIsStarted(t *testing.T) {
-	for drained, want := range map[topology.Addr]string{at("d"): "start replica d:3306", at("c"): ""} {
+	for drained, want := range map[topology.Addr]string{at("d"): "start replication on d:3306", at("c"): ""} {
 		b := primary("b").replica("c").replica("d", under("c"), threads(topology.ThreadNo, topology.ThreadYes)).
 			noticed("ReplicationStopped", "d", time.Minute).last(&failover.Recovery{
 			Intent: failover.Intent{ID: "main-9", Kind: failover.KindFailover, From: at("a"), To: at("b"),

@@ -83,10 +83,10 @@ func TestRepairsOfReplication(t *testing.T) {
 		b    *build
 		want string
 	}{
-		{"replication is started after a deadlock", primary("a").replica("b", failedBy(0, 1213)), "start replica b:3306"},
-		{"replication is started after a lock wait timeout", primary("a").replica("b", failedBy(0, 1205)), "start replica b:3306"},
-		{"replication is started after a network error", primary("a").replica("b", failedBy(1158, 0)), "start replica b:3306"},
-		{"replication is started after temporary errors of both threads", primary("a").replica("b", failedBy(2003, 1205)), "start replica b:3306"},
+		{"replication is started after a deadlock", primary("a").replica("b", failedBy(0, 1213)), "start replication on b:3306"},
+		{"replication is started after a lock wait timeout", primary("a").replica("b", failedBy(0, 1205)), "start replication on b:3306"},
+		{"replication is started after a network error", primary("a").replica("b", failedBy(1158, 0)), "start replication on b:3306"},
+		{"replication is started after temporary errors of both threads", primary("a").replica("b", failedBy(2003, 1205)), "start replication on b:3306"},
 		{"a damaged relay log is fetched again", primary("a").replica("b", failedBy(0, 1594)), "repoint b:3306 to a:3306"},
 		{"also as MySQL says it", primary("a").replica("b", failedBy(0, 13121)), "repoint b:3306 to a:3306"},
 		{"a damaged relay log is fetched again after a network error", primary("a").replica("b", failedBy(2003, 1594)), "repoint b:3306 to a:3306"},
@@ -100,16 +100,16 @@ func TestRepairsOfReplication(t *testing.T) {
 		{"a duplicate key is not retried under any policy", primary("a").replica("b", failedBy(0, 1062)).repair(start).noticed("ReplicationBroken", "b", time.Hour), ""},
 		{"the policy may say no", primary("a").replica("b", failedBy(0, 1213)).repair(off), ""},
 		{"so may a downtime", primary("a").replica("b", failedBy(0, 1213)).downtime("b"), ""},
-		{"a relay log with transactions that the source is missing is not discarded", primary("a").replica("b", failedBy(0, 1213), has("0-3-105", "0-1-100")), "save errant b:3306"},
-		{"transactions that the primary wrote after its last reading are not extra", primary("a").replica("b", failedBy(0, 1213), has("0-1-105", "0-1-100")), "start replica b:3306"},
+		{"a relay log with transactions that the source is missing is not discarded", primary("a").replica("b", failedBy(0, 1213), has("0-3-105", "0-1-100")), "save errant transactions of b:3306"},
+		{"transactions that the primary wrote after its last reading are not extra", primary("a").replica("b", failedBy(0, 1213), has("0-1-105", "0-1-100")), "start replication on b:3306"},
 		{"replication is not started under a dead primary", primary("a").replica("b", failedBy(0, 1213)).replica("c").kill("a"), ""},
-		{"a replica of a replica is started", primary("a").replica("b").replica("c", under("b"), failedBy(0, 1213)), "start replica c:3306"},
-		{"replication is started after an intermediate primary was behind", primary("a").replica("b").replica("c", under("b"), failedBy(1236, 0)), "start replica c:3306"},
-		{"also as MySQL says it", primary("a").replica("b").replica("c", under("b"), failedBy(13114, 0)), "start replica c:3306"},
-		{"an intermediate primary is missing what the replica has", primary("a").replica("b").replica("c", under("b"), failedBy(1236, 0), has("0-3-105", "0-3-105")), "save errant c:3306"},
+		{"a replica of a replica is started", primary("a").replica("b").replica("c", under("b"), failedBy(0, 1213)), "start replication on c:3306"},
+		{"replication is started after an intermediate primary was behind", primary("a").replica("b").replica("c", under("b"), failedBy(1236, 0)), "start replication on c:3306"},
+		{"also as MySQL says it", primary("a").replica("b").replica("c", under("b"), failedBy(13114, 0)), "start replication on c:3306"},
+		{"an intermediate primary is missing what the replica has", primary("a").replica("b").replica("c", under("b"), failedBy(1236, 0), has("0-3-105", "0-3-105")), "save errant transactions of c:3306"},
 		{"replication that someone stopped stays stopped", primary("a").replica("b", failedBy(-1, -1)), ""},
 		{"one thread has an error, and someone stopped the other one", primary("a").replica("b", failedBy(2003, -1)), ""},
-		{"stopped replication is started after a time if the policy says so", primary("a").replica("b", failedBy(-1, -1)).repair(start).noticed("ReplicationStopped", "b", time.Minute), "start replica b:3306"},
+		{"stopped replication is started after a time if the policy says so", primary("a").replica("b", failedBy(-1, -1)).repair(start).noticed("ReplicationStopped", "b", time.Minute), "start replication on b:3306"},
 		{"not before", primary("a").replica("b", failedBy(-1, -1)).repair(start).noticed("ReplicationStopped", "b", 59*time.Second), ""},
 		{"not in downtime", primary("a").replica("b", failedBy(-1, -1)).repair(start).noticed("ReplicationStopped", "b", time.Hour).downtime("b"), ""},
 		{"a replica of an unknown server is not started", primary("a").replica("b", under("x"), failedBy(0, 1213)), ""},
@@ -150,13 +150,13 @@ func TestRepairsOfTheWriter(t *testing.T) {
 		want string
 	}{
 		{"a read-only primary stays closed by default", primary("a", readOnly()).replica("b"), ""},
-		{"a read-only primary is opened if the policy says so", primary("a", readOnly()).replica("b").repair(open), "set writable a:3306"},
-		{"a read-only primary without replicas is opened", primary("a", readOnly()).repair(open), "set writable a:3306"},
-		{"a primary is opened after a restart", primary("a", restarted()).replica("b").repair(after), "set writable a:3306"},
-		{"a primary is opened after a restart and a change of the readers", rerouted(primary("a", restarted()).replica("b").repair(after)), "set writable a:3306"},
-		{"a late statement closed it, just after a roll-back", rolledBack(at("a"), 70*time.Second).watched(time.Hour, 20*time.Second), "set writable a:3306"},
+		{"a read-only primary is opened if the policy says so", primary("a", readOnly()).replica("b").repair(open), "set a:3306 writable"},
+		{"a read-only primary without replicas is opened", primary("a", readOnly()).repair(open), "set a:3306 writable"},
+		{"a primary is opened after a restart", primary("a", restarted()).replica("b").repair(after), "set a:3306 writable"},
+		{"a primary is opened after a restart and a change of the readers", rerouted(primary("a", restarted()).replica("b").repair(after)), "set a:3306 writable"},
+		{"a late statement closed it, just after a roll-back", rolledBack(at("a"), 70*time.Second).watched(time.Hour, 20*time.Second), "set a:3306 writable"},
 		{"a statement closed it long after a roll-back", rolledBack(at("a"), 2*time.Minute).watched(time.Hour, 20*time.Second), ""},
-		{"a late statement closed it before the leader read it", rolledBack(at("a"), 70*time.Second).watched(time.Hour, 71*time.Second), "set writable a:3306"},
+		{"a late statement closed it before the leader read it", rolledBack(at("a"), 70*time.Second).watched(time.Hour, 71*time.Second), "set a:3306 writable"},
 		{"another leader saw the roll-back", rolledBack(at("a"), 70*time.Second).watched(time.Minute, 0), ""},
 		{"it restarted before the roll-back that opened it", rerouted(primary("a", restarted()).replica("b").repair(after)).
 			last(&failover.Recovery{Intent: failover.Intent{ID: "main-9", From: at("a"), To: at("c")},
@@ -165,37 +165,37 @@ func TestRepairsOfTheWriter(t *testing.T) {
 		{"the roll-back was to another primary", rolledBack(at("b"), 70*time.Second).watched(time.Hour, 20*time.Second), ""},
 		{"someone closed it without a restart", primary("a", readOnly(), with(func(st *topology.State) { st.Uptime = topology.Duration(2 * time.Hour) })).replica("b").repair(after), ""},
 		{"someone closed it after the restart", primary("a", restarted()).replica("b").repair(after).watched(time.Hour, 30*time.Second), ""},
-		{"it was open before the restart", primary("a", restarted()).replica("b").repair(after).watched(time.Hour, 61*time.Second), "set writable a:3306"},
-		{"a new leader accepts a recent restart", primary("a", restarted()).replica("b").repair(after).watched(0, 0), "set writable a:3306"},
+		{"it was open before the restart", primary("a", restarted()).replica("b").repair(after).watched(time.Hour, 61*time.Second), "set a:3306 writable"},
+		{"a new leader accepts a recent restart", primary("a", restarted()).replica("b").repair(after).watched(0, 0), "set a:3306 writable"},
 		{"a new leader does not accept an old restart", primary("a", restarted(), with(func(st *topology.State) { st.Uptime = topology.Duration(11 * time.Minute) })).replica("b").repair(after).watched(0, 0), ""},
-		{"another server accepts writes", primary("a", readOnly()).replica("b").orphan("c", writable()).repair(open), "set read only c:3306"},
+		{"another server accepts writes", primary("a", readOnly()).replica("b").orphan("c", writable()).repair(open), "set c:3306 read-only"},
 		{"another server may accept writes", primary("a", readOnly()).replica("b").replica("c", gone()).repair(open), ""},
-		{"a dead server takes no writes", primary("a", readOnly()).replica("b").replica("c").kill("c").repair(open), "set writable a:3306"},
+		{"a dead server takes no writes", primary("a", readOnly()).replica("b").replica("c").kill("c").repair(open), "set a:3306 writable"},
 		{"the primary is missing what a replica received", primary("a", readOnly()).replica("b", has("0-1-101", "0-1-100")).repair(open), ""},
 		{"the primary is missing what a dead replica had", primary("a", readOnly()).replica("b").replica("c", has("0-1-101", "0-1-101")).kill("c").repair(open), ""},
-		{"the primary lacks extra transactions of a replica", own("0-2-101"), "save errant b:3306"},
-		{"the extra transactions were saved before the primary was seen writable", own("0-2-101").rescued("b", "0-2-101", "").savedAgo(2*time.Minute).watched(time.Hour, 90*time.Second), "set writable a:3306"},
+		{"the primary lacks extra transactions of a replica", own("0-2-101"), "save errant transactions of b:3306"},
+		{"the extra transactions were saved before the primary was seen writable", own("0-2-101").rescued("b", "0-2-101", "").savedAgo(2*time.Minute).watched(time.Hour, 90*time.Second), "set a:3306 writable"},
 		{"the extra transactions were saved before a restart, and it may have been closed before", own("0-2-101").rescued("b", "0-2-101", "").savedAgo(2 * time.Minute), ""},
 		{"the extra transactions were saved after the restart, so the primary may have lost them", own("0-2-101").rescued("b", "0-2-101", "").savedAgo(30 * time.Second), ""},
 		{"the extra transactions were saved about when it restarted", own("0-2-101").rescued("b", "0-2-101", "").savedAgo(time.Minute + time.Millisecond), ""},
-		{"the extra transactions were saved after the restart, and it accepted writes later", own("0-2-101").repair(open).rescued("b", "0-2-101", "").savedAgo(30*time.Second).watched(time.Hour, 10*time.Second), "set writable a:3306"},
+		{"the extra transactions were saved after the restart, and it accepted writes later", own("0-2-101").repair(open).rescued("b", "0-2-101", "").savedAgo(30*time.Second).watched(time.Hour, 10*time.Second), "set a:3306 writable"},
 		{"the extra transactions were not saved completely", own("0-2-101").rescued("b", "0-2-101", "TRUNCATED").savedAgo(2 * time.Minute), ""},
-		{"the replica has more extra transactions than were saved", own("0-2-103").rescued("b", "0-2-101", "").savedAgo(2 * time.Minute), "save errant b:3306"},
-		{"the extra transactions of another server were saved", own("0-2-101").rescued("c", "0-2-101", "").savedAgo(2 * time.Minute), "save errant b:3306"},
-		{"the saved transactions of an old primary do not keep it closed", primary("a", restarted()).replica("b").orphan("c", has("", "0-1-100,0-3-105")).repair(after).rescued("c", "0-3-105", "").savedAgo(time.Hour).watched(2*time.Hour, 2*time.Minute), "set writable a:3306"},
-		{"later transactions of the old primary do not keep it closed", keptOut("0-3-190"), "set writable a:3306, save errant c:3306"},
-		{"later transactions of an old primary that is dead do not keep it closed", keptOut("0-3-190").kill("c"), "set writable a:3306"},
-		{"transactions of another server on the old primary keep it closed", keptOut("0-3-105,0-2-190"), "save errant c:3306"},
-		{"transactions that the primary may have lost keep it closed", keptOut("0-3-105").change("a", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-90") }), "save errant c:3306"},
-		{"the primary took its role after the transactions were saved", keptOut("0-3-190").since(30 * time.Minute), "save errant c:3306"},
+		{"the replica has more extra transactions than were saved", own("0-2-103").rescued("b", "0-2-101", "").savedAgo(2 * time.Minute), "save errant transactions of b:3306"},
+		{"the extra transactions of another server were saved", own("0-2-101").rescued("c", "0-2-101", "").savedAgo(2 * time.Minute), "save errant transactions of b:3306"},
+		{"the saved transactions of an old primary do not keep it closed", primary("a", restarted()).replica("b").orphan("c", has("", "0-1-100,0-3-105")).repair(after).rescued("c", "0-3-105", "").savedAgo(time.Hour).watched(2*time.Hour, 2*time.Minute), "set a:3306 writable"},
+		{"later transactions of the old primary do not keep it closed", keptOut("0-3-190"), "set a:3306 writable, save errant transactions of c:3306"},
+		{"later transactions of an old primary that is dead do not keep it closed", keptOut("0-3-190").kill("c"), "set a:3306 writable"},
+		{"transactions of another server on the old primary keep it closed", keptOut("0-3-105,0-2-190"), "save errant transactions of c:3306"},
+		{"transactions that the primary may have lost keep it closed", keptOut("0-3-105").change("a", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-90") }), "save errant transactions of c:3306"},
+		{"the primary took its role after the transactions were saved", keptOut("0-3-190").since(30 * time.Minute), "save errant transactions of c:3306"},
 		{"not in downtime", primary("a", readOnly()).replica("b").downtime("a").repair(open), ""},
 		{"a replica of another cluster is not opened", primary("a", readOnly(), feeds("x")).replica("b").repair(open), ""},
-		{"a primary that replicates from its own replica is opened", ring().change("a", func(st *topology.State) { st.ReadOnly = true }).repair(open), "set writable a:3306"},
-		{"a primary that replicates from its own writable replica is not opened", ring().change("a", func(st *topology.State) { st.ReadOnly = true }).change("b", func(st *topology.State) { st.ReadOnly = false }).repair(open), "set read only b:3306"},
+		{"a primary that replicates from its own replica is opened", ring().change("a", func(st *topology.State) { st.ReadOnly = true }).repair(open), "set a:3306 writable"},
+		{"a primary that replicates from its own writable replica is not opened", ring().change("a", func(st *topology.State) { st.ReadOnly = true }).change("b", func(st *topology.State) { st.ReadOnly = false }).repair(open), "set b:3306 read-only"},
 		{"a ring stays by default", ring(), ""},
 		{"a ring is taken apart if the policy says so", ring().repair(apart), "detach a:3306"},
 		{"a ring is not taken apart while the other primary has more", ring().repair(apart).change("b", func(st *topology.State) { st.Executed = gtid.MustParse("0-2-101") }), ""},
-		{"a ring is taken apart after the other primary is closed", ring().repair(apart).change("b", func(st *topology.State) { st.ReadOnly = false }), "set read only b:3306"},
+		{"a ring is taken apart after the other primary is closed", ring().repair(apart).change("b", func(st *topology.State) { st.ReadOnly = false }), "set b:3306 read-only"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -206,7 +206,7 @@ func TestRepairsOfTheWriter(t *testing.T) {
 				return
 			}
 			sentence := diagnosis.ReadOnlyPrimary(facts.FactsOf(&tt.b.c))
-			opened := strings.Contains(tt.want, "set writable")
+			opened := strings.Contains(tt.want, " writable")
 			if opened == strings.Contains(sentence, "Remora will not make the primary writable: ") {
 				t.Errorf("the finding says %q", sentence)
 			}
@@ -218,8 +218,11 @@ func TestAReplicaReconnectsOnlyIfItsSourceHasClosedTheConnection(t *testing.T) {
 	silent := func(d time.Duration, listed ...topology.Addr) *build {
 		return primary("a").replica("b").replica("c").
 			change("a", func(st *topology.State) { st.Replicas = listed }).
-			change("c", func(st *topology.State) { st.Sources[0].Silence = (*topology.Duration)(&d) })
+			change("c", func(st *topology.State) {
+				st.Sources[0].Silence, st.ReportedAs = (*topology.Duration)(&d), at("c")
+			})
 	}
+	lostAnd := func(change func(*topology.State)) *build { return silent(time.Minute, at("b")).change("c", change) }
 	lost := func() *build { return silent(6*time.Second, at("b")) }
 	for name, tt := range map[string]struct {
 		b    *build
@@ -228,7 +231,10 @@ func TestAReplicaReconnectsOnlyIfItsSourceHasClosedTheConnection(t *testing.T) {
 		"the source lists only the other replica": {lost(), true},
 		"the silence is short":                    {silent(time.Second, at("b")), false},
 		"the source is sending a large event":     {silent(time.Minute, at("b"), at("c")), false},
-		"a replica has no report_host":            {silent(time.Minute, ""), false},
+		"a replica has no report_host":            {lostAnd(func(st *topology.State) { st.ReportedAs = "" }), false},
+		"two replicas have the same report_host":  {lostAnd(func(st *topology.State) { st.ReportedAs = at("b") }), false},
+		"the source sends no heartbeats":          {lostAnd(func(st *topology.State) { st.Sources[0].Heartbeat = 0 }), false},
+		"a transaction is arriving":               {lostAnd(func(st *topology.State) { st.Sources[0].PartialTransaction = true }), false},
 		"a replica has an unknown name":           {silent(time.Minute, at("x")), false},
 		"the source is down":                      {lost().kill("a"), false},
 		"the replica is in downtime":              {lost().downtime("c"), false},
@@ -261,18 +267,18 @@ func TestRepairsByPolicy(t *testing.T) {
 		b    *build
 		want string
 	}{
-		{"read_only alone is not enough for an old primary", primary("a").replica("b").orphan("c", half), "set read only c:3306"},
-		{"read_only alone is not enough for an old primary with extra transactions", primary("b").replica("d").orphan("a").downtime("a").replica("c", under("a"), half, extra), "set read only c:3306"},
-		{"a replica that serves reads keeps its sessions", primary("a").replica("b").replica("c", half, extra), "save errant c:3306"},
-		{"the policy does not close replicas", primary("b").replica("d").orphan("a").downtime("a").replica("c", under("a"), half, extra).repair(func(r *policy.Repair) { r.WritableReplica = false }), "save errant c:3306"},
+		{"read_only alone is not enough for an old primary", primary("a").replica("b").orphan("c", half), "set c:3306 read-only"},
+		{"read_only alone is not enough for an old primary with extra transactions", primary("b").replica("d").orphan("a").downtime("a").replica("c", under("a"), half, extra), "set c:3306 read-only"},
+		{"a replica that serves reads keeps its sessions", primary("a").replica("b").replica("c", half, extra), "save errant transactions of c:3306"},
+		{"the policy does not close replicas", primary("b").replica("d").orphan("a").downtime("a").replica("c", under("a"), half, extra).repair(func(r *policy.Repair) { r.WritableReplica = false }), "save errant transactions of c:3306"},
 		{"it is for a replica that is well", primary("a").replica("b").replica("c", half), ""},
 		{"and in downtime", primary("a").replica("b").orphan("c", half).downtime("c"), ""},
 		{"a writable replica may be left", primary("a").replica("b", writable()).repair(func(r *policy.Repair) { r.WritableReplica = false }), ""},
 		{"nor is the primary of another cluster closed", primary("a").replica("b").replica("c", writable(), own, theirs), ""},
-		{"one without replicas of its own is taken for a member", primary("a").replica("b").replica("c", writable(), own), "set read only c:3306"},
-		{"one that serves reads is none", primary("a").replica("b").replica("c", writable(), own, theirs).serving("b", "c"), "set read only c:3306"},
-		{"nor one that only has what another primary wrote", primary("a").replica("b").replica("c", writable(), has("0-9-105", "0-9-105"), theirs), "set read only c:3306"},
-		{"a second writer never", primary("a").replica("b").orphan("c", writable()).repair(func(r *policy.Repair) { r.WritableReplica = false }), "set read only c:3306"},
+		{"one without replicas of its own is taken for a member", primary("a").replica("b").replica("c", writable(), own), "set c:3306 read-only"},
+		{"one that serves reads is none", primary("a").replica("b").replica("c", writable(), own, theirs).serving("b", "c"), "set c:3306 read-only"},
+		{"nor one that only has what another primary wrote", primary("a").replica("b").replica("c", writable(), has("0-9-105", "0-9-105"), theirs), "set c:3306 read-only"},
+		{"a second writer never", primary("a").replica("b").orphan("c", writable()).repair(func(r *policy.Repair) { r.WritableReplica = false }), "set c:3306 read-only"},
 		{"a wrong source may be left", primary("b").replica("c", under("a")).orphan("a").kill("a").repair(func(r *policy.Repair) { r.WrongSource = false }), ""},
 		{"orphans may be left", chain().kill("b").repair(func(r *policy.Repair) { r.Orphans = false }), ""},
 		{"orphans go to the primary", chain().kill("b"), "repoint c:3306 to a:3306"},
@@ -327,7 +333,7 @@ func TestTheRepairOfAReadOnlyPrimaryReportsPossibleLoss(t *testing.T) {
 
 // A repair without success is repeated only a few times.
 func TestRepairsAreBounded(t *testing.T) {
-	const step = "start replica b:3306"
+	const step = "start replication on b:3306"
 	broken := func() *build { return primary("a").replica("b", failedBy(0, 1213)).replica("c") }
 	fence := func() *build { return primary("a").replica("b", writable()) }
 	tests := []struct {
@@ -343,9 +349,9 @@ func TestRepairsAreBounded(t *testing.T) {
 		{"the third attempt is not made earlier", broken().tried(step, 2, 5*time.Second, 3*time.Second, ""), false, false},
 		{"no attempt is made after the last one", broken().tried(step, 5, 9*time.Minute, 8*time.Minute, "refused"), false, true},
 		{"a new attempt is made when the window is over", broken().tried(step, 5, 10*time.Minute, 9*time.Minute, "refused"), true, false},
-		{"attempts for another replica do not count", broken().tried("start replica c:3306", 5, time.Minute, time.Second, ""), true, false},
-		{"attempts to close a writable replica never end", fence().tried("set read only b:3306", 50, time.Minute, 2*time.Second, "refused"), true, true},
-		{"attempts to close a writable replica have a constant wait", fence().tried("set read only b:3306", 50, time.Minute, time.Second, "refused"), false, true},
+		{"attempts for another replica do not count", broken().tried("start replication on c:3306", 5, time.Minute, time.Second, ""), true, false},
+		{"attempts to close a writable replica never end", fence().tried("set b:3306 read-only", 50, time.Minute, 2*time.Second, "refused"), true, true},
+		{"attempts to close a writable replica have a constant wait", fence().tried("set b:3306 read-only", 50, time.Minute, time.Second, "refused"), false, true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -24,7 +24,7 @@ func unsentBy(said string) option {
 // their text, which differs between MySQL and MariaDB. If the GTID sets have diverged, it must not
 // try again: a later attempt could succeed with wrong data.
 func TestReasonsWhyASourceDoesNotSend(t *testing.T) {
-	const again = "start replica b:3306"
+	const again = "start replication on b:3306"
 	for said, want := range map[string]string{
 		"memory allocation failed reading log event":                                    again,
 		"I/O error reading log event":                                                   again,

@@ -24,9 +24,9 @@ func TestErrantTransactionsAreInjected(t *testing.T) {
 		b    *build
 		want string
 	}{
-		"errant transactions are saved first":                   {errant(), "save errant b:3306"},
-		"saved transactions are injected":                       {errant().rescued("b", own, ""), "inject a:3306"},
-		"injected immediately if the policy does not save them": {errant().repair(func(r *policy.Repair) { r.SaveErrant = false }), "inject a:3306"},
+		"errant transactions are saved first":                   {errant(), "save errant transactions of b:3306"},
+		"saved transactions are injected":                       {errant().rescued("b", own, ""), "inject empty transactions on a:3306"},
+		"injected immediately if the policy does not save them": {errant().repair(func(r *policy.Repair) { r.SaveErrant = false }), "inject empty transactions on a:3306"},
 		"not if they are saved incompletely":                    {errant().rescued("b", own, "TRUNCATED"), ""},
 		"not by default":                                        {errant().rescued("b", own, "").policy(func(p *policy.Policy) { p.Errant = policy.ErrantRefuse }), ""},
 		"not in downtime":                                       {errant().rescued("b", own, "").downtime("b"), ""},
@@ -68,19 +68,19 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 		b          *build
 		words      string
 	}{
-		{"of a diverged primary", "save errant a:3306", diverged(), "these transactions are not saved yet"},
+		{"of a diverged primary", "save errant transactions of a:3306", diverged(), "these transactions are not saved yet"},
 		{"saved transactions are not saved again", "", diverged().rescued("a", "0-1-(101..105)", ""), "these transactions are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
 		{"an incomplete file is reported", "", diverged().rescued("a", "0-1-105", "TRUNCATED"), "these transactions are not all saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes); TRUNCATED"},
-		{"later transactions are saved separately", "save errant a:3306 until 0-1-(104..105)", diverged().rescued("a", "0-1-(101..103)", ""), "0-1-(104..105) are not saved yet; the others are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
+		{"later transactions are saved separately", "save errant transactions of a:3306 until 0-1-(104..105)", diverged().rescued("a", "0-1-(101..103)", ""), "0-1-(104..105) are not saved yet; the others are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
 		{"transactions saved in two files", "", diverged().rescued("a", "0-1-(101..103)", "").rescued("a", "0-1-(104..105)", ""),
 			"these transactions are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes) and saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
 		{"one of two files is incomplete", "", diverged().rescued("a", "0-1-(101..103)", "").rescued("a", "0-1-(101..105)", "TRUNCATED"),
 			"(5 transactions, 7 changes) and not all saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes); TRUNCATED"},
-		{"files of another server do not count", "save errant a:3306", diverged().rescued("c", "0-1-(101..105)", ""), "not saved yet"},
+		{"files of another server do not count", "save errant transactions of a:3306", diverged().rescued("c", "0-1-(101..105)", ""), "not saved yet"},
 		{"the policy saves nothing", "", diverged().repair(off), "repair.save_errant is disabled in the policy"},
-		{"a failure is reported", "save errant a:3306", diverged().tried("save errant a:3306", 1, 1e9, 1e9, "grant BINLOG MONITOR"), "these transactions are not saved: grant BINLOG MONITOR"},
-		{"of a replica", "save errant b:3306", errant(), "not saved yet"},
-		{"a writable server is closed first", "set read only a:3306", diverged().change("a", func(st *topology.State) { st.ReadOnly = false }), "0-1-(101..105)"},
+		{"a failure is reported", "save errant transactions of a:3306", diverged().tried("save errant transactions of a:3306", 1, 1e9, 1e9, "grant BINLOG MONITOR"), "these transactions are not saved: grant BINLOG MONITOR"},
+		{"of a replica", "save errant transactions of b:3306", errant(), "not saved yet"},
+		{"a writable server is closed first", "set a:3306 read-only", diverged().change("a", func(st *topology.State) { st.ReadOnly = false }), "0-1-(101..105)"},
 		{"the primary is dead", "", diverged().kill("b"), ""},
 	}
 	for _, tt := range tests {

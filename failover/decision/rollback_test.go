@@ -29,10 +29,10 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 		stages int
 		want   []string
 	}{
-		{"begun", 0, []string{"roll back a:3306"}},
-		{"proxies paused", 1, []string{"roll back a:3306"}},
-		{"old primary closed", 2, []string{"set writable a:3306", "roll back a:3306"}},
-		{"caught up", 3, []string{"set writable a:3306", "roll back a:3306"}},
+		{"begun", 0, []string{"roll back to a:3306"}},
+		{"proxies paused", 1, []string{"roll back to a:3306"}},
+		{"old primary closed", 2, []string{"set a:3306 writable", "roll back to a:3306"}},
+		{"caught up", 3, []string{"set a:3306 writable", "roll back to a:3306"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -46,7 +46,7 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 	}
 	t.Run("a sidecar fell silent before its proxy paused", func(t *testing.T) {
 		b := rollback(0).pass(-time.Minute).proxy("s2", func(p *topology.Proxy) { p.LeaseExpired = true })
-		expectPlan(t, plan.Remaining(&b.c), "roll back a:3306")
+		expectPlan(t, plan.Remaining(&b.c), "roll back to a:3306")
 		b.c.Intent.Forced = true // then it counts as fenced, because the operator accepts the risk
 		if first := plan.Remaining(&b.c)[0]; first.String() != "proxies: writer paused" ||
 			!strings.Contains(first[0].Reason, "on s1 and s3 must") {
@@ -55,63 +55,63 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 	})
 	t.Run("or after it: forward", func(t *testing.T) {
 		b := rollback(1).pass(-time.Minute).proxy("s2", func(p *topology.Proxy) { p.LeaseExpired = true })
-		if first := plan.Remaining(&b.c)[0]; first.String() != "set read only a:3306" {
+		if first := plan.Remaining(&b.c)[0]; first.String() != "set a:3306 read-only" {
 			t.Errorf("the first stage is %s", first)
 		}
 	})
 	t.Run("or when the old primary is closed: forward", func(t *testing.T) {
 		b := rollback(2).pass(-time.Minute).proxy("s2", func(p *topology.Proxy) { p.LeaseExpired, p.Epoch = true, 0 })
-		if first := plan.Remaining(&b.c)[0]; first.String() != "catch up b:3306" {
+		if first := plan.Remaining(&b.c)[0]; first.String() != "wait for b:3306 to catch up" {
 			t.Errorf("the first stage is %s", first)
 		}
 	})
 	t.Run("promoted: only forward", func(t *testing.T) {
 		b := rollback(4)
-		expectPlan(t, plan.Remaining(&b.c), "commit route b:3306", "repoint a:3306 to b:3306, repoint c:3306 to b:3306",
-			"conclude")
+		expectPlan(t, plan.Remaining(&b.c), "route writes to b:3306", "repoint a:3306 to b:3306, repoint c:3306 to b:3306",
+			"finish")
 	})
 	t.Run("it forgot its source and was not opened", func(t *testing.T) {
 		b := rollback(3)
 		b.inst("b").State.Sources = nil
-		expectPlan(t, plan.Remaining(&b.c), "set writable a:3306", "roll back a:3306, repoint b:3306 to a:3306")
+		expectPlan(t, plan.Remaining(&b.c), "set a:3306 writable", "roll back to a:3306, repoint b:3306 to a:3306")
 		b.inst("b").State.Executed = gtid.MustParse("0-1-100,0-2-101")
-		expectPlan(t, plan.Remaining(&b.c), "set writable a:3306",
-			"roll back a:3306") // otherwise b would lose the transactions that a lacks, or its replication would stop
+		expectPlan(t, plan.Remaining(&b.c), "set a:3306 writable",
+			"roll back to a:3306") // otherwise b would lose the transactions that a lacks, or its replication would stop
 	})
 	t.Run("the old primary was made its replica, and it cannot be read since", func(t *testing.T) {
 		b := rollback(3)
 		b.perform(failover.Stage{{Act: failover.Repoint, Target: at("a"), Source: at("b")}})
 		b.inst("b").Reach = topology.Unclear
-		expectPlan(t, plan.Remaining(&b.c), "set read only b:3306", "detach a:3306", "set writable a:3306",
-			"roll back a:3306")
+		expectPlan(t, plan.Remaining(&b.c), "set b:3306 read-only", "detach a:3306", "set a:3306 writable",
+			"roll back to a:3306")
 	})
 	t.Run("a ring stays one", func(t *testing.T) {
 		b := ring().ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: at("b")}).begin()
 		b.perform(plan.Remaining(&b.c)[0])
 		b.perform(plan.Remaining(&b.c)[0])
 		if plan := strings.Join(words(plan.Remaining(&b.pass(time.Minute).c)), ", "); !strings.Contains(plan,
-			"roll back a:3306") || strings.Contains(plan, "detach") {
+			"roll back to a:3306") || strings.Contains(plan, "detach") {
 			t.Errorf("the plan is %s", plan)
 		}
 	})
 	t.Run("whether it was opened is not known: it is closed first", func(t *testing.T) {
 		b := rollback(3)
 		b.inst("b").Reach = topology.Unclear
-		expectPlan(t, plan.Remaining(&b.c), "set read only b:3306", "set writable a:3306", "roll back a:3306")
+		expectPlan(t, plan.Remaining(&b.c), "set b:3306 read-only", "set a:3306 writable", "roll back to a:3306")
 	})
 	t.Run("it died", func(t *testing.T) {
 		b := rollback(2).pass(-time.Minute).kill("b")
-		expectPlan(t, plan.Remaining(&b.c), "set writable a:3306", "roll back a:3306")
+		expectPlan(t, plan.Remaining(&b.c), "set a:3306 writable", "roll back to a:3306")
 	})
 }
 
 func TestSwitchoverWhosePrimaryDiesBecomesAFailover(t *testing.T) {
 	b := rollback(1).pass(-time.Minute).kill("a")
 	expectPlan(t, plan.Remaining(&b.c), // c has received more, and replaces b
-		"retarget c:3306", "promote c:3306", "commit route c:3306", "repoint b:3306 to c:3306", "conclude")
+		"choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306", "repoint b:3306 to c:3306", "finish")
 	b = rollback(1).kill("a") // even after its deadline, because a rollback is impossible
 	b.inst("b").State.Sources[0].Received = b.inst("a").State.Executed
-	expectPlan(t, plan.Remaining(&b.c), "drain b:3306", "promote b:3306", "commit route b:3306",
+	expectPlan(t, plan.Remaining(&b.c), "apply the relay log on b:3306", "promote b:3306", "route writes to b:3306",
 		"repoint c:3306 to b:3306",
-		"conclude")
+		"finish")
 }

@@ -31,11 +31,11 @@ func TestDeadlinesUseTheClockOfTheLeader(t *testing.T) {
 	if got := plan.Remaining(&b.c)[0][0].Act; got != failover.CloseProxies {
 		t.Errorf("before its time the plan is %s", got)
 	}
-	expectPlan(t, plan.Remaining(&begun().pass(timeout).c), "roll back a:3306")
+	expectPlan(t, plan.Remaining(&begun().pass(timeout).c), "roll back to a:3306")
 	ahead := primary("a").replica("b").ask(failover.Request{ID: "s", Kind: failover.KindSwitchover,
 		To: at("b")}).begin().pass(time.Hour)
 	ahead.c.FirstSeen.Intent = ahead.c.Snapshot.TakenAt // the intent may be that old
-	expectPlan(t, plan.Remaining(&ahead.c), "roll back a:3306")
+	expectPlan(t, plan.Remaining(&ahead.c), "roll back to a:3306")
 }
 
 func TestReadingsUseTheClockOfTheLeader(t *testing.T) {

@@ -68,28 +68,28 @@ func TestSemiSyncIsSetOnServersThatKeepTheirRoles(t *testing.T) {
 		b          *build
 	}{
 		{"nothing to change", "", trio()},
-		{"a replica without semi-sync", "set semi-sync b:3306 (replica)", trio().semi("b", deaf)},
-		{"two replicas without semi-sync, one after the other", "set semi-sync b:3306 (replica)", trio().semi("b", deaf).semi("c", deaf)},
-		{"a replica, that would wait for others", "set semi-sync b:3306 (replica)", trio().semi("b", func(s *topology.SemiSync) { s.SourceEnabled = true })},
-		{"one that connected before it was on", "set semi-sync b:3306 (replica)", trio().semi("b", func(s *topology.SemiSync) { s.ReplicaActive = false })},
+		{"a replica without semi-sync", "set semi-sync on b:3306 (replica)", trio().semi("b", deaf)},
+		{"two replicas without semi-sync, one after the other", "set semi-sync on b:3306 (replica)", trio().semi("b", deaf).semi("c", deaf)},
+		{"a replica, that would wait for others", "set semi-sync on b:3306 (replica)", trio().semi("b", func(s *topology.SemiSync) { s.SourceEnabled = true })},
+		{"one that connected before it was on", "set semi-sync on b:3306 (replica)", trio().semi("b", func(s *topology.SemiSync) { s.ReplicaActive = false })},
 		{"not while it lags", "", primary("a").replica("b", lag(time.Hour)).replica("c").semiSync(1).semi("b", deaf)},
 		{"not while it is stopped", "", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadYes)).replica("c").semiSync(1).semi("b", deaf)},
 		{"not in a downtime", "", trio().semi("b", deaf).downtime("b")},
-		{"a primary without semi-sync", "set semi-sync a:3306 (wait for 1)", trio().semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false })},
-		{"a primary whose timeout can end", "set semi-sync a:3306 (wait for 1)", trio().semi("a", func(s *topology.SemiSync) { s.Timeout = topology.Duration(10 * time.Second) })},
-		{"a commit that is visible before it is acknowledged", "set semi-sync a:3306 (wait for 1)", trio().semi("a", func(s *topology.SemiSync) { s.WaitPoint = "AFTER_COMMIT" })},
-		{"a primary that does not wait if it has no replicas", "set semi-sync a:3306 (wait for 1)", trio().semi("a", func(s *topology.SemiSync) { s.WaitsWithoutReplicas = false })},
-		{"a primary without semi-sync, and no replica acknowledges yet", "set semi-sync b:3306 (replica)", trio().semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false }).semi("b", deaf).semi("c", deaf)},
-		{"a primary without semi-sync, and its replica is stopped", "set semi-sync a:3306 (wait for 1)", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo)).semiSync(1).semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false })},
+		{"a primary without semi-sync", "set semi-sync on a:3306 (wait for 1)", trio().semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false })},
+		{"a primary whose timeout can end", "set semi-sync on a:3306 (wait for 1)", trio().semi("a", func(s *topology.SemiSync) { s.Timeout = topology.Duration(10 * time.Second) })},
+		{"a commit that is visible before it is acknowledged", "set semi-sync on a:3306 (wait for 1)", trio().semi("a", func(s *topology.SemiSync) { s.WaitPoint = "AFTER_COMMIT" })},
+		{"a primary that does not wait if it has no replicas", "set semi-sync on a:3306 (wait for 1)", trio().semi("a", func(s *topology.SemiSync) { s.WaitsWithoutReplicas = false })},
+		{"a primary without semi-sync, and no replica acknowledges yet", "set semi-sync on b:3306 (replica)", trio().semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false }).semi("b", deaf).semi("c", deaf)},
+		{"a primary without semi-sync, and its replica is stopped", "set semi-sync on a:3306 (wait for 1)", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo)).semiSync(1).semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false })},
 		{"an operator opened a primary without semi-sync", "", forcedOpen(primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo)).semiSync(1).semi("a", func(s *topology.SemiSync) { s.SourceEnabled = false }))},
 		{"not while its first replicas are being filled", "", growing(filled("b", 100), filled("c", 200))},
-		{"enough of its first replicas have the earlier transactions", "set semi-sync a:3306 (wait for 1)", growing(filled("b", 100), filled("c", 50000))},
-		{"a replica that was lost may have acknowledged before", "set semi-sync a:3306 (wait for 1)", growing(filled("b", 49000), stops("b"))},
+		{"enough of its first replicas have the earlier transactions", "set semi-sync on a:3306 (wait for 1)", growing(filled("b", 100), filled("c", 50000))},
+		{"a replica that was lost may have acknowledged before", "set semi-sync on a:3306 (wait for 1)", growing(filled("b", 49000), stops("b"))},
 		{"a lost replica that had few transactions has not acknowledged", "", growing(filled("b", 100), stops("b"))},
 		{"not before it has a replica", "", growing()},
-		{"a dead replica that was never read may have acknowledged before", "set semi-sync a:3306 (wait for 1)", neverRead("b", growing(filled("b", 100)))},
-		{"a primary that restarted may have had replicas", "set semi-sync a:3306 (wait for 1)", growing(filled("b", 100), bootedLater("a"))},
-		{"a delayed replica that acknowledges", "set semi-sync c:3306 (off)", primary("a").replica("b").replica("c", delay(time.Hour), lag(time.Hour)).semiSync(1)},
+		{"a dead replica that was never read may have acknowledged before", "set semi-sync on a:3306 (wait for 1)", neverRead("b", growing(filled("b", 100)))},
+		{"a primary that restarted may have had replicas", "set semi-sync on a:3306 (wait for 1)", growing(filled("b", 100), bootedLater("a"))},
+		{"a delayed replica that acknowledges", "set semi-sync on c:3306 (off)", primary("a").replica("b").replica("c", delay(time.Hour), lag(time.Hour)).semiSync(1)},
 		{"a delayed replica that acknowledges alone", "", primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo)).replica("c", delay(time.Hour), lag(time.Hour)).semiSync(1)},
 		{"a delayed replica that is not acknowledging", "", primary("a").replica("b").replica("c", delay(time.Hour), lag(time.Hour)).semiSync(1).semi("c", deaf)},
 		{"unmanaged", "", trio().semi("b", deaf).policy(func(p *policy.Policy) { p.SemiSync.Manage = false })},
@@ -180,14 +180,14 @@ func TestABlockedPrimaryIsResolvedAsThePolicySays(t *testing.T) {
 	}{
 		{"wait", "", "writes will wait until the replicas return", blockedFor(time.Hour, policy.BlockedWait, "b", "c")},
 		{"degrade waits first", "", "in 1.0 s, Remora will stop waiting", blockedFor(patience-time.Second, policy.BlockedDegrade, "b", "c")},
-		{"degrade", "set semi-sync a:3306 (off)", "Remora is about to stop waiting", blockedFor(patience, policy.BlockedDegrade, "b", "c")},
-		{"degrade to the number of connected replicas", "set semi-sync a:3306 (wait for 1)", "Remora is about to stop waiting", counting(2, blockedFor(patience, policy.BlockedDegrade, "b"))},
+		{"degrade", "set semi-sync on a:3306 (off)", "Remora is about to stop waiting", blockedFor(patience, policy.BlockedDegrade, "b", "c")},
+		{"degrade to the number of connected replicas", "set semi-sync on a:3306 (wait for 1)", "Remora is about to stop waiting", counting(2, blockedFor(patience, policy.BlockedDegrade, "b"))},
 		{"the policy does not manage semi-sync", "", "does not manage", blockedFor(patience, policy.BlockedDegrade, "b", "c").policy(func(p *policy.Policy) { p.SemiSync.Manage = false })},
 		{"semi-sync is off, and no replica has returned", "", "", off(blockedFor(patience, policy.BlockedDegrade, "b", "c"))},
-		{"one replica has returned", "set semi-sync a:3306 (wait for 1)", "", off(blockedFor(patience, policy.BlockedDegrade, "c"))},
-		{"one of two replicas has returned", "set semi-sync a:3306 (wait for 1)", "", off(counting(2, blockedFor(patience, policy.BlockedDegrade, "c")))},
+		{"one replica has returned", "set semi-sync on a:3306 (wait for 1)", "", off(blockedFor(patience, policy.BlockedDegrade, "c"))},
+		{"one of two replicas has returned", "set semi-sync on a:3306 (wait for 1)", "", off(counting(2, blockedFor(patience, policy.BlockedDegrade, "c")))},
 		{"one of two replicas has returned, and the primary waits for one", "", "", idle(1, 1, counting(2, blockedFor(patience, policy.BlockedDegrade, "c")))},
-		{"both replicas have returned", "set semi-sync a:3306 (wait for 2)", "", idle(1, 2, counting(2, blockedFor(patience, policy.BlockedDegrade)))},
+		{"both replicas have returned", "set semi-sync on a:3306 (wait for 2)", "", idle(1, 2, counting(2, blockedFor(patience, policy.BlockedDegrade)))},
 		{"commits that wait while all replicas are connected", "", "", blockedFor(patience, policy.BlockedDegrade)},
 	}
 	for _, tt := range tests {
@@ -310,14 +310,14 @@ func TestARollbackRestoresTheSemiSyncOfTheOldPrimary(t *testing.T) {
 	b := primary("a").replica("b").replica("c").semiSync(1).ask(failover.Request{ID: "s", Kind: failover.KindSwitchover,
 		To: at("b")}).
 		begin().until(t, failover.CloseProxies).kill("b")
-	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to a:3306", "roll back a:3306")
+	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to a:3306", "roll back to a:3306")
 	b.semi("a", func(s *topology.SemiSync) { s.SourceEnabled, s.SourceActive = false, false })
-	expectPlan(t, plan.Remaining(&b.c), "set writable a:3306", "repoint c:3306 to a:3306", "roll back a:3306")
+	expectPlan(t, plan.Remaining(&b.c), "set a:3306 writable", "repoint c:3306 to a:3306", "roll back to a:3306")
 	if plan := plan.Remaining(&b.c)[0][0].SemiSync; plan == nil || !plan.Source || plan.WaitCount != 1 {
 		t.Errorf("it is opened %s", plan)
 	}
 	// The server may not support semi-sync. Then the rollback continues without it.
-	expectPlan(t, plan.Remaining(&b.pass(plan.Patience).c), "roll back a:3306, repoint c:3306 to a:3306")
+	expectPlan(t, plan.Remaining(&b.pass(plan.Patience).c), "roll back to a:3306, repoint c:3306 to a:3306")
 }
 
 func TestADelayedReplicaDoesNotCountForAcknowledgements(t *testing.T) {

@@ -155,7 +155,7 @@ func TestAnotherReplicaIsPromotedAfterAFailedPromotion(t *testing.T) {
 		return b
 	}
 	expectPlan(t, plan.Remaining(&failed(primary("a").replica("b").replica("c").kill("a").begin()).c)[:2],
-		"proxies: writer fenced", "retarget c:3306")
+		"proxies: writer fenced", "choose c:3306 as the new primary")
 	plan := plan.Remaining(&failed(primary("a").replica("b").kill("a").begin()).c)
 	if !strings.Contains(stagesOf(plan), "promote b:3306") {
 		t.Errorf("nobody else is there, and the plan is %s", stagesOf(plan))

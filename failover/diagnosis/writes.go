@@ -112,7 +112,8 @@ func writesToWritable(f *facts.Facts) failover.Writes {
 		w = writesThatStall(f, s)
 	}
 	if st := f.Primary.State; w.Possible != failover.WritesPossible {
-		if st.BinlogFilters != "" && st.SemiSync.Waiting == 1 { // that may be the heartbeat
+		// The commit that waits may be the heartbeat.
+		if st.BinlogFilters != "" && st.SemiSync.Waiting == 1 && facts.RefusesWrites(f, f.Primary) == "" {
 			w.Possible, w.Affected = failover.WritesUnknown, "Clients whose writes go to the binary log"
 			w.Cause += " Writes that are excluded from the primary's binary log are not affected."
 		}

@@ -387,10 +387,16 @@ func autoClone(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	leaves := i.State.IsReplica() && f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr)) == nil
 	wanted := f.Policy.Rejoin == policy.RejoinClone && f.UsesGTID && needed && !leaves &&
 		facts.IsFullyReadOnly(i.State) && f.Downtime(i.Addr) == nil && len(f.ReplicasOf(i.Addr)) == 0 &&
-		isSaved(f, i.Addr, extra) &&
-		(f.UnfinishedClone(i.Addr) != nil || refuseLastCopy(f, i, failover.RejoinRequest{Clone: true}) == nil)
+		isSaved(f, i.Addr, extra) && (f.UnfinishedClone(i.Addr) != nil || !mayHaveLastCopy(f, i))
 	if !wanted {
 		return failover.Step{}, false
 	}
 	return cloneStep(f, i), true
+}
+
+// mayHaveLastCopy is stricter than the refusal of an operator's clone. A former primary that did
+// not sync its commits can have rows that no sidecar has seen in its binary log.
+func mayHaveLastCopy(f *facts.Facts, i *topology.Instance) bool {
+	return i.State.MayLoseCommits && facts.WasPrimary(f, i) ||
+		refuseLastCopy(f, i, failover.RejoinRequest{Clone: true}) != nil
 }

@@ -48,16 +48,21 @@ const lostConnectionAfter = 5 * time.Second
 
 // hasLostConnection says that a replica still waits on a connection that its source has closed. The
 // replica notices this only after replica_net_timeout, which is 60 s by default. Silence alone
-// proves nothing, because the source may be idle or may be sending a large event.
+// proves nothing, because the source may be sending a large event. The source's list alone proves
+// nothing either: it omits replicas without report_host, and is empty if a privilege is missing.
 func hasLostConnection(f *facts.Facts, i *topology.Instance) bool {
 	src, source := i.State.Source(), f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr))
-	if src == nil || src.IO != topology.ThreadYes || src.Silence == nil || src.Silence.D() < lostConnectionAfter ||
-		!i.Fresh() || !source.Fresh() {
+	if src == nil || src.IO != topology.ThreadYes || src.Silence == nil || !i.Fresh() || !source.Fresh() {
+		return false
+	}
+	limit := facts.SilenceLimit(f, src)
+	if limit == 0 || src.Silence.D() < max(limit, lostConnectionAfter) || src.PartialTransaction ||
+		i.State.ReportedAs == "" {
 		return false
 	}
 	return !slices.ContainsFunc(source.State.Replicas, func(a topology.Addr) bool {
 		listed := f.Snapshot.Instance(f.Snapshot.Resolve(a))
-		return listed == nil || listed.Addr == i.Addr // an unknown name may be this replica
+		return a == i.State.ReportedAs || listed == nil || listed.Addr == i.Addr // an unknown name may be its own
 	})
 }
 

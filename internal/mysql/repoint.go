@@ -155,6 +155,9 @@ func (a *actor) startReplica(ctx context.Context, step failover.Step) error {
 // resume is for a server that has the right source. It changes only what differs, so a replica
 // without differences continues undisturbed.
 func (a *actor) resume(ctx context.Context, r *dialect.Reading, c *dialect.Channel, step failover.Step) error {
+	if step.Reconnect && c.SQL != topology.ThreadYes { // it was running when the step was planned
+		return a.failed("the SQL thread has stopped, so a restart of the IO thread could discard the relay log")
+	}
 	semiSync, untuned := a.checkSemiSync(r, step.SemiSync) != nil, a.hasOtherTimes(r, c)
 	reconnect := semiSync || untuned || step.Reconnect
 	running := c.IO != topology.ThreadNo && c.SQL != topology.ThreadNo

@@ -73,12 +73,12 @@ func TestAPrimaryIsOpenedOnceAfterARestart(t *testing.T) {
 		s.born, s.open[fake.A] = time.Now(), false
 		d, _ := s.lead(1)
 		fake.AdvanceTime(5 * time.Second)
-		s.want("acts", s.done(), "set writable a:3306")
+		s.want("acts", s.done(), "set a:3306 writable")
 		s.mu.Lock()
 		s.open[fake.A] = false
 		s.mu.Unlock()
 		fake.AdvanceTime(time.Minute)
-		s.want("acts", s.done(), "set writable a:3306")
+		s.want("acts", s.done(), "set a:3306 writable")
 		if f := d.LastVerdict().Findings; !slices.ContainsFunc(f, func(f failover.Finding) bool {
 			return f.Code == "NoWriteableMaster" && strings.Contains(f.Message, "this server was writable after it restarted")
 		}) {
@@ -104,7 +104,7 @@ func TestMemoryOfRepairs(t *testing.T) {
 	if n := try("c:3306", time.Minute, ""); n != 1 {
 		t.Errorf("the first at another is number %d", n)
 	}
-	want := failover.RepairAttempt{Step: "start replica b:3306", Instance: "b:3306", Count: 2, First: noon,
+	want := failover.RepairAttempt{Step: "start replication on b:3306", Instance: "b:3306", Count: 2, First: noon,
 		Last: noon.Add(time.Minute + time.Second)}
 	if m.tries[0] != want {
 		t.Errorf("remembered as %+v", m.tries[0])

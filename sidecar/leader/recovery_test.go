@@ -74,7 +74,7 @@ func TestASwitchoverDoesNotWaitForACompleteTarget(t *testing.T) {
 			t.Fatal(err)
 		}
 		fake.AdvanceTime(time.Second)
-		s.want("acts", s.done(), "set read only "+string(fake.A), "promote "+string(fake.B),
+		s.want("acts", s.done(), "set "+string(fake.A)+" read-only", "promote "+string(fake.B),
 			"repoint "+string(fake.A)+" to "+string(fake.B))
 	})
 }

@@ -87,7 +87,7 @@ func rejoinByDiscard(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab
 	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr).
 		want(t, 3, "3 transactions", "--discard", "--clone", "saved as SQL")
 	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr, "--discard", "--dry-run").
-		want(t, 0, fmt.Sprintf("revert %d row changes", rows), "discard "+old.Addr)
+		want(t, 0, fmt.Sprintf("revert %d row changes", rows), "revert errant transactions on "+old.Addr)
 	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr, "--discard").want(t, 3, "add --yes")
 	if row, err := old.Row(ctx, "SELECT COUNT(*) AS n FROM lab.writes WHERE writer=900"); err != nil || row["n"] != "3" {
 		t.Errorf("without --yes its rows are %v (%v)", row, err)

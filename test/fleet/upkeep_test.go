@@ -184,7 +184,7 @@ func leaderDiesAtWork(t *testing.T, ctx context.Context, f *fleet.Fleet, load *l
 		if err := errors.Join(err, leader.Kill(), frozen.Thaw()); err != nil {
 			return err
 		}
-		if strings.Contains(since(), `step="commit route`) {
+		if strings.Contains(since(), `step="route writes`) {
 			return fmt.Errorf("the failover was done before its leader was killed:\n%s", since())
 		}
 		return nil

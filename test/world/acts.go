@@ -307,6 +307,10 @@ func (s *server) startReplica(ctx context.Context, step failover.Step) error {
 		s.w.mu.Unlock()
 		return fmt.Errorf("it is to replicate from %s and does not", step.Source)
 	}
+	if step.Reconnect && !s.sql {
+		s.w.mu.Unlock()
+		return errors.New("the SQL thread has stopped")
+	}
 	if p := step.SemiSync; p != nil && p.Unmet(s.state()) != "" {
 		s.stopIO()
 		s.setSemiSync(p)
