@@ -264,9 +264,9 @@ func (c *Client) Do(ctx context.Context, method, path string, in, out any) error
 	body, err := io.ReadAll(io.LimitReader(res.Body, int64(limit)+1))
 	switch kind := res.Header.Get("Content-Type"); {
 	case err != nil:
-		return fmt.Errorf("%s: read the response: %w", what, err)
+		return fmt.Errorf("%s: cannot read the response: %w", what, err)
 	case len(body) > limit:
-		return fmt.Errorf("%s: the response is longer than %d MiB", what, limit>>20)
+		return fmt.Errorf("%s: the response exceeds the size limit of %d MiB", what, limit>>20)
 	case res.StatusCode/100 != 2:
 		return c.errorOf(method, path, res, body)
 	case isFile:

@@ -71,7 +71,7 @@ func (c *Client) FollowEvents(ctx context.Context, q EventQuery, do func(x event
 		}
 		var x event.Event
 		if err := json.Unmarshal(data, &x); err != nil {
-			return fmt.Errorf("read an event of %s: %w", c.name, err)
+			return fmt.Errorf("cannot parse an event received from %s: %w", c.name, err)
 		}
 		return do(x, false)
 	})

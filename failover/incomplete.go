@@ -37,8 +37,8 @@ const (
 func (r IncompleteReason) String() string {
 	return map[IncompleteReason]string{
 		HistoryShortened: "the GTID history was reset",
-		OwnTransactionsSkipped: "the replica lost transactions that it had written, and replication skipped them " +
-			"because they had its own server_id",
+		OwnTransactionsSkipped: "the server lost transactions that it had written, and later skipped them " +
+			"during replication because they carried its own server_id",
 		LogWasClosed:   "an error stopped binary logging",
 		LogWasFiltered: "the binary log excluded some databases",
 	}[r]

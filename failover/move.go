@@ -38,7 +38,7 @@ const MaxMoves = 1000
 func (m Move) Validate() error {
 	switch {
 	case m.Instance == "":
-		return errors.New("a move requires an instance (host:port)")
+		return errors.New("the request must specify an instance (host:port)")
 	case !slices.Contains([]MoveAction{MoveRelocate, MoveStart, MoveStop, MoveDetach, MoveAttach}, m.Action):
 		return fmt.Errorf("invalid action %.20q; expected relocate, start, stop, detach or attach", m.Action)
 	case m.Action == MoveRelocate && m.Source == "":

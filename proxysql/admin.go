@@ -121,8 +121,8 @@ func (a *Admin) begin(ctx context.Context) (end func(), err error) {
 	select {
 	case <-a.token:
 	case <-ctx.Done():
-		return nil, fmt.Errorf("proxysql %s: waiting for the previous operation: %w: %w", a.cfg.Addr, ErrUnreachable,
-			context.Cause(ctx))
+		return nil, fmt.Errorf("proxysql %s: %w while an earlier operation was still running (%w)", a.cfg.Addr,
+			ErrUnreachable, context.Cause(ctx))
 	}
 	if err := a.connect(ctx); err != nil {
 		a.token <- struct{}{}
@@ -294,7 +294,7 @@ func (a *Admin) explain(name string, err error) error {
 	}
 	a.drop()
 	if slow := net.Error(nil); errors.As(err, &slow) && slow.Timeout() { // also if the system reports it
-		return fmt.Errorf("proxysql %s: %s: %w within %s: %w", a.cfg.Addr, name, ErrUnreachable, a.cfg.Timeout,
+		return fmt.Errorf("proxysql %s: %s: %w within %s (%w)", a.cfg.Addr, name, ErrUnreachable, a.cfg.Timeout,
 			context.DeadlineExceeded)
 	}
 	return fmt.Errorf("proxysql %s: %s: %w: %w", a.cfg.Addr, name, ErrUnreachable, err)

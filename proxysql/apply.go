@@ -26,7 +26,8 @@ func (a *Admin) Apply(ctx context.Context, route topology.Route, hg Hostgroups) 
 	if err := checkRoute(route, hg); err != nil {
 		return topology.Proxy{}, fmt.Errorf("proxysql %s: %w", a.cfg.Addr, err)
 	}
-	t := newTask(looking, fmt.Sprintf("apply %s at epoch %d", route.Cluster, route.Epoch), subject{route.Cluster, hg})
+	t := newTask(looking, fmt.Sprintf("cannot apply the route for cluster %s (epoch %d)", route.Cluster, route.Epoch),
+		subject{route.Cluster, hg})
 	t.given, t.apply = route, true
 	if !a.ask(ctx, t) {
 		err := a.abandoned(ctx, t)
@@ -194,7 +195,7 @@ func (a *Admin) resolveConflicts(ctx context.Context, tasks []*task) error {
 		return err
 	}
 	if a.cluster.syncs() {
-		return fmt.Errorf("proxysql %s: disable ProxySQL Cluster sync: %w", a.cfg.Addr, ErrNotReadBack)
+		return fmt.Errorf("proxysql %s: cannot disable ProxySQL Cluster sync: %w", a.cfg.Addr, ErrNotReadBack)
 	}
 	return nil
 }

@@ -22,10 +22,10 @@ func conflict(claims []claim, hg Hostgroups, c clustering) string {
 		}
 	}
 	if c.syncs() {
-		words := fmt.Sprintf("ProxySQL Cluster would overwrite the server list, because the row count of "+
-			"proxysql_servers is %d and %s is %d. Set this variable to 0, then run `LOAD ADMIN VARIABLES TO RUNTIME; "+
+		words := fmt.Sprintf("ProxySQL Cluster would overwrite the server list, because proxysql_servers is not "+
+			"empty and %s is %d. Set this variable to 0, then run `LOAD ADMIN VARIABLES TO RUNTIME; "+
 			"SAVE ADMIN VARIABLES TO DISK`",
-			c.peers, syncLimit, c.diffs)
+			syncLimit, c.diffs)
 		if !c.copies(adminVariables) {
 			words += ". Alternatively, set `hostgroups.remove_conflicts` to `true` in Remora's configuration"
 		}

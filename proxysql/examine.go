@@ -221,7 +221,8 @@ func (a *Admin) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
 	}
 	for _, s := range fix.Settings {
 		if !slices.ContainsFunc(rows, func(r []string) bool { return r[0] == s.Name && r[1] == s.Value }) {
-			return fmt.Errorf("proxysql %s: %s = %s: %w: runtime has %v", a.cfg.Addr, s.Name, s.Value, ErrNotReadBack, rows)
+			return fmt.Errorf("proxysql %s: cannot set %s to %s: %w (runtime values: %v)", a.cfg.Addr, s.Name, s.Value,
+				ErrNotReadBack, rows)
 		}
 	}
 	return nil

@@ -22,7 +22,7 @@ func (a *Admin) Fence(ctx context.Context, cluster string, hg Hostgroups, hard b
 	if err := hg.Validate(); err != nil {
 		return fmt.Errorf("proxysql %s: %w", a.cfg.Addr, err)
 	}
-	t := newTask(fencing, "fence "+cluster, subject{cluster, hg})
+	t := newTask(fencing, "cannot fence cluster "+cluster, subject{cluster, hg})
 	t.hard = hard
 	if !a.ask(ctx, t) {
 		return a.abandoned(ctx, t)
@@ -95,8 +95,8 @@ func (a *Admin) fenceOnce(ctx context.Context, tasks []*task) error {
 	for i, t := range tasks {
 		switch open := t.open(states[i]); {
 		case open != nil:
-			t.err = fmt.Errorf("proxysql %s: cannot fence cluster %s: %w: %s in hostgroup %d is still "+
-				"%s", a.cfg.Addr, t.cluster, ErrNotReadBack,
+			t.err = fmt.Errorf("proxysql %s: cannot fence cluster %s: %w (%s in hostgroup %d is still "+
+				"%s)", a.cfg.Addr, t.cluster, ErrNotReadBack,
 				open.addr(), open.Hostgroup, open.Status)
 		case voided != nil:
 			t.finish(fmt.Errorf("the primary is fenced, but a delayed admin statement could still undo the fence: %w", voided))

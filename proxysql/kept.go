@@ -35,7 +35,7 @@ func (a *Admin) keptSessions(ctx context.Context) ([]diagnostics.PinnedSessions,
 		n := ints(r[2:])
 		why := keptFor(n[1])
 		if why == "" && a.cluster.copies(queryRules, mysqlVariables) { // Remora cannot let such a session move
-			why = "pinned only while the session keeps inserting rows with auto-increment IDs"
+			why = "recent INSERT with an auto-increment ID (temporary)"
 		}
 		list = append(list, diagnostics.PinnedSessions{User: r[0], Client: r[1], Hostgroup: n[0], Reason: why, Count: n[2],
 			HasLock: n[1]&advisoryLock != 0})
@@ -56,7 +56,7 @@ var connectionFlags = []struct {
 	{0x10, "LOCK TABLES"},
 	{0x20, "temporary table"},
 	{advisoryLock, "GET_LOCK"},
-	{0x80, "SET that ProxySQL does not know"},
+	{0x80, "SET statement that ProxySQL does not track"},
 	{0x100, "sql_log_bin=0"},
 	{0x200, "SQL_CALC_FOUND_ROWS"},
 	{0x400, "multiplexing is off for the hostgroup"},

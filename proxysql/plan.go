@@ -48,11 +48,11 @@ func (p plan) describe(hg Hostgroups) (list []string) {
 		case c.Have == nil:
 			list = append(list, fmt.Sprintf("add %s to hostgroup %d as %s", r.addr(), r.Hostgroup, r.Status))
 		case c.Have.Status != r.Status:
-			list = append(list, fmt.Sprintf("set %s %s in hostgroup %d (now %s)", r.addr(), r.Status, r.Hostgroup,
+			list = append(list, fmt.Sprintf("set %s %s in hostgroup %d (currently %s)", r.addr(), r.Status, r.Hostgroup,
 				c.Have.Status))
 		default:
-			list = append(list, fmt.Sprintf("set the weight of %s in hostgroup %d to %d (now %d)", r.addr(), r.Hostgroup,
-				r.Weight, c.Have.Weight))
+			list = append(list, fmt.Sprintf("set the weight of %s in hostgroup %d to %d (currently %d)", r.addr(),
+				r.Hostgroup, r.Weight, c.Have.Weight))
 		}
 	}
 	for _, c := range p.runtime {

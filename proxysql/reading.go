@@ -119,7 +119,7 @@ func (q reading) parse(rows [][]string) ([]*state, error) {
 	}
 	for _, r := range rows {
 		if len(r) != 13 {
-			return nil, fmt.Errorf("a row has %d columns, expected 13", len(r))
+			return nil, fmt.Errorf("ProxySQL returned a row with %d columns instead of 13", len(r))
 		}
 		p := &fields{values: r}
 		switch r[0] {
@@ -134,7 +134,7 @@ func (q reading) parse(rows [][]string) ([]*state, error) {
 		case kindMemory, kindRuntime:
 			addTo(byGroup[p.int(1)], p)
 		default:
-			return nil, fmt.Errorf("a row has unknown type %q", r[0])
+			return nil, fmt.Errorf("ProxySQL returned a row of unknown type %q", r[0])
 		}
 		if p.err != nil {
 			return nil, fmt.Errorf("%s row: %w", r[0], p.err)

@@ -91,7 +91,8 @@ func (p *releasePlan) add(change string, statements ...string) {
 // failure. It returns the changes in words. With dryRun it changes nothing.
 func (a *Admin) Release(ctx context.Context, route topology.Route, hg Hostgroups, dryRun bool) ([]string, error) {
 	if route.Writer == "" {
-		return nil, fmt.Errorf("proxysql %s: cannot release %s: its primary is unknown", a.cfg.Addr, route.Cluster)
+		return nil, fmt.Errorf("proxysql %s: cannot release cluster %s: its primary is unknown", a.cfg.Addr,
+			route.Cluster)
 	}
 	end, err := a.begin(ctx)
 	if err != nil {
@@ -118,8 +119,8 @@ func (a *Admin) Release(ctx context.Context, route topology.Route, hg Hostgroups
 	}
 	if now := withInstances(states[0].proxy(route, hg), route.Rows); now.Mode != topology.Open ||
 		now.Writer != route.Writer {
-		return p.changes, fmt.Errorf("proxysql %s: cannot release %s: %w: writes are not routed to "+
-			"%s", a.cfg.Addr, route.Cluster,
+		return p.changes, fmt.Errorf("proxysql %s: cannot release cluster %s: %w (writes are not routed to "+
+			"%s)", a.cfg.Addr, route.Cluster,
 			ErrNotReadBack, route.Writer)
 	}
 	return p.changes, nil

@@ -48,8 +48,7 @@ func (a *Admin) saveAll(ctx context.Context, of []subject) error {
 		return err
 	}
 	if stale, err = a.unsaved(ctx, of); err == nil && stale > 0 {
-		err = fmt.Errorf("proxysql %s: cannot save to disk: %w: the number of saved rows that differ from the expected "+
-			"values is %d", a.cfg.Addr,
+		err = fmt.Errorf("proxysql %s: cannot save the configuration to disk: %w (mismatched rows: %d)", a.cfg.Addr,
 			ErrNotReadBack, stale)
 	}
 	return err
@@ -99,12 +98,12 @@ func (a *Admin) unsaved(ctx context.Context, of []subject) (int, error) {
 		return 0, err
 	}
 	if len(rows) != 1 || len(rows[0]) != 1 {
-		return 0, fmt.Errorf("proxysql %s: cannot compare with the configuration on disk: the query returned %d rows "+
+		return 0, fmt.Errorf("proxysql %s: cannot check the configuration on disk: the query returned %d rows "+
 			"instead of 1", a.cfg.Addr, len(rows))
 	}
 	n, err := strconv.ParseFloat(rows[0][0], 64)
 	if err != nil {
-		return 0, fmt.Errorf("proxysql %s: cannot compare with the configuration on disk: %w", a.cfg.Addr, err)
+		return 0, fmt.Errorf("proxysql %s: cannot check the configuration on disk: %w", a.cfg.Addr, err)
 	}
 	return int(n), nil
 }

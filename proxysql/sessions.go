@@ -67,8 +67,8 @@ func (a *Admin) end(ctx context.Context, tasks []*task) {
 		case left == 0:
 			a.sessionsGone(t)
 		case time.Since(t.since) >= a.cfg.Timeout:
-			t.finish(fmt.Errorf("proxysql %s: cannot kill all sessions: %w: Remora still sees %d of %d sessions in "+
-				"hostgroup %d",
+			t.finish(fmt.Errorf("proxysql %s: cannot kill all sessions: %w (%d of %d sessions are still open in "+
+				"hostgroup %d)",
 				a.cfg.Addr, ErrNotReadBack, left, t.n, t.hg.Writer))
 		}
 	}

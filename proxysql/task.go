@@ -27,7 +27,7 @@ const (
 type task struct {
 	subject
 	ctx      context.Context
-	what     string // description for errors: "apply main at epoch 5"
+	what     string // description for errors: "cannot fence cluster main"
 	kind     kind
 	given    topology.Route
 	route    topology.Route // given, with the names that the instances have in the last reading
@@ -100,9 +100,10 @@ func (a *Admin) ask(ctx context.Context, t *task) bool {
 // abandoned returns the error for a caller that does not wait any longer.
 func (a *Admin) abandoned(ctx context.Context, t *task) error {
 	if at := a.answeredAt.Load(); at != nil && time.Since(*at) < a.cfg.Timeout/2 {
-		return fmt.Errorf("proxysql %s: %s: %w: %w: %w", a.cfg.Addr, t.what, ErrUnreachable, ErrBusy, context.Cause(ctx))
+		return fmt.Errorf("proxysql %s: %s: %w; %w (%w)", a.cfg.Addr, t.what, ErrUnreachable, ErrBusy,
+			context.Cause(ctx))
 	}
-	return fmt.Errorf("proxysql %s: %s: %w: %w", a.cfg.Addr, t.what, ErrUnreachable, context.Cause(ctx))
+	return fmt.Errorf("proxysql %s: %s: %w (%w)", a.cfg.Addr, t.what, ErrUnreachable, context.Cause(ctx))
 }
 
 // work executes rounds until nobody waits. A round handles all tasks that wait at its start, one

@@ -269,7 +269,7 @@ func (a *Agent) take(ctx context.Context, loops *sync.WaitGroup, routes peer.Rou
 
 func (a *Agent) prepare(ctx context.Context, cluster, id string) {
 	if err := a.local.Prepare(ctx, cluster); err != nil {
-		a.log.Warn("proxy not prepared for a switchover", "cluster", cluster, "error", err)
+		a.log.Warn("cannot prepare proxy for switchover", "cluster", cluster, "error", err)
 	}
 	a.mu.Lock()
 	a.prepared = withEntry(a.prepared, cluster, id)

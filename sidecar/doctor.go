@@ -217,7 +217,7 @@ func (e *examiner) askNode(ctx context.Context, name string) doctor.Node {
 func (s *Sidecar) ApplyFix(ctx context.Context, r api.FixRequest) (api.FixReply, error) {
 	t := s.leading()
 	if t == nil {
-		return api.FixReply{}, s.errFollower("fixing")
+		return api.FixReply{}, s.errFollower("apply the fixes")
 	}
 	facts, err := s.examiner.facts(ctx, r.Cluster)
 	if err != nil {

@@ -38,7 +38,8 @@ func (s *Sidecar) ExamineNode(ctx context.Context) (doctor.Node, error) {
 		asking.Go(func() {
 			p := s.ports.ProxyExaminer.Examine(ctx)
 			if p.Error != "" && !s.local.Reached.WasReached() {
-				p.Error += "; this node has never reached its ProxySQL at " + s.cfg.ProxySQL.Admin + ": check proxysql.admin"
+				p.Error += ". This node has never reached its ProxySQL at " + s.cfg.ProxySQL.Admin +
+					"; check proxysql.admin"
 			}
 			n.Proxy = &p
 		})

@@ -25,8 +25,8 @@ func (s *Sidecar) TestWebhook(ctx context.Context, name string) error {
 	known, err := s.webhooks.Test(ctx, name)
 	switch {
 	case !known:
-		return fmt.Errorf("webhook %.100q: %w on the leader %s (webhooks: %s)", name, api.ErrNotFound, s.cfg.Node,
-			cmp.Or(strings.Join(s.webhooks.Names(), ", "), "none"))
+		return fmt.Errorf("webhook %.100q was %w on the leader %s (configured webhooks: %s)", name, api.ErrNotFound,
+			s.cfg.Node, cmp.Or(strings.Join(s.webhooks.Names(), ", "), "none"))
 	case err != nil:
 		return api.Refusef("webhook %s did not accept the test event: %v", name, err)
 	}
@@ -47,7 +47,7 @@ func (s *Sidecar) commit(ctx context.Context, what string, cmd ledger.Command) e
 	case res.Refused != "":
 		return &api.RefusedError{Message: res.Refused}
 	case err != nil:
-		return fmt.Errorf("%s: %w", what, err)
+		return fmt.Errorf("the request to %s failed: %w", what, err)
 	}
 	return nil
 }

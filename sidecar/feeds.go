@@ -26,7 +26,7 @@ const agesInterval = 2 * time.Second
 func (s *Sidecar) FollowFleet() (server.Feed, error) {
 	t := s.leading()
 	if t == nil {
-		return nil, s.errFollower("overview")
+		return nil, s.errFollower("provide the overview")
 	}
 	return t.Overview.Follow(), nil
 }

@@ -136,7 +136,7 @@ func (g *greeter) noteReply(reply peer.HelloReply) {
 	case reply.IsRetired:
 		g.noteRetirement(reply.IsAwaited)
 	case reply.Refused != "":
-		g.setNotice(fmt.Sprintf("the leader %s does not accept this node: %s", reply.Name, reply.Refused))
+		g.setNotice(fmt.Sprintf("the leader (%s) refused to add this node: %s", reply.Name, reply.Refused))
 	}
 }
 
@@ -205,7 +205,7 @@ func (g *greeter) found(ctx context.Context, self peer.Hello, replies map[string
 func (g *greeter) answer(ctx context.Context, h peer.Hello) (peer.HelloReply, error) {
 	if err := config.CheckNode(config.Node{Name: h.Name, Raft: h.Raft, API: h.API}); err != nil ||
 		consensus.NameOf(h.ID) != h.Name || len(h.ID) > 100 || strings.Contains(h.ID, "@") {
-		return peer.HelloReply{}, fmt.Errorf("%w: the name, the ID or an address of the node is invalid", api.ErrBadInput)
+		return peer.HelloReply{}, fmt.Errorf("%w: the node has an invalid name, ID or address", api.ErrBadInput)
 	}
 	state := g.raft.State()
 	reply := peer.HelloReply{Hello: g.hello(), IsRetired: state.IsRetired(h.ID) || state.IsRetired(h.Fleet)}
@@ -216,8 +216,8 @@ func (g *greeter) answer(ctx context.Context, h peer.Hello) (peer.HelloReply, er
 	name, hasLeader := g.raft.Leader()
 	t, known := g.leading(), state.Nodes[h.Name]
 	if t != nil && (t.Receiver.IsClone(h.Name, h.ID, h.API) || g.runsElsewhere(ctx, &known, h)) {
-		reply.Refused = "this node is already running at " + known.API + "; if this host is a copy, give it a " +
-			"different node name and an empty data_dir"
+		reply.Refused = "a node with this name is already running at " + known.API + "; if this host is a clone, " +
+			"give it a different node name and an empty data_dir"
 		return reply, nil
 	}
 	if t != nil || !hasLeader || known.ID != h.ID || known.API == h.API { // otherwise the leader decides

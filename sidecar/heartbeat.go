@@ -22,7 +22,7 @@ func (s *Sidecar) Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeRep
 func (s *Sidecar) Heartbeat(ctx context.Context, h peer.Heartbeat) (peer.HeartbeatReply, error) {
 	t := s.leading()
 	if t == nil {
-		return peer.HeartbeatReply{}, s.errFollower("heartbeat")
+		return peer.HeartbeatReply{}, s.errFollower("accept the heartbeat")
 	}
 	return t.Receiver.Receive(ctx, h)
 }

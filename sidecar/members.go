@@ -115,7 +115,7 @@ func (s *Sidecar) ConfirmFenced(ctx context.Context, name string) error {
 func (s *Sidecar) AgentHeartbeat(ctx context.Context, h peer.AgentHeartbeat) (peer.AgentReply, error) {
 	t := s.leading()
 	if t == nil {
-		return peer.AgentReply{}, s.errFollower("heartbeat")
+		return peer.AgentReply{}, s.errFollower("accept the heartbeat")
 	}
 	return t.Receiver.ReceiveAgent(ctx, h)
 }
@@ -124,7 +124,7 @@ func (s *Sidecar) AgentHeartbeat(ctx context.Context, h peer.AgentHeartbeat) (pe
 func (s *Sidecar) AwaitRoutes(ctx context.Context, r peer.RoutesRequest) (peer.Routes, error) {
 	t := s.leading()
 	if t == nil {
-		return peer.Routes{}, s.errFollower("routes")
+		return peer.Routes{}, s.errFollower("provide the routes")
 	}
 	return t.Receiver.AwaitRoutes(ctx, r, t.Ended())
 }

@@ -155,7 +155,7 @@ func TestANodeInTroubleGetsNoLeaseWhileAnIntentIsOpen(t *testing.T) {
 				b.granted(2*lease.TTL.D() + lease.FenceTime.D() + 2*lease.Heartbeat.D())
 				var refused *api.RefusedError
 				if err := b.send(); !errors.As(err, &refused) || !strings.Contains(err.Error(),
-					"failover i1 of cluster main is waiting for the requesting node's proxy") {
+					"failover i1 of cluster main is waiting for the proxy on ") {
 					t.Errorf("%v", err)
 				}
 				if p := f.proxyOf("n3"); !p.LeaseExpired {
@@ -197,7 +197,7 @@ func TestANodeThatDoesNotHearOfAFailoverGetsNoLease(t *testing.T) {
 			var refused *api.RefusedError
 			err := b.send()
 			withheld := errors.As(err, &refused) && strings.Contains(err.Error(),
-				"before failover i1) is waiting for the requesting node's proxy, but that node's ledger has been behind")
+				"before failover i1) is waiting for the proxy on n3, but that node's ledger has been behind")
 			if withheld != (durability == policy.SemiSync) || withheld != f.proxyOf("n3").LeaseExpired {
 				t.Errorf("%s: %v; %+v", durability, err, f.proxyOf("n3"))
 			}

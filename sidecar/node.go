@@ -65,7 +65,7 @@ func (s *Sidecar) termFor(cluster string) (*leader.Term, error) {
 	if t := s.leading(); t != nil {
 		return t, nil
 	}
-	return nil, s.errFollower("cluster " + cluster)
+	return nil, s.errFollower("handle the request for cluster " + cluster)
 }
 
 func errNoCluster(specs *ledger.Specs, name string) error {
@@ -172,7 +172,7 @@ func (s *Sidecar) submit(ctx context.Context, cluster string, cmd ledger.Command
 		return api.Refusef("nothing was recorded, because cluster %s has no primary yet; %s",
 			cluster, d.LastVerdict().Decision.Message)
 	}
-	return s.commit(ctx, "cluster "+cluster, cmd)
+	return s.commit(ctx, "update cluster "+cluster, cmd)
 }
 
 // KV compares the data of a cluster in every store with the expected data. If submit is true, it
@@ -219,8 +219,8 @@ func (s *Sidecar) TransferLeadership(ctx context.Context, r api.LeaderRequest) (
 	}
 	voters := s.ports.Consensus.State().Voters()
 	if r.To != "" && !slices.Contains(voters, r.To) {
-		return api.LeaderReply{}, fmt.Errorf("transfer leadership to %q: %w (voters: %s)", r.To, api.ErrNotFound,
-			strings.Join(voters, ", "))
+		return api.LeaderReply{}, fmt.Errorf("cannot transfer leadership: %q was %w among the voters (%s)", r.To,
+			api.ErrNotFound, strings.Join(voters, ", "))
 	}
 	if r.To == s.cfg.Node {
 		return api.LeaderReply{From: s.cfg.Node, To: s.cfg.Node}, nil

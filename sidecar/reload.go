@@ -161,8 +161,8 @@ func (r *reloader) notices() (list []string) {
 		list = append(list, "restart the sidecar to apply the changes to "+phrase.List(report.restart))
 	}
 	if len(report.undefined) > 0 {
-		list = append(list, fmt.Sprintf("the fleet uses %s, which this node's configuration file does not define; add "+
-			"what is missing, and run `remora config reload`", phrase.List(report.undefined)))
+		list = append(list, fmt.Sprintf("the fleet uses %s, which this node's configuration file does not define; "+
+			"update the file and run `remora config reload`", phrase.List(report.undefined)))
 	}
 	if n := len(report.differences); n > 0 {
 		list = append(list, fmt.Sprintf("the configuration file differs from the fleet's configuration in %s%s. To see "+

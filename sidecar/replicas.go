@@ -115,5 +115,5 @@ func (s *Sidecar) RouteOf(a topology.Addr) (topology.Route, error) {
 	if confirmed, left := s.lease.Confirmed(cluster); left > 0 && confirmed.Epoch >= route.Epoch {
 		return confirmed, nil
 	}
-	return topology.Route{}, errors.New("the route is not confirmed by a leader or by the database servers")
+	return topology.Route{}, errors.New("neither a leader nor the database servers have confirmed the route")
 }

@@ -33,17 +33,17 @@ func (s *Sidecar) OpenRescued(f api.RescuedFile) (content io.ReadCloser, base st
 	if f.Node != s.cfg.Node {
 		addr := s.greeter.apiOf(f.Node)
 		if addr == "" {
-			return nil, "", fmt.Errorf("%s on %s: %w: the node was removed from the fleet; look for the file on that "+
-				"host", f.File, f.Node, api.ErrNotFound)
+			return nil, "", fmt.Errorf("%s was %w, because node %s was removed from the fleet; look for the file on "+
+				"that host", f.File, api.ErrNotFound, f.Node)
 		}
 		return nil, s.ports.Fleet.URL(addr), nil
 	}
 	file, err := os.OpenInRoot(filepath.Join(s.cfg.DataDir, leader.RescuedDir), f.ID)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, "", fmt.Errorf("%s on %s: %w: the file was moved or deleted", f.File, f.Node, api.ErrNotFound)
+		return nil, "", fmt.Errorf("%s was %w on %s; the file was moved or deleted", f.File, api.ErrNotFound, f.Node)
 	case err != nil:
-		return nil, "", fmt.Errorf("open saved transactions: %w", err)
+		return nil, "", fmt.Errorf("cannot open the saved transactions: %w", err)
 	}
 	return file, "", nil
 }

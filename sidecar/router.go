@@ -211,7 +211,7 @@ func (r *router) drain(ctx context.Context) {
 	for {
 		if n := r.ledger.State().Nodes[r.config.Node]; n.Phase == ledger.Draining && n.PhaseIndex != asked {
 			asked, isOver = n.PhaseIndex, time.After(r.config.Current().ProxySQL.DrainTime.D())
-			r.logger.Warn("draining, the proxy will be fenced", "after", r.config.Current().ProxySQL.DrainTime)
+			r.logger.Warn("draining the proxy before fencing", "after", r.config.Current().ProxySQL.DrainTime)
 		}
 		select {
 		case <-ctx.Done():

@@ -86,7 +86,7 @@ func serveVoter(ctx context.Context, cfg config.Config, ports Ports, passwords *
 	}
 	listener, err := net.Listen("tcp", cfg.API.Listen)
 	if err != nil {
-		return fmt.Errorf("start the API listener on %s: %w", cfg.API.Listen, err)
+		return fmt.Errorf("cannot start the API listener on %s: %w", cfg.API.Listen, err)
 	}
 	defer listener.Close()
 	if err := openStores(&cfg, &ports, log); err != nil {
@@ -198,7 +198,7 @@ func runWithAPI(ctx context.Context, s *Sidecar, listener net.Listener, handler 
 	err := s.Run(run)
 	_ = server.Close()
 	if serving := <-served; !errors.Is(serving, http.ErrServerClosed) {
-		err = errors.Join(err, fmt.Errorf("serve the API on %s: %w", s.cfg.API.Listen, serving))
+		err = errors.Join(err, fmt.Errorf("cannot serve the API on %s: %w", s.cfg.API.Listen, serving))
 	}
 	return err
 }

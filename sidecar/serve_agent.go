@@ -39,7 +39,7 @@ func serveAgent(ctx context.Context, cfg config.Config, ports Ports, passwords *
 	var listener net.Listener
 	if cfg.API.Listen != "" {
 		if listener, err = net.Listen("tcp", cfg.API.Listen); err != nil {
-			return fmt.Errorf("start the listener on %s: %w", cfg.API.Listen, err)
+			return fmt.Errorf("cannot start the API listener on %s: %w", cfg.API.Listen, err)
 		}
 		defer listener.Close()
 	}

@@ -290,7 +290,8 @@ func (s *Sidecar) leading() *leader.Term {
 // errFollower is the answer of a follower to a request that only the leader can execute.
 func (s *Sidecar) errFollower(what string) error {
 	leader, _ := s.ports.Consensus.Leader()
-	return fmt.Errorf("%s: %s is %w (leader: %s)", what, s.cfg.Node, api.ErrNotLeader, cmp.Or(leader, "unknown"))
+	return fmt.Errorf("cannot %s: %s is %w (leader: %s)", what, s.cfg.Node, api.ErrNotLeader,
+		cmp.Or(leader, "unknown"))
 }
 
 // describeNode returns what this node reports about itself in a heartbeat.

@@ -61,8 +61,8 @@ func CheckIdentity(ports *Ports, cluster string) func(a topology.Addr, id string
 		case id == "":
 			return nil
 		case known != "" && known != id:
-			return fmt.Errorf("a different server responds at %s: its ID is %s instead of %s; nothing was changed", a,
-				id, known)
+			return fmt.Errorf("the server at %s is not the one that Remora knows: its ID is %s instead of %s; "+
+				"nothing was changed", a, id, known)
 		case a != cl.Route.Writer && id == primary.Identity.ID():
 			return fmt.Errorf("%s has the same ID as primary %s and may be the same server; nothing was changed", a,
 				cl.Route.Writer)

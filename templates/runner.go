@@ -226,8 +226,8 @@ func (r *Runner) observe(m *manager.Runner) State {
 			r.set(Status{State: state, Message: "the file matches Consul", File: Assignments(e.Contents)})
 		case e.UnwatchedDeps.Len() == 0 && e.MissingDeps.Len() > 0:
 			state = NoData
-			r.fail(state, fmt.Errorf("Consul returned no data for %s. A key is missing, or the token cannot read it; the "+
-				"old file was kept",
+			r.fail(state, fmt.Errorf("Consul returned no data for %s. Either a key is missing, or the token cannot "+
+				"read it; the old file was kept",
 				e.MissingDeps))
 		}
 	}

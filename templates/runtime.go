@@ -48,11 +48,11 @@ var clusterName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`)
 // The time limit is that of ctx.
 func Switch(ctx context.Context, socket, cluster, writer string) error {
 	if !clusterName.MatchString(cluster) {
-		return fmt.Errorf("switch HAProxy: invalid cluster name %q", cluster)
+		return fmt.Errorf("cannot update HAProxy: invalid cluster name %q", cluster)
 	}
 	s := &haproxy{socket: socket, server: cluster + "_writer/writer", backend: cluster + "_writer"}
 	if err := s.resolveWriter(ctx, writer); err != nil {
-		return fmt.Errorf("switch HAProxy: writer %q in cluster %s: %w", writer, cluster, err)
+		return fmt.Errorf("cannot point HAProxy to writer %q in cluster %s: %w", writer, cluster, err)
 	}
 	workers, old, err := s.workers(ctx)
 	if err != nil {
@@ -66,7 +66,7 @@ func Switch(ctx context.Context, socket, cluster, writer string) error {
 		errs = append(errs, s.endOldSessions(ctx, w))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("switch HAProxy: cluster %s to %s: %w", cluster, cmp.Or(writer, "no writer"), err)
+		return fmt.Errorf("cannot update HAProxy for cluster %s (writer: %s): %w", cluster, cmp.Or(writer, "none"), err)
 	}
 	return nil
 }
@@ -153,7 +153,8 @@ func (s *haproxy) generation(ctx context.Context) (string, error) {
 			return strings.TrimSpace(pid), nil
 		}
 	}
-	return "", fmt.Errorf("%w: no process id in %q", ErrSocket, phrase.Clip(strings.TrimSpace(answer), quoteLimit))
+	return "", fmt.Errorf("%w with a process ID; its reply was %q", ErrSocket,
+		phrase.Clip(strings.TrimSpace(answer), quoteLimit))
 }
 
 // switchWorker switches one worker to the writer.

@@ -14,7 +14,7 @@ import (
 const workerPoll = 10 * time.Millisecond
 
 // ErrOlder is returned by Runner.Switch, which already knows a newer assignment.
-var ErrOlder = errors.New("a newer routing change exists")
+var ErrOlder = errors.New("a newer route already exists")
 
 // Switch sets the committed route of a cluster. From now on no file with another epoch is rendered:
 // older ones are held back, and newer ones until Switch confirms them. If HAProxy's socket is
@@ -25,7 +25,7 @@ func (r *Runner) Switch(ctx context.Context, a Assignment) error {
 	known, ok := r.committed[a.Cluster]
 	if ok && (known.Epoch > a.Epoch || known.Epoch == a.Epoch && known.Writer != a.Writer) {
 		r.mu.Unlock()
-		return fmt.Errorf("switch cluster %s to %s: %w: %s", a.Cluster, a, ErrOlder, known)
+		return fmt.Errorf("did not switch cluster %s to %s: %w (%s)", a.Cluster, a, ErrOlder, known)
 	}
 	delete(r.fenced, a.Cluster)
 	if !ok || known != a {
@@ -108,7 +108,7 @@ func (r *Runner) switchAhead(ctx context.Context, old, now []Assignment) {
 // one, and would continue with the older file.
 func (r *Runner) newWorkers(ctx context.Context, before string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, r.cfg.ReloadTimeout,
-		fmt.Errorf("no new HAProxy worker within %v", r.cfg.ReloadTimeout))
+		fmt.Errorf("HAProxy did not start a new worker within %v", r.cfg.ReloadTimeout))
 	defer cancel()
 	for {
 		now, err := r.workers(ctx)

@@ -106,7 +106,7 @@ func (w *watchdog) onOverdue() bool {
 // reportNoAnswer reports in the status that Consul does not answer.
 func (r *Runner) reportNoAnswer() {
 	text := fmt.Sprintf(
-		"Consul has not responded for %v, or it lacks a key that the template needs; the old file was kept",
+		"either Consul has not responded for %v, or a key that the template needs is missing; the old file was kept",
 		r.answerTimeout())
 	if behind := r.behind(); behind != "" {
 		text += "; " + behind

@@ -129,7 +129,7 @@ func (f Fix) Refused() string {
 		return "a fix must specify either a server or a proxy"
 	}
 	if len(f.Settings) == 0 {
-		return "it sets nothing"
+		return "the fix does not contain any settings"
 	}
 	for _, s := range f.Settings {
 		row, known := Safe[s.Name]
@@ -142,7 +142,7 @@ func (f Fix) Refused() string {
 		case !onProxy && f.Proxy != "":
 			return s.Name + " is a MySQL variable, not a ProxySQL variable"
 		case onProxy && s.Method != "", !onProxy && !Listed(row.how, string(s.Method)):
-			return fmt.Sprintf("%s cannot be set with method %q", s.Name, s.Method)
+			return fmt.Sprintf("an automatic fix cannot set %s using the %q method", s.Name, s.Method)
 		case s.Method == Reset && s.Value == "":
 		case !Listed(row.values, s.Value):
 			return fmt.Sprintf("%s cannot be set to %q automatically", s.Name, s.Value)

@@ -204,7 +204,7 @@ func TestAFindingContainsTheViewsOfTheSidecars(t *testing.T) {
 	found := diagnosis.Analyze(&primary("a").replica("b").replica("c", gone()).kill("a").c)[0]
 	for _, want := range []string{
 		"s1: a:3306 refused the connection 100 ms ago: connection refused",
-		"b:3306: IO thread running: connecting",
+		"b:3306: Replica_IO_Running=connecting",
 		"c:3306: unavailable (no sidecar has read its status recently), last seen 1m0s ago",
 	} {
 		if !slices.Contains(found.Evidence, want) {

@@ -140,10 +140,10 @@ func TestAdopt(t *testing.T) {
 		{"one primary with its replicas", primary("a").replica("b").replica("c", under("b")), at("a"), ""},
 		{"a primary without replicas", primary("a"), at("a"), ""},
 		{"one replica is dead, and another one confirms the primary", primary("a").replica("b").replica("c").kill("c"), at("a"), ""},
-		{"no replica confirms the primary", primary("a").replica("b").kill("b"), "", "no replica confirms that a:3306 is the primary"},
+		{"no replica confirms the primary", primary("a").replica("b").kill("b"), "", "a:3306 is writable, but Remora cannot confirm that it is the primary"},
 		{"no server accepts writes", primary("a", closedPrimary).replica("b"), "", "no instance in cluster main is writable"},
 		{"the only server is read-only and replicates from an unknown one", primary("a", closedPrimary, with(func(st *topology.State) { st.Sources = []topology.Source{{Addr: at("x")}} })), "", "a:3306 replicates from x:3306, which is not a known instance"},
-		{"two servers accept writes", primary("a").replica("b").orphan("c", writable()), "", "a:3306 and c:3306 accept writes"},
+		{"two servers accept writes", primary("a").replica("b").orphan("c", writable()), "", "more than one instance is writable: a:3306 and c:3306"},
 		{"one server does not replicate", primary("a").replica("b").orphan("c"), "", "c:3306 does not replicate from it"},
 		{"one server cannot be read", primary("a").replica("b", gone()), "", "b:3306 is unavailable"},
 		{"the writable server is a replica", primary("a", closedPrimary).replica("b", writable()), "", "b:3306 is writable, but it replicates from a:3306"},
@@ -194,7 +194,7 @@ func TestValidateReportsEachInvalidKey(t *testing.T) {
 		`wait_count: invalid value 0; expected at least 1`,
 		`servers[1].match: invalid value "["; expected a glob pattern for host or host:port, such as db-*.example.org`,
 		`servers[1].promotion: invalid value "love"; expected must, prefer, neutral, prefer_not, must_not`,
-		`servers[1].weight: invalid value -1; expected at least 1; you can also omit this setting`,
+		`servers[1].weight: invalid value -1; expected at least 1 (or omit the setting)`,
 	}
 	if diff := cmp.Diff(strings.Join(want, "\n"), fmt.Sprint(p.Validate())); diff != "" {
 		t.Error(diff)

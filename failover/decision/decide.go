@@ -53,7 +53,7 @@ func decideFailover(f *facts.Facts, why failover.Finding) failover.Decision {
 	d.Refusals = append(promotion.FailoverGuards(f), ch.Refusals...)
 	if why.Recovery != failover.KindFailover && len(d.Refusals) == 0 {
 		d.Refusals = append(d.Refusals, failover.Refusal{Rule: "reported_only", Subject: f.PrimaryAddr,
-			Message: string(why.Code) + " does not trigger a recovery",
+			Message: "the finding " + string(why.Code) + " does not trigger an automatic failover",
 			Remedy:  "to replace the primary anyway, run `remora failover " + f.Snapshot.Cluster + "`"})
 	}
 	if ch.Best != nil {
@@ -84,7 +84,8 @@ func decideRequestedFailover(f *facts.Facts) failover.Decision {
 	}
 	if !req.Force && !diagnosis.NeedsFailover(f) {
 		d.Refusals = append(d.Refusals, failover.Refusal{
-			Rule: "alive", Subject: f.PrimaryAddr, Message: fmt.Sprintf("primary %s is not dead: %s", f.PrimaryAddr, signsOfLife(f)),
+			Rule: "alive", Subject: f.PrimaryAddr, Message: fmt.Sprintf("primary %s is not considered dead, because %s",
+				f.PrimaryAddr, signsOfLife(f)),
 			Remedy: "run a switchover, which loses no data, or force the failover", Overridable: true,
 		})
 	}
@@ -107,13 +108,13 @@ func decideRequestedFailover(f *facts.Facts) failover.Decision {
 func signsOfLife(f *facts.Facts) string {
 	switch receivers := f.Receivers(f.PrimaryAddr); {
 	case f.Primary == nil:
-		return "Remora has no data about the primary"
+		return "Remora has no information about it"
 	case f.Primary.Reach == topology.Up:
-		return "it answers"
+		return "it is responding"
 	case len(receivers) > 0:
 		return diagnosis.ReceiversWords(receivers) + " events from it"
 	default:
-		return fmt.Sprintf("its state is %s", f.Primary.Reach)
+		return fmt.Sprintf("its status is %q", f.Primary.Reach)
 	}
 }
 
@@ -173,7 +174,7 @@ func refuseRepeated(f *facts.Facts) []failover.Refusal {
 // changes the open one.
 func decideOpen(f *facts.Facts) failover.Decision {
 	in := f.Case.Intent
-	next := "nothing remains"
+	next := "no steps remain"
 	if stages := plan.RemainingStages(f); len(stages) > 0 {
 		next = "next: " + stages[0].String()
 		if step := stages[0][0]; step.OnlyWaits {
@@ -220,11 +221,11 @@ func countReplicating(f *facts.Facts) (under, running int) {
 // decideIdle describes a cluster that needs no recovery.
 func decideIdle(f *facts.Facts, findings []failover.Finding) failover.Decision {
 	under, running := countReplicating(f)
-	replicate := "replicates"
+	replicate := "is replicating"
 	if running != 1 {
-		replicate = "replicate"
+		replicate = "are replicating"
 	}
-	d := failover.Decision{Message: fmt.Sprintf("%s: %s is primary at epoch %d; %d of %s %s", f.Snapshot.Cluster,
+	d := failover.Decision{Message: fmt.Sprintf("%s: %s is the primary (epoch %d); %d of %s %s", f.Snapshot.Cluster,
 		f.PrimaryAddr, f.Snapshot.Route.Epoch, running, phrase.Count(under, "replica"), replicate)}
 	w := diagnosis.ClientWrites(f)
 	switch {

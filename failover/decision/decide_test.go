@@ -190,7 +190,7 @@ func TestAForcedFailoverReportsTheExpectedLoss(t *testing.T) {
 		ask(failover.Request{ID: "r1", Kind: failover.KindFailover, Force: true})
 	b.inst("a").ReadAt = noon.Add(-3 * time.Second)
 	want := []string{
-		"10 transactions executed on primary a:3306 (last seen 3.0 s ago) that b:3306 has not received: 0-1-(91..100)",
+		"b:3306 has not received 10 transactions that primary a:3306 (last seen 3.0 s ago) executed: 0-1-(91..100)",
 		"primary a:3306 may have committed more writes since Remora last read its status 3.0 s ago",
 	}
 	if got := decide(b).Loss; !slices.Equal(got, want) {
@@ -232,7 +232,7 @@ func TestSwitchoverChecks(t *testing.T) {
 	}
 	// A ProxySQL that was never reached may serve clients. A restart would disconnect them.
 	wrong := decide(fine().proxy("s1", func(p *topology.Proxy) { p.Hung, p.NeverReached = true, true }).ask(ask)).Message
-	if !strings.Contains(wrong, "on s1, start it. Otherwise correct proxysql.admin") ||
+	if !strings.Contains(wrong, "on s1, start it. Otherwise, correct proxysql.admin") ||
 		strings.Contains(wrong, "restart") {
 		t.Errorf("what to do about a wrong address: %s", wrong)
 	}
@@ -291,9 +291,9 @@ func TestEveryCycleYieldsOneSentence(t *testing.T) {
 		b    *build
 		want string
 	}{
-		{primary("a").replica("b").replica("c"), "main: a:3306 is primary at epoch 12; 2 of 2 replicas replicate; nothing to do"},
-		{primary("a").replica("b").replica("c").kill("c"), "main: a:3306 is primary at epoch 12; 1 of 2 replicas replicates; c:3306 is unreachable from 3 of 3 sidecars; last seen 300 ms ago; nothing to do"},
-		{primary("a").replica("b").orphan("c"), "main: a:3306 is primary at epoch 12; 1 of 1 replica replicates; repairing: repoint c:3306 to a:3306"},
+		{primary("a").replica("b").replica("c"), "main: a:3306 is the primary (epoch 12); 2 of 2 replicas are replicating; nothing to do"},
+		{primary("a").replica("b").replica("c").kill("c"), "main: a:3306 is the primary (epoch 12); 1 of 2 replicas is replicating; 3 of 3 sidecars cannot reach c:3306; last seen 300 ms ago; nothing to do"},
+		{primary("a").replica("b").orphan("c"), "main: a:3306 is the primary (epoch 12); 1 of 1 replica is replicating; repairing: repoint c:3306 to a:3306"},
 		{primary("a").replica("b").kill("a"), "main: primary a:3306 is dead: 3 of 3 sidecars cannot reach it, and no replica is receiving events from it, although all replicas are reachable; failing over to b:3306"},
 		{primary("a").replica("b").kill("a").begin(), "main: failover main-12 from a:3306 to b:3306 is in progress; next: proxies: writer fenced"},
 		{primary("a").replica("b").ask(failover.Request{ID: "r", Kind: failover.KindSwitchover, By: "ann"}), "main: switching over from a:3306 to b:3306, requested by ann, with a timeout of 10s"},

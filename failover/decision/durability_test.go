@@ -128,10 +128,10 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 		{"it named a replica that is not known", func(b *build) { b.inst("a").State.Replicas = []topology.Addr{at("b"), at("x")} }, []string{"b", "c"}, nil, "1 unknown replica"},
 		{"its timeout ends", from(func(s *topology.SemiSync) { s.Timeout = topology.Duration(10 * time.Second) }), []string{"b", "c"}, nil, "its semi-sync timeout is 10s"},
 		{"it goes on without replicas", from(func(s *topology.SemiSync) { s.WaitsWithoutReplicas = false }), []string{"b", "c"}, nil, "it does not wait for acknowledgements when too few replicas are connected"},
-		{"it had fallen back", from(func(s *topology.SemiSync) { s.SourceActive = false }), []string{"b", "c"}, nil, "semi-sync was off"},
+		{"it had fallen back", from(func(s *topology.SemiSync) { s.SourceActive = false }), []string{"b", "c"}, nil, "had semi-sync turned off"},
 		{"it waits for fewer than the policy", func(b *build) { two(b); b.semi("a", func(s *topology.SemiSync) { s.WaitCount = 1 }) }, []string{"b", "c", "d"}, nil, "wait count is 1, but the policy requires 2"},
-		{"it was read before it became primary", nil, []string{"b", "c"}, func(b *build) { b.inst("a").ReadAt = noon.Add(-2 * time.Hour) }, "Remora never read that server's status while it was the primary"},
-		{"it may be degraded", func(b *build) { b.c.Policy.SemiSync.Blocked = policy.BlockedDegrade }, []string{"b", "c"}, nil, "Remora may have lowered that server's semi-sync wait count"},
+		{"it was read before it became primary", nil, []string{"b", "c"}, func(b *build) { b.inst("a").ReadAt = noon.Add(-2 * time.Hour) }, "Remora never read its status while it was the primary"},
+		{"it may be degraded", func(b *build) { b.c.Policy.SemiSync.Blocked = policy.BlockedDegrade }, []string{"b", "c"}, nil, "Remora may have lowered its semi-sync wait count"},
 		{"the proxy is heard", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false }, "ProxySQL on s2 must first stop"},
 		{"and does not acknowledge for long", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false; b.pass(plan.Promptly) }, ""},
 	}

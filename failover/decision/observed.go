@@ -66,7 +66,8 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 				"again", "the sidecar on %s reports a problem with its proxy: "+
 				"%s", p.Node, p.Error)
 		case p.Mode == topology.Open && p.Writer != f.PrimaryAddr:
-			refuse("proxy", "wait until the other tool corrects the proxy", "the proxy on %s sends writes to %s, not to %s",
+			refuse("proxy", "wait until the other tool updates the proxy's routing",
+				"the proxy on %s sends writes to %s instead of primary %s",
 				p.Node, p.Writer, f.PrimaryAddr)
 		}
 		for _, what := range p.Drift {
@@ -122,7 +123,7 @@ func PlanRelease(c *failover.Case) failover.ManagePlan {
 // Leftovers describes what stays as it is when Remora stops managing a cluster.
 func Leftovers(f *facts.Facts) []string {
 	list := []string{
-		"After the release, this cluster has no automatic failover. Start the tool that replaces Remora.",
+		"After the release, this cluster will have no automatic failover. Start the tool that replaces Remora.",
 		"Remora's accounts and the `remora` database remain on the servers. Replicas stay read-only and keep the " +
 			"replication account and the heartbeat period that Remora configured.",
 	}

@@ -14,7 +14,8 @@ import (
 // It is nil if the primary is alive and commits. `why` says why there is no failover.
 func OutageOf(c *failover.Case, v *failover.Verdict) (in *failover.Intent, why string) {
 	if in := unsyncedRestart(c); in != nil && v.State != failover.StateWriterDown {
-		return in, "the primary restarted, and it does not use both `sync_binlog=1` and `innodb_flush_log_at_trx_commit=1`"
+		return in, "the primary restarted, and its settings are not crash-safe (`sync_binlog` or " +
+			"`innodb_flush_log_at_trx_commit` is not 1)"
 	}
 	if in := commitsStalled(c); in != nil {
 		return in, "the primary resumed committing before a failover started"
@@ -63,7 +64,8 @@ func unsyncedRestart(c *failover.Case) *failover.Intent {
 	}
 	outage := diagnosis.RecoveryForFinding(c,
 		failover.Finding{Code: failover.CodeRestartedUnsynced, Instance: i.Addr, Recovery: failover.KindOutage,
-			Message: fmt.Sprintf("primary %s restarted; if its host crashed, the most recent commits may be lost", i.Addr)})
+			Message: fmt.Sprintf("primary %s restarted; if its host crashed, recent commits may have been lost",
+				i.Addr)})
 	return &outage.Intent
 }
 

@@ -48,7 +48,7 @@ func TestPlanRejoin(t *testing.T) {
 		{"a writable server", saved().change("a", func(st *topology.State) { st.ReadOnly = false }), "a", discard, "refused writable"},
 		{"a server that cannot be read", saved().kill("a"), "a", discard, "refused stale"},
 		{"the primary is dead", saved().kill("b"), "a", discard, "refused primary"},
-		{"a server with replicas", saved().replica("d", under("a")), "a", discard, "refused replicas: a:3306 is still the source of d:3306"},
+		{"a server with replicas", saved().replica("d", under("a")), "a", discard, "refused replicas: a:3306 is still the replication source of d:3306"},
 		{"discard and clone in one request", saved(), "a", failover.RejoinRequest{Discard: true, Clone: true}, "refused request"},
 		{"a second request during the first", saved().rejoins("a", ""), "a", discard, "refused busy: a rejoin of a:3306 is already running (step: clone"},
 		{"again after a failure", saved().rejoins("a", "no disk"), "a", discard, "save errant transactions of a:3306, revert errant transactions on a:3306"},

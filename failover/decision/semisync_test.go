@@ -179,9 +179,9 @@ func TestABlockedPrimaryIsResolvedAsThePolicySays(t *testing.T) {
 		b                 *build
 	}{
 		{"wait", "", "writes will wait until the replicas return", blockedFor(time.Hour, policy.BlockedWait, "b", "c")},
-		{"degrade waits first", "", "in 1.0 s, Remora will stop waiting", blockedFor(patience-time.Second, policy.BlockedDegrade, "b", "c")},
-		{"degrade", "set semi-sync on a:3306 (off)", "Remora is about to stop waiting", blockedFor(patience, policy.BlockedDegrade, "b", "c")},
-		{"degrade to the number of connected replicas", "set semi-sync on a:3306 (wait for 1)", "Remora is about to stop waiting", counting(2, blockedFor(patience, policy.BlockedDegrade, "b"))},
+		{"degrade waits first", "", "Remora will degrade semi-sync in 1.0 s", blockedFor(patience-time.Second, policy.BlockedDegrade, "b", "c")},
+		{"degrade", "set semi-sync on a:3306 (off)", "Remora is about to degrade semi-sync", blockedFor(patience, policy.BlockedDegrade, "b", "c")},
+		{"degrade to the number of connected replicas", "set semi-sync on a:3306 (wait for 1)", "Remora is about to degrade semi-sync", counting(2, blockedFor(patience, policy.BlockedDegrade, "b"))},
 		{"the policy does not manage semi-sync", "", "does not manage", blockedFor(patience, policy.BlockedDegrade, "b", "c").policy(func(p *policy.Policy) { p.SemiSync.Manage = false })},
 		{"semi-sync is off, and no replica has returned", "", "", off(blockedFor(patience, policy.BlockedDegrade, "b", "c"))},
 		{"one replica has returned", "set semi-sync on a:3306 (wait for 1)", "", off(blockedFor(patience, policy.BlockedDegrade, "c"))},

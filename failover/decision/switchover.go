@@ -75,8 +75,8 @@ func insteadOfSwitchover(f *facts.Facts) string {
 	}
 	if held := diagnosis.HeldBack(f); len(held) > 0 {
 		r := diagnosis.MainReason(held)
-		return fmt.Sprintf("a dead primary requires a failover, but Remora has not started one: %s; "+
-			"%s", r.Message, r.Remedy)
+		return fmt.Sprintf("the primary is dead, so a failover is needed instead. Remora has not started one, "+
+			"because %s; %s", r.Message, r.Remedy)
 	}
 	return fmt.Sprintf("wait for the automatic failover; `remora status %s` shows its progress", f.Snapshot.Cluster)
 }
@@ -88,7 +88,7 @@ func proxyChecks(f *facts.Facts) []facts.Precondition {
 	for _, p := range f.Snapshot.Proxies {
 		switch {
 		case p.IsSilentAgent():
-			off = append(off, fmt.Sprintf("the agent %s is not reporting, so clients of its proxy may get errors", p.Node))
+			off = append(off, fmt.Sprintf("agent %s is not reporting, so clients of its proxy may get errors", p.Node))
 		case p.Conflict != "":
 			behind = append(behind, fmt.Sprintf("Remora cannot update the proxy on %s: %s", p.Node, p.Conflict))
 		case p.RoutesNothing(): // its writer is fenced after a restart
@@ -101,7 +101,7 @@ func proxyChecks(f *facts.Facts) []facts.Precondition {
 			cause, action := facts.ClosedProxy(f, p)
 			behind, hung = append(behind, phrase.Clause(cause)), append(hung, phrase.Clause(action.Text))
 		case p.Agent && p.Epoch == 0 && p.Error == "": // among hundreds, one is always starting
-			off = append(off, fmt.Sprintf("the agent %s is starting", p.Node))
+			off = append(off, fmt.Sprintf("agent %s is starting", p.Node))
 		case p.Epoch < f.Snapshot.Route.Epoch:
 			behind = append(behind, fmt.Sprintf("the proxy on %s has outdated routing (epoch %d instead of %d)%s", p.Node,
 				p.Epoch,

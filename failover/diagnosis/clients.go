@@ -186,13 +186,13 @@ func PrivilegedSessions(f *facts.Facts) []facts.Precondition {
 		}
 	}
 	if len(active) == 0 {
-		return []facts.Precondition{facts.MetCheck(name, "the sessions of %s can write to %s despite read_only; the "+
-			"switchover will disconnect these sessions",
+		return []facts.Precondition{facts.MetCheck(name, "sessions opened by %s can bypass read_only on %s; the "+
+			"switchover will disconnect them",
 			phrase.List(all), f.PrimaryAddr)}
 	}
 	return []facts.Precondition{facts.FailedCheck(name, failover.Refusal{
 		Rule: "privileged_session", Subject: f.PrimaryAddr, Overridable: true,
-		Message: fmt.Sprintf("the active sessions of %s can write to %s despite read_only, so they could modify the "+
+		Message: fmt.Sprintf("active sessions opened by %s can bypass read_only on %s, so they could write to the "+
 			"old primary after the switchover", phrase.List(active), f.PrimaryAddr),
 		Remedy: "stop the tool that opened these sessions, or revoke SUPER and READ_ONLY ADMIN from its account. " +
 			"If the tool only reads, add its user to mysql.keep_sessions_of",

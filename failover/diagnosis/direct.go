@@ -54,7 +54,7 @@ func DirectWrites(c *failover.Case) (topology.Addr, failover.Writes) {
 		w.Cause = fmt.Sprintf("%s accepts writes, but ProxySQL on %s does not send writes to that "+
 			"server.", primary, p.Node)
 		if why := contradiction(s); why != "" && p.Override == nil {
-			w.Cause += " The state of the servers does not match the last known route: " + why + "."
+			w.Cause += " The current topology does not match the last known route: " + why + "."
 		}
 		w = withRemedy(w, facts.InstructCommand(fmt.Sprintf("remora proxy open %s --primary %s", s.Cluster,
 			primary.ShellWord()), "Start the sidecars. If that is not possible, run COMMAND."))
@@ -109,7 +109,8 @@ func CheckPrimary(c *failover.Case, primary topology.Addr) (refusal string, warn
 	case !i.State.Writable():
 		return fmt.Sprintf("%s is read-only; to promote a replica manually, see docs/how-to/emergency.md", primary), nil
 	case len(writable) > 1:
-		return fmt.Sprintf("more than one server is writable: %s; first run `SET GLOBAL read_only=1` on all except %s",
+		return fmt.Sprintf("more than one server is writable (%s); first run `SET GLOBAL read_only=1` on all of "+
+			"them except %s",
 			topology.JoinAddrs(writable), primary), nil
 	case s.Instance(s.SourceOf(primary)) != nil && !s.ReplicatesFrom(s.SourceOf(primary), primary):
 		return fmt.Sprintf("%s still replicates from %s; first run `STOP REPLICA; RESET REPLICA ALL` on the new "+

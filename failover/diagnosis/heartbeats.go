@@ -68,13 +68,13 @@ func isBehindFilter(f *facts.Facts, i *topology.Instance) bool {
 // DescribeStall says what was measured, and what explains it.
 func DescribeStall(f *facts.Facts, s *failover.Stall) string {
 	cause := map[failover.StallCause]string{
-		failover.StalledByLock:            "a session is holding a lock, for example for a backup",
+		failover.StalledByLock:            "a session is holding a lock, possibly for a backup",
 		failover.StalledByAcknowledgement: "commits are waiting for a semi-sync acknowledgement",
 		failover.StalledByTransaction:     "a large transaction may be committing",
-		failover.StalledByStorage: "Remora ruled out locks, semi-sync waits and large transactions. The primary's disk " +
-			"is probably hung or full",
+		failover.StalledByStorage: "its disk is probably hung or full (Remora has ruled out locks, semi-sync waits " +
+			"and large transactions)",
 	}[s.Cause]
-	return fmt.Sprintf("primary %s has not committed anything for %s: %s%s", f.PrimaryAddr,
+	return fmt.Sprintf("primary %s has not committed anything for %s; %s%s", f.PrimaryAddr,
 		phrase.Duration(f.Snapshot.TakenAt.Sub(s.Since)), cause, phrase.Colon(s.Error))
 }
 

@@ -31,7 +31,8 @@ var outsideProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			sources := facts.OutsideSources(f)
 			return hits(len(sources) > 0, func() hit {
-				return hitf(f.PrimaryAddr, "primary %s replicates from %s, and a failover would stop that replication",
+				return hitf(f.PrimaryAddr, "primary %s replicates from %s, outside the cluster; a failover would stop "+
+					"that replication",
 					f.PrimaryAddr, topology.JoinAddrs(sources))
 			})
 		},

@@ -10,9 +10,9 @@ import (
 // identityProblems concern servers that answer at the address of another one.
 var identityProblems = []Problem{
 	{
-		Code: "ServerReplaced", Priority: broken, Title: "A different server responds at SUBJECT",
-		Meaning: "A different server now responds at the address of a known instance. Remora does not change or use the " +
-			"new server until it is a replica in this cluster.",
+		Code: "ServerReplaced", Priority: broken, Title: "An unexpected server is responding at SUBJECT",
+		Meaning: "The server at the address of a known instance is not the one that Remora saw there before. Remora " +
+			"does not change or use the new server until it becomes a replica in this cluster.",
 		Remedy: "Make the new server a replica of the primary. To stop monitoring the server instead, run `remora " +
 			"forget`. See docs/how-to/servers.md#a-server-was-replaced.",
 		match: func(f *facts.Facts) []hit {
@@ -21,7 +21,7 @@ var identityProblems = []Problem{
 				if view == nil {
 					return "", false
 				}
-				return fmt.Sprintf("a different server responds at %s: %s", i.Addr, view.Error), true
+				return fmt.Sprintf("%s appears to have been replaced: %s", i.Addr, view.Error), true
 			})
 		},
 	},

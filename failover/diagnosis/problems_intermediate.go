@@ -109,10 +109,11 @@ func intermediate(dead bool, count func(tally) bool) func(*facts.Facts) []hit {
 			if f.Dead(i.Addr) != dead || !dead && !i.Fresh() || !count(t) {
 				continue
 			}
-			words := fmt.Sprintf("intermediate primary %s is up and has %s (%d reachable, %d replicating)",
+			words := fmt.Sprintf("intermediate primary %s is up, but no reachable replica is replicating from "+
+				"it (%s, %d reachable, %d replicating)",
 				i.Addr, phrase.Count(t.all, "replica"), t.valid, t.running)
 			if dead {
-				words = fmt.Sprintf("intermediate primary %s is dead and has %s (%d reachable)",
+				words = fmt.Sprintf("intermediate primary %s is dead, leaving %s without a source (%d reachable)",
 					i.Addr, phrase.Count(t.all, "replica"), t.valid)
 			}
 			words += facts.DowntimeNote(f, i.Addr)

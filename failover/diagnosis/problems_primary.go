@@ -76,7 +76,7 @@ var primaryProblems = []Problem{
 	},
 	{
 		Code: "PrimaryTooManyConnections", Priority: serious,
-		Title: "Primary SUBJECT has too many connections",
+		Title: "Primary SUBJECT has reached its connection limit",
 		Meaning: "The primary is running but has reached a connection limit. A failover would not help, because the same " +
 			"clients would connect to the new primary.",
 		Remedy: "Find the client that is using the most connections, or increase max_connections or " +
@@ -127,8 +127,9 @@ var primaryProblems = []Problem{
 			holder, _ := facts.LostByPrimary(f)
 			return hits(f.Primary.Fresh() && !f.Primary.State.Lost.Empty() && holder == nil, func() hit {
 				lost := f.Primary.State.Lost
-				return hitf(f.PrimaryAddr, "the executed GTID set of primary %s is missing %s: %s. Someone may have run "+
-					"`RESET MASTER`", f.PrimaryAddr, phrase.Count(lost.Count(), "transaction"), facts.ClipSet(lost))
+				return hitf(f.PrimaryAddr, "the executed GTID set on primary %s is missing %s (%s). Someone "+
+					"may have run `RESET MASTER`", f.PrimaryAddr,
+					phrase.Count(lost.Count(), "transaction"), facts.ClipSet(lost))
 			})
 		},
 	},
@@ -140,7 +141,7 @@ var primaryProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
 				n := len(f.ReplicasOf(i.Addr))
-				return fmt.Sprintf("%s is down. It is a member of a %s cluster, and is still the source for %s",
+				return fmt.Sprintf("%s, a member of a %s cluster, is down but is still the source for %s",
 						i.Addr, facts.ManagedBy(i), phrase.Count(n, "replica")),
 					facts.ManagedBy(i) != "" && n > 0 && f.Dead(i.Addr)
 			})
@@ -223,9 +224,8 @@ func unreachable(f *facts.Facts, ring, lagging bool) []hit {
 		if len(observers) > len(f.Snapshot.Observers)/2 {
 			why = "Remora is waiting for the other sidecars to check the primary"
 		}
-		sentence := fmt.Sprintf("%s cannot reach primary %s. The failure is reported by %d of %d sidecars; "+
-			"%s", phrase.List(observers), f.PrimaryAddr,
-			len(observers), len(f.Snapshot.Observers), why)
+		sentence := fmt.Sprintf("%d of %d sidecars (%s) cannot reach primary %s; %s",
+			len(observers), len(f.Snapshot.Observers), phrase.List(observers), f.PrimaryAddr, why)
 		return []hit{hitAt(f.PrimaryAddr, sentence,
 			append(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr)...)...)}
 	}
@@ -255,11 +255,11 @@ func stillReceives(f *facts.Facts) string {
 	return sentence
 }
 
-// ReceiversWords returns a part of a sentence: "b:3306 and c:3306 still receive".
+// ReceiversWords returns a part of a sentence: "b:3306 and c:3306 are still receiving".
 func ReceiversWords(list []*topology.Instance) string {
-	verb := " still receives"
+	verb := " is still receiving"
 	if len(list) > 1 {
-		verb = " still receive"
+		verb = " are still receiving"
 	}
 	return topology.JoinAddrs(facts.Addrs(list)) + verb
 }

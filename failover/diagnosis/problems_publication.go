@@ -27,7 +27,8 @@ var publicationProblems = []Problem{
 				return ""
 			}
 			return fmt.Sprintf("Remora cannot update KV store %s: %s%s", p.Store, p.Error, phrase.When(
-				p.Epoch != expectedEpoch(f), ". The store is at epoch %d, not %d", p.Epoch, expectedEpoch(f)))
+				p.Epoch != expectedEpoch(f), ". The store is at epoch %d, but the current epoch is %d", p.Epoch,
+				expectedEpoch(f)))
 		}),
 	},
 	{
@@ -38,14 +39,15 @@ var publicationProblems = []Problem{
 			if len(p.Drift) == 0 || f.Snapshot.TakenAt.Sub(p.DriftAt) > driftShown {
 				return ""
 			}
-			return fmt.Sprintf("another tool changed KV store %s %s: %s", p.Store, f.Ago(p.DriftAt), phrase.List(p.Drift))
+			return fmt.Sprintf("another tool changed Remora's keys in KV store %s (detected %s): %s", p.Store,
+				f.Ago(p.DriftAt), phrase.List(p.Drift))
 		}),
 	},
 	{
 		Code: "RenderFailed", Priority: broken, Title: "A template failed on SUBJECT",
 		Meaning: "A sidecar could not update a generated file, such as the HAProxy configuration. The previous version " +
 			"of the file remains in use.",
-		Remedy: "Fix the template or the command that is configured for it. `remora status --verbose` shows the " +
+		Remedy: "Fix the template or its configured command. `remora status --verbose` shows the " +
 			"command's output.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit

@@ -21,7 +21,8 @@ var rejoinProblems = []Problem{
 			var found []hit
 			for _, r := range f.Case.Rejoins {
 				if r.Error == "" {
-					found = append(found, hitf(r.Instance, "Remora is rejoining %s: %s (running for %s)%s",
+					found = append(found, hitf(r.Instance, "Remora is rejoining %s; the step %q has been "+
+						"running for %s%s",
 						r.Instance, r.Activity, phrase.Duration(f.Snapshot.TakenAt.Sub(r.Since)), startNote(f, r.Instance)))
 				}
 			}
@@ -67,7 +68,7 @@ var rejoinProblems = []Problem{
 					i.Fresh() && f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
 					continue
 				}
-				found = append(found, hitf(r.Instance, "the rejoin of %s failed %s (step: %s): %s",
+				found = append(found, hitf(r.Instance, "the rejoin of %s failed %s at the step %q: %s",
 					r.Instance, f.Ago(r.Since), r.Activity, r.Error))
 			}
 			return found

@@ -34,15 +34,15 @@ var replicaProblems = []Problem{
 		Remedy:  "Start the replica. If it no longer exists, run `remora forget`.",
 		match: func(f *facts.Facts) []hit {
 			found := withViews(f, each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				return fmt.Sprintf("%s is unreachable from %d of %d sidecars; %s", i.Addr,
+				return fmt.Sprintf("%d of %d sidecars cannot reach %s; %s",
 						len(facts.ObserversOfFailure(f, i)),
-						len(f.Snapshot.Observers), f.LastSeen(i)),
+						len(f.Snapshot.Observers), i.Addr, f.LastSeen(i)),
 					i.Reach == topology.Down && facts.ReplacedView(i) == nil
 			}))
 			for n, h := range found {
 				if last := f.Case.Last; last != nil && last.Intent.Kind == failover.KindFailover && last.Intent.From == h.instance {
-					found[n].remedy = "Start the old primary with `read_only=ON`. Remora then reports any transactions that " +
-						"exist only on the old primary, and does not route clients to it. Run `remora forget` only if the " +
+					found[n].remedy = "Start the old primary with `read_only=ON`. Remora will not route clients to " +
+						"it, and will report any transactions that exist only there. Run `remora forget` only if the " +
 						"server's data is permanently lost."
 				}
 			}
@@ -138,8 +138,8 @@ var replicaProblems = []Problem{
 				if !i.Fresh() || !source.Fresh() || source.Addr == f.PrimaryAddr || src.IO != topology.ThreadConnecting {
 					return "", false
 				}
-				return fmt.Sprintf("replica %s cannot connect to its source %s, although the sidecars can reach the "+
-					"source%s", i.Addr, source.Addr,
+				return fmt.Sprintf("replica %s cannot connect to its source %s, although the sidecars can reach "+
+					"it%s", i.Addr, source.Addr,
 					phrase.Colon(src.IOError)), true
 			})
 		},
@@ -155,7 +155,7 @@ var replicaProblems = []Problem{
 					return "", false
 				}
 				gap := failover.NotKept(f.Primary.State, i.State)
-				return fmt.Sprintf("replica %s is missing %s that primary %s has purged: %s", i.Addr,
+				return fmt.Sprintf("replica %s needs %s that primary %s has purged from its binary logs: %s", i.Addr,
 					phrase.Count(gap.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(gap)), !gap.Empty()
 			})
 		},

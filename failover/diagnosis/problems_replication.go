@@ -53,7 +53,7 @@ var replicationProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
 				src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
-				return fmt.Sprintf("replica %s cannot connect to primary %s, although the sidecars can reach the primary%s",
+				return fmt.Sprintf("replica %s cannot connect to primary %s, although the sidecars can reach it%s",
 						r.Addr, f.PrimaryAddr, phrase.Colon(src.IOError)),
 					f.Primary.Fresh() && r.Fresh() && src.IO == topology.ThreadConnecting
 			})
@@ -146,8 +146,8 @@ var semiSyncProblems = []Problem{
 					return "", false
 				}
 				s := i.State.SemiSync
-				return fmt.Sprintf("replica %s is not applying transactions, because it is also configured as a semi-sync "+
-						"source. Each commit waits for %s, but this server has %s",
+				return fmt.Sprintf("replica %s is not applying transactions, because it is also configured as a "+
+						"semi-sync source. Each commit waits for %s, but this replica has %s of its own",
 						i.Addr, phrase.Count(s.WaitCount, "acknowledgement"),
 						phrase.Count(s.Clients, "semi-sync replica")),
 					s.SourceEnabled && s.SourceActive && s.Waiting > 0 && s.Clients < max(s.WaitCount, 1)
@@ -168,8 +168,8 @@ func notEnoughSemiSync(f *facts.Facts) []hit {
 		return []hit{hitf(f.PrimaryAddr, "%s ready to acknowledge writes on primary %s, but the policy requires %d",
 			phrase.Plural(ready, "semi-sync replica is", "semi-sync replicas are"), f.PrimaryAddr, want)}
 	case f.Policy.Durability != policy.SemiSync && s.SourceEnabled && !s.SourceActive:
-		return []hit{hitf(f.PrimaryAddr, "semi-sync is enabled but inactive on %s: %s connected, and the primary "+
-			"requires %d",
+		return []hit{hitf(f.PrimaryAddr, "semi-sync is enabled but inactive on primary %s, so replication is "+
+			"asynchronous (%s connected; required: %d)",
 			f.PrimaryAddr, phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"), s.WaitCount)}
 	}
 	return nil

@@ -95,7 +95,7 @@ var routingProblems = []Problem{
 	{
 		Code: "SidecarLogInRefused", Priority: serious, Repaired: true, Title: "The {sidecar|sidecars} on SUBJECT " +
 			"{has|have} an incorrect password",
-		Meaning: "A sidecar has an incorrect password in its configuration and cannot run a failover. If this sidecar " +
+		Meaning: "A sidecar cannot run a failover because its configuration has an incorrect password. If it " +
 			"is the leader, it transfers leadership.",
 		Remedy: "Correct the password in the configuration of the affected sidecar, and run `remora config reload`.",
 		match: func(f *facts.Facts) []hit {
@@ -128,8 +128,8 @@ var routingProblems = []Problem{
 			var found []hit
 			for _, name := range f.Snapshot.Observers {
 				if !heardOf(f, name) && len(f.Snapshot.Instances) > 0 {
-					found = append(found, hit{node: name, sentence: fmt.Sprintf("sidecar %s is not reporting; %d of %d sidecars are "+
-						"reporting", name, observing(f), len(f.Snapshot.Observers))})
+					found = append(found, hit{node: name, sentence: fmt.Sprintf("sidecar %s is not reporting "+
+						"(active sidecars: %d of %d)", name, observing(f), len(f.Snapshot.Observers))})
 				}
 			}
 			return append(found, proxies(func(_ *facts.Facts, p topology.Proxy) string {
@@ -165,7 +165,7 @@ var routingProblems = []Problem{
 			case p.Override != nil:
 				return p.Override.String() + ", and the fleet has not recorded this change yet"
 			case p.CutoffMethod != "":
-				return fmt.Sprintf("the proxy on %s is fenced and routes no traffic (method: %s). Remora fenced the proxy "+
+				return fmt.Sprintf("the proxy on %s is not routing any traffic. Remora fenced it (method: %s) "+
 					"because it stopped responding%s",
 					p.Node, p.CutoffMethod, phrase.Colon(p.Error))
 			case p.ProcessEnded:
@@ -175,8 +175,8 @@ var routingProblems = []Problem{
 					"writes; %s",
 					p.Node, phrase.Colon(p.Error), describeProxyWait(f))
 			case p.Hung && f.Snapshot.TakenAt.Sub(p.Seen) > f.Policy.Detection.MaxAge.D() && !p.LeaseExpired:
-				return fmt.Sprintf("the proxy on %s was not responding when its sidecar last reported %s. The proxy may "+
-					"therefore still route writes after the sidecar's lease expires. Stop the proxy, then run `remora node "+
+				return fmt.Sprintf("the proxy on %s was not responding when its sidecar last reported (%s), so it "+
+					"may still route writes after the sidecar's lease expires. Stop the proxy, then run `remora node "+
 					"confirm-fenced %s`. Note that %s", p.Node, f.Ago(p.Seen), p.Node, describeProxyWait(f))
 			case p.Hung:
 				return fmt.Sprintf("the proxy on %s is not responding%s. Remora cannot fence the proxy. %s Configure "+
@@ -185,10 +185,10 @@ var routingProblems = []Problem{
 			case p.Seen.IsZero():
 				return fmt.Sprintf("the sidecar on %s has not reported to the current leader", p.Node)
 			case p.LeaseExpired:
-				return fmt.Sprintf("the sidecar on %s is not reporting; it last reported %s. Its proxy last applied "+
-					"routing epoch %d, and the current epoch is %d", p.Node, f.Ago(p.Seen), p.Epoch, want)
+				return fmt.Sprintf("the sidecar on %s is not reporting (last report %s). Its proxy was then at "+
+					"routing epoch %d; the current epoch is %d", p.Node, f.Ago(p.Seen), p.Epoch, want)
 			}
-			return fmt.Sprintf("the proxy on %s has outdated routing (epoch %d instead of %d); its sidecar last reported %s%s",
+			return fmt.Sprintf("the proxy on %s has outdated routing (epoch %d instead of %d, as reported %s)%s",
 				p.Node, p.Epoch, want, f.Ago(p.Seen), phrase.Colon(p.Error))
 		}),
 	},

@@ -48,7 +48,8 @@ var structureProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			groups := group(loggingReplicas(f), func(st *topology.State) string { return facts.ReleaseSeries(st) })
 			return hits(len(groups) > 1, func() hit {
-				return hitAt(f.PrimaryAddr, "the replicas run different major versions: "+strings.Join(groups, "; "))
+				return hitAt(f.PrimaryAddr, "the replicas run different major versions ("+
+					strings.Join(groups, "; ")+")")
 			})
 		},
 	},
@@ -69,7 +70,7 @@ var structureProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			groups := group(f.Members(), func(st *topology.State) string { return st.GTIDMode })
 			return hits(len(groups) > 1, func() hit {
-				return hitAt(f.PrimaryAddr, "instances have different gtid_mode: "+strings.Join(groups, "; "))
+				return hitAt(f.PrimaryAddr, "gtid_mode differs between instances ("+strings.Join(groups, "; ")+")")
 			})
 		},
 	},
@@ -81,11 +82,11 @@ var structureProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			words := "Remora will not promote it"
 			if !f.UsesGTID {
-				words = "after a failover, you must rebuild this replica by cloning, unless it and the new primary stopped " +
+				words = "you must rebuild it by cloning after a failover, unless it and the new primary stopped " +
 					"at the same position in the old primary's binary log"
 			}
 			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
-				return fmt.Sprintf("replica %s does not use GTID positioning: %s", r.Addr, words),
+				return fmt.Sprintf("replica %s does not use GTID positioning, so %s", r.Addr, words),
 					r.Fresh() && !f.Snapshot.ChannelTo(r, f.PrimaryAddr).GTID
 			})
 		},
@@ -107,7 +108,7 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "ReplicaFiltered", Priority: Advice, Title: "SUBJECT {has|have} replication filters",
-		Meaning: "A replica filters out data that other replicas have. Remora does not route reads to this replica, " +
+		Meaning: "A replica's filters exclude data that other replicas have. Remora does not route reads to it, " +
 			"and promotes it only in a forced failover. If this replica is the only one that received a transaction, " +
 			"either Remora refuses the failover or the transaction is lost.",
 		Remedy: "If the filters are intentional, add a rule with `ignore: true` for the replica to policy.servers, and " +
@@ -285,7 +286,8 @@ func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, a
 		}
 	}
 	if words := promotion.UnknownReplicas(f, acknowledge, acknowledge); words != "" {
-		add(f.PrimaryAddr, "automatic failover is not possible: %s. To fix this: %s", words, promotion.RegisterReplica)
+		add(f.PrimaryAddr, "automatic failover is not possible, because %s. %s", words,
+			phrase.Capitalize(promotion.RegisterReplica))
 	}
 	for _, r := range f.DirectReplicas {
 		if why := repair.WhyNoAcknowledgements(f, r); why != "" {
@@ -311,10 +313,10 @@ func failing(f *facts.Facts) []hit {
 		if t == nil || !repair.IsExhausted(f, step) {
 			continue
 		}
-		words := fmt.Sprintf("the repair \"%s\" was tried %s in %s, but the problem has returned: %s", step,
+		words := fmt.Sprintf("Remora ran the repair \"%s\" %s in %s, but the problem has returned: %s", step,
 			phrase.Count(t.Count, "time"), phrase.Duration(t.Last.Sub(t.First)), step.Reason)
 		if t.Error != "" {
-			words = fmt.Sprintf("%s failed, tried %s in %s: %s", step, phrase.Count(t.Count, "time"),
+			words = fmt.Sprintf("the repair \"%s\" failed after %s in %s: %s", step, phrase.Count(t.Count, "attempt"),
 				phrase.Duration(t.Last.Sub(t.First)), t.Error)
 		}
 		if t.Solution != "" && !step.RetriesForever() {

@@ -14,15 +14,16 @@ import (
 // writerProblems concern instances that accept writes but should not, or the reverse.
 var writerProblems = []Problem{
 	{
-		Code: "TwoWriters", Priority: urgent, Repaired: true, Title: "SUBJECT {is|are} writable in addition to the primary",
+		Code: "TwoWriters", Priority: urgent, Repaired: true,
+		Title:   "SUBJECT {is|are} writable but {is|are} not the primary",
 		Meaning: "An instance other than the primary is writable and has no replication source.",
 		Remedy:  "Remora sets the instance read-only immediately. Find out who made it writable.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, f.PrimaryAddr)
 				if last := f.Case.Last; last != nil && last.Intent.From == i.Addr && last.Intent.Code == "PrimaryCannotCommit" {
-					words += ". The writable server is the old primary, where commits hung before the failover. Setting it " +
-						"read-only may also hang until its disk recovers"
+					words += ". The writable server is the old primary, where commits hung before the failover. " +
+						"Attempts to set it read-only may also hang until its disk recovers"
 				}
 				return words, i.Fresh() && i.State.Writable() && !i.State.IsReplica()
 			})
@@ -44,7 +45,7 @@ var writerProblems = []Problem{
 		Meaning: "The primary is not read-only, but applications cannot write. The cause can be offline_mode, " +
 			"transaction_read_only or a lock. A failover would not help.",
 		Remedy: "If offline_mode or transaction_read_only is enabled on the primary, disable it. If a lock is blocking " +
-			"writes, kill the session that holds the lock. Such locks are often held by a backup.",
+			"writes, kill the session that holds the lock. Backups often hold such locks.",
 		match: func(f *facts.Facts) []hit {
 			why := facts.RefusesWrites(f, f.Primary)
 			return hits(f.Case.Intent == nil && why != "" && f.Primary.State.Writable() &&
@@ -93,7 +94,7 @@ var writerProblems = []Problem{
 					return fmt.Sprintf("replicas would not be able to connect to a new primary, because primary %s rejects "+
 						"the replication account: %s", i.Addr, t.Replication), true
 				}
-				return fmt.Sprintf("if %s became the primary, replicas would not be able to connect to it, because it "+
+				return fmt.Sprintf("replicas would not be able to connect if %s became the primary, because it "+
 					"rejects the replication account: %s", i.Addr, t.Replication), true
 			})
 		},

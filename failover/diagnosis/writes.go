@@ -234,8 +234,8 @@ func makePromotable(f *facts.Facts, no failover.Refusal) facts.Instruction {
 	case no.Rule != "sql_error" || src == nil:
 		return facts.Instruction{}
 	case src.SQLErrno == outOfOrder:
-		return facts.Instruct("If that is not possible, run `%s` on %s. The replica then applies its relay log despite "+
-			"the errant transactions. Enable gtid_strict_mode again afterwards.",
+		return facts.Instruct("If that is not possible, run `%s` on %s. The replica will then apply its relay log "+
+			"despite its errant transactions. Enable gtid_strict_mode again afterwards.",
 			apply, no.Subject).WithSQL(f, apply, no.Subject)
 	}
 	return facts.Instruct("If that is not possible, fix the replication error on %s, and start its SQL thread.",
@@ -276,12 +276,12 @@ func writesUnread(f *facts.Facts) failover.Writes {
 		w.Cause = fmt.Sprintf("Primary %s responds, but Remora cannot query it%s.", f.PrimaryAddr, firstProbeError(f))
 		w.Remedy = stuckPrimaryAction(f)
 	case f.Primary != nil && f.Primary.Reach == topology.Down:
-		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s binary log events from the primary.",
+		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s binary log events from it.",
 			f.PrimaryAddr, ReceiversWords(f.Receivers(f.PrimaryAddr)))
 		w.Remedy = fmt.Sprintf("Check the network between the sidecars and %s.", f.PrimaryAddr)
 	case f.Primary != nil && f.Primary.Reach == topology.Partial:
-		w.Cause = fmt.Sprintf("%s cannot reach primary %s, and the other sidecars have not checked the primary recently.",
-			phrase.List(facts.ObserversOfFailure(f, f.Primary)), f.PrimaryAddr)
+		w.Cause = fmt.Sprintf("Primary %s is unreachable from %s, and the other sidecars have not checked it recently.",
+			f.PrimaryAddr, phrase.List(facts.ObserversOfFailure(f, f.Primary)))
 	}
 	return withMeasuredFailure(f, w)
 }
@@ -328,9 +328,9 @@ func writesThroughProxies(f *facts.Facts) failover.Writes {
 	silent := 0 // a silent sidecar may have left its proxy open
 	inService := proxiesInService(f)
 	if len(inService) == 0 && f.Case.NeedsProxy {
-		return impossible("The cluster has hostgroups, but no ProxySQL is in service.", facts.Instruct(
-			"If the agents are stopped, start one. If the nodes are drained, return one to service. `remora node list` "+
-				"shows the nodes."))
+		return impossible("Clients of this cluster need ProxySQL, but no ProxySQL is in service.", facts.Instruct(
+			"Check the nodes with `remora node list`. If the sidecars on the ProxySQL hosts are stopped, start "+
+				"one. If the nodes are drained, return one to service."))
 	}
 	for _, p := range inService {
 		cause, action := facts.ClosedProxy(f, p)

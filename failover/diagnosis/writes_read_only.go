@@ -40,7 +40,7 @@ func manualOpening(f *facts.Facts) facts.Instruction {
 		return facts.Instruct("Make %s writable with the tool that manages the cluster.", f.PrimaryAddr)
 	case paused && repair.WhyLeftReadOnly(f) == "":
 		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster),
-			"Run `SET GLOBAL read_only=0` on %s, or run COMMAND.", f.PrimaryAddr)
+			"Run `SET GLOBAL read_only=0` on %s, or end the pause with COMMAND.", f.PrimaryAddr)
 	case rules == policy.ReadOnlyNever, rules == policy.ReadOnlyRestarted && facts.SetReadOnlyManually(f) != "":
 		return makeWritable(f, "If nobody made the primary read-only on purpose, run")
 	case f.Downtime(f.PrimaryAddr) != nil:
@@ -62,8 +62,8 @@ func removeObstacle(f *facts.Facts, opens string) facts.Instruction {
 	for _, i := range otherInstances(f) {
 		switch {
 		case i.Reach == topology.Down && i.State != nil && repair.HasMore(f, i) != "":
-			return makeWritable(f, fmt.Sprintf("Start %s. If you cannot start it and you accept the loss of the "+
-				"transactions that only this server has, run", i.Addr))
+			return makeWritable(f, fmt.Sprintf("Start %s. If you cannot, and you accept losing the "+
+				"transactions that exist only on that server, run", i.Addr))
 		case i.Reach == topology.Down:
 		case !i.Fresh():
 			return facts.Instruct("Restore the sidecars' access to %s, or stop that server. %s", i.Addr, opens).Else(
@@ -79,7 +79,7 @@ func removeObstacle(f *facts.Facts, opens string) facts.Instruction {
 	if f.Snapshot.Route.Mode != topology.Open {
 		return facts.Instruction{}
 	}
-	return cmp.Or(facts.Instruction{}.Else(forcedFailoverAdvice(f, "To continue with another server's data")),
+	return cmp.Or(facts.Instruction{}.Else(forcedFailoverAdvice(f, "To promote another server instead")),
 		makeWritable(f, "If the primary has all the transactions that you need, run"))
 }
 
@@ -98,7 +98,7 @@ func openingDespiteOthers(f *facts.Facts) facts.Instruction {
 		}
 	}
 	if f.Primary.State.Lost.Empty() && hasOnlyErrantAhead(f) {
-		return makeWritable(f, "If the primary does not need the transactions that exist only on the replicas, run")
+		return makeWritable(f, "If you do not need the transactions that exist only on the replicas, run")
 	}
 	return facts.Instruction{}
 }

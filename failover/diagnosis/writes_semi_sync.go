@@ -51,7 +51,7 @@ func resumeToRepair(f *facts.Facts) facts.Instruction {
 		return facts.Instruct("Use the tool that manages the cluster to fix the problem.")
 	case facts.RefuseInactive(f) != nil:
 		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster),
-			"Run COMMAND. Remora will then fix the problem.")
+			"Run COMMAND to end the pause. Remora will then fix the problem.")
 	}
 	return facts.Instruction{}
 }

@@ -33,8 +33,8 @@ func WhyCannotFollow(f *Facts, source, replica *topology.Instance) string {
 	case !LacksForever(f, from, st).Empty():
 		return fmt.Sprintf("%s is missing transactions that %s has purged", replica.Addr, source.Addr)
 	case SkipsOwnTransactions(from, st):
-		return fmt.Sprintf("%s has lost transactions that it originally wrote. Replication would skip these "+
-			"transactions, because they carry that server's own server_id", replica.Addr)
+		return fmt.Sprintf("%s has lost transactions that it originally wrote. It cannot get them back through "+
+			"replication, because a replica skips events that have its own server_id", replica.Addr)
 	}
 	return DescribeForgotten(replica)
 }

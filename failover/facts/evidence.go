@@ -48,10 +48,10 @@ func ReplicaEvidence(f *Facts, source topology.Addr) []string {
 		case !r.Fresh():
 			lines = append(lines, fmt.Sprintf("%s: unavailable (%s), %s", r.Addr, r.Reach.Describe(), f.LastSeen(r)))
 		case src.Silence != nil:
-			lines = append(lines, fmt.Sprintf("%s: IO thread running: %s; last event %s ago",
+			lines = append(lines, fmt.Sprintf("%s: Replica_IO_Running=%s, last event %s ago",
 				r.Addr, OrUnknown(src.IO), phrase.Duration(src.Silence.D())))
 		default:
-			lines = append(lines, fmt.Sprintf("%s: IO thread running: %s", r.Addr, OrUnknown(src.IO)))
+			lines = append(lines, fmt.Sprintf("%s: Replica_IO_Running=%s", r.Addr, OrUnknown(src.IO)))
 		}
 	}
 	return lines

@@ -163,9 +163,9 @@ func DescribeUnfinishedClone(f *Facts, a topology.Addr) string {
 	if x == nil {
 		return ""
 	}
-	return fmt.Sprintf("cloning to %s from %s started %s and has not finished, so Remora treats the cloned data as "+
+	return fmt.Sprintf("the clone from %s to %s started %s and has not finished, so Remora treats the cloned data as "+
 		"incomplete",
-		a, x.Donor, f.Ago(x.Since))
+		x.Donor, a, f.Ago(x.Since))
 }
 
 // LeftAlone says that Remora neither moves a replica nor relies on it, because another tool manages

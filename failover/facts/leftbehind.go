@@ -88,10 +88,10 @@ func ServedWords(nodes []string) string {
 // it.
 func CloseProxiesAdvice(nodes []string) string {
 	words := "wait until each proxy uses the new primary or its lease expires. Stop any proxy that is not " +
-		"responding. If a stopped proxy's sidecar is not reporting either, run"
+		"responding. If you stop a proxy whose sidecar is not reporting, also run"
 	if len(nodes) == 1 {
 		words = "wait until the proxy uses the new primary or its lease expires. If the proxy is not responding, stop it. " +
-			"If its sidecar is also not reporting, run"
+			"If you stop it and its sidecar is not reporting, also run"
 	}
 	for n, node := range nodes {
 		words += phrase.When(n > 0, " and") + fmt.Sprintf(" `remora node confirm-fenced %s`", node)

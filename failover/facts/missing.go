@@ -37,7 +37,7 @@ func DescribeMissingData(f *Facts, a topology.Addr) string {
 func DescribeForgotten(i *topology.Instance) string {
 	src := i.State.Source()
 	return phrase.When(src != nil && src.Forgotten,
-		"%s previously applied transactions that are now missing from its GTID set. This means that its GTID history was "+
+		"some transactions that %s applied are no longer in its GTID set. Either its GTID history was "+
 			"reset or its data was deleted", i.Addr)
 }
 

@@ -37,10 +37,12 @@ func RefuseInactive(f *Facts) *failover.Refusal {
 		change = fmt.Sprintf("when the maintenance is finished, run `%s`", resume)
 	case ofFleet:
 		command = "remora failover " + f.Snapshot.Cluster
-		change = fmt.Sprintf("run `remora failover %s`. Alternatively, run `%s`, which also resumes all other clusters",
+		change = fmt.Sprintf("run `remora failover %s` to fail over now. Alternatively, run `%s`, which also resumes "+
+			"all other clusters",
 			f.Snapshot.Cluster, resume)
 	default:
-		change = fmt.Sprintf("run `%s`, or `remora failover %s`", resume, f.Snapshot.Cluster)
+		change = fmt.Sprintf("run `%s` to end the pause, or run `remora failover %s` to fail over now", resume,
+			f.Snapshot.Cluster)
 	}
 	return &failover.Refusal{
 		Rule: "paused", Subject: f.PrimaryAddr, Message: fmt.Sprintf("%s is %s", p.Subject(f.Snapshot.Cluster), p),

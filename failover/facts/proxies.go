@@ -46,8 +46,8 @@ func CompareAccounts(f *Facts, a, model topology.Addr) string {
 		}
 	}
 	return phrase.When(len(refused) > 0,
-		"ProxySQL cannot log in as %s on %s. Possible causes are a missing, locked or expired account, or an "+
-			"authentication plugin that is not loaded", phrase.List(slices.Sorted(maps.Keys(refused))), a)
+		"ProxySQL cannot log in as %s on %s. The account may be missing, locked or expired, or its "+
+			"authentication plugin may not be loaded", phrase.List(slices.Sorted(maps.Keys(refused))), a)
 }
 
 // ClosedProxy returns the reason why a proxy does not send writes to the primary, and what to do.
@@ -64,7 +64,8 @@ func ClosedProxy(f *Facts, p topology.Proxy) (cause string, action Instruction) 
 			"servers.", p.Node), restart()
 	case p.NeverReached:
 		return fmt.Sprintf("ProxySQL on %s is not responding: %s.", p.Node, strings.TrimSuffix(p.Error, ".")),
-			Instruct("If ProxySQL is not running on %s, start it. Otherwise correct proxysql.admin on that node.", p.Node)
+			Instruct("If ProxySQL is not running on %s, start it. Otherwise, correct proxysql.admin in that sidecar's "+
+				"configuration.", p.Node)
 	case p.Hung:
 		return fmt.Sprintf("ProxySQL on %s is not responding.", p.Node), restart()
 	case p.LeaseExpired:
@@ -79,7 +80,7 @@ func ClosedProxy(f *Facts, p topology.Proxy) (cause string, action Instruction) 
 		return fmt.Sprintf("The sidecar on %s has not reported to the current leader.", p.Node), Instruction{}
 	case strings.Contains(p.Error, "Access denied"):
 		return fmt.Sprintf("ProxySQL on %s rejects Remora's login.", p.Node),
-			Instruct("Correct proxysql.user and proxysql.password on %s.", p.Node)
+			Instruct("Correct proxysql.user and proxysql.password in the sidecar configuration on %s.", p.Node)
 	}
 	return fmt.Sprintf("ProxySQL on %s is not routing writes%s.", p.Node,
 		phrase.Colon(strings.TrimSuffix(p.Error, "."))), Instruction{}

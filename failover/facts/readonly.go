@@ -31,7 +31,7 @@ func SetReadOnlyManually(f *Facts) string {
 		return fmt.Sprintf("this server became the primary %s and has not restarted since then, so someone must have "+
 			"set it read-only", f.Ago(routed))
 	case w.Writer == f.PrimaryAddr && w.Open.After(restart):
-		return fmt.Sprintf("this server was writable after it restarted %s, so someone must have set it "+
+		return fmt.Sprintf("this server restarted %s and was writable after that, so someone must have set it "+
 			"read-only", f.Ago(restart))
 	case restart.Before(w.Since.Add(-unwatched)):
 		return fmt.Sprintf("this server restarted %s, long before the current leader was elected. Someone may have set "+

@@ -102,7 +102,7 @@ var ReplicationErrors = map[int]replicationError{
 	1060: {ByHand, "the column already exists", adviseSchema},
 	1091: {ByHand, "the column or key does not exist", adviseSchema},
 	1146: {ByHand, "the table does not exist", adviseSchema},
-	1396: {ByHand, "the account to create already exists, or the account to change does not exist",
+	1396: {ByHand, "an account statement such as CREATE USER or DROP USER failed",
 		"make the account on the replica match the one on the source, then start replication"},
 	1666: {ByHand, "the source uses `binlog_format=ROW`, but the replica uses `binlog_format=STATEMENT`",
 		"set `binlog_format=ROW` on the replica, then start replication"},
@@ -111,8 +111,8 @@ var ReplicationErrors = map[int]replicationError{
 
 	// The GTID sets or binary logs do not match.
 	1236: {AwaitIt, "the source cannot send the next transaction",
-		"the source purged required binary logs, or the two GTID histories differ. The error message shows which. In " +
-			"both cases, rebuild the replica by cloning"},
+		"either the source has purged binary logs that the replica needs, or their GTID histories differ (see the " +
+			"error message). In both cases, rebuild the replica by cloning"},
 	1590: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so " +
 		"rebuild the replica by cloning"},
 	1950: {ByHand, "a GTID is out of order", "someone wrote directly to the replica; see " +
@@ -122,8 +122,8 @@ var ReplicationErrors = map[int]replicationError{
 	1955: {AwaitIt, "the replica's position is not in the source's binary log", "the GTID histories of the source " +
 		"and the replica differ, so rebuild the replica by cloning"},
 	13114: {AwaitIt, "the source cannot send the next transaction",
-		"the source purged required binary logs, or the two GTID histories differ. The error message shows which. In " +
-			"both cases, rebuild the replica by cloning"},
+		"either the source has purged binary logs that the replica needs, or their GTID histories differ (see the " +
+			"error message). In both cases, rebuild the replica by cloning"},
 	13119: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so " +
 		"rebuild the replica by cloning"},
 

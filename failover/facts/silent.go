@@ -35,8 +35,8 @@ func DescribeUnlisted(f *Facts, a topology.Addr) string {
 	if len(nodes) == 0 || slices.Contains(f.Case.Promotable, a) {
 		return ""
 	}
-	return fmt.Sprintf("no sidecar is reporting from %s. ProxySQL there may not have %s in its server list. If that "+
-		"replica is promoted, ProxySQL could keep sending writes to %s", phrase.List(nodes), a, f.PrimaryAddr)
+	return fmt.Sprintf("no sidecar is reporting from %s, and ProxySQL there may not have %s in its server list. "+
+		"If that replica is promoted, ProxySQL could keep sending writes to %s", phrase.List(nodes), a, f.PrimaryAddr)
 }
 
 // ConfirmFencedCommand returns the command with which an operator confirms that all proxies that

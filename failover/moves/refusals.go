@@ -60,8 +60,8 @@ func refuseReplica(f *facts.Facts, m failover.Move) *failover.Refusal {
 	case i == f.Primary:
 		return refuse("target", a, "to change the primary, run `remora switchover`", "%s is the primary", a)
 	case i == f.CoPrimary || i.State.MultiSource():
-		return refuse("channels", a, "change it by hand", "%s either replicates from several sources or is a source of "+
-			"the primary", a)
+		return refuse("channels", a, "reconfigure its replication manually", "%s is a multi-source replica, or the "+
+			"primary replicates from it", a)
 	case i.State.Writable():
 		return refuse("writable", a, "make it read-only first", "%s accepts writes", a)
 	case src == nil && !isDetached && (m.Action != failover.MoveDetach || !f.IsMoving(a)):
@@ -147,11 +147,11 @@ func refuseIntermediate(f *facts.Facts, to *topology.Instance) *failover.Refusal
 // refuseData says which transactions or rows prevent that an instance gets a new source.
 func refuseData(f *facts.Facts, i, to *topology.Instance) *failover.Refusal {
 	rejoin := func(a topology.Addr) string {
-		return fmt.Sprintf("see `remora rejoin %s %s --dry-run`", f.Snapshot.Cluster, a.ShellWord())
+		return fmt.Sprintf("run `remora rejoin %s %s --dry-run` to see your options", f.Snapshot.Cluster, a.ShellWord())
 	}
 	for _, x := range []*topology.Instance{i, to} {
 		if errant := f.Errant(x); !errant.Empty() {
-			return refuse("errant", x.Addr, rejoin(x.Addr), "%s has transactions that the primary does not have: %s", x.Addr,
+			return refuse("errant", x.Addr, rejoin(x.Addr), "%s has errant transactions: %s", x.Addr,
 				facts.ClipSet(errant))
 		}
 	}
@@ -195,8 +195,8 @@ func refuseDetach(f *facts.Facts, i *topology.Instance) *failover.Refusal {
 		return o != f.Primary && o.Fresh() && o.State.IsReplica() && facts.CanAcknowledge(o.State) && !facts.Delayed(o.State)
 	})
 	if f.Policy.Durability == policy.SemiSync && slices.Contains(usable, i) && len(usable) == f.WaitCount(f.Primary)+1 {
-		return refuse("acknowledgements", i.Addr, remedy, "if %s were detached, Remora would refuse a failover, "+
-			"because too few replicas would be left to acknowledge commits on the new primary", i.Addr)
+		return refuse("acknowledgements", i.Addr, remedy, "detaching %s would block automatic failover, "+
+			"because a new primary would have too few semi-sync replicas", i.Addr)
 	}
 	return nil
 }

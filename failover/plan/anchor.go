@@ -73,7 +73,7 @@ const joinWait = policy.Duration(2e9)
 // WrongSourceReason completes a finding with the reason why Remora does not move a replica.
 func WrongSourceReason(f *facts.Facts, i *topology.Instance) string {
 	if f.Primary.Fresh() && facts.RefusesRows(f.Primary.State, i.State) {
-		return fmt.Sprintf(". Remora cannot repoint the replica, because the replica uses `binlog_format=STATEMENT` "+
+		return fmt.Sprintf(". Remora cannot repoint the replica, because it uses `binlog_format=STATEMENT` "+
 			"and cannot apply row events from primary %s. Set `binlog_format=ROW` on the replica", f.PrimaryAddr)
 	}
 	if f.UsesGTID {

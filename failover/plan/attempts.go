@@ -71,6 +71,6 @@ func DescribeFailure(f *facts.Facts, stage failover.Stage) string {
 	if last == nil {
 		return ""
 	}
-	return fmt.Sprintf("; %s has failed for %s: %s", last.Step, phrase.Duration(f.Snapshot.TakenAt.Sub(last.First)),
-		last.Error)
+	return fmt.Sprintf("; the step \"%s\" has been failing for %s: %s", last.Step,
+		phrase.Duration(f.Snapshot.TakenAt.Sub(last.First)), last.Error)
 }

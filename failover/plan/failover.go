@@ -35,14 +35,14 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 		return true
 	case p.Snapshot.Instance(p.In.From).Fresh() && settled:
 		p.stages = nil // without a new primary, the old one is not fenced
-		p.rollBack(fmt.Sprintf("neither %s nor any other replica can be promoted, and %s is responding again", p.In.To,
-			p.In.From))
+		p.rollBack(fmt.Sprintf("the old primary %s is responding again, and neither %s nor any other replica can be "+
+			"promoted", p.In.From, p.In.To))
 	case p.Policy.Durability == policy.SemiSync && settled && (!ch.Missing.Empty() || ch.Unread != ""):
 		p.add(awaitLost(p, ch))
 	case settled && len(ch.Refusals) > 0:
 		awaitCandidate(p, ch.Refusals[0].String())
 	default:
-		awaitCandidate(p, fmt.Sprintf("%s is unavailable (%s), so Remora cannot tell whether that server was promoted",
+		awaitCandidate(p, fmt.Sprintf("%s is unavailable (%s), so Remora cannot tell whether it was already promoted",
 			p.In.To, p.Reach(p.In.To).Describe()))
 	}
 	return false
@@ -342,8 +342,8 @@ func (p *Planner) endConfirmations() {
 			phrase.List(nodes), p.In.From, p.Case.LeaseTime)}
 	switch since := p.Case.FirstSeen.Detached; {
 	case facts.DescribeUnlisted(p.Facts, p.target) != "":
-		wait.OnlyWaits, wait.Reason = true, fmt.Sprintf("%s; stop ProxySQL there, then run `%s`",
-			facts.DescribeUnlisted(p.Facts, p.target), facts.ConfirmFencedCommand(p.Facts))
+		wait.OnlyWaits, wait.Reason = true, fmt.Sprintf("%s. Stop ProxySQL on %s, then run `%s`",
+			facts.DescribeUnlisted(p.Facts, p.target), phrase.List(nodes), facts.ConfirmFencedCommand(p.Facts))
 	case p.Snapshot.State(p.target).IsReplica() || p.planned(failover.Repoint, p.target):
 		if p.Snapshot.State(p.target).Writable() {
 			p.add(failover.Step{Act: failover.SetReadOnly, Target: p.target,

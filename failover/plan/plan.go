@@ -129,7 +129,8 @@ func (p *Planner) promote() {
 	}
 	why := fmt.Sprintf("%s takes over from %s", p.target, p.In.From)
 	if missing := p.missing(); p.takeOver && len(missing) > 0 && !p.planned(failover.CloseProxies, "") {
-		why += fmt.Sprintf("; Remora has no confirmation that ProxySQL on %s stopped sending writes. This is safe: %s "+
+		why += fmt.Sprintf(". ProxySQL on %s has not confirmed that it stopped sending writes. The promotion is "+
+			"still safe, because %s "+
 			"has too few semi-sync replicas left to commit transactions", phrase.List(missing), p.In.From)
 	}
 	if len(p.Snapshot.Proxies) == 0 && p.Policy.Durability == policy.SemiSync && !p.Primary.Fresh() && mayCommit(p) != "" {

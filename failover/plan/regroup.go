@@ -140,8 +140,8 @@ func gatherFollowers(p *Planner) {
 		Reason: fmt.Sprintf("enough replicas now replicate from %s, so writes to %s can be paused", p.In.To, p.In.From)}
 	if len(unmoved) > 0 && regroupOver(p) {
 		hold.Reason = fmt.Sprintf(
-			"%s could not be repointed to %s in time and will be repointed during the promotion. Remora is now pausing writes "+
-				"to %s",
+			"%s could not be repointed to %s in time. Remora is pausing writes to %s anyway, and will try again "+
+				"during the promotion",
 			topology.JoinAddrs(unmoved), p.In.To, p.In.From)
 		unmoved = nil
 	}
@@ -201,9 +201,8 @@ func levelReplicas(p *Planner, r, to *topology.Instance) []failover.Step {
 	}
 	return []failover.Step{{
 		Act: failover.CatchUp, Target: behind, Until: all, Wait: policy.Duration(time.Second), Optional: true,
-		Reason: fmt.Sprintf("%s and %s must apply all transactions that %s has received. Only then can that replica be "+
-			"repointed",
-			to.Addr, r.Addr, r.Addr),
+		Reason: fmt.Sprintf("before %s can be repointed, both it and %s must apply all transactions that it has "+
+			"received", r.Addr, to.Addr),
 	}}
 }
 

@@ -31,8 +31,8 @@ func giveUp(p *Planner) string {
 	}
 	switch silent := silentSidecars(p); {
 	case len(silent) > 0 && p.fromOpen() && !p.In.Forced:
-		return fmt.Sprintf("Remora cannot pause writes in ProxySQL on %s, because the sidecar lease has expired there. "+
-			"These writes would fail when %s becomes read-only", phrase.List(silent), p.In.From)
+		return fmt.Sprintf("Remora cannot pause writes in ProxySQL on %s, because its sidecar's lease has expired. "+
+			"Writes through that ProxySQL would fail once %s is read-only", phrase.List(silent), p.In.From)
 	case to == nil:
 		return fmt.Sprintf("%s is not part of the cluster", p.In.To)
 	case to.Reach == topology.Down:

@@ -63,8 +63,8 @@ var (
 // ValidateTag returns an error if the name or the value of a tag is invalid.
 func ValidateTag(name, value string) error {
 	if !tagName.MatchString(name) {
-		return fmt.Errorf("invalid tag name %.70q; start with a letter or digit, and use at most 63 characters. "+
-			"Allowed characters are letters, digits and _ . / : -", name)
+		return fmt.Errorf("invalid tag name %.70q; a name must start with a letter or digit, and can have up to 63 "+
+			"characters (letters, digits and _ . / : -)", name)
 	}
 	if !propText.MatchString(value) {
 		return fmt.Errorf("invalid value %.70q; use up to 128 printable characters and no commas", value)

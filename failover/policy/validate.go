@@ -113,7 +113,7 @@ func (s *ServerRule) validate(at string, bad func(key string, value any, allowed
 	}
 	oneOf(bad, at+"promotion", s.Promotion, "", Must, Prefer, Neutral, PreferNot, MustNot)
 	if s.Weight < 0 {
-		bad(at+"weight", s.Weight, "at least 1; you can also omit this setting")
+		bad(at+"weight", s.Weight, "at least 1 (or omit the setting)")
 	}
 }
 

@@ -234,7 +234,7 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 	if len(v.unapplied) > 0 {
 		ch.Unread = v.unapplied[0]
 		refuse(fmt.Sprintf("acknowledged transactions may be lost: without GTID positioning, Remora cannot tell which "+
-			"transactions reached %s until each relay log has been applied", topology.JoinAddrs(v.unapplied)),
+			"transactions reached %s until the relay log has been applied there", topology.JoinAddrs(v.unapplied)),
 			"wait for the relay log to be applied, and start the SQL thread if it is stopped")
 	}
 	if len(v.restarted) > 0 {
@@ -347,9 +347,9 @@ func (ch *Choice) awaitMore() {
 		ch.Wait = true
 		ch.Refusals = append(ch.Refusals, failover.Refusal{
 			Rule: "known_loss", Subject: i.Addr, Overridable: true,
-			Message: fmt.Sprintf("%s has just started and is missing %s that %s had when last seen %s. Remora is waiting "+
-				"for %s to come back (%s left). Missing transactions: %s",
-				ch.Best.Addr(), rest.Amount(), i.Addr, ch.Ago(i.ReadAt), i.Addr, phrase.Duration(left), rest),
+			Message: fmt.Sprintf("%s has just started and is missing %s that %s (last seen %s) has: %s. Remora "+
+				"will wait up to %s more for %s to come back",
+				ch.Best.Addr(), rest.Amount(), i.Addr, ch.Ago(i.ReadAt), rest, phrase.Duration(left), i.Addr),
 			Remedy: fmt.Sprintf("start %s, or wait", i.Addr),
 		})
 	}

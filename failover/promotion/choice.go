@@ -110,7 +110,7 @@ func (ch *Choice) refuseDivergent(sources []*Candidate) {
 				ch.Refusals = append(ch.Refusals, failover.Refusal{
 					Rule: "divergent", Subject: a.Addr(), Overridable: true, Message: divergence(a, b),
 					Remedy: "run `remora failover`, and choose the new primary with --to. Transactions that exist only on " +
-						"the other server will be lost",
+						"the server that you do not choose will be lost",
 				})
 			}
 		}
@@ -146,9 +146,9 @@ func (ch *Choice) refuseNobody() {
 			Remedy: "choose one of the primary's replicas"})
 		return
 	}
-	change := "start a replica, or make sure that the sidecars can connect to a replica"
+	change := "start a replica, or make sure that the sidecars can connect to one"
 	if len(ch.All) > 0 {
-		change = "fix the problems listed for one of the instances"
+		change = "fix the listed problems on at least one instance"
 	}
 	if ch.Wait {
 		change += "; Remora will check again while the replicas catch up"

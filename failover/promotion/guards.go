@@ -71,7 +71,7 @@ func antiFlap(f *facts.Facts) *failover.Refusal {
 	}
 	return &failover.Refusal{
 		Rule: "anti_flap", Subject: f.PrimaryAddr, Overridable: true,
-		Message: fmt.Sprintf("failover %s ended %s, so automatic failover is blocked until %s. The anti_flap period is %s",
+		Message: fmt.Sprintf("failover %s ended %s, so automatic failover is blocked until %s (anti_flap is %s)",
 			last.Intent.ID, f.Ago(ended), until.UTC().Format("15:04:05 UTC"), f.Policy.AntiFlap),
 		Remedy: fmt.Sprintf("run `remora ack %s` to allow a failover now", f.Snapshot.Cluster),
 	}

@@ -53,8 +53,8 @@ func LostTransactions(c *failover.Case) []failover.LostPart {
 			"transaction"), i.Addr, f.Ago(i.ReadAt), c.Intent.To, facts.ClipSet(rest))
 		part := failover.LostPart{Message: sentence, IsEstimate: i.Addr == c.Intent.From}
 		if i.Addr == c.Intent.From && f.Policy.Durability == policy.SemiSync && !c.Intent.Forced {
-			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged any transaction in this "+
-				"set", true
+			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged any of these "+
+				"transactions", true
 		}
 		lost = append(lost, part)
 	}
@@ -103,8 +103,8 @@ func discardedTransactions(f *facts.Facts, to *topology.Instance) []failover.Los
 		if rest := facts.KeepOrigin(i.State.Lost,
 			from).SubtractCertain(to.State.Executed.Union(from.Executed)); !rest.Empty() {
 			lost = append(lost, failover.LostPart{Message: fmt.Sprintf(
-				"%s that %s received and later lost, and that the new primary %s does not have: %s",
-				phrase.Count(rest.Count(), "transaction"), i.Addr, to.Addr, facts.ClipSet(rest))})
+				"the new primary %s is missing %s that %s received and later lost: %s",
+				to.Addr, phrase.Count(rest.Count(), "transaction"), i.Addr, facts.ClipSet(rest))})
 		}
 	}
 	return lost
@@ -202,13 +202,13 @@ func (ch *Choice) ExpectedLoss() []string {
 	}
 	st := ch.Primary.State
 	if rest := ch.final().Missing(ch.Position(st, st.Executed)); !rest.Empty() {
-		loss = append(loss, fmt.Sprintf("%s executed on primary %s (last seen %s) that %s has not received: %s",
-			rest.Amount(), ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt), ch.Best.Addr(), rest))
+		loss = append(loss, fmt.Sprintf("%s has not received %s that primary %s (last seen %s) executed: %s",
+			ch.Best.Addr(), rest.Amount(), ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt), rest))
 	}
 	switch {
 	case ch.Primary.Fresh():
 		loss = append(loss,
-			fmt.Sprintf("writes committed on primary %s before all proxies are fenced, unless %s receives them",
+			fmt.Sprintf("primary %s may commit more writes until all proxies are fenced, and %s may not receive them",
 				ch.PrimaryAddr, ch.Best.Addr()))
 	default:
 		loss = append(loss, fmt.Sprintf("primary %s may have committed more writes since Remora last read its status %s "+

@@ -27,8 +27,8 @@ func incomparable(s *selection, x *Candidate) string {
 		return fmt.Sprintf("%s replicates from %s instead of primary %s, so its position cannot be compared without GTID",
 			x.Addr(), s.Snapshot.SourceOf(x.Addr()), s.PrimaryAddr)
 	case !facts.SameSource(s.Facts, src, s.PrimaryAddr):
-		return fmt.Sprintf("%s last replicated from server ID %s, but primary %s has ID %s, so the positions cannot be "+
-			"compared without GTID", x.Addr(), src.SourceID, s.PrimaryAddr, s.Primary.State.ID())
+		return fmt.Sprintf("%s last replicated from server ID %s, but primary %s has server ID %s. Without GTID, "+
+			"the positions cannot be compared", x.Addr(), src.SourceID, s.PrimaryAddr, s.Primary.State.ID())
 	case src.ReceivedPosition().Compare(src.ReceivedPosition()) != gtid.Equal:
 		return fmt.Sprintf("%s does not use GTID and does not report its position in the binary log of %s", x.Addr(),
 			s.PrimaryAddr)

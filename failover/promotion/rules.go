@@ -137,7 +137,7 @@ var PromotionChecks = []PromotionCheck{
 		return fmt.Sprintf("%s has all data from %s, or can still receive the missing data", x.Addr(), s.PrimaryAddr)
 	}},
 	{"no errant transactions", func(s *selection, x *Candidate) string {
-		return fmt.Sprintf("%s has no errant transactions compared with primary %s", x.Addr(), s.PrimaryAddr)
+		return fmt.Sprintf("%s has no errant transactions relative to primary %s", x.Addr(), s.PrimaryAddr)
 	}},
 	{"promotion rule", func(_ *selection, x *Candidate) string {
 		return fmt.Sprintf("%s has promotion rule %s", x.Addr(), x.rule.Promotion)

@@ -4,7 +4,7 @@ package promotion
 var otherRules = []Rule{
 	{
 		Name: "adopt", Title: "Remora cannot tell which server is the primary",
-		Meaning: "Remora cannot tell yet which instance is the primary.",
+		Meaning: "Remora cannot yet tell which instance is the primary.",
 		Remedy:  "make exactly one instance writable, and make all others replicate from it",
 	},
 	{
@@ -68,7 +68,7 @@ var otherRules = []Rule{
 	{
 		Name: "no_candidate", Title: "No server can be promoted",
 		Meaning: "No instance can be promoted. Remora lists the reasons for each instance.",
-		Remedy:  "fix the problems listed for one of the instances",
+		Remedy:  "fix the listed problems on at least one instance",
 	},
 	{
 		Name: "observed", Title: "Another tool manages this cluster",
@@ -105,10 +105,9 @@ var otherRules = []Rule{
 		Remedy:  "send the request with a new ID",
 	},
 	{
-		Name: "replaced", Title: "A different server responds at SUBJECT",
+		Name: "replaced", Title: "The server at SUBJECT has been replaced",
 		Meaning: "The server at the instance's address is not the one that Remora saw there before.",
-		Remedy: "if the new server is meant to replace the instance, configure the new server as a replica of the " +
-			"primary",
+		Remedy:  "if the replacement was intentional, configure the new server as a replica of the primary",
 	},
 	{
 		Name: "replicas", Title: "Other servers replicate from SUBJECT",
@@ -118,7 +117,7 @@ var otherRules = []Rule{
 	{
 		Name: "reported_only", Title: "This finding does not trigger a failover",
 		Command: "remora failover CLUSTER",
-		Meaning: "Remora reports this finding, but the finding does not start a failover.",
+		Meaning: "Remora reports this finding, but does not fail over because of it.",
 		Remedy:  "run `remora failover CLUSTER` if a failover is necessary",
 	},
 	{
@@ -148,7 +147,7 @@ var otherRules = []Rule{
 		Remedy:  "make exactly one instance writable, and make all others replicate from it",
 	},
 	{
-		Name: "sources", Overridable: true, Title: "The primary replicates from outside the cluster",
+		Name: "sources", Overridable: true, Title: "The primary replicates from an external source",
 		Meaning: "The primary replicates from a server outside the cluster. A switchover would stop that replication.",
 		Remedy: "remove that replication channel first. Alternatively, use --force, and then set up the channel on the " +
 			"new primary",
@@ -178,6 +177,6 @@ var otherRules = []Rule{
 	{
 		Name: "privileged_session", Overridable: true, Title: "A client of the primary can bypass read_only",
 		Meaning: "A client has an active session on the primary, and its account can write even when read_only is on.",
-		Remedy:  "stop the tool, or revoke SUPER and READ_ONLY ADMIN from its account",
+		Remedy:  "stop that client, or revoke SUPER and READ_ONLY ADMIN from its account",
 	},
 }

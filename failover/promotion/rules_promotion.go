@@ -13,7 +13,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "member", Title: "SUBJECT belongs to Group Replication or Galera",
+			Name: "member", Title: "SUBJECT is a Group Replication or Galera member",
 			Meaning: "Group Replication or Galera manages the server and elects its own primary.",
 			Remedy:  "change the primary with the Group Replication or Galera tools",
 		},
@@ -143,9 +143,9 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "clone", Title: "Cloning to SUBJECT has not finished",
+			Name: "clone", Title: "The clone to SUBJECT has not finished",
 			Command: "remora rejoin CLUSTER INSTANCE --clone",
-			Meaning: "Cloning to the instance did not finish, so its data is incomplete.",
+			Meaning: "A clone to this instance did not finish, so its data is incomplete.",
 			Remedy:  "run `remora rejoin CLUSTER INSTANCE --clone`",
 		},
 		Check: "complete data", find: cloneUnfinished,
@@ -251,8 +251,8 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "unlisted", Title: "A sidecar is not reporting and may not know about SUBJECT",
-			Meaning: "A sidecar is not reporting, and its last route may not list this instance. The proxy of that " +
-				"sidecar would not notice the promotion, and could keep sending writes to the old primary.",
+			Meaning: "A sidecar is not reporting, and its last route may not list this instance. That sidecar's " +
+				"ProxySQL would not notice the promotion, and could keep sending writes to the old primary.",
 			Remedy: "start that sidecar. If you cannot, stop its ProxySQL and run `remora node confirm-fenced NODE`",
 		},
 		Check: "promotion rule", find: unlisted,
@@ -303,15 +303,16 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "promotion", Overridable: true, Title: "The promotion of SUBJECT failed",
-			Meaning: "Promoting this instance failed during the current recovery, so Remora tries another candidate.",
-			Remedy:  "fix the cause shown in the error",
+			Meaning: "This instance could not be promoted during the current recovery, so Remora tries another " +
+				"candidate.",
+			Remedy: "fix the cause shown in the error",
 		},
 		Check: "writes", phase: usability, find: promotionFailed,
 	},
 	{
 		Rule: Rule{
 			Name: "replication_account", Overridable: true, Title: "The replication user cannot log in to SUBJECT",
-			Meaning: "The server rejects the replication account, so replicas would not be able to connect to the server.",
+			Meaning: "The server rejects the replication account, so replicas would not be able to connect to it.",
 			Remedy: "if the credentials on the sidecars are wrong, correct mysql.replication_user and " +
 				"mysql.replication_password. Otherwise, fix the account on the server",
 		},

@@ -70,8 +70,7 @@ func DescribeBinlogFilters(f *facts.Facts, i *topology.Instance) string {
 	}
 	own := i.State.BinlogFilters
 	same := f.Primary != nil && f.Primary.State != nil && f.Primary.State.BinlogFilters == own // it never received them
-	return phrase.When(own != "" && !same, "replicas of %s would be missing data, because that server has binary log "+
-		"filters: %s",
+	return phrase.When(own != "" && !same, "%s has binary log filters (%s), so its replicas would be missing data",
 		i.Addr, own)
 }
 
@@ -92,8 +91,8 @@ func Crosses(from, to string) bool { return from != "" && to != "" && from != to
 
 func tooNew(s *selection, x *Candidate) string {
 	below, of := s.countLost(x, func(o *Candidate) bool { return facts.TooOld(s.Facts, o.St, x.St) })
-	return phrase.When(2*below > of, "%s runs %s, which is newer than the version on most replicas. %d of %d "+
-		"replicas would not be able to replicate from this server", x.Addr(), x.St.Version, below, of)
+	return phrase.When(2*below > of, "%s runs version %s, and %d of %d replicas run an older version that cannot "+
+		"replicate from it", x.Addr(), x.St.Version, below, of)
 }
 
 func logsRows(s *selection, x *Candidate) string {

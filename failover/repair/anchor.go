@@ -41,8 +41,8 @@ func JoinAtAnchor(f *facts.Facts, i *topology.Instance) (step failover.Step, why
 	switch {
 	case src == nil && i.Addr != other || src != nil && f.Snapshot.SourceOf(i.Addr) != other:
 		return failover.Step{}, fmt.Sprintf(
-			"the replica does not use GTID and is not at position %s in the binary log of %s, so it cannot be repointed "+
-				"to primary %s",
+			"the replica does not use GTID and is not at position %s in the binary log of %s, so the matching "+
+				"position on primary %s is unknown",
 			stands, other, f.PrimaryAddr)
 	case src != nil && src.AppliedTo != stands:
 		return failover.Step{}, facts.DescribeMissedAnchor(other, src.AppliedTo, stands)

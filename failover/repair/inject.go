@@ -28,8 +28,8 @@ func injectExtra(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	}
 	return failover.Step{
 		Act: failover.Inject, Target: f.PrimaryAddr, Until: extra,
-		Reason: fmt.Sprintf("replica %s has %s that primary %s did not write, and %s (GTIDs: %s)", i.Addr,
-			phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, why, facts.ClipSet(extra)),
+		Reason: fmt.Sprintf("replica %s has %s (%s) that primary %s did not write, and %s", i.Addr,
+			phrase.Count(extra.Count(), "transaction"), facts.ClipSet(extra), f.PrimaryAddr, why),
 	}, !extra.Empty()
 }
 

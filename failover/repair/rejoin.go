@@ -37,7 +37,7 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 		why = "it did not flush every commit to disk while it was the primary, so its data may no longer match its " +
 			"GTID position (see sync_binlog)"
 	case hasUnexplainedRows(f, i):
-		why = "it was the primary, and its data conflicts with new transactions although it has no errant GTIDs"
+		why = "it is a former primary whose data conflicts with new transactions, even though it has no errant GTIDs"
 	default:
 		return nil
 	}
@@ -152,8 +152,8 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 	case r.Clone:
 		if why := whyClone(f, i); why == "" {
 			return refuse("contained", "rejoin it without --clone",
-				"%s does not need to be cloned: it has data and can replicate, and primary %s has all of the instance's "+
-					"transactions",
+				"%s does not need to be cloned: it has data, can replicate, and has no transactions that are "+
+					"missing from primary %s",
 				i.Addr, f.PrimaryAddr)
 		}
 		if why := whyNoClone(f, i); why != "" {
@@ -266,9 +266,9 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 		return no("primary", "wait until the primary is reachable",
 			"Remora cannot compare the instance with primary %s, which is unavailable (%s)", f.PrimaryAddr, primaryReach(f).Describe())
 	case !i.Fresh() && facts.ReplacedView(i) != nil:
-		return no("replaced", "if the new server is meant to replace the instance, configure the new server as a "+
+		return no("replaced", "if you replaced the server on purpose, configure the new one as a "+
 			"replica of the primary",
-			"a different server responds at %s: %s", i.Addr, facts.ReplacedView(i).Error)
+			"the identity of the server at %s has changed: %s", i.Addr, facts.ReplacedView(i).Error)
 	case !i.Fresh():
 		return no("stale", "start the instance, and wait until it is reachable", "%s is unavailable (%s)", i.Addr,
 			i.Reach.Describe())
@@ -298,7 +298,8 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 	}
 	isAlive := func(x *topology.Instance) bool { return x.Reach != topology.Down } // a dead one cannot be repointed
 	if list := xslices.Filter(f.ReplicasOf(i.Addr), isAlive); (r.Discard || r.Clone) && len(list) > 0 {
-		return no("replicas", "first repoint each listed replica to the primary", "%s is still the source of %s", i.Addr,
+		return no("replicas", "first repoint the instance's replicas to the primary",
+			"%s is still the replication source of %s", i.Addr,
 			topology.JoinAddrs(facts.Addrs(list)))
 	}
 	return nil

@@ -217,8 +217,8 @@ func sourceFor(f *facts.Facts, i *topology.Instance) (source topology.Addr, why 
 	case f.Dead(source) && f.Policy.Failover == policy.Automatic && f.Downtime(source) == nil && f.Policy.Repair.Orphans:
 		return newSourceFor(f, i, known), fmt.Sprintf("%s replicates from %s, which is dead", i.Addr, source)
 	case couldReleaseCommits(f, i):
-		return f.PrimaryAddr, fmt.Sprintf("commits on primary %s are waiting for an acknowledgement, which %s can send",
-			f.PrimaryAddr, i.Addr)
+		return f.PrimaryAddr, fmt.Sprintf("commits on primary %s are waiting for a semi-sync acknowledgement, "+
+			"which %s can send once it replicates directly from the primary", f.PrimaryAddr, i.Addr)
 	}
 	return "", ""
 }
@@ -319,6 +319,7 @@ func moveChannel(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	isOrphan := f.Dead(old.Addr) && f.Policy.Repair.Orphans && f.Downtime(old.Addr) == nil
 	return failover.Step{
 		Act: failover.Repoint, Target: i.Addr, Source: f.PrimaryAddr, Replaces: inside[0].Addr,
-		Reason: fmt.Sprintf("one channel on %s replicates from %s, but %s is the primary", i.Addr, old.Addr, f.PrimaryAddr),
+		Reason: fmt.Sprintf("a replication channel on %s still points to %s, but %s is the primary", i.Addr, old.Addr,
+			f.PrimaryAddr),
 	}, isOrphan || f.Policy.Repair.WrongSource && wrongSource(f, i, old) != ""
 }

@@ -89,7 +89,7 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 	case f.Downtime(i.Addr) != nil:
 		return promotion.DescribeDowntime(f, i.Addr)
 	case f.Manual(i.Addr).IsHold():
-		return "an operator used Remora to stop replication"
+		return "an operator stopped it with a Remora command"
 	case i.State.MultiSource():
 		return "the replica has several sources, and Remora does not reconfigure multi-source replicas"
 	case NeedsRepairByHand(f, i, stops):
@@ -97,7 +97,7 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 	case facts.StoppedManually(src) && (stoppedByRecovery(f, i) || f.Manual(i.Addr).Action == failover.MoveStart):
 		return whyNotFollow(f, i, source)
 	case facts.StoppedManually(src) && f.Policy.Repair.Stopped != policy.StoppedStart:
-		return "replication was stopped manually, and `repair.stopped` is set to `leave`"
+		return "it was stopped manually, and `repair.stopped` is set to `leave`"
 	case facts.StoppedManually(src) && stoppedFor(f, i) < f.Policy.Repair.Grace.D():
 		return describeGrace(f)
 	case len(stops) > 0 && !f.Policy.Repair.BrokenReplication:
@@ -205,8 +205,8 @@ func openPrimary(f *facts.Facts) (failover.Step, bool) {
 	step := failover.Step{
 		Act: failover.SetWritable, Target: f.PrimaryAddr,
 		Reason: fmt.Sprintf(
-			"primary %s is read-only, although the route of epoch %d sends writes to it. No other instance is writable, "+
-				"and no replica is ahead of the primary",
+			"primary %s is read-only, although the current route (epoch %d) sends writes to it. "+
+				"No other instance is writable, and no replica is ahead of the primary",
 			f.PrimaryAddr, f.Snapshot.Route.Epoch),
 	}
 	if f.Policy.Durability == policy.SemiSync {
@@ -263,7 +263,7 @@ func whyOthersKeepItReadOnly(f *facts.Facts) string {
 			// It cannot be read now. Its last reading may still show more transactions than the primary
 			// has.
 		case !i.Fresh():
-			return fmt.Sprintf("%s might be writable and cannot be checked, because %s", i.Addr, i.Reach.Describe())
+			return fmt.Sprintf("%s is unavailable (%s) and might be writable", i.Addr, i.Reach.Describe())
 		case i.State.Writable():
 			return fmt.Sprintf("%s accepts writes", i.Addr)
 		}

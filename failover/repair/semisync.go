@@ -39,7 +39,7 @@ func StalledCommits(f *facts.Facts) string {
 	if !s.SourceEnabled || !s.SourceActive || s.Stalled.D() < StalledFor {
 		return ""
 	}
-	words := fmt.Sprintf("no commit has completed on primary %s for %s: %s for %s, although %s connected",
+	words := fmt.Sprintf("commits on primary %s have been stalled for %s: %s for %s, although %s connected",
 		f.PrimaryAddr, phrase.Duration(s.Stalled.D()),
 		phrase.Plural(s.Waiting, "session is waiting", "sessions are waiting"), phrase.Count(s.WaitCount, "acknowledgement"),
 		phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"))
@@ -150,7 +150,7 @@ func sourceAdjustment(f *facts.Facts) (*failover.SemiSyncPlan, string) {
 			readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.SourceEnabled && !wasForced(f):
 		return facts.SourceSemiSync(f, want), fmt.Sprintf(
-			"semi-sync is off on primary %s. Remora is enabling semi-sync, because `semi_sync.blocked` is set to `wait`. "+
+			"semi-sync is off on primary %s. Remora is turning it on, because `semi_sync.blocked` is set to `wait`. "+
 				"Currently, %s",
 			f.PrimaryAddr, readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade:
@@ -254,10 +254,11 @@ func BlockedResolution(f *facts.Facts) string {
 		return "writes are blocked until replicas return. Remora will not degrade semi-sync, because " +
 			facts.RefuseInactive(f).Message
 	case rest > 0:
-		return fmt.Sprintf("in %s, Remora will stop waiting for the missing replicas, because `semi_sync.blocked` is set "+
-			"to `degrade`", phrase.Duration(rest))
+		return fmt.Sprintf("Remora will degrade semi-sync in %s so that commits no longer wait for the missing "+
+			"replicas (`semi_sync.blocked` is set to `degrade`)", phrase.Duration(rest))
 	default:
-		return "Remora is about to stop waiting for the missing replicas, because `semi_sync.blocked` is set to `degrade`"
+		return "Remora is about to degrade semi-sync so that commits no longer wait for the missing replicas " +
+			"(`semi_sync.blocked` is set to `degrade`)"
 	}
 }
 

@@ -42,7 +42,7 @@ func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
 		return refuse("",
 			"run `SET GLOBAL read_only=1` on all instances except the primary. If an instance belongs to another "+
 				"cluster, exclude it: add a rule with `ignore: true` to policy.servers",
-			"%s accept writes", topology.JoinAddrs(writable))
+			"more than one instance is writable: %s", topology.JoinAddrs(writable))
 	}
 	return adoptWritable(f, writable[0], down)
 }
@@ -75,8 +75,8 @@ func adoptWritable(f *facts.Facts, primary topology.Addr, down []topology.Addr) 
 	}
 	if len(down) > 0 && testimony == 0 {
 		return refuse(primary, "start each unreachable instance, or remove it from the cluster",
-			"%s is writable, but Remora cannot reach %s, so no replica confirms that %s is the primary", primary,
-			topology.JoinAddrs(down), primary)
+			"%s is writable, but Remora cannot confirm that it is the primary without reaching %s", primary,
+			topology.JoinAddrs(down))
 	}
 	return RouteTo(f.Case, primary), nil
 }

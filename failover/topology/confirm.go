@@ -45,7 +45,7 @@ func (r Route) Contradiction(l Link, v View) string {
 	}
 	switch {
 	case l.ID != "" && v.State.ID() != l.ID:
-		return fmt.Sprintf("a different server responds at %s", l.Addr)
+		return fmt.Sprintf("the identity of the server at %s has changed", l.Addr)
 	case l.Addr == r.Writer && !v.State.Writable():
 		return fmt.Sprintf("primary %s is read-only", l.Addr)
 	case l.Addr != r.Writer && v.State.Writable():

@@ -173,7 +173,7 @@ type Hostgroups struct {
 func (h Hostgroups) Validate() error {
 	switch {
 	case h.Writer < 0 || h.Reader < 0:
-		return fmt.Errorf("hostgroups %d (writer) and %d (reader) must not be negative", h.Writer, h.Reader)
+		return fmt.Errorf("hostgroup IDs must not be negative (writer: %d, reader: %d)", h.Writer, h.Reader)
 	case h.Writer == h.Reader:
 		return fmt.Errorf("the writer and reader hostgroups are both %d, but they must be different", h.Writer)
 	}

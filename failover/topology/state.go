@@ -259,7 +259,7 @@ func (s *State) Obstacle() string {
 	case s.OfflineMode:
 		return "offline_mode is on"
 	case s.TxReadOnly:
-		return "new transactions are read-only (transaction_read_only, tx_read_only)"
+		return "transaction_read_only (or tx_read_only) is on"
 	case s.HasTooManyConnections():
 		return fmt.Sprintf("%d of %d connections are in use", s.Connections, s.MaxConnections)
 	}

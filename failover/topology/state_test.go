@@ -145,7 +145,7 @@ func TestObstacles(t *testing.T) {
 		"":                            {Connections: 99, MaxConnections: 100},
 		"offline_mode is on":          {OfflineMode: true},
 		"100 of 100 connections":      {Connections: 100, MaxConnections: 100},
-		"new transactions are read-o": {TxReadOnly: true, Connections: 3},
+		"transaction_read_only (or t": {TxReadOnly: true, Connections: 3},
 	} {
 		if got := st.Obstacle(); !strings.HasPrefix(got, want) || want == "" && got != "" {
 			t.Errorf("%+v: %q, want %q", st, got, want)

@@ -175,10 +175,10 @@ func (f *fileSource) read() (*credentials, error) {
 	c := &credentials{what: "certificates of " + f.files.CA}
 	raw, err := os.ReadFile(f.files.CA)
 	if err != nil {
-		return nil, fmt.Errorf("read the authorities: %w", err)
+		return nil, fmt.Errorf("cannot read the CA certificates: %w", err)
 	}
 	if c.roots, c.id, err = readAuthorities(raw); err != nil {
-		return nil, fmt.Errorf("read the authorities: %s %w", f.files.CA, err)
+		return nil, fmt.Errorf("the CA file %s %w", f.files.CA, err)
 	}
 	if f.files.Cert != "" || f.files.Key != "" {
 		if c.leaf, err = tls.LoadX509KeyPair(f.files.Cert, f.files.Key); err != nil {

@@ -49,7 +49,7 @@ func (f *Fleet) connect(ctx context.Context, dial Dialer, addr string) (net.Conn
 		if ctx.Err() == nil {
 			f.refused(r.memberAt(addr), err)
 		}
-		return nil, fmt.Errorf("connect to %s with TLS: %w", addr, err)
+		return nil, fmt.Errorf("cannot connect to %s over TLS: %w", addr, err)
 	}
 }
 

@@ -176,7 +176,7 @@ func TestChangeOfMethodIsReportedUntilItIsComplete(t *testing.T) {
 	if _, err := io.ReadFull(c, make([]byte, 7)); err != nil {
 		t.Fatal(err)
 	}
-	if n := m[0].Notices(); len(n) != 1 || !strings.Contains(n[0], "connections without encryption are accepted until") ||
+	if n := m[0].Notices(); len(n) != 1 || !strings.Contains(n[0], "allows connections without encryption until") ||
 		!strings.Contains(n[0], "used by unknown clients") {
 		t.Errorf("%q", n)
 	}
@@ -376,7 +376,7 @@ func TestNodesThatDoNotAcceptEachOtherAreReported(t *testing.T) {
 	}
 	n := m[0].Notices()
 	if len(n) != 1 || !strings.Contains(n[0],
-		"n2 and this node cannot authenticate with each other: the certificate for \"n2\"") {
+		"authentication between this node and n2 failed: the certificate for \"n2\"") {
 		t.Errorf("%q", n)
 	}
 }
@@ -401,7 +401,7 @@ func TestAForgedChainIsNotChecked(t *testing.T) {
 	}
 	r := m[0].rules.Load()
 	if _, err := r.verify(chain, r.accepted()...); err == nil ||
-		!strings.Contains(err.Error(), "5 certificates were presented, but the limit is 4") {
+		!strings.Contains(err.Error(), "the chain has 5 certificates, but the limit is 4") {
 		t.Error(err)
 	}
 

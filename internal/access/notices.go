@@ -63,7 +63,8 @@ func (f *Fleet) Notices() []string {
 	if files, ok := r.current.(*fileSource); ok {
 		if err := files.trouble(); err != nil {
 			list = append(list, fmt.Sprintf(
-				"the new certificates were not loaded: %v; fix the files, or this sidecar will fail at its next start", err))
+				"cannot load the new certificates (%v); this sidecar cannot restart until you fix the "+
+					"certificate files", err))
 		}
 	}
 	list = append(list, f.refusals()...)
@@ -105,7 +106,7 @@ func (f *Fleet) refusals() []string {
 	var list []string
 	for _, member := range slices.Sorted(maps.Keys(f.refusal)) {
 		if r := f.refusal[member]; time.Since(r.at) < recent {
-			list = append(list, fmt.Sprintf("%s and this node cannot authenticate with each other: %s", member, r.why))
+			list = append(list, fmt.Sprintf("authentication between this node and %s failed: %s", member, r.why))
 		}
 	}
 	return list
@@ -141,9 +142,9 @@ func (f *Fleet) changing(r *rules) string {
 	f.mu.Unlock()
 	use := "no node currently uses such connections"
 	if len(users) > 0 {
-		use = "used by " + strings.Join(users, ", ")
+		use = "still used by " + strings.Join(users, ", ")
 	}
-	return fmt.Sprintf("accept_old: %s are accepted until %s (%s)", what, until, use)
+	return fmt.Sprintf("accept_old allows %s until %s (%s)", what, until, use)
 }
 
 // rateLimited logs a failure that may repeat thousands of times per second.

@@ -91,8 +91,8 @@ func (r *rules) clientConfig(addr string, out *verified) *tls.Config {
 					cmp.Or(strings.Join(namesIn(s.PeerCertificates[0]), ", "), "no host name"))
 			}
 			if want := r.memberAt(addr); want != "" && want != out.node {
-				return fmt.Errorf("%s is configured as the address of node %s, but the server at %s presented the certificate "+
-					"for node %s", addr, want, addr, out.node)
+				return fmt.Errorf("%s is configured as the address of node %s, but the server there presented the "+
+					"certificate for node %s", addr, want, out.node)
 			}
 			return nil
 		},
@@ -143,7 +143,7 @@ func (r *rules) verify(chain []*x509.Certificate, by ...*credentials) (verified,
 	case len(chain) == 0:
 		return verified{}, errors.New("no certificate was presented")
 	case len(chain) > maxChain:
-		return verified{}, fmt.Errorf("%d certificates were presented, but the limit is %d", len(chain), maxChain)
+		return verified{}, fmt.Errorf("the chain has %d certificates, but the limit is %d", len(chain), maxChain)
 	}
 	opts := x509.VerifyOptions{
 		Intermediates: x509.NewCertPool(),

@@ -94,7 +94,7 @@ func newAuthority(secret string) (*authority, error) {
 		a.cert, err = x509.ParseCertificate(der)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("create the CA certificate: %w", err)
+		return nil, fmt.Errorf("cannot create the CA certificate: %w", err)
 	}
 	return a, nil
 }
@@ -135,7 +135,7 @@ func (a *authority) issue(node string, hosts []string) (tls.Certificate, error) 
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, key.Public(), a.key)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("create the certificate for %s: %w", node, err)
+		return tls.Certificate{}, fmt.Errorf("cannot create the certificate for %s: %w", node, err)
 	}
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, nil
 }
@@ -163,7 +163,7 @@ func AuthorityPEM(secret string, hosts ...string) ([]byte, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, &limited, &limited, a.key.Public(), a.key)
 	if err != nil {
-		return nil, fmt.Errorf("create the CA certificate: %w", err)
+		return nil, fmt.Errorf("cannot create the CA certificate: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), nil
 }

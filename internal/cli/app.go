@@ -163,11 +163,11 @@ To begin, run ` + "`remora init`" + `. The documentation is at ` + documentation
 		return fmt.Errorf("%w\nrun `%s --help`", err, c.CommandPath())
 	})
 	f := root.PersistentFlags()
-	f.StringArrayVar(&a.flags.nodes, "node", nil, "`HOST:PORT` of a sidecar's API; can be repeated (default: "+
+	f.StringArrayVar(&a.flags.nodes, "node", nil, "connect to the sidecar at `HOST:PORT`; can be repeated (default: "+
 		"the comma-separated list in $REMORA_NODES if set, otherwise the nodes in the configuration, otherwise "+
 		defaultNode+")")
-	f.StringVar(&a.flags.config, "config", "", "configuration `FILE` (default: $REMORA_CONFIG if set, otherwise "+
-		"/etc/remora/config.yaml)")
+	f.StringVar(&a.flags.config, "config", "", "read the configuration from `FILE` (default: $REMORA_CONFIG if set, "+
+		"otherwise /etc/remora/config.yaml)")
 	f.StringVar(&a.flags.tokenFile, "token-file", "",
 		"read the API token from `FILE`; without this flag, the token comes from $REMORA_TOKEN or api.token")
 	f.DurationVar(&a.flags.timeout, "timeout", defaultTimeout, "how long to wait for a response from each sidecar")
@@ -233,7 +233,8 @@ func takes(names ...string) cobra.PositionalArgs {
 			return nil
 		}
 		want := cmp.Or(strings.Join(names, " "), "no arguments")
-		return fmt.Errorf("%s takes %s; arguments given: %d\nusage: %s", c.CommandPath(), want, len(args), c.UseLine())
+		return fmt.Errorf("wrong number of arguments (%d): %s takes %s\nusage: %s", len(args), c.CommandPath(), want,
+			c.UseLine())
 	}
 }
 

@@ -17,13 +17,13 @@ import (
 )
 
 const recoveryHelp = `
-The recovered data may be older than the last failover, so the new fleet starts paused and
-detects each cluster's primary from the database servers. The new fleet has its own ID, and its
-routes override those of the old fleet. This node is the only voter in the new fleet.
-
 Before you run this command, stop the sidecar on every voter, including this one. Otherwise, two
-fleets would change the same database servers. If you cannot reach a host, make sure that its
-ProxySQL is stopped, because that ProxySQL could send writes to an old primary.`
+fleets would manage the same database servers. If a host is unreachable, make sure that its
+ProxySQL is stopped, or it could keep sending writes to an old primary.
+
+The recovered data may predate the last failover, so the new fleet starts paused and queries the
+database servers to find each cluster's primary. The new fleet gets a new ID, and this node is
+its only voter. Its routing decisions take precedence over those of the old fleet.`
 
 func (a *app) backupCommands() []*cobra.Command {
 	backup := &cobra.Command{
@@ -40,7 +40,7 @@ must not already exist. The backup contains no passwords, and tokens are stored 
 				return fmt.Errorf("%s already exists; choose another name", args[0])
 			}
 			if err := atomicfile.WriteJSON(args[0], 0o600, raw); err != nil {
-				return fmt.Errorf("save the backup: %w", err)
+				return fmt.Errorf("cannot save the backup: %w", err)
 			}
 			return a.done("Saved the ledger to %s.", args[0])
 		}),
@@ -54,7 +54,7 @@ must not already exist. The backup contains no passwords, and tokens are stored 
 			return a.onStoppedNode(func(cfg *config.Config, node *sidecar.StoppedNode) error {
 				state, err := node.State()
 				if err != nil {
-					return fmt.Errorf("read the ledger: %w", err)
+					return fmt.Errorf("cannot read the ledger: %w", err)
 				}
 				return a.recoverFleet(c.Context(), node, state, "the log of "+cfg.Node, yes)
 			})
@@ -67,7 +67,7 @@ must not already exist. The backup contains no passwords, and tokens are stored 
 		RunE: func(c *cobra.Command, args []string) error {
 			raw, err := os.ReadFile(args[0])
 			if err != nil {
-				return fmt.Errorf("read the backup: %w", err)
+				return fmt.Errorf("cannot read the backup: %w", err)
 			}
 			state, err := ledger.Decode(bytes.NewReader(raw))
 			if err != nil {
@@ -116,7 +116,7 @@ func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state
 	}
 	fleet, old, err := node.Recover(state, source, a.user())
 	if err != nil {
-		return fmt.Errorf("%s: %w", what, err)
+		return fmt.Errorf("cannot %s: %w", what, err)
 	}
 	return a.give(map[string]string{"fleet": fleet, "old_log": old}, func(p *page) {
 		p.say(0, good, "Created fleet %s from %s. The previous Raft log is in %s.", fleet, source, old)

@@ -85,7 +85,7 @@ func TestExitCodes(t *testing.T) {
 		"refused, with checks": {node: refusing, args: "switchover main", code: exitRefused, text: "✗ lag"},
 		"forced, no tty":       {node: func(n *fakeNode) { n.reply = forced() }, args: "failover main", code: exitRefused, text: "add --yes"},
 		"forced switchover, no tty": {node: func(n *fakeNode) { n.reply = forced() }, args: "switchover main --force",
-			code: exitRefused, text: "switchover of main: not confirmed, nothing was changed"},
+			code: exitRefused, text: "switchover of main: not confirmed, so nothing was changed"},
 		"forced, impossible":                  {node: func(n *fakeNode) { n.reply = refusedDryRun() }, args: "failover main --yes", code: exitRefused, text: "Failover of main is refused"},
 		"acknowledged":                        {args: "ack main --comment seen", code: exitOK, text: "acknowledged by alice"},
 		"nothing to ack":                      {node: refusing, args: "ack main", code: exitRefused, text: "acknowledging all recoveries of main"},

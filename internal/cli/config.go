@@ -28,8 +28,8 @@ const slowRequest = time.Minute
 func (a *app) fleetConfigCommands() []*cobra.Command {
 	diff := &cobra.Command{
 		Use: "diff [FILE]", Short: "Compare the clusters in a file with the fleet's configuration",
-		Long: "Shows what `remora config apply` would change. The command uses only the keys `clusters`, `policy` and " +
-			"`mode`. The exit code is 2 if there are differences.", Args: takes("[FILE]"),
+		Long: "Shows what `remora config apply` would change. Only the `clusters`, `policy` and `mode` settings\n" +
+			"in the file are compared. The exit code is 2 if there are differences.", Args: takes("[FILE]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			clusters, current, err := a.fileAndFleet(ctx, f, args)
 			if err != nil {
@@ -45,7 +45,8 @@ func (a *app) fleetConfigCommands() []*cobra.Command {
 	}
 	export := &cobra.Command{
 		Use: "export", Short: "Print the fleet's clusters as YAML",
-		Long: "Prints the clusters with all settings. `remora config apply` accepts the output.", Args: takes(),
+		Long: "Prints the complete configuration of every cluster in the fleet. You can edit the output and pass\n" +
+			"it to `remora config apply`.", Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
 			current, err := f.ask("export the configuration").Config(ctx)
 			if err != nil {
@@ -95,9 +96,9 @@ local settings such as passwords and the ` + "`commands`" + ` section; see ` + "
 			return a.configure(ctx, f, r, yes, warnings)
 		}),
 	}
-	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "check and show the changes, without making them")
-	c.Flags().Uint64Var(&r.Version, "if-version", 0, "apply the file only if the fleet's configuration is still at "+
-		"`VERSION`")
+	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "validate and show the changes without applying them")
+	c.Flags().Uint64Var(&r.Version, "if-version", 0, "apply the file only if the fleet's configuration version "+
+		"still equals `VERSION`")
 	c.Flags().BoolVar(&prune, "prune", false, "release and remove the clusters that are not in the file")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before removing clusters")
 	return c
@@ -125,8 +126,8 @@ func (a *app) fileAndFleet(ctx context.Context, f *fleet, args []string) (map[st
 func modeWarnings(current, file map[string]policy.Cluster) (list []string) {
 	for _, name := range slices.Sorted(maps.Keys(file)) {
 		if now, ok := current[name]; ok && now.Mode != file[name].Mode {
-			list = append(list, fmt.Sprintf("the file has a different mode, but cluster %s stays in %s mode. To change "+
-				"the mode, run `remora manage` or `remora release`",
+			list = append(list, fmt.Sprintf("cluster %s stays in %s mode, although the file specifies a different "+
+				"mode. To change the mode, run `remora manage` or `remora release`",
 				name, now.Mode))
 		}
 	}
@@ -181,11 +182,13 @@ func viewDifferences(p *page, reply api.ConfigReply, heading string) {
 
 func (a *app) reloadCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "reload", Short: "Reload the configuration file of one sidecar",
-		Long: `Reloads the local settings from one sidecar's configuration file, as SIGHUP does. This covers
-secrets, certificates, passwords and the log level, as well as the mysql, commands and discovery
-sections. The output lists the changes that need a restart. If the file is invalid, nothing
-changes. This command works only on voters; run it on each one. On an agent, send SIGHUP instead.`, Args: takes(),
+		Use: "reload", Short: "Reload a sidecar's configuration file",
+		Long: `Makes a sidecar reload its configuration file, as SIGHUP does. This updates secrets, certificates,
+passwords and the log level, as well as the mysql, commands and discovery sections. The output
+lists any changes that require a restart. If the file is invalid, nothing changes.
+
+The command affects only the sidecar that it connects to, so run it on each voter. To reload an
+agent, send it SIGHUP instead.`, Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
 			f.nodes = f.nodes[:1] // another node has another file
 			reply, err := f.ask("reload the configuration").Reload(ctx)
@@ -277,11 +280,11 @@ custom policy, define the cluster in a file and run ` + "`remora config apply`" 
 		}),
 	}
 	fl := c.Flags()
-	fl.StringSliceVar(&seeds, "seed", nil, "`HOST:PORT` of a database server in the cluster; can be repeated")
+	fl.StringSliceVar(&seeds, "seed", nil, "discover the cluster from the server at `HOST:PORT`; can be repeated")
 	fl.IntVar(&spec.Hostgroups.Writer, "writer-hostgroup", 0, "`ID` of the writer hostgroup in ProxySQL")
 	fl.IntVar(&spec.Hostgroups.Reader, "reader-hostgroup", 0, "`ID` of the reader hostgroup in ProxySQL")
-	fl.StringVar(&spec.Account, "account", "", "use the account `NAME` from mysql.accounts")
-	fl.StringVar(&like, "like", "", "copy the policy and the account from an existing `CLUSTER`")
+	fl.StringVar(&spec.Account, "account", "", "log in with the account defined as `NAME` in mysql.accounts")
+	fl.StringVar(&like, "like", "", "use the same policy and account as `CLUSTER`")
 	fl.BoolVar(&observe, "observe", false, "only monitor the cluster until you run 'remora manage'")
 	fl.BoolVar(&r.DryRun, "dry-run", false, "check whether the cluster can be added, without adding it")
 	_ = c.MarkFlagRequired("seed") // the flag exists

@@ -58,7 +58,7 @@ func (a *app) usableConfig(file string) (config.Config, error) {
 	cfg.File = file
 	if wrong := cfg.CheckForReading(); wrong != nil {
 		if last, err := config.ParseLastValid(file); err == nil && last.CheckForReading() == nil {
-			a.warn("the last valid configuration is used, because the current one has an error: %v", wrong)
+			a.warn("using the last valid configuration, because the current one has an error: %v", wrong)
 			return last, nil
 		}
 	}

@@ -23,10 +23,11 @@ func (a *app) doctorCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "doctor [CLUSTER]", Short: "Check the configuration for problems that would affect a failover",
 		Long: `Checks the database settings and accounts, ProxySQL, Consul, the clocks and the sidecars.
-The output explains why each problem matters and how to fix it. Without --fix, nothing changes.
+The output explains why each problem matters and how to fix it.
 
-With --fix, Remora lists the changes that it can make, and applies them after you confirm.
-For all changes that --fix can make, see docs/how-to/doctor.md. Remora never restarts a server.
+By default, the command changes nothing. With --fix, it lists the available fixes and applies
+them after you confirm. It never restarts a server. For the full list of automatic fixes, see
+docs/how-to/doctor.md.
 
 The exit code is 2 if there are errors or warnings. It is 6 if no problems were found but some
 checks could not run.`,

@@ -46,7 +46,7 @@ func TestDoctor(t *testing.T) {
 		"a hint":                      {reports: []diagnostics.Report{reportOf(diagnostics.Hint)}, args: "doctor", code: exitOK, texts: []string{"1 hint. These settings permit a failover.", "It is advice (db2:3306)"}},
 		"an error":                    {reports: []diagnostics.Report{reportOf(diagnostics.Error, diagnostics.Unknown)}, args: "doctor", code: exitUnhealthy, texts: []string{"1 error, 1 incomplete check. A failover may fail", "Why  Because of error.", "Do   Do error."}},
 		"a warning":                   {reports: []diagnostics.Report{reportOf(diagnostics.Warning)}, args: "doctor --json", code: exitUnhealthy, texts: []string{`"severity": "warning"`}},
-		"a paused cluster":            {reports: []diagnostics.Report{paused}, args: "doctor", code: exitUnhealthy, texts: []string{"1 warning. Remora will not fail over paused clusters: main."}},
+		"a paused cluster":            {reports: []diagnostics.Report{paused}, args: "doctor", code: exitUnhealthy, texts: []string{"1 warning. Remora will not fail over these paused clusters: main."}},
 		"an incomplete check":         {reports: []diagnostics.Report{reportOf(diagnostics.Unknown, diagnostics.Hint)}, args: "doctor", code: exitUnchecked, texts: []string{"1 incomplete check, 1 hint. Remora cannot tell whether a failover would work."}},
 		"two arguments":               {reports: []diagnostics.Report{well}, args: "doctor a b", code: exitError, texts: []string{"usage: remora doctor [CLUSTER]"}},
 		"fix without terminal":        {reports: []diagnostics.Report{fixableReport()}, args: "doctor --fix", code: exitRefused, texts: []string{"SET PERSIST sync_binlog = 1", "add --yes"}},

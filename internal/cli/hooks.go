@@ -41,7 +41,7 @@ if it exits with code 0 before its timeout.`, Example: `  remora hooks main
 			if len(args) > 1 {
 				points = []policy.HookPoint{policy.HookPoint(args[1])}
 				if !slices.Contains(policy.HookPoints, points[0]) {
-					return fmt.Errorf("hooks for %s: unknown hook %q; valid hooks are %s", args[0], args[1],
+					return fmt.Errorf("unknown hook %q; valid hooks are %s", args[1],
 						phrase.List(policy.HookPoints))
 				}
 			}

@@ -64,18 +64,18 @@ one ProxySQL host; it prints the commands to run on the other hosts.`,
 		RunE: func(c *cobra.Command, _ []string) error { return a.initFleet(c.Context(), o, c.Flags().Changed) },
 	}
 	fl := c.Flags()
-	fl.StringVar(&o.server, "server", "", "`HOST:PORT` of any database server in the cluster")
-	fl.StringVar(&o.user, "user", "root", "`NAME` of an admin account on the database servers; Remora does not store "+
-		"its password")
+	fl.StringVar(&o.server, "server", "", "address of any database server in the cluster, as `HOST:PORT`")
+	fl.StringVar(&o.user, "user", "root", "log in to the database servers as admin user `NAME`; Remora does not "+
+		"store this user's password")
 	fl.StringVar(&o.passwordFile, "password-file", "", "read the password of the database admin account from `FILE`")
-	fl.StringVar(&o.ca, "ca", "", "PEM `FILE` that contains the CA certificate used to verify the database servers")
+	fl.StringVar(&o.ca, "ca", "", "verify the database servers with the CA certificate in `FILE` (PEM format)")
 	fl.BoolVar(&o.trustServers, "trust-servers", false, "accept the MySQL servers' certificates without asking")
 	fl.BoolVar(&o.createAccounts, "create-accounts", false, "create Remora's accounts on the primary without asking")
-	fl.StringVar(&o.account, "account", "remora", "`NAME` of the account to create for Remora; the replication "+
+	fl.StringVar(&o.account, "account", "remora", "use `NAME` as the user name of Remora's account; the replication "+
 		"account is named NAME_repl")
 	fl.StringVar(&o.accountHost, "account-host", "%", "allow Remora's two accounts to log in from hosts that match "+
 		"`PATTERN`")
-	fl.StringVar(&o.cluster, "cluster", "main", "`NAME` of the cluster in Remora")
+	fl.StringVar(&o.cluster, "cluster", "main", "use `NAME` as the cluster name in Remora")
 	fl.StringSliceVar(&o.peers, "peer", nil, "address of another node, as `[NAME=]HOST[:PORT]`; can be repeated")
 	fl.IntVar(&o.hostgroups.Writer, "writer-hostgroup", 0, "`ID` of the writer hostgroup; needed if Remora cannot "+
 		"detect it")
@@ -88,16 +88,16 @@ one ProxySQL host; it prints the commands to run on the other hosts.`,
 
 func (o *initOptions) placeFlags(c *cobra.Command) {
 	fl := c.Flags()
-	fl.StringVar(&o.Proxy, "proxysql", "127.0.0.1:6032", "`HOST:PORT` of the ProxySQL admin interface on this host")
-	fl.StringVar(&o.ProxyLogin.User, "proxysql-user", "admin", "`NAME` of ProxySQL's admin user")
+	fl.StringVar(&o.Proxy, "proxysql", "127.0.0.1:6032", "connect to the local ProxySQL admin interface at `HOST:PORT`")
+	fl.StringVar(&o.ProxyLogin.User, "proxysql-user", "admin", "log in to the ProxySQL admin interface as `NAME`")
 	fl.StringVar(&o.proxyPasswordFile, "proxysql-password-file", "", "read the password of the ProxySQL admin user "+
 		"from `FILE`")
 	fl.StringVar(&o.address, "address", "", "address of this node, as `[NAME=]HOST[:PORT]`; the API uses PORT "+
 		"(default: 3030), and Raft uses the next port")
-	fl.StringVar(&o.Dir, "dir", configDir, "`DIRECTORY` for the configuration and the secrets")
-	fl.StringVar(&o.DataDir, "data-dir", "/var/lib/remora", "`DIRECTORY` for the sidecar's data")
-	fl.StringVar(&o.LeaseFile, "lease-file", "/run/remora/lease", "the lease `FILE`, which the sidecar updates "+
-		"regularly; the watchdog uses it to detect that the sidecar has stopped")
+	fl.StringVar(&o.Dir, "dir", configDir, "write the configuration and the secrets to `DIRECTORY`")
+	fl.StringVar(&o.DataDir, "data-dir", "/var/lib/remora", "store the sidecar's data in `DIRECTORY`")
+	fl.StringVar(&o.LeaseFile, "lease-file", "/run/remora/lease", "store the sidecar's lease in `FILE`; the watchdog "+
+		"reads this file to detect that the sidecar has stopped")
 }
 
 const configDir = "/etc/remora"
@@ -159,7 +159,7 @@ func (a *app) initFleet(ctx context.Context, o *initOptions, given func(flag str
 		res.AccountsCreated = err == nil
 	}
 	if !res.AccountsCreated {
-		res.Next = []initStep{{fmt.Sprintf("Create the accounts by running %s on the primary %s. Never run this file "+
+		res.Next = []initStep{{fmt.Sprintf("Create the accounts by running %s on primary %s. Never run this file "+
 			"on a replica.", sqlFile,
 			primary), nil}}
 	}
@@ -184,8 +184,8 @@ func (a *app) askForSource(ctx context.Context, o *initOptions, given func(strin
 		}
 	}
 	ask("proxysql", "Address of the ProxySQL admin interface on this host", &o.Proxy)
-	ask("proxysql-user", "Its admin user", &o.ProxyLogin.User)
-	password("proxysql-password-file", "Its password", o.proxyPasswordFile, &o.ProxyLogin.Password)
+	ask("proxysql-user", "ProxySQL admin user", &o.ProxyLogin.User)
+	password("proxysql-password-file", "ProxySQL admin password", o.proxyPasswordFile, &o.ProxyLogin.Password)
 	if err == nil && !given("server") && a.interactive { // find a wrong password before the other questions
 		layout, err := setup.ReadProxy(ctx, o.Proxy, o.ProxyLogin)
 		if err != nil {
@@ -197,7 +197,7 @@ func (a *app) askForSource(ctx context.Context, o *initOptions, given func(strin
 	}
 	ask("server", "Address of any database server in the cluster", &o.server)
 	ask("user", "Admin account on that database server (used only for this setup)", &o.user)
-	password("password-file", "Its password", o.passwordFile, &s.Login.Password)
+	password("password-file", "Database admin password", o.passwordFile, &s.Login.Password)
 	if err != nil {
 		return s, err
 	}

@@ -37,7 +37,7 @@ contains the fleet secret and the passwords, so always send it to a pipe or a pr
 			return json.NewEncoder(a.out).Encode(files)
 		},
 	}
-	c.Flags().StringVar(&dir, "dir", configDir, "`DIRECTORY` that contains the configuration and the secrets")
+	c.Flags().StringVar(&dir, "dir", configDir, "read the configuration and the secrets from `DIRECTORY`")
 	return c
 }
 
@@ -46,10 +46,12 @@ func (a *app) initJoinCommand() *cobra.Command {
 	var witness bool
 	c := &cobra.Command{
 		Use: "join", Short: "Set up another node with the files from the first node",
-		Long: `Reads the output of ` + "`remora init export`" + ` from stdin, and writes this node's files. It never
-overwrites a file. If this host is not yet listed in the configuration, the command adds the
-host to the running fleet. By default, the command connects to ProxySQL on the loopback address,
-with the same admin account as the exporting node.`,
+		Long: `Reads the output of ` + "`remora init export`" + ` from stdin, and writes this node's configuration
+and secrets. Existing files are never overwritten. If the exported configuration does not list
+this host, the node joins the running fleet when you start its sidecar.
+
+By default, the command connects to the local ProxySQL with the same admin account that the
+exporting node uses.`,
 		Example: "  ssh node1 sudo remora init export | sudo remora init join", Args: takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return a.initNode(c.Context(), o, witness, c.Flags().Changed)
@@ -93,7 +95,7 @@ func (a *app) initNode(ctx context.Context, o *initOptions, witness bool, given 
 	res := initResult{Config: filepath.Join(o.Dir, setup.ConfigFile), Next: []initStep{o.startStep(),
 		{"Check that this node is a member of the fleet.", []string{"sudo remora node list" + o.configFlag()}}}}
 	return a.give(res, func(p *page) {
-		p.say(0, good, "Wrote %s for the node %s at %s.", res.Config, self.Name, self.API)
+		p.say(0, good, "Wrote %s for node %s (%s).", res.Config, self.Name, self.API)
 		viewNextSteps(p, res.Next)
 	})
 }
@@ -110,7 +112,7 @@ func (o *initOptions) findSelf(ctx context.Context, cfg *config.Config) (self co
 		case 1:
 			o.address = listed[0].API
 		default:
-			err = errors.New("several configured nodes have an address that belongs to this host; choose one with --address")
+			err = errors.New("this host matches several nodes in the configuration; choose one with --address")
 		}
 		if err != nil {
 			return self, err

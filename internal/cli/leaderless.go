@@ -206,7 +206,7 @@ func whyLeaderless(nodes []api.NodeStatus, empty []string, newest string) (cause
 		return cause, "Start the sidecar on " + choice(need-len(runs), slices.Concat(stopped, silent)) +
 			". If you cannot, see docs/how-to/emergency.md."
 	default:
-		return fmt.Sprintf("%s found no leader; %s did not respond.", phrase.List(runs),
+		return fmt.Sprintf("%s found no leader, and %s did not respond.", phrase.List(runs),
 				phrase.List(slices.Concat(silent, stopped))),
 			"Repeat this command on " + choice(1, silent) + ", and check the network between the sidecars."
 	}

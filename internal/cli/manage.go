@@ -57,13 +57,14 @@ func (a *app) releaseCommand() *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use: "release CLUSTER", Short: "Stop managing a cluster, and remove Remora's changes from every ProxySQL",
-		Long: `Returns a cluster to observe mode. Remora removes the table rows and the query rule that it
-added to each ProxySQL, in memory and on disk. It restores the settings that ` + "`remora manage`" + `
-removed, and leaves the current primary in the writer hostgroup. Clients are not affected.
+		Long: `Returns a cluster to observe mode, so Remora no longer fails it over. Clients are not affected.
 
-While Remora manages a cluster, a restarted ProxySQL blocks writes until its sidecar allows them.
-After the release, a restarted ProxySQL accepts writes immediately, and Remora no longer fails
-over this cluster. To manage the cluster again, run ` + "`remora manage`" + `.`,
+Remora removes the rows and the query rule that it added to each ProxySQL, both in memory and on
+disk. It restores any ProxySQL settings that ` + "`remora manage`" + ` removed, and leaves the current
+primary in the writer hostgroup. From then on, ProxySQL accepts writes immediately after a
+restart, instead of waiting for its sidecar to allow them.
+
+To manage the cluster again, run ` + "`remora manage`" + `.`,
 		Example: `  remora release main --dry-run
   remora release main`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
@@ -143,8 +144,9 @@ func (a *app) fleetCommand() *cobra.Command {
 	var r api.UpgradeRequest
 	upgrade := &cobra.Command{
 		Use: "upgrade", Short: "Upgrade the fleet's data format after upgrading Remora on all nodes",
-		Long: `Raises the fleet's format version to the newest version that all sidecars support. Until you run
-this command, you can downgrade any node to the previous release. Afterwards, you cannot downgrade.`, Args: takes(),
+		Long: `Upgrades the fleet's shared data to the newest format that all sidecars support. Until you run this
+command, you can roll any node back to the previous Remora release. Once the format has been
+upgraded, you can no longer do so.`, Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
 			r.By = a.user()
 			reply, err := f.askOnce("upgrade the fleet", "run the command again").Upgrade(ctx, r)

@@ -41,13 +41,13 @@ func (a *app) nodeCommand() *cobra.Command {
 	}
 	fenced := &cobra.Command{
 		Use: "confirm-fenced NODE", Short: "Confirm that ProxySQL is stopped on a node that is not reporting",
-		Long: `Tells Remora that you have stopped ProxySQL on NODE. Remora cannot verify this. Before you run
-this command, stop that ProxySQL or power off its host. Warning: if ProxySQL is still running,
-clients may write to both the old and the new primary.
+		Long: `Tells Remora that ProxySQL on NODE is stopped, so that a failover no longer has to wait for that
+node. A failover waits if a sidecar reports that its ProxySQL is not responding and then becomes
+unreachable. Your confirmation remains valid until the sidecar reports again or the leader changes.
 
-Use this command when a failover is waiting for NODE. This happens if the sidecar on NODE
-reported that ProxySQL was not responding, and then became unreachable itself.
-The confirmation is valid until the sidecar reports again or the leader changes.`, Args: takes("NODE"),
+Warning: stop ProxySQL on NODE, or power off the host, before you run this command. Remora cannot
+verify that you have done so. If ProxySQL is still running, clients may write to both the old and
+the new primary.`, Args: takes("NODE"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			if err := f.ask("marking "+args[0]+" as fenced").ConfirmFenced(ctx, args[0]); err != nil {
 				return err
@@ -112,13 +112,13 @@ func (a *app) drain(ctx context.Context, f *fleet, name string) error {
 		case err != nil || n.Phase == "drained":
 			return err
 		case n.Phase == "":
-			return exitWith(exitRefused, fmt.Errorf("%s: someone returned the node to service before the drain "+
-				"finished", what))
+			return exitWith(exitRefused, fmt.Errorf("someone returned %s to service before the drain "+
+				"finished", name))
 		case n.Role != "silent" && n.ProxyFault != "not responding":
 			silentSince = time.Now()
 		case time.Since(silentSince) > electionTime:
-			return exitWith(exitUnknown, fmt.Errorf("%s: the node's sidecar or ProxySQL is not responding; the drain "+
-				"will finish when both respond again", what))
+			return exitWith(exitUnknown, fmt.Errorf("the sidecar or ProxySQL on %s is not responding; the drain "+
+				"will finish when both respond again", name))
 		}
 		if isFirst {
 			a.showOnStderr(func(p *page) {
@@ -237,7 +237,7 @@ fleet must be running and have a leader.`, Args: takes(),
 				}
 				_, old, err := node.Reset(time.Now())
 				if err != nil {
-					return fmt.Errorf("reset %s: %w", cfg.Node, err)
+					return fmt.Errorf("cannot reset %s: %w", cfg.Node, err)
 				}
 				return a.done("Moved the Raft log of %s to %s. Start the sidecar, and it will join the fleet.", cfg.Node, old)
 			})

@@ -100,7 +100,7 @@ func (a *app) secure(f *fleet, cfg clientConfig) error {
 		members, err = access.New(s, slog.New(slog.NewTextHandler(a.err, nil)))
 	}
 	if err != nil {
-		return fmt.Errorf("connect securely %s: %w\n%s", place, secretError(err), advice)
+		return fmt.Errorf("cannot set up TLS %s: %w\n%s", place, secretError(err), advice)
 	}
 	if members.Encrypted() {
 		f.scheme = "https://"
@@ -127,7 +127,7 @@ func (a *app) token(cfg clientConfig) (string, error) {
 	if a.flags.tokenFile != "" {
 		token, err := config.Secret{File: a.flags.tokenFile}.Read()
 		if err != nil {
-			return "", fmt.Errorf("read the API token from --token-file: %w", err)
+			return "", fmt.Errorf("cannot read the API token from --token-file: %w", err)
 		}
 		return token, nil
 	}
@@ -171,8 +171,8 @@ func (a *app) readConfigText(file string) ([]byte, error) {
 		a.warn("%s is invalid; to use the last valid configuration, run this command as the sidecar's user, for "+
 			"example with `sudo -u remora`", file)
 	default:
-		a.warn("%s is invalid, so the last valid configuration is used; to see the errors, run `remora config "+
-			"check`", file)
+		a.warn("%s is invalid, so this command uses the last valid configuration; to see the errors, run "+
+			"`remora config check`", file)
 	}
 	a.hasWarned = invalid != nil
 	return raw, err
@@ -251,7 +251,7 @@ func (e *unansweredError) next() string {
 			return "the sidecars may be electing a leader: try again, or run `remora status`"
 		}
 	}
-	return "start a sidecar at a listed address, or choose another address with --node or REMORA_NODES\n" +
+	return "start a sidecar at one of these addresses, or choose another address with --node or REMORA_NODES\n" +
 		"if the sidecars are down, run `remora status --without-leader` and see docs/how-to/emergency.md"
 }
 

@@ -20,7 +20,7 @@ import (
 // confirm asks a question on the terminal. It returns an error unless the user types one of the
 // answers.
 func (a *app) confirm(what, question string, answers ...string) error {
-	refusal := what + ": not confirmed, nothing was changed"
+	refusal := what + ": not confirmed, so nothing was changed"
 	if !a.interactive {
 		return exitWith(exitRefused, errors.New(refusal+"\ncannot ask for confirmation "+
 			map[bool]string{true: "with --json", false: "in non-interactive mode"}[a.flags.json]+"; add --yes to continue"))
@@ -43,10 +43,10 @@ func (a *app) ackCommand() *cobra.Command {
 	var comment string
 	c := &cobra.Command{
 		Use: "ack CLUSTER [ID]", Short: "Acknowledge past failovers to allow automatic failover again",
-		Long: `Acknowledges the failover with the given ID. If you omit ID, the command acknowledges all of
-the cluster's past failovers. After a failover, Remora blocks automatic failovers for the period
-set by policy.anti_flap (default: 10m). This command lifts that block and removes the warning
-about lost transactions.
+		Long: `After a failover, Remora blocks further automatic failovers for the period set by
+policy.anti_flap (default: 10m). Acknowledging the failover lifts this block and clears any
+warning about transactions that were lost in it. Specify an ID to acknowledge a single failover,
+or omit it to acknowledge all of the cluster's past failovers.
 
 Warning: if the current primary is dead, this command starts a failover immediately.`, Args: takes("CLUSTER", "[ID]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {

@@ -62,7 +62,7 @@ func viewPaused(p *page, cluster string, period time.Duration, reply *api.PauseR
 		p.say(0, warn, "This pause replaces an earlier one (%s).", reply.Replaced)
 	}
 	if len(reply.Running) > 0 {
-		p.say(0, warn, "Recoveries that have already started will still be completed: "+
+		p.say(0, warn, "These recoveries have already started and will run to completion: "+
 			"%s.", strings.Join(reply.Running, ", "))
 	}
 }

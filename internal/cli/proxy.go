@@ -69,7 +69,7 @@ that are using the primary. Reads from replicas continue. Writes stay blocked un
 		command(topology.Observed, &cobra.Command{
 			Use: "release CLUSTER", Short: "Remove Remora's changes from this host's ProxySQL",
 			Long: `Works like ` + "`remora release`" + `, but only on this host and without involving the fleet. ProxySQL
-then sends writes to the writable server. There must be exactly one writable server.
+then sends writes to the writable server, so exactly one server must be writable.
 
 Afterwards, disable the sidecar and the watchdog. Otherwise, Remora manages this proxy again as
 soon as the sidecar connects to a leader.`,
@@ -102,8 +102,8 @@ func (a *app) override(ctx context.Context, d *sidecar.Direct, cluster string, o
 	}
 	notStored, err := d.Override(ctx, &c, plan.Override)
 	if notStored != nil {
-		a.warn("the change could not be saved: %v. The fleet will not record the change, and a running sidecar or "+
-			"watchdog will revert it. Stop the sidecar and the watchdog, and repeat the command", notStored)
+		a.warn("could not save the manual override: %v. A running sidecar or watchdog will revert the change, and "+
+			"it will not appear in the history. Stop the sidecar and the watchdog, and repeat the command", notStored)
 	}
 	if err != nil {
 		return exitWith(exitUnknown, fmt.Errorf("%w\ncheck the result with `remora status --without-leader`", err))
@@ -209,17 +209,17 @@ func leadersObjection(s *api.Status, o *topology.Override) string {
 		return fmt.Sprintf("the leader %s controls this proxy and would revert the change; check `remora status`. To "+
 			"replace the primary, run `remora failover`. To stop managing the cluster, run `remora release`", s.Leader)
 	case o.Mode == topology.Open && c.Primary != o.Primary:
-		return fmt.Sprintf("the server that you specified is not the primary, according to the leader %s (current "+
+		return fmt.Sprintf("the leader %s reports that the server you specified is not the primary (current "+
 			"primary: %s)", s.Leader, orNobody(c.Primary))
 	case o.Mode != topology.Fenced && !c.Observed && c.Paused == nil:
-		return fmt.Sprintf("the leader %s can still start a failover, and would not be able to fence this proxy; start "+
-			"the sidecar on this host, or first run `remora pause %s`", s.Leader, c.Name)
+		return fmt.Sprintf("the leader %s can still start a failover, but would not be able to fence this proxy. "+
+			"Start the sidecar on this host, or run `remora pause %s` first", s.Leader, c.Name)
 	}
 	return ""
 }
 
 func viewOverride(p *page, plan *overridePlan) {
-	p.heading("Changes in ProxySQL on %s, for cluster %s:", plan.Override.Node, plan.Cluster)
+	p.heading("Planned ProxySQL changes on %s for cluster %s:", plan.Override.Node, plan.Cluster)
 	for _, change := range plan.Changes {
 		p.say(2, plain, "%s", change)
 	}

@@ -23,7 +23,7 @@ func (a *app) askFor(ctx context.Context, flag, question, byDefault string) (ans
 		answer, err = a.readLine(ctx)
 	}
 	if answer = cmp.Or(strings.TrimSpace(answer), byDefault); answer == "" && err == nil {
-		err = fmt.Errorf("--%s is missing; nothing was changed\nrun `remora init --help`", flag)
+		err = fmt.Errorf("--%s is missing; nothing was changed\nrun `remora init --help` to see the options", flag)
 	}
 	return answer, err
 }
@@ -82,7 +82,7 @@ func interruptible(ctx context.Context, read func() (string, error)) (string, er
 	select {
 	case err := <-done:
 		if err != nil {
-			return "", fmt.Errorf("read the answer: %w", err)
+			return "", fmt.Errorf("cannot read your answer: %w", err)
 		}
 		return text, nil
 	case <-ctx.Done():

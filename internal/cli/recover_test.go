@@ -21,8 +21,8 @@ func TestWaitIsATimeLimit(t *testing.T) {
 		code int
 		text string
 	}{
-		"nobody listens":   {wire{}, exitError, "start a sidecar at a listed address"},
-		"no leader":        {wire{"r1:3030": headless.handler()}, exitUnknown, "no leader: r1 sees no leader"},
+		"nobody listens":   {wire{}, exitError, "start a sidecar at one of these addresses"},
+		"no leader":        {wire{"r1:3030": headless.handler()}, exitUnknown, "no leader: r1 cannot forward the request"},
 		"all answers lost": {wire{"r1:3030": loseAnswers(1000, leading().handler())}, exitUnknown, "check `remora recoveries` before you try again"},
 		"it never ends":    {wire{"r1:3030": running.handler()}, exitUnknown, "check with `remora recoveries main-42`"},
 		"unknown recovery": {wire{"r1:3030": leading().handler()}, exitUnknown, "not found"},
@@ -48,8 +48,8 @@ func TestAForcedFailoverNeedsConfirmation(t *testing.T) {
 		times int
 	}{
 		{"main\n", exitOK, "writes impossible for at most 850 ms", 3},
-		{"yes\n", exitRefused, "not confirmed, nothing was changed", 2},
-		{"", exitRefused, "not confirmed, nothing was changed", 2},
+		{"yes\n", exitRefused, "not confirmed, so nothing was changed", 2},
+		{"", exitRefused, "not confirmed, so nothing was changed", 2},
 	} {
 		t.Run(c.typed, func(t *testing.T) {
 			node := leading()

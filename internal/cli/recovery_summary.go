@@ -58,8 +58,8 @@ func oldPrimaryWords(i *api.InstanceStatus, c *api.ClusterStatus) string {
 	}
 	switch {
 	case i.Reach == topology.Down:
-		return fmt.Sprintf("%s is down. After you start it, Remora makes the instance a replica again, unless the "+
-			"instance has errant transactions or the policy does not allow rejoins.", i.Addr)
+		return fmt.Sprintf("%s is down. After you start it, Remora will rejoin it as a replica, unless it "+
+			"has errant transactions or the policy does not allow rejoins.", i.Addr)
 	case i.Reach == topology.Up && i.Source != "":
 		return fmt.Sprintf("%s is a replica of %s.", i.Addr, i.Source)
 	default:
@@ -91,7 +91,7 @@ func writesWords(p *page, r *failover.Recovery) string {
 	switch {
 	case w != nil:
 		from, to := w.From.In(p.zone), w.To.In(p.zone)
-		return fmt.Sprintf("impossible for %s, %s to %s", impossibleFor(r), from.Format("15:04:05.0"),
+		return fmt.Sprintf("impossible for %s, from %s to %s", impossibleFor(r), from.Format("15:04:05.0"),
 			to.Format("15:04:05.0 MST"))
 	case r.Outcome == failover.InProgress:
 		return "not possible until the new primary is writable"

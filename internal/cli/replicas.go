@@ -205,7 +205,7 @@ func viewMoves(p *page, cluster string, plan api.MoveReply, isDryRun bool) {
 	what := xslices.Join(plan.Moves, ", ", failover.Move.String)
 	switch {
 	case len(plan.Plan) == 0:
-		p.row(0, cell{cluster + ":", bold}, "no changes are needed; this is already in effect:", what)
+		p.row(0, cell{cluster + ":", bold}, "nothing to do, because the change is already in effect:", what)
 	case isDryRun:
 		p.row(0, cell{cluster + ":", bold}, "it is possible to", what+". Nothing was changed.")
 	default:
@@ -266,7 +266,8 @@ Until the temporary rule expires, it overrides the policy, unless the policy set
 the server. To remove the temporary rule, use ` + "`--for 0s`" + `.`,
 		Example: "  remora server promotion db2:3306 prefer --for 2h",
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			result := fmt.Sprintf("is registered as %s until %s", args[1], a.page().instant(time.Now().Add(period)))
+			result := fmt.Sprintf("has the promotion rule %s until %s", args[1],
+				a.page().instant(time.Now().Add(period)))
 			if period == 0 {
 				result = "no longer has a temporary promotion rule"
 			}

@@ -59,7 +59,7 @@ voters that are added later.`,
 			}
 			text, err := authorities(cfg)
 			if err != nil {
-				return fmt.Errorf("secret ca: %w", err)
+				return fmt.Errorf("cannot print the CA certificate: %w", err)
 			}
 			_, err = a.out.Write(text)
 			return err
@@ -75,8 +75,8 @@ func authorities(cfg clientConfig) ([]byte, error) {
 	case cfg.TLS.CA != "":
 		return os.ReadFile(cfg.TLS.CA)
 	case cfg.Secret == config.Secret{}:
-		return nil, errors.New("there is no CA certificate: the configuration has no secret and no certificates, so " +
-			"the API does not use HTTPS")
+		return nil, errors.New("the API does not use HTTPS, because the configuration has neither a secret nor " +
+			"certificates")
 	}
 	secret, err := cfg.Secret.Read()
 	if err != nil {
@@ -100,11 +100,11 @@ func writeSecret(file string) error {
 			"name. To rotate a secret, see docs/how-to/security.md", file)
 	}
 	if err != nil {
-		return fmt.Errorf("write a secret: %w", err)
+		return fmt.Errorf("cannot create the secret file: %w", err)
 	}
 	_, err = io.WriteString(f, access.NewSecret()+"\n")
 	if err := errors.Join(err, f.Close()); err != nil {
-		return fmt.Errorf("write a secret to %s: %w", file, err)
+		return fmt.Errorf("cannot write the secret to %s: %w", file, err)
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ On SIGTERM, the agent first drains the proxy and leaves the fleet. Then ProxySQL
 				return err
 			}
 			if !cfg.IsAgent() || cfg.Lease.File == "" {
-				return fmt.Errorf("%s must contain `role: agent` and a value for lease.file", cfg.File)
+				return fmt.Errorf("`remora supervise` requires `role: agent` and lease.file in %s", cfg.File)
 			}
 			self, err := os.Executable()
 			if err != nil {
@@ -176,7 +176,7 @@ func (a *app) checkConfig(ctx context.Context, file string, cfg *config.Config, 
 func (a *app) showConfig(cfg *config.Config) error {
 	raw, err := yaml.Marshal(cfg)
 	if err != nil {
-		return fmt.Errorf("print the configuration: %w", err)
+		return fmt.Errorf("cannot print the configuration: %w", err)
 	}
 	if !a.flags.json {
 		_, err := a.out.Write(raw)
@@ -184,7 +184,7 @@ func (a *app) showConfig(cfg *config.Config) error {
 	}
 	var doc map[string]any
 	if err := yaml.Unmarshal(raw, &doc); err != nil {
-		return fmt.Errorf("print the configuration: %w", err)
+		return fmt.Errorf("cannot print the configuration: %w", err)
 	}
 	return a.printJSON(doc)
 }

@@ -121,7 +121,7 @@ func createFile(name string, write func(*os.File) error) error {
 		return err
 	}
 	if err = errors.Join(write(f), f.Close()); err != nil {
-		return errors.Join(fmt.Errorf("write %s: %w", name, err), os.Remove(name))
+		return errors.Join(fmt.Errorf("cannot write %s: %w", name, err), os.Remove(name))
 	}
 	return nil
 }

@@ -83,8 +83,8 @@ func (a *app) createToken(ctx context.Context, f *fleet, q api.TokenRequest) err
 		_, err = fmt.Fprintln(a.out, r.Token)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: the token was created but could not be printed: %w\nrun `remora token revoke %s`, and "+
-			"create the token again", what, err, q.Name)
+		return fmt.Errorf("token %s was created but could not be printed: %w\nrun `remora token revoke %s`, and "+
+			"create the token again", q.Name, err, q.Name)
 	}
 	a.showOnStderr(func(p *page) {
 		until := cmp.Or(phrase.When(!r.Expires.IsZero(), "It expires at %s.", p.instant(r.Expires)), "It does not expire.")

@@ -26,9 +26,9 @@ func (a *app) awaitTransactions(ctx context.Context, f *fleet, cluster string, r
 		}
 		if time.Since(began) >= limit {
 			return exitWith(exitRefused, fmt.Errorf(
-				"the switchover of %s was not started, because %s still open after %s: %s\n"+
+				"did not start the switchover of %s, because %s still open after %s: %s\n"+
 					"to wait longer, increase --wait-for-transactions\n"+
-					"to let Remora kill open transactions after the switchover.drain timeout, omit that flag",
+					"to let Remora kill open transactions after switchover.drain, omit --wait-for-transactions",
 				cluster, phrase.Plural(len(reply.Transactions), "transaction is", "transactions are"), limit,
 				strings.Join(reply.Transactions, ", ")))
 		}
@@ -36,8 +36,8 @@ func (a *app) awaitTransactions(ctx context.Context, f *fleet, cluster string, r
 			(shown == "" || strings.Count(shown, "\n") != strings.Count(now, "\n")) {
 			shown = now
 			err := a.show(func(p *page) {
-				p.say(0, plain, "Writes continue. Waiting for %s to finish: %s", phrase.Count(len(reply.Transactions),
-					"transaction"),
+				p.say(0, plain, "Writes are not paused yet. Waiting for %s to finish: %s",
+					phrase.Count(len(reply.Transactions), "transaction"),
 					strings.Join(reply.Transactions, ", "))
 			})
 			if err != nil {

@@ -55,7 +55,8 @@ func (a *app) versionCommand() *cobra.Command {
 			return a.give(b, func(p *page) {
 				p.say(0, plain, "remora %s", b.Version)
 				if b.Revision != "" {
-					p.say(2, plain, "revision %s%s, of %s", b.Revision, phrase.When(b.Modified, ", with changes"), b.CommitTime)
+					p.say(2, plain, "revision %s%s, committed at %s", b.Revision,
+						phrase.When(b.Modified, " (with local changes)"), b.CommitTime)
 				}
 				p.say(2, plain, "%s %s", b.Go, b.Platform)
 			})

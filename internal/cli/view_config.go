@@ -23,7 +23,7 @@ func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxy
 		p.row(0, cell{"Failed:", bad}, file+" is valid, but some instances reject Remora's login, or will reject it "+
 			"after their next restart. See Logins below.")
 	case proxyError != "", slices.ContainsFunc(logIns, failed):
-		p.row(0, cell{"Incomplete:", warn}, file+" is valid, but not everything could be checked.")
+		p.row(0, cell{"Incomplete:", warn}, file+" is valid, but Remora could not complete all login checks.")
 	default:
 		p.row(0, cell{"OK", good}, file)
 	}
@@ -53,9 +53,9 @@ func viewConfig(p *page, c *config.Config) {
 		p.heading("Agent %s", c.Node)
 		fact(p, "voters", "%s, %s", strings.Join(c.Join, ", "), secretPlace(c.Agent.Token, "agent.token", "no agent.token"))
 		fact(p, "clusters", "%s", cmp.Or(strings.Join(c.Agent.Clusters, ", "), "all"))
-		fact(p, "MySQL", "logs in as %s; while no leader is reachable, the database servers can confirm the routes for "+
-			"up to %s", c.MySQL.User, c.Agent.ConfirmFor)
-		fact(p, "ProxySQL", "admin at %s as %s", c.ProxySQL.Admin, c.ProxySQL.User)
+		fact(p, "MySQL", "logs in as %s; if no leader is reachable, the agent verifies its routes against the "+
+			"database servers for up to %s", c.MySQL.User, c.Agent.ConfirmFor)
+		fact(p, "ProxySQL", "logs in to the admin interface at %s as %s", c.ProxySQL.Admin, c.ProxySQL.User)
 		return
 	}
 	if len(c.Join) > 0 {
@@ -70,17 +70,17 @@ func viewConfig(p *page, c *config.Config) {
 	p.table(2, t)
 	fact(p, "sidecars", "%s", authentication(c))
 	fact(p, "API", "listens on %s, %s", c.API.Listen, secretPlace(c.API.Token, "api.token", "no api.token"))
-	fact(p, "raft", "listens on %s, data in %s", c.Raft.Listen, cmp.Or(c.DataDir, "memory only"))
+	fact(p, "raft", "listens on %s, stores its data in %s", c.Raft.Listen, cmp.Or(c.DataDir, "memory only"))
 	fact(p, "lease", "%s, renewed every %s; a sidecar that cannot renew its lease fences its proxy within %s", c.Lease.TTL,
 		c.Lease.Heartbeat, c.Lease.TTL+c.Lease.FenceTime)
-	fact(p, "MySQL", "logs in as %s, %s, TLS %s, %s", c.MySQL.User,
+	fact(p, "MySQL", "logs in as %s, %s, TLS mode %s; %s", c.MySQL.User,
 		secretPlace(c.MySQL.Password, "password", "without a password"), c.MySQL.TLS.Mode, publicKeys(&c.MySQL))
 	fact(p, "discovery", "%s", cmp.Or(strings.Join(c.Discovery.Allow, ", "),
 		"all instances that are sources or replicas of a known instance"))
 	fact(p, "replication", "as %s, %s", cmp.Or(c.MySQL.ReplicationUser, "nobody"),
 		secretPlace(c.MySQL.ReplicationPassword, "password", "without a password"))
 	if c.ProxySQL.Admin != "" {
-		fact(p, "ProxySQL", "admin at %s as %s, %s", c.ProxySQL.Admin, c.ProxySQL.User,
+		fact(p, "ProxySQL", "logs in to the admin interface at %s as %s, %s", c.ProxySQL.Admin, c.ProxySQL.User,
 			secretPlace(c.ProxySQL.Password, "password", "without a password"))
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Clusters)) {
@@ -91,12 +91,12 @@ func viewConfig(p *page, c *config.Config) {
 // configWarnings returns warnings about settings that are valid, but probably mistakes.
 func configWarnings(c *config.Config) (list []string) {
 	if n := len(c.Nodes); n > 0 && n%2 == 0 && len(c.Join) == 0 {
-		list = append(list, fmt.Sprintf("With %d sidecars, the number of node failures that the fleet tolerates is %d. "+
-			"A fleet of %d tolerates the same number. Add a witness on another host.", n, n/2-1, n-1))
+		list = append(list, fmt.Sprintf("A fleet of %d sidecars tolerates %s, the same as a fleet of %d. "+
+			"Add a witness on another host.", n, phrase.Count(n/2-1, "node failure"), n-1))
 	}
 	if len(c.Clusters) == 0 && len(c.Join) == 0 {
-		list = append(list, "The file does not define any clusters, so a new fleet starts empty. To add a cluster, use "+
-			"`remora cluster add`.")
+		list = append(list, "This configuration does not define any clusters, so a new fleet starts empty. To add a "+
+			"cluster, use `remora cluster add`.")
 	}
 	if c.MySQL.ReplicationUser == "" && !c.IsAgent() {
 		list = append(list, "mysql.replication_user is not set, so Remora cannot rejoin an old primary as a replica.")

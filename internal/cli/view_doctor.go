@@ -58,7 +58,7 @@ func summary(r diagnostics.Report) string {
 	case counts[diagnostics.Unknown] > 0:
 		text += " Remora cannot tell whether a failover would work."
 	case len(r.Paused) > 0:
-		text += " Remora will not fail over paused clusters: " + strings.Join(r.Paused, ", ") + "."
+		text += " Remora will not fail over these paused clusters: " + strings.Join(r.Paused, ", ") + "."
 	case r.Ready:
 		text += " These settings permit a failover."
 	}

@@ -26,7 +26,7 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 			p.say(2, plain, "%s", cmp.Or(strings.TrimPrefix(d.Message, cluster+": "), "No reason was given."))
 		}
 		if d.Wait {
-			p.say(2, warn, "This may resolve on its own. Try again later.")
+			p.say(2, warn, "The problem may be temporary. Try again later.")
 		}
 	} else {
 		checks := phrase.When(passed > 0, "%s passed. ", phrase.Count(passed, "check"))
@@ -79,8 +79,8 @@ func viewClients(p *page, r *api.RecoveryReply) {
 		p.say(2, warn, "%s will be disconnected: %s.", phrase.Count(n, "session"), strings.Join(names, ", "))
 	}
 	if len(r.Transactions) > 0 {
-		p.say(2, warn, "%s still open after 1 second or more: %s. To wait for open transactions to finish, add "+
-			"`--wait-for-transactions 1m`.", phrase.Plural(len(r.Transactions), "transaction is", "transactions are"),
+		p.say(2, warn, "%s been open for at least 1 second: %s. To wait for open transactions to finish, add "+
+			"`--wait-for-transactions 1m`.", phrase.Plural(len(r.Transactions), "transaction has", "transactions have"),
 			strings.Join(r.Transactions[:min(len(r.Transactions), sessionsShown)], ", ")+
 				phrase.When(len(r.Transactions) > sessionsShown, ", %d more", len(r.Transactions)-sessionsShown))
 	}
@@ -109,7 +109,7 @@ func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
 	}
 	words := "The proxies pause writes"
 	if !slices.ContainsFunc(slices.Concat(plan...), func(s failover.Step) bool { return s.Act == failover.CloseProxies }) {
-		words = "The proxies do not pause writes. Writes fail"
+		words = "Writes are not paused, so they fail"
 	}
 	if !in.Deadline.IsZero() {
 		words += fmt.Sprintf(" for up to %s", phrase.Duration(in.Deadline.Sub(in.At)))

@@ -139,7 +139,7 @@ func stepOutcome(s failover.StepResult) cell {
 	case s.Error == "":
 		return cell{"done", good}
 	case s.Step.Optional:
-		return cell{"failed (does not stop the recovery): " + s.Error, warn}
+		return cell{"failed (optional step): " + s.Error, warn}
 	default:
 		return cell{"failed: " + s.Error, bad}
 	}

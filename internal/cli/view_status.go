@@ -80,12 +80,12 @@ func viewFleet(p *page, s *api.Status) {
 		t.add(n.Name, cell{n.Role, roleTone(n.Role)}, n.Version, reported, lease, n.ProxyVersion, proxyWrites(&n))
 	}
 	p.row(0, cell{"Fleet:", bold}, cell{"leader " + s.Leader, good},
-		fmt.Sprintf("· %d of %d sidecars report · %s", reporting, voters, p.instant(s.TakenAt)))
+		fmt.Sprintf("· %d of %d sidecars reporting · %s", reporting, voters, p.instant(s.TakenAt)))
 	p.table(2, t)
 	if a := s.Agents; a != nil {
 		p.row(2, cell{"Agents:", bold}, cell{fmt.Sprintf("%d of %d up to date", a.UpToDate, a.Total),
 			map[bool]tone{true: good, false: warn}[a.UpToDate == a.Total]},
-			phrase.When(a.Total-a.UpToDate > len(s.Nodes)-voters, "· `remora node list` shows all"))
+			phrase.When(a.Total-a.UpToDate > len(s.Nodes)-voters, "· `remora node list` shows all agents"))
 	}
 	viewTroubles(p, s.Nodes)
 }
@@ -153,7 +153,7 @@ func headline(w failover.Possible) cell {
 	case failover.WritesImpossible:
 		return cell{"NOBODY CAN WRITE", bad}
 	default:
-		return cell{"NOT KNOWN WHETHER CLIENTS CAN WRITE", bad}
+		return cell{"CANNOT TELL WHETHER CLIENTS CAN WRITE", bad}
 	}
 }
 

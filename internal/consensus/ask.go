@@ -100,7 +100,7 @@ func (n *Node) TransferLeadership(ctx context.Context, to string) error {
 		peers := n.Peers()
 		i := slices.IndexFunc(peers, func(p Peer) bool { return p.ID == to && !p.NonVoter })
 		if i < 0 {
-			return fmt.Errorf("%s: it is not a voter", what)
+			return fmt.Errorf("cannot %s: that node is not a voter", what)
 		}
 		transfer = func() raft.Future {
 			return n.raft.LeadershipTransferToServer(raft.ServerID(to), address(to, peers[i].Addr))

@@ -89,7 +89,7 @@ func TestFullDisk(t *testing.T) {
 				large.ID = fmt.Sprint(i, strings.Repeat(" large", 5000))
 				c.apply(large)
 			}
-			if got := full.Stats().Halted; !strings.Contains(got, "raft.db: no space left on device: free some space") {
+			if got := full.Stats().Halted; !strings.Contains(got, "raft.db: no space left on device; free some space") {
 				t.Errorf("the node says %q", got)
 			}
 			c.apply(discover(2))

@@ -15,8 +15,8 @@ var (
 	// leader changed or the time ran out. Send it again with the same ID.
 	ErrAmbiguous = errors.New("outcome unknown")
 	// ErrOldFormat says that a command was not sent, because the previous release could not read it.
-	ErrOldFormat = errors.New("this operation needs a newer format version; upgrade all nodes, then run `remora fleet " +
-		"upgrade`")
+	ErrOldFormat = errors.New("this operation requires a newer data format than the fleet uses; upgrade all " +
+		"nodes, then run `remora fleet upgrade`")
 	// ErrClosed says that the node is closed.
 	ErrClosed = errors.New("node is closed")
 	// ErrDirInUse says that another process holds the node's directory.

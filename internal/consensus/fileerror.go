@@ -19,7 +19,7 @@ func (e *FileError) Error() string {
 	if inner := (*fs.PathError)(nil); errors.As(problem, &inner) && inner.Path == e.Path {
 		problem = inner.Err
 	}
-	return fmt.Sprintf("%s: %v: %s", e.Path, problem, advice(problem))
+	return fmt.Sprintf("%s: %v; %s", e.Path, problem, advice(problem))
 }
 
 // Unwrap returns the problem.

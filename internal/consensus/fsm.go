@@ -71,8 +71,8 @@ func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 		}
 		cmd, err := m.decode(log.Data)
 		if err != nil {
-			answers[i] = m.halt(fmt.Errorf("log entry %d: %w; if a newer Remora version wrote this entry, upgrade this node",
-				log.Index, err))
+			answers[i] = m.halt(fmt.Errorf("cannot decode Raft log entry %d: %w; if a newer version of Remora wrote "+
+				"this entry, upgrade this node", log.Index, err))
 			continue
 		}
 		if next == nil {
@@ -113,10 +113,10 @@ type document struct{ state *ledger.State }
 // Persist implements raft.FSMSnapshot.
 func (d document) Persist(sink raft.SnapshotSink) error {
 	if err := d.state.Encode(sink); err != nil {
-		return errors.Join(fmt.Errorf("write snapshot %s: %w", sink.ID(), err), sink.Cancel())
+		return errors.Join(fmt.Errorf("cannot write snapshot %s: %w", sink.ID(), err), sink.Cancel())
 	}
 	if err := sink.Close(); err != nil {
-		return fmt.Errorf("finish snapshot %s: %w", sink.ID(), err)
+		return fmt.Errorf("cannot finish writing snapshot %s: %w", sink.ID(), err)
 	}
 	return nil
 }

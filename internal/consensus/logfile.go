@@ -49,7 +49,7 @@ func guard(op func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("%w: its content cannot be read", ErrDamagedDir)
+			err = fmt.Errorf("%w and cannot be read", ErrDamagedDir)
 			if cause, ok := p.(error); ok && !errors.As(cause, new(runtime.Error)) {
 				err = fmt.Errorf("%w: %w", ErrDamagedDir, cause)
 			}

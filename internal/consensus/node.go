@@ -73,12 +73,12 @@ func (n *Node) startRaft(notify chan<- bool) error {
 	case err == nil:
 		return nil
 	case trouble != nil:
-		return fmt.Errorf("start raft: %w", trouble)
+		return fmt.Errorf("cannot start Raft: %w", trouble)
 	case errors.Is(err, ErrDamagedDir): // Raft panics if an entry between snapshot and log is missing
-		return fmt.Errorf("start raft: %w", &FileError{Path: n.cfg.Dir, Err: err})
+		return fmt.Errorf("cannot start Raft: %w", &FileError{Path: n.cfg.Dir, Err: err})
 	default:
 		// Raft reports only that it could read no snapshot. The machine knows the reason.
-		return fmt.Errorf("start raft: %w", errors.Join(err, n.machine.halted()))
+		return fmt.Errorf("cannot start Raft: %w", errors.Join(err, n.machine.halted()))
 	}
 }
 
@@ -128,7 +128,7 @@ func (n *Node) Close(ctx context.Context) error {
 	case <-n.closed:
 		return n.closeErr
 	case <-ctx.Done():
-		return fmt.Errorf("cannot stop node %s: raft is still running: %w", n.cfg.Name, ctx.Err())
+		return fmt.Errorf("gave up waiting for Raft to stop on node %s: %w", n.cfg.Name, ctx.Err())
 	}
 }
 

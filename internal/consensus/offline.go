@@ -67,7 +67,7 @@ func (d *Dir) State() (*ledger.State, error) {
 		err = d.stores.Logs.GetLog(i, logs[len(logs)-1])
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the log in %s: %w", d.cfg.Dir, err)
+		return nil, fmt.Errorf("cannot read the Raft log in %s: %w", d.cfg.Dir, err)
 	}
 	m.ApplyBatch(logs)
 	return m.current.Load().state, m.halted()

@@ -142,7 +142,7 @@ func openLog(cfg Config) (*logStore, error) {
 		}
 		return s, nil
 	case errors.Is(err, berrors.ErrTimeout):
-		return nil, fmt.Errorf("open %s: %w", cfg.Dir, ErrDirInUse)
+		return nil, fmt.Errorf("cannot open %s: %w", cfg.Dir, ErrDirInUse)
 	case errors.Is(err, berrors.ErrInvalid), errors.Is(err, berrors.ErrVersionMismatch),
 		errors.Is(err, berrors.ErrChecksum):
 		err = fmt.Errorf("%w: %w", ErrDamagedDir, err)
@@ -177,17 +177,17 @@ func claim(dir string, fresh identity) (id string, err error) {
 	}
 	var stored identity
 	if err := json.Unmarshal(data, &stored); err != nil || stored.ID == "" {
-		return "", fmt.Errorf("cannot read %s: %w, or the file is damaged. Check that data_dir names the right "+
+		return "", fmt.Errorf("cannot read %s: either the file is damaged or %w. Check that data_dir is the right "+
 			"directory. If data_dir is correct, empty the directory so that this node can join the fleet again", path,
 			ErrForeignDir)
 	}
 	if stored.Version != 1 {
-		return "", fmt.Errorf("cannot open %s: the directory has format %d, which this version of Remora cannot read; "+
-			"upgrade Remora on this node", dir, stored.Version)
+		return "", fmt.Errorf("cannot open %s: the directory uses data format %d, which this version of Remora "+
+			"cannot read; upgrade Remora on this node", dir, stored.Version)
 	}
 	if stored.Node != fresh.Node {
-		return "", fmt.Errorf("cannot open %s: %w: it belongs to node %q, but this is node %q; correct data_dir or the "+
-			"node name", dir, ErrForeignDir, stored.Node, fresh.Node)
+		return "", fmt.Errorf("cannot open %s: %w (%q) but to node %q; correct data_dir or the node name",
+			dir, ErrForeignDir, fresh.Node, stored.Node)
 	}
 	if _, err := os.Stat(filepath.Join(dir, logFile)); errors.Is(err, fs.ErrNotExist) {
 		return fresh.ID, writeIdentity(dir, fresh)
@@ -200,12 +200,12 @@ func claim(dir string, fresh identity) (id string, err error) {
 func claimEmpty(dir string, id identity) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return fmt.Errorf("claim %s: %w", dir, err)
+		return fmt.Errorf("cannot initialize %s: %w", dir, err)
 	}
 	for _, e := range entries {
 		if e.Name() != identityFile+".new" && e.Name() != "lost+found" {
-			return fmt.Errorf("cannot initialize %s: %w: the directory has no %s file but already contains %s; check "+
-				"that data_dir names the right directory", dir, ErrForeignDir,
+			return fmt.Errorf("cannot initialize %s: %w (it has no %s file but already contains %s); check "+
+				"that data_dir is the right directory", dir, ErrForeignDir,
 				identityFile, e.Name())
 		}
 	}

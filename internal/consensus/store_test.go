@@ -170,8 +170,8 @@ func TestUnusableDirectory(t *testing.T) {
 		err   error
 		want  string
 	}{
-		"another node's":       {map[string]string{identityFile: `{"version":1,"node":"n7","id":"n7"}`}, ErrForeignDir, `it belongs to node "n7", but this is node "n1"`},
-		"a newer format":       {map[string]string{identityFile: `{"version":2,"node":"n1","id":"n1"}`}, nil, "has format 2, which this version of Remora cannot read"},
+		"another node's":       {map[string]string{identityFile: `{"version":1,"node":"n7","id":"n7"}`}, ErrForeignDir, `this node ("n1") but to node "n7"`},
+		"a newer format":       {map[string]string{identityFile: `{"version":2,"node":"n1","id":"n1"}`}, nil, "uses data format 2, which this version of Remora cannot read"},
 		"a torn identity":      {map[string]string{identityFile: `{"ver`}, ErrForeignDir, "the file is damaged"},
 		"a log without a name": {map[string]string{logFile: "log"}, ErrForeignDir, "has no node.json file but already contains raft.db"},
 		"something else":       {map[string]string{"ibdata1": "tables"}, ErrForeignDir, "has no node.json file but already contains ibdata1"},

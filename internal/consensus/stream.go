@@ -38,7 +38,7 @@ func (a addr) String() string { return string(a) }
 func listen(cfg Config) (*stream, error) {
 	l, err := cfg.Network.Listen(cfg.Bind)
 	if err != nil {
-		return nil, fmt.Errorf("listen for raft on %s: %w", cfg.Bind, err)
+		return nil, fmt.Errorf("cannot listen for Raft connections on %s: %w", cfg.Bind, err)
 	}
 	return &stream{Listener: l, id: cfg.ID, advertise: addr(address(cfg.ID, cfg.Advertise)), timeout: cfg.IOTimeout,
 		dial:  cfg.Network.Dial,

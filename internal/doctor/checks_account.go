@@ -88,14 +88,15 @@ var accountChecks = []Check{
 	},
 	{
 		Name:    "password_protection",
-		Meaning: "Remora cannot verify a server's identity, so Remora does not send its password to that server.",
+		Meaning: "Remora cannot verify a server's identity, so it does not send the password to that server.",
 		Why:     "An attacker could impersonate a server, so Remora sends passwords only to servers that it can verify.",
 		Remedy:  "Set `mysql.tls.mode: verify`. See docs/reference/privileges.md.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if s.SessionsRefused != "" {
 				add(diagnostics.Error, verifyAdvice,
-					"Remora will not be able to log in after this server restarts. caching_sha2_password then needs the "+
-						"password, and Remora sends it only to verified servers. Cause: %s",
+					"Remora will not be able to log in after this server restarts. A restart clears the "+
+						"caching_sha2_password cache, and Remora sends its password only to verified servers. "+
+						"Cause: %s",
 					s.SessionsRefused)
 			}
 			if s.WithholdPasswords && c.clonesItself() && !s.mariadb() {
@@ -117,7 +118,8 @@ var accountChecks = []Check{
 					found.at(c.Name, string(a))(diagnostics.Hint,
 						"If the address belongs to one of your servers, add it to discovery.allow. Otherwise stop the client "+
 							"that registers as a replica with this address.",
-						"a server in the cluster reports this address, but discovery.allow does not include it")
+						"Remora does not contact this address: a server in the cluster reports it, but it does not "+
+							"match discovery.allow")
 				}
 			}
 		},
@@ -140,8 +142,8 @@ var accountChecks = []Check{
 					replicationTLS(c, s, ch, add)
 				}
 				if end := s.CertificateUntil; !end.IsZero() && s.Cipher != "" && end.Sub(f.TakenAt) < certificateSoon {
-					add(diagnostics.Warning, "This statement only reloads the certificate files, so replace the files before "+
-						"you run it.", "the server's TLS certificate is valid only until %s",
+					add(diagnostics.Warning, "Replace the certificate files first. The statement only reloads "+
+						"them.", "the server's TLS certificate is valid only until %s",
 						end.UTC().Format(time.DateOnly)).run(diagnostics.ReloadTLS, diagnostics.OnServer, s.reloadTLS())
 				}
 			})(f, found)

@@ -104,8 +104,8 @@ var nodeChecks = []Check{
 			}
 			if n.Name == f.Node && len(f.Nodes)%2 == 0 {
 				add(diagnostics.Hint, "Add a witness, or remove a sidecar.",
-					"the number of voters is even: a fleet of %d tolerates no more node failures than a fleet of "+
-						"%d", len(f.Nodes), len(f.Nodes)-1)
+					"the number of voters is even, so this fleet of %d tolerates no more node failures than a "+
+						"fleet of %d", len(f.Nodes), len(f.Nodes)-1)
 			}
 		}),
 	},
@@ -130,8 +130,8 @@ var nodeChecks = []Check{
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			switch d := n.Disk; {
 			case d == nil:
-				add(diagnostics.Hint, "Set data_dir.", "this sidecar has no data_dir, so it loses its state when it "+
-					"restarts. Restart such sidecars only one at a time")
+				add(diagnostics.Hint, "Set data_dir. Until then, restart only one sidecar at a time.",
+					"this sidecar has no data_dir, so it loses its state when it restarts")
 			case d.Error != "":
 				add(diagnostics.Error, "Check that the disk that holds data_dir is healthy and has free space. Also check "+
 					"that Remora's user can write to the directory.", "this sidecar cannot write to data_dir: %s", d.Error)
@@ -169,7 +169,7 @@ var nodeChecks = []Check{
 	},
 	{
 		Name: "node_settings", Meaning: "The sidecars have different configurations.",
-		Why: "Remora uses the leader's configuration, so Remora can behave differently when another sidecar becomes " +
+		Why: "Remora uses the leader's configuration, so its behavior can change when another sidecar becomes " +
 			"the leader.",
 		Remedy: alignSettings,
 		look: nodes(func(f *Facts, n *Node, add adder) {
@@ -220,7 +220,7 @@ var storeChecks = []Check{
 			switch {
 			case s.Denied:
 				add(diagnostics.Error,
-					"In Consul, add a key_prefix rule with write access to the ACL policy of the sidecar's token. See "+
+					"In the ACL policy of the sidecar's Consul token, add a key_prefix rule that allows writes. See "+
 						"docs/how-to/consul.md.", "%s",
 					s.Error)
 			case s.Error != "":
@@ -230,7 +230,7 @@ var storeChecks = []Check{
 	},
 	{
 		Name: "consul_epoch", Meaning: "Consul has a newer epoch than the sidecars.",
-		Why:    "Remora never overwrites keys with a newer epoch, so Consul may point to the wrong primary.",
+		Why:    "Remora never overwrites keys that have a newer epoch, so Consul may point to the wrong primary.",
 		Remedy: "See docs/how-to/consul.md#every-update-is-refused-as-older.",
 		look: stores(func(f *Facts, s *Store, add adder) {
 			for _, c := range f.Clusters {

@@ -102,15 +102,15 @@ var proxyChecks = []Check{
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			isManaged := slices.ContainsFunc(f.Clusters, func(c Cluster) bool { return !c.Observed })
 			if isManaged && p.Peers > 0 && number(p.Runtime[varSync]) > 0 {
-				add(diagnostics.Error, "", "", "proxysql_servers has %s, and %s is %s", phrase.Count(p.Peers, "row"),
-					varSync, p.Runtime[varSync]).
+				add(diagnostics.Error, "", "", "ProxySQL Cluster syncs mysql_servers: proxysql_servers has %s, and "+
+					"%s is %s", phrase.Count(p.Peers, "row"), varSync, p.Runtime[varSync]).
 					onProxy(n.Name, diagnostics.Setting{Name: varSync, Value: "0"})
 			}
 		}),
 	},
 	{
 		Name: "proxy_kills", Fixable: true,
-		Meaning: "ProxySQL kills statements of disconnected clients, which is unsafe with MariaDB semi-sync.",
+		Meaning: "ProxySQL kills a client's statement on disconnect, which is unsafe with MariaDB semi-sync.",
 		Why: "On MariaDB, killing a session that is waiting for a semi-sync acknowledgement also ends the wait for other " +
 			"sessions. Their commits can then succeed before any replica has received them.",
 		Remedy: "Set mysql-kill_backend_connection_when_disconnect = false.",
@@ -128,8 +128,8 @@ var proxyChecks = []Check{
 	{
 		Name: "proxy_hold_time", Fixable: true,
 		Meaning: "mysql-connect_timeout_server_max is below 20 s, or below switchover.timeout plus 5 s.",
-		Why: "This variable limits how long ProxySQL queues statements during a failover or switchover. After that time, " +
-			"clients get an error.",
+		Why: "This variable limits how long ProxySQL queues statements during a failover or switchover. When the " +
+			"limit is reached, clients get an error.",
 		Remedy: "Increase mysql-connect_timeout_server_max to 20 s or to switchover.timeout plus 5 s, whichever is " +
 			"longer. The variable is in milliseconds.",
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
@@ -179,7 +179,8 @@ var proxyChecks = []Check{
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varInsertDelay]; ok && number(have) == 0 && len(p.InsertIDs) > 0 {
 				add(diagnostics.Error, "", "Alternatively, call LAST_INSERT_ID() only in the same transaction as the INSERT.",
-					"applications store wrong IDs: %s", strings.Join(p.InsertIDs, "; ")).setProxy(varInsertDelay, "5")
+					"these statements can get the wrong ID from LAST_INSERT_ID(): %s",
+					strings.Join(p.InsertIDs, "; ")).setProxy(varInsertDelay, "5")
 			}
 		}),
 	},
@@ -251,8 +252,8 @@ var proxyChecks = []Check{
 	{
 		Name: "proxy_monitor", Fixable: true,
 		Meaning: "ProxySQL's monitor cannot log in, or mysql-shun_recovery_time_sec is above 10.",
-		Why: "ProxySQL cannot check a server that rejects the monitor's login. A long recovery time delays the " +
-			"return of a shunned server.",
+		Why: "ProxySQL cannot check a server that rejects the monitor's login. A high " +
+			"mysql-shun_recovery_time_sec keeps a shunned server out of service for longer.",
 		Remedy: "If the monitor cannot log in, correct mysql-monitor_username and mysql-monitor_password. If " +
 			"mysql-shun_recovery_time_sec is above 10, set it to 10.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {

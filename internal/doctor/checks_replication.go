@@ -165,7 +165,7 @@ var replicationChecks = []Check{
 		Name:    "appliers",
 		Meaning: "A replica is single-threaded, or does not preserve commit order.",
 		Why:     "A single applier thread may not keep up with concurrent writes. Parallel threads must preserve commit order.",
-		Remedy:  "Use several applier threads, and preserve commit order.",
+		Remedy:  "Enable parallel replication, and configure it to preserve commit order.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			name, text, ok := s.either("replica_parallel_workers", "slave_parallel_threads", "slave_parallel_workers")
 			workers, _ := strconv.Atoi(text)
@@ -176,7 +176,8 @@ var replicationChecks = []Check{
 			}
 			order, value, ok := s.either("replica_preserve_commit_order", "slave_preserve_commit_order")
 			if ok && !s.mariadb() && workers > 1 && off(value) {
-				add(diagnostics.Error, "", "%s is OFF with %d workers", order, workers).restartApplier(s, order, "ON")
+				add(diagnostics.Error, "", "%s is OFF, so the %d applier threads may commit out of order", order,
+					workers).restartApplier(s, order, "ON")
 			}
 		}),
 	},
@@ -197,7 +198,7 @@ var replicationChecks = []Check{
 			case c.Policy.Durability != policy.SemiSync && s.State.IsReplica() && !s.State.Sources[0].GTID && off(recovers):
 				h := add(diagnostics.Warning, "Set `relay_log_recovery = ON` in the server's option file.",
 					"relay_log_recovery is OFF, and this replica does not use GTIDs")
-				h.why = "Without GTID, a replica may apply transactions twice after a crash."
+				h.why = "Without GTIDs, a replica may apply transactions twice after a crash."
 			}
 		}),
 	},

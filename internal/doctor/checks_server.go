@@ -95,7 +95,7 @@ var serverChecks = []Check{
 		look: servers(readOnlyAtBoot),
 	},
 	{
-		Name: "super_read_only", Fixable: true, Meaning: "A MySQL replica has read_only but not super_read_only.",
+		Name: "super_read_only", Fixable: true, Meaning: "super_read_only is OFF on a read-only MySQL replica.",
 		Why:    "With read_only alone, accounts with SUPER or CONNECTION_ADMIN can write to a replica.",
 		Remedy: "Set super_read_only = ON.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
@@ -125,7 +125,7 @@ var serverChecks = []Check{
 					"gtid_strict_mode is off, so a diverged replica may go unnoticed").
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL gtid_strict_mode = ON")
 			case !s.mariadb() && st.GTIDMode != "ON":
-				add(diagnostics.Error, "Enable GTID on all servers. Follow the step-by-step procedure in the MySQL manual.",
+				add(diagnostics.Error, "Enable GTIDs on all servers. Follow the procedure in the MySQL manual.",
 					"gtid_mode is %s", orWord(st.GTIDMode))
 			case !s.mariadb() && s.Variables["enforce_gtid_consistency"] == "WARN":
 				add(diagnostics.Warning, "", "enforce_gtid_consistency is WARN").
@@ -135,8 +135,8 @@ var serverChecks = []Check{
 	},
 	{
 		Name: "durability", Fixable: true,
-		Meaning: "sync_binlog or innodb_flush_log_at_trx_commit is not 1, despite semi_sync.",
-		Why:     "With semi_sync, transactions that a server has acknowledged must survive a crash.",
+		Meaning: "sync_binlog or innodb_flush_log_at_trx_commit is not 1, although the cluster uses semi-sync.",
+		Why:     "With semi-sync, transactions that a server has acknowledged must survive a crash.",
 		Remedy:  "Set both to 1.",
 		look:    servers(durability),
 	},
@@ -181,7 +181,7 @@ var serverChecks = []Check{
 			case c.Policy.Rejoin != policy.RejoinClone || c.Policy.Clone.Command != "":
 			case s.mariadb():
 				add(diagnostics.Error, "Set clone.command in the policy. See docs/how-to/incidents.md.",
-					"Remora cannot rebuild this server: MariaDB has no CLONE, and the policy has no `clone.command`")
+					"Remora cannot rebuild this server: MariaDB does not support CLONE, and `clone.command` is not set")
 			case !s.since("8.0.17"):
 				add(diagnostics.Error, "Upgrade this server, or set clone.command in the policy.",
 					"Remora cannot rebuild this server: CLONE requires MySQL 8.0.17 or newer")
@@ -334,8 +334,8 @@ func eventScheduler(c *Cluster, s *Server, add adder) {
 	on := func(s *Server) bool { return strings.EqualFold(s.Variables["event_scheduler"], "ON") }
 	replica := s.State.IsReplica() && !c.primary(s)
 	if replica && on(s) && len(s.Events) > 0 {
-		add(diagnostics.Error, "", "the event scheduler is ON, and this replica has enabled events (%d in "+
-			"total)", len(s.Events)).
+		add(diagnostics.Error, "", "the event scheduler is ON, and events are enabled on this replica "+
+			"(%d in total)", len(s.Events)).
 			run(diagnostics.DisableEvents, diagnostics.OnServer, s.disableEvents()...)
 	}
 	w := c.writer()

@@ -14,7 +14,7 @@ func WhyNoClone(target, donor *Server) string {
 		missing := s.Account.Missing[UseClone]
 		switch {
 		case !s.read():
-			return fmt.Sprintf("%s cannot be read: %s", s.Addr, s.Error)
+			return fmt.Sprintf("Remora could not query %s: %s", s.Addr, s.Error)
 		case s.mariadb():
 			return "MariaDB has no CLONE statement; set clone.command in the policy"
 		case !s.since("8.0.17"):

@@ -19,7 +19,7 @@ func TestACloneNeedsBothServers(t *testing.T) {
 		"the target without the plugin":     {func(s, _ *Server) { s.Plugins = nil }, ""},
 		"the donor is missing a privilege":  {func(_, d *Server) { missing(UseClone, "CLONE_ADMIN")(d) }, "is missing CLONE_ADMIN on d:3306. Run this on the primary: GRANT CLONE_ADMIN"},
 		"the target is missing a privilege": {func(s, _ *Server) { missing(UseClone, "CLONE_ADMIN")(s) }, "on t:3306"},
-		"the donor cannot be read":          {func(_, d *Server) { d.State, d.Error = nil, "no answer" }, "d:3306 cannot be read: no answer"},
+		"the donor cannot be read":          {func(_, d *Server) { d.State, d.Error = nil, "no answer" }, "Remora could not query d:3306: no answer"},
 		"the target may not get a password": {func(s, _ *Server) { s.WithholdPasswords = true }, "discovery.allow"},
 		"another version":                   {func(_, d *Server) { d.State.Version = "8.4.3" }, "the same release series"},
 		"a version without CLONE":           {func(s, _ *Server) { s.State.Version = "8.0.11" }, "8.0.17 or newer"},

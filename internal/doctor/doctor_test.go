@@ -64,7 +64,7 @@ var sicknesses = []sick{
 		all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
 			shop(1, variable("innodb_flush_log_at_trx_commit", "2")))},
 	{"event_scheduler", diagnostics.Warning, "b:3306", "event_scheduler is OFF on this server but ON on the primary", "", main(0, variable("event_scheduler", "ON"))},
-	{"event_scheduler", diagnostics.Error, "b:3306", "this replica has enabled events (1 in total)", "", main(1, func(s *Server) { s.Variables["event_scheduler"], s.Events = "ON", []string{"EVENT `lab`.`e`"} })},
+	{"event_scheduler", diagnostics.Error, "b:3306", "events are enabled on this replica (1 in total)", "", main(1, func(s *Server) { s.Variables["event_scheduler"], s.Events = "ON", []string{"EVENT `lab`.`e`"} })},
 	{"versions", diagnostics.Warning, "b:3306", "this server runs version 10.6.20", "", main(1, func(s *Server) { s.State.Version = "10.6.20-MariaDB" })},
 	{"versions", diagnostics.Hint, "y:3306", "this server runs version 8.4.2", "", shop(1, func(s *Server) { s.State.Version = "8.4.2" })},
 	{"versions", diagnostics.Error, "b:3306", "this server runs mysql", "", main(1, func(s *Server) {
@@ -72,7 +72,7 @@ var sicknesses = []sick{
 		s.Variables["rpl_semi_sync_source_enabled"], s.Variables["rpl_semi_sync_replica_enabled"] = "", ""
 	})},
 	{"privileges", diagnostics.Hint, "y:3306", "is missing CLONE_ADMIN", "", shop(1, missing(UseClone, "CLONE_ADMIN"))},
-	{"clone", diagnostics.Error, "a:3306", "MariaDB has no CLONE", "", withPolicy(func(p *policy.Policy) { p.Rejoin = policy.RejoinClone })},
+	{"clone", diagnostics.Error, "a:3306", "MariaDB does not support CLONE", "", withPolicy(func(p *policy.Policy) { p.Rejoin = policy.RejoinClone })},
 	{"clone", diagnostics.Hint, "y:3306", "the clone plugin is not active", "", func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone }},
 	{"clone", diagnostics.Error, "y:3306", "8.0.17 or newer", "", func(f *Facts) {
 		f.Clusters[1].Policy.Rejoin = policy.RejoinClone
@@ -188,7 +188,7 @@ var sicknesses = []sick{
 	{"channel_account", diagnostics.Warning, "b:3306", "the replication account old instead of repl", "", func(f *Facts) { f.Clusters[0].Servers[1].Channels[0].User = "old" }},
 	{"channel_password", diagnostics.Warning, "b:3306", "does not use the new replication password", "", func(f *Facts) { f.Clusters[0].OldPassword = []topology.Addr{"b:3306"} }},
 	{"raft_members", diagnostics.Error, "n2", "has stopped applying the Raft log", "", func(f *Facts) { f.Nodes[1].Raft.Halted = "unknown command" }},
-	{"raft_members", diagnostics.Hint, "n1", "a fleet of 2 tolerates no more node failures than a fleet of 1", "", func(f *Facts) {
+	{"raft_members", diagnostics.Hint, "n1", "this fleet of 2 tolerates no more node failures than a fleet of 1", "", func(f *Facts) {
 		f.Nodes = f.Nodes[:2]
 		for i := range f.Nodes {
 			f.Nodes[i].Raft.Members, f.Nodes[i].Peers = f.Nodes[i].Raft.Members[:2], []Peer{{Name: f.Nodes[1-i].Name}}

@@ -84,7 +84,7 @@ func outcome(ctx context.Context, err, timeout error) error {
 	case errors.As(err, &exit) && exit.Exited():
 		return fmt.Errorf("it exited with code %d", exit.ExitCode())
 	case errors.As(err, &exit):
-		return fmt.Errorf("a signal ended the command: %w", err)
+		return fmt.Errorf("the command was terminated (%w)", err)
 	default:
 		return fmt.Errorf("the command could not be started: %w", err)
 	}

@@ -180,7 +180,8 @@ func (c *conversion) mysql() {
 			user = string(found[1])
 			c.note(Converted, "mysql.user; copy the password from the credentials file to "+variable, fileKey)
 		} else {
-			c.note(Unsupported, "the file cannot be read on this host, or does not specify a user; set mysql.user", fileKey)
+			c.note(Unsupported, "the credentials file cannot be read on this host, or does not specify a user; set "+
+				"mysql.user", fileKey)
 		}
 	}
 	c.set("mysql.user", cmp.Or(user, "remora"), "MySQLTopologyUser")
@@ -220,7 +221,7 @@ func (c *conversion) stores() {
 	const prefixKey = "KVClusterMasterPrefix"
 	prefix := cmp.Or(strings.Trim(c.text(prefixKey), "/"), "mysql/master")
 	if c.text(prefixKey) == "/" {
-		c.note(Unsupported, "the key prefix cannot be empty; Remora uses mysql/master", prefixKey)
+		c.note(Unsupported, "the key prefix cannot be empty; Remora uses mysql/master instead", prefixKey)
 	}
 	if addr := c.text("ConsulAddress"); strings.Contains(addr, "@") {
 		c.note(Unsupported, "the address contains credentials; add an entry to `consul` that uses a token "+

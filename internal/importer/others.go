@@ -29,7 +29,7 @@ var others = []struct {
 		"ExpectFailureAnalysisConcensus *IfSQLThreadNotUpToDate Postpone* DetachLost* MasterFailover* CoMaster* " +
 		"FailureDetectionPeriodBlockMinutes ReasonableMaintenanceReplicationLagSeconds RecoverNonWriteableMaster " +
 		"ConsulKVStoreProvider ConsulMaxKVsPerTransaction ProxySQLPreFailoverAction ApplyMySQLPromotionAfterMasterFailover",
-		Unnecessary, "Remora decides automatically, based on the state of the servers"},
+		Unnecessary, "Remora handles this automatically, based on the state of the servers"},
 	{"#*", Unnecessary, "it is a comment"},
 	{"StatusSimpleHealth RecoveryPollSeconds", Unnecessary, "orchestrator ignores it too"},
 	{"CandidateInstanceExpireMinutes", Unnecessary, "promotion rules expire after one hour, or after the time set " +
@@ -39,12 +39,12 @@ var others = []struct {
 	{"Agent* UnseenAgentForgetHours *Seed[FAW]*", Unnecessary, "this only concerns orchestrator-agent"},
 	{"Graphite[CP]* BinlogEventsChunkSize AccessToken* PseudoGTIDMonotonicHint PseudoGTIDPatternIsFixedSubstring " +
 		"ConsulScheme KVClusterMasterPrefix DefaultInstancePort ProcessesShellCommand MySQLTopologySSL* Raft* " +
-		"AuthUserHeader PowerAuthUsers HTTPAuth* ProxySQL*", Unnecessary, "none of the converted settings depends on " +
-		"this setting"},
+		"AuthUserHeader PowerAuthUsers HTTPAuth* ProxySQL*", Unnecessary, "this setting has no effect on " +
+		"the converted configuration"},
 
 	{"ServeAgentsHttp", Unsupported, "to clone servers, set policy.clone"},
 	{"GraphiteAddr", Unsupported, "Remora serves metrics for Prometheus"},
-	{"*PseudoGTID* SkipBinlogEventsContaining", Unsupported, "moving replicas requires GTID"},
+	{"*PseudoGTID* SkipBinlogEventsContaining", Unsupported, "moving replicas requires GTIDs"},
 	{"UnseenInstanceForgetHours", Unsupported, "a dead server stays listed until you run `remora forget`"},
 	{"SnapshotTopologiesIntervalHours", Unsupported, "run `remora sql --output FILE.db` on a schedule"},
 	{"DetectClusterAliasQuery ClusterNameToAlias", Unsupported, "name each cluster with --seed NAME=HOST:PORT"},

@@ -302,7 +302,7 @@ func (c Command) Encode() ([]byte, error) {
 		limit = maxSpecs
 	}
 	if len(data) > limit {
-		return nil, fmt.Errorf("cannot encode command %s: the command is %d bytes long, but the limit is %d bytes; "+
+		return nil, fmt.Errorf("cannot encode command %s: it is %d bytes long, but the limit is %d bytes; "+
 			"shorten the text that you entered", c.ID, len(data), limit)
 	}
 	if _, err := DecodeCommand(data); err != nil {

@@ -77,7 +77,7 @@ func stepEvent(in *failover.Intent, what fmt.Stringer, began time.Time, d time.D
 	x := event.Event{At: began.Add(d), Kind: event.RecoveryStep, Cluster: in.Cluster, Recovery: in.ID,
 		Message: fmt.Sprintf("Step done in %s: %s.", took, what), Details: map[string]string{"took": took, "node": node}}
 	if err != "" {
-		x.Message, x.Details["error"] = fmt.Sprintf("Step failed after %s: %s: %s", took, what, err), err
+		x.Message, x.Details["error"] = fmt.Sprintf("Step failed after %s: %s. Error: %s", took, what, err), err
 	}
 	return x
 }

@@ -21,8 +21,8 @@ const Version = 1
 var ErrNewerVersion = errors.New("the data was written by a newer version of Remora")
 
 func errNewer(what string, version int) error {
-	return fmt.Errorf("%s has format version %d, but this binary supports versions up to %d: %w", what, version, Version,
-		ErrNewerVersion)
+	return fmt.Errorf("%s has format version %d, but this binary supports versions up to %d; %w", what, version,
+		Version, ErrNewerVersion)
 }
 
 // Upgrade raises the format version of the fleet. Older binaries cannot read the ledger afterwards.

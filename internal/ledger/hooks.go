@@ -68,7 +68,7 @@ func (r *RecordHook) change(s *State, c *Cluster, e entry) Result {
 	}
 	i := slices.IndexFunc(c.Recoveries, func(x failover.Recovery) bool { return x.Intent.ID == r.RecoveryID })
 	if i < 0 {
-		return refuse(RuleUnknown, "cluster %s has no recovery %s", c.Name, r.RecoveryID)
+		return refuse(RuleUnknown, "cluster %s has no recovery with the ID %s", c.Name, r.RecoveryID)
 	}
 	c.Recoveries = slices.Clone(c.Recoveries)
 	if r.record(&c.Recoveries[i]) {

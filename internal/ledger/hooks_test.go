@@ -121,7 +121,7 @@ func TestHooksOfARecovery(t *testing.T) {
 		t.Error(diff)
 	}
 	bk.refuses(&RecordHook{Cluster: "main", RecoveryID: "g", Done: true}, RuleUnknown,
-		"cannot record the hook: cluster main has no recovery g")
+		"cannot record the hook: cluster main has no recovery with the ID g")
 	bk.refuses(&RecordHook{Cluster: "other", RecoveryID: "f"}, RuleUnknown,
 		`cannot record the hook: cluster "other" does not exist (clusters: main)`)
 }

@@ -180,7 +180,7 @@ func (r *RegisterNode) apply(s *State, e entry) Result {
 		return refuse(RuleCommand, "the node has no name")
 	}
 	if r.Epoch > max(maxEpoch, e.epoch) { // epochs that the ledger itself has reached are always valid
-		return refuse(RuleCommand, "%s reported the invalid epoch %d", node.Name, r.Epoch)
+		return refuse(RuleCommand, "%s reported epoch %d, which exceeds the maximum allowed", node.Name, r.Epoch)
 	}
 	if s.IsRetired(node.ID) {
 		return refuse(RuleUnknown, "%s was removed from the fleet", node.ID)

@@ -150,7 +150,7 @@ func (r *CommitRoute) intent() string  { return r.IntentID }
 func (r *CommitRoute) change(s *State, c *Cluster, e entry) Result {
 	switch {
 	case r.Writer != c.Intent.To:
-		return refuse(RuleNotTheWriter, "the recovery promotes %s, not %s", c.Intent.To, orNone(r.Writer))
+		return refuse(RuleNotTheWriter, "the recovery is promoting %s, not %s", c.Intent.To, orNone(r.Writer))
 	case c.Intent.Regroups():
 		return refuse(RuleRouted, "writes to %s are not paused yet", c.Intent.From)
 	}
@@ -262,9 +262,9 @@ func (a *Acknowledge) checkOne(c *Cluster) Result {
 	case old == nil && c.Intent != nil && c.Intent.Is(a.RecoveryID):
 		return c.refuseRunning()
 	case old == nil:
-		return refuse(RuleUnknown, "cluster %s has no recovery %s", c.Name, a.RecoveryID)
+		return refuse(RuleUnknown, "cluster %s has no recovery with the ID %s", c.Name, a.RecoveryID)
 	case old.Acknowledged != nil:
-		return refuse(RuleDone, "%s already acknowledged %s at %s", old.Acknowledged.By, a.RecoveryID,
+		return refuse(RuleDone, "%s already acknowledged recovery %s at %s", old.Acknowledged.By, a.RecoveryID,
 			formatTime(old.Acknowledged.At))
 	}
 	return Result{}

@@ -16,7 +16,7 @@ func (r *Rescue) change(_ *State, c *Cluster, e entry) Result {
 	case !c.knows(r.Rescued.Instance):
 		return c.refuseUnknown(r.Rescued.Instance)
 	case r.Rescued.Set.Empty() || r.Rescued.File == "":
-		return refuse(RuleCommand, "the saved transactions have no GTID set or file name")
+		return refuse(RuleCommand, "the GTID set or the file name is missing")
 	}
 	x := r.Rescued
 	if x.At.IsZero() {

@@ -43,7 +43,7 @@ func TestSavedTransactionsAreRecorded(t *testing.T) {
 		"cannot record saved transactions: x:3306 is not an instance of cluster main (instances: a:3306, b:3306 and c:3306)")
 	saved.Instance, saved.File = a, ""
 	bk.refuses(&Rescue{Cluster: "main", Rescued: saved}, RuleCommand,
-		"cannot record saved transactions: the saved transactions have no GTID set or file name")
+		"cannot record saved transactions: the GTID set or the file name is missing")
 	if strings.Contains(saved.String(), ";") {
 		t.Errorf("without a note it says %q", saved)
 	}

@@ -89,7 +89,7 @@ func TestRefusals(t *testing.T) {
 		"commit, another intent is open": {failingOver, &CommitRoute{Cluster: "main", IntentID: "g", Writer: b}, RuleIntentClosed,
 			`cannot commit the route: recovery "g" is not running in cluster main`},
 		"commit, another writer": {failingOver, &CommitRoute{Cluster: "main", IntentID: "f", Writer: c}, RuleNotTheWriter,
-			"cannot commit the route: the recovery promotes b:3306, not c:3306"},
+			"cannot commit the route: the recovery is promoting b:3306, not c:3306"},
 		"commit, unknown reader": {failingOver, &CommitRoute{Cluster: "main", IntentID: "f", Writer: b, Readers: readers(x)}, RuleUnknown,
 			"cannot commit the route: x:3306 is not an instance of cluster main (instances: a:3306, b:3306 and c:3306)"},
 
@@ -129,7 +129,7 @@ func TestRefusals(t *testing.T) {
 		"acknowledge the open one": {failingOver, &Acknowledge{Cluster: "main", RecoveryID: "f"}, RuleIntentOpen,
 			"cannot acknowledge: failover f from a:3306 to b:3306 is still running"},
 		"acknowledge an unknown recovery": {routed, &Acknowledge{Cluster: "main", RecoveryID: "f"}, RuleUnknown,
-			"cannot acknowledge: cluster main has no recovery f"},
+			"cannot acknowledge: cluster main has no recovery with the ID f"},
 		"acknowledge all, without any": {routed, &Acknowledge{Cluster: "main"}, RuleDone,
 			"cannot acknowledge: all recoveries of cluster main are already acknowledged"},
 
@@ -151,7 +151,7 @@ func TestRefusals(t *testing.T) {
 		"register without a name": {empty, &RegisterNode{}, RuleCommand,
 			"cannot register the node: the node has no name"},
 		"register with an impossible epoch": {empty, &RegisterNode{Node: Node{Name: "n1"}, Epoch: 1 << 60}, RuleCommand,
-			"cannot register the node: n1 reported the invalid epoch 1152921504606846976"},
+			"cannot register the node: n1 reported epoch 1152921504606846976, which exceeds the maximum allowed"},
 		"forget an unknown node": {empty, &ForgetNode{Name: "n1"}, RuleUnknown,
 			`cannot remove the node: "n1" is not registered (nodes: none)`},
 		"forget a node with a proxy, an intent is open": {withProxy, &ForgetNode{Name: "n1"}, RuleInUse,

@@ -24,13 +24,13 @@ func (s *State) Encode(w io.Writer) error {
 func Decode(r io.Reader) (*State, error) {
 	data, err := io.ReadAll(r)
 	if err != nil {
-		return nil, fmt.Errorf("read the state: %w", err)
+		return nil, fmt.Errorf("cannot read the state: %w", err)
 	}
 	var head struct {
 		Version int `json:"version"`
 	}
 	if err := json.Unmarshal(data, &head); err != nil {
-		return nil, fmt.Errorf("decode the state: %w", err)
+		return nil, fmt.Errorf("cannot decode the state: %w", err)
 	}
 	switch {
 	case head.Version > Version:
@@ -42,14 +42,14 @@ func Decode(r io.Reader) (*State, error) {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()
 	if err := d.Decode(s); err != nil {
-		return nil, fmt.Errorf("decode the state: %w", err)
+		return nil, fmt.Errorf("cannot decode the state: %w", err)
 	}
 	if s.Nodes == nil || s.Clusters == nil || s.Events == nil || s.Specs == nil {
 		return nil, errors.New("cannot decode the state: the nodes, specs, clusters and events fields must not be null")
 	}
 	for name, c := range s.Clusters {
 		if err := c.check(name); err != nil {
-			return nil, fmt.Errorf("decode the state: cluster %q: %w", name, err)
+			return nil, fmt.Errorf("cannot decode the state of cluster %q: %w", name, err)
 		}
 	}
 	topology.MakeTimesWritable(s)
@@ -63,7 +63,7 @@ func (c Cluster) check(name string) error {
 	case c.Name != name:
 		return fmt.Errorf("its name is %q", c.Name)
 	case (c.Intent == nil) != (c.Recovery == nil):
-		return errors.New("the record is inconsistent: the intent and recovery fields must both be set or both be empty")
+		return errors.New("its intent and recovery fields must both be set or both be empty")
 	case !slices.IsSorted(c.Instances):
 		return errors.New("its instances are not sorted")
 	case !slices.IsSortedFunc(c.Servers, func(a, b Server) int { return compareAddr(a.Addr, b.Addr) }):

@@ -109,8 +109,8 @@ func (c *Configure) apply(s *State, e entry) Result {
 func (s *State) SavedFilesOf(cluster string) (list []string) {
 	for _, r := range s.Clusters[cluster].Rescued {
 		if !r.IsHarmless() {
-			list = append(list, fmt.Sprintf("the saved transactions of %s remain in the file %s on node %s, but Remora "+
-				"no longer lists them after the cluster is removed",
+			list = append(list, fmt.Sprintf("the transactions saved from %s remain in the file %s on node %s, but "+
+				"Remora does not list them once the cluster is removed",
 				r.Instance, r.File, r.Node))
 		}
 	}

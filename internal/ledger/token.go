@@ -46,7 +46,7 @@ func (a *AddToken) apply(s *State, e entry) Result {
 			"invalid name %.80q: use 1 to 63 letters, digits, dots, hyphens or underscores, starting with a letter or "+
 				"digit", t.Name)
 	case t.Role == "" || !tokenHash.MatchString(t.Hash):
-		return refuse(RuleCommand, "token %s has no role or no SHA-256 hash", t.Name)
+		return refuse(RuleCommand, "token %s is missing its role or a valid SHA-256 hash", t.Name)
 	case exists:
 		return refuse(RuleExists, "token %s already exists; revoke it first, or choose another name", t.Name)
 	case len(s.Tokens) >= MaxTokens:

@@ -238,7 +238,7 @@ func TestAcknowledge(t *testing.T) {
 	bk.must(&Conclude{Cluster: "main", IntentID: "g", Outcome: failover.RolledBack})
 	bk.must(&Acknowledge{Cluster: "main", RecoveryID: "f", Ack: failover.Acknowledgement{By: "ann"}})
 	bk.refuses(&Acknowledge{Cluster: "main", RecoveryID: "f"}, RuleDone,
-		"cannot acknowledge: ann already acknowledged f at 2026-03-01T12:00:15Z")
+		"cannot acknowledge: ann already acknowledged recovery f at 2026-03-01T12:00:15Z")
 	bk.must(&Acknowledge{Cluster: "main", Ack: failover.Acknowledgement{By: "bob", At: epochZero}})
 	var got []string
 	for _, r := range bk.main().Recoveries {

@@ -15,7 +15,8 @@ import (
 type Refusal struct{ Server, Cause, Advice string }
 
 func (r *Refusal) Error() string {
-	return fmt.Sprintf("%s asks for the full password, but Remora will not send it because %s; %s", r.Server, r.Cause,
+	return fmt.Sprintf("%s requires full authentication, but Remora will not send the password because "+
+		"%s; %s", r.Server, r.Cause,
 		r.Advice)
 }
 

@@ -58,7 +58,7 @@ func (a *actor) resumeSemiSync(ctx context.Context) {
 	if err := a.withNewConnection(ctx, func(ctx context.Context, other *actor) error {
 		return other.do(ctx, on)
 	}); err != nil {
-		a.log.Error("semi-sync not enabled again", "statement", on.Redacted, "error", err,
+		a.log.Error("cannot re-enable semi-sync", "statement", on.Redacted, "error", err,
 			"effect", "a failover may lose the transactions that this server commits")
 		return
 	}

@@ -143,8 +143,8 @@ func (a *actor) readyDonor(ctx context.Context, donor topology.Addr) (gtid.Set, 
 		return gtid.Set{}, err
 	}
 	if err := d.installClone(ctx); err != nil {
-		return gtid.Set{}, fmt.Errorf("the donor needs the clone plugin, but Remora cannot install or use the plugin: "+
-			"%w; if the donor is read-only, add `plugin-load-add=mysql_clone.so` to its configuration and restart "+
+		return gtid.Set{}, fmt.Errorf("cannot install or use the clone plugin on the donor: "+
+			"%w; if the donor is read-only, add `plugin-load-add=mysql_clone.so` to its option file and restart "+
 			"mysqld", err)
 	}
 	return r.State.Executed, nil
@@ -175,8 +175,8 @@ func (a *actor) hasClonedData(ctx context.Context, want gtid.Set) error {
 	case row["state"] == "Failed" && row["number"] != strconv.Itoa(erRestartFailed):
 		return fmt.Errorf("%w: %s", errCloneFailed, row["error"])
 	}
-	return a.failed("last clone status: %s; clone error: \"%s\"; executed GTID set: "+
-		"%s", row["state"], row["error"], executed)
+	return a.failed("the last clone status was %s (error: \"%s\", executed GTID set: "+
+		"%s)", row["state"], row["error"], executed)
 }
 
 // isCloning says whether a clone to the server is running: MySQL continues it when the client that

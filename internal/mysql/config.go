@@ -134,17 +134,17 @@ func (t TLS) config() (conf *tls.Config, fallback bool, err error) {
 	if t.CA != "" {
 		pem, err := login.ReadPEM(t.CA)
 		if err != nil {
-			return nil, false, fmt.Errorf("tls ca: %w", err)
+			return nil, false, fmt.Errorf("cannot read the CA file: %w", err)
 		}
 		conf.RootCAs = x509.NewCertPool()
 		if !conf.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, false, fmt.Errorf("tls ca: %s contains no PEM certificate", t.CA)
+			return nil, false, fmt.Errorf("the CA file %s does not contain a PEM certificate", t.CA)
 		}
 	}
 	if t.Cert != "" || t.Key != "" {
 		pair, err := tls.LoadX509KeyPair(t.Cert, t.Key)
 		if err != nil {
-			return nil, false, fmt.Errorf("tls cert and key: %w", err)
+			return nil, false, fmt.Errorf("cannot load the client certificate and key: %w", err)
 		}
 		conf.Certificates = []tls.Certificate{pair}
 	}

@@ -78,14 +78,14 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 	begun, err := a.undo(ctx, p.undo)
 	switch {
 	case err != nil && begun:
-		return p.done, fmt.Errorf("the row changes may have been reverted, but the GTID position was not reset: %w; "+
-			"you must clone the server", err)
+		return p.done, fmt.Errorf("you must clone the server, because the row changes may have been reverted but the "+
+			"GTID position was not reset: %w", err)
 	case err != nil:
 		return Discarded{}, a.restartReplication(ctx, stood, err)
 	}
 	if err := a.do(ctx, a.session.dialect.ResetBinlogs(p.done.From)); err != nil {
-		return p.done, fmt.Errorf("the row changes were reverted, but the GTID position was not reset: %w; you must "+
-			"clone the server", err)
+		return p.done, fmt.Errorf("you must clone the server, because the row changes were reverted but the GTID "+
+			"position was not reset: %w", err)
 	}
 	return p.done, nil
 }
@@ -147,7 +147,7 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 	p.done.Rows = len(p.undo)
 	switch {
 	case errors.Is(err, binlog.ErrTooLarge):
-		return p, a.failed("a transaction is too large to revert: %v; clone the server instead", err)
+		return p, a.failed("a transaction is too large to revert (%v); clone the server instead", err)
 	case err != nil:
 		return p, err
 	case !purged.Empty():
@@ -216,7 +216,7 @@ func (a *actor) undo(ctx context.Context, changes []binlog.Change) (begun bool, 
 		}
 		if err != nil {
 			_ = a.session.Exec(ctx, "ROLLBACK")
-			return false, fmt.Errorf("%w; nothing was changed; clone the server instead", err)
+			return false, fmt.Errorf("%w. No rows were changed; clone the server instead", err)
 		}
 	}
 	return true, a.do(ctx, sqltext.Plain("COMMIT"))

@@ -220,13 +220,14 @@ func (a *actor) applied(ctx context.Context, r *dialect.Reading, what string, un
 func (a *actor) unapplied(r *dialect.Reading, what, obstacle string, err error) error {
 	state := "it has no source"
 	if c := r.DefaultChannel(); c != nil {
-		state = fmt.Sprintf("it received %s; SQL thread: %s", c.Received.Heads(), c.ApplierState)
+		state = fmt.Sprintf("received GTIDs: %s; SQL thread state: %s", c.Received.Heads(), c.ApplierState)
 	}
 	if obstacle != "" {
 		state += "; " + obstacle
 	}
 	return &Error{Op: a.op, Addr: a.addr, ServerAnswered: false,
-		Err: fmt.Errorf("did not %s in time (executed GTIDs: %s; %s): %w", what, r.State.Executed.Heads(), state, err)}
+		Err: fmt.Errorf("it did not %s in time (executed GTIDs: %s; %s): %w", what, r.State.Executed.Heads(), state,
+			err)}
 }
 
 // startAppliers starts SQL threads that somebody stopped. It returns an error if one stopped with

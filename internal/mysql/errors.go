@@ -19,14 +19,14 @@ type Error struct {
 
 // Error implements error.
 func (e *Error) Error() string {
-	what := "got no response"
+	what := "got no response from"
 	if e.ServerAnswered {
-		what = "failed"
+		what = "failed on"
 	}
 	if e.Statement == "" {
-		return fmt.Sprintf("%s %s: %v", e.Op, e.Addr, e.Err)
+		return fmt.Sprintf("operation %q failed on %s: %v", e.Op, e.Addr, e.Err)
 	}
-	return fmt.Sprintf("%s %s: the statement [%s] %s: %v", e.Op, e.Addr, e.Statement, what, e.Err)
+	return fmt.Sprintf("the statement [%s] %s %s during operation %q: %v", e.Statement, what, e.Addr, e.Op, e.Err)
 }
 
 // Unwrap returns the error of the server or the network.

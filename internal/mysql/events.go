@@ -81,7 +81,7 @@ func (a *actor) startEvents(ctx context.Context, r *dialect.Reading, old *topolo
 	if old == nil && !a.cfg.EnableEvents {
 		events, err := a.session.QueryOne(ctx, query)
 		if err != nil || len(events) > 0 {
-			a.log.Warn("events stay disabled", "events", dialect.EventNames(events), "error", err,
+			a.log.Warn("scheduled events left disabled", "events", dialect.EventNames(events), "error", err,
 				"reason", "Remora cannot tell which scheduled events were enabled on the old primary; enable the required "+
 					"events manually")
 		}

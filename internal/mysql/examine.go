@@ -123,7 +123,8 @@ func (e *examiner) query(ctx context.Context, what, needs, query string) (res sq
 	res, err = e.session.QueryOne(ctx, query)
 	switch {
 	case client.LacksPrivilege(err):
-		e.found.ReadErrors = append(e.found.ReadErrors, fmt.Sprintf("cannot read the %s (grant %s): %v", what, needs, err))
+		e.found.ReadErrors = append(e.found.ReadErrors, fmt.Sprintf("cannot read the %s (requires %s): %v", what, needs,
+			err))
 		return nil, false, nil
 	case err != nil:
 		return nil, false, e.fail(sqltext.Plain("%s", query), err)

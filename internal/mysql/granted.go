@@ -121,7 +121,8 @@ func (a *actor) grantHere(ctx context.Context, state *topology.State, privileges
 		return "`remora doctor` shows how to grant the missing privileges"
 	}
 	grant := "GRANT " + privileges + " ON *.* TO " + accountOf(me.First()["me"])
-	return fmt.Sprintf("on %s itself, run: %s", a.addr, strings.Join(doctor.WithoutBinlog(state, grant), "; "))
+	return fmt.Sprintf("run the following directly on %s: %s", a.addr,
+		strings.Join(doctor.WithoutBinlog(state, grant), "; "))
 }
 
 // accountOf writes an account, which the server names USER@HOST, for GRANT.

@@ -68,8 +68,8 @@ func (h *history) position(r *dialect.Reading, extra gtid.Set) (gtid.Set, error)
 		return gtid.Set{}, fmt.Errorf("its binary logs have more than %d GTID domains", domainLimit)
 	}
 	if h.mixed != "" && !replicates {
-		return gtid.Set{}, fmt.Errorf("transaction %s follows the errant transactions in the same GTID domain, so no "+
-			"GTID position can exclude only the errant transactions", h.mixed)
+		return gtid.Set{}, fmt.Errorf("transaction %s follows the errant transactions in the same GTID domain, so "+
+			"resetting the GTID position would remove that transaction too", h.mixed)
 	}
 	// Transactions that are in no binary log were received before them. A replica continues after
 	// the last one that it received.

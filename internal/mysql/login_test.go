@@ -47,14 +47,14 @@ func TestAServerThatAsksForThePasswordIsAlive(t *testing.T) {
 			t.Errorf("tls %s: %s: %s", mode, v.Reach, v.Error)
 		}
 		err := servers(t, cfg).Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: at})
-		if err == nil || !strings.Contains(err.Error(), "asks for the full password") {
+		if err == nil || !strings.Contains(err.Error(), "requires full authentication") {
 			t.Errorf("tls %s: an act ended with %v", mode, err)
 		}
 		options, err := cfg.login(at)
 		must(t, err)
 		logs := &binlog.Logs{User: cfg.User, Login: options, Flavor: gtid.MySQL, Server: oneBinlog{}}
 		if _, err := logs.Read(testContext(t), gtid.Set{}, binlog.Visitor{}); err == nil ||
-			!strings.Contains(err.Error(), "asks for the full password") {
+			!strings.Contains(err.Error(), "requires full authentication") {
 			t.Errorf("tls %s: reading binary logs ended with %v", mode, err)
 		}
 	}

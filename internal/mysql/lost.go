@@ -99,7 +99,7 @@ func (a *actor) cleanUp(ctx context.Context) {
 		err = other.endLostStatements(ctx)
 	}
 	if err != nil && a.hasLost {
-		a.log.Warn("unanswered statement not ended", "error", err, "effect", "Remora will kill the statement before the "+
+		a.log.Warn("cannot kill statement", "error", err, "effect", "Remora will kill the statement before the "+
 			"next operation on this server")
 	}
 	if a.restart == (sqltext.Statement{}) {

@@ -217,7 +217,7 @@ func (p process) String() string {
 	if p.open {
 		doing += " in a transaction"
 	}
-	return fmt.Sprintf("session %d of %s from %s (%s for %s)", p.id, p.user, p.host, doing, p.age)
+	return fmt.Sprintf("session %d from %s@%s (%s for %s)", p.id, p.user, p.host, doing, p.age)
 }
 
 // statementKind returns the first word of a statement.

@@ -188,8 +188,9 @@ func (a *actor) unsettled(c *dialect.Channel, missing string, err error) error {
 	if missing != "" {
 		what = "apply the event " + missing + " from the binary log of " + string(c.Addr)
 	}
-	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it did not %s in time. It received up to %s and executed "+
-		"up to %s. SQL thread state: \"%s\". Cause: %w", what, c.ReadTo, c.AppliedTo, c.ApplierState, err)}
+	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it did not %s in time. It has received events up to %s "+
+		"and applied them up to %s (SQL thread state: \"%s\"). Remora stopped waiting: "+
+		"%w", what, c.ReadTo, c.AppliedTo, c.ApplierState, err)}
 }
 
 // readPosition reads the state of a server. Its default channel must not use GTID and must have a
@@ -251,8 +252,8 @@ func (a *actor) awaitPosition(ctx context.Context, at topology.Coordinates) erro
 }
 
 func (a *actor) notAt(c *dialect.Channel, at topology.Coordinates, err error) error {
-	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it is not at the required position. It received up to %s "+
-		"in the binary log of %s. It executed up to %s, but must be at %s. Remora stopped waiting: "+
+	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it is not at the required position. It has received events "+
+		"up to %s in the binary log of %s and applied them up to %s, but must be at %s. Remora stopped waiting: "+
 		"%w", c.ReadTo, c.Addr, c.AppliedTo, at, err)}
 }
 
@@ -267,8 +268,8 @@ func (a *actor) repointByPosition(ctx context.Context, r *dialect.Reading, step 
 			return err
 		}
 		if rest != "" {
-			return a.failed("after position %s, its binary log has the event %s, which is missing on %s. Remora "+
-				"therefore cannot repoint by binlog position", step.CurrentPosition, rest, step.Source)
+			return a.failed("it cannot be repointed by binlog position, because its binary log contains an event "+
+				"after %s that is missing on %s (%s)", step.CurrentPosition, step.Source, rest)
 		}
 	} else {
 		stood, err := a.stopReplication(ctx, r)

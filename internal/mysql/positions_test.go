@@ -197,7 +197,7 @@ func TestAFailoverByPosition(t *testing.T) {
 		}
 	}
 	earlier := standsAt(t, behind)
-	elsewhere(earlier, "after position "+earlier.String(), "cannot repoint by binlog position")
+	elsewhere(earlier, "an event after "+earlier.String(), "cannot be repointed by binlog position")
 	elsewhere(topology.Coordinates{File: an.Source.File, Pos: an.Source.Pos + 1<<20}, "the server has lost transactions")
 	elsewhere(topology.Coordinates{File: "binlog.000099", Pos: 4}, "binlog.000099 is no longer on the server")
 	refused(t, failover.Step{Act: failover.CatchUp, Target: addr(a), Position: an.Source}, "it has no source")

@@ -59,7 +59,7 @@ func (a *actor) continueNumbers(ctx context.Context, r *dialect.Reading) error {
 	if err := a.do(ctx, set...); err != nil {
 		return err
 	}
-	a.log.Info("transaction numbers continued after RESET MASTER", "from", r.State.Executed.Heads().String())
+	a.log.Info("GTID sequence resumed after RESET MASTER", "from", r.State.Executed.Heads().String())
 	return nil
 }
 
@@ -104,7 +104,7 @@ func (a *actor) removeSources(ctx context.Context, r *dialect.Reading,
 	stop func(context.Context, *dialect.Reading, dialect.Channel) error) error {
 	for _, c := range r.Channels {
 		if !r.State.HasApplied(c.Received) {
-			a.log.Warn("source removed with unapplied relay log", "received", c.Received.String(), "executed",
+			a.log.Warn("discarding unapplied relay log", "received", c.Received.String(), "executed",
 				r.State.Executed.String())
 		}
 		if c.IO != topology.ThreadNo || c.SQL != topology.ThreadNo {

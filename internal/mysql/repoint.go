@@ -212,7 +212,7 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover
 		}
 		adopt, err := d.ReplicateFromExecuted(r)
 		if err != nil {
-			return a.finalError("clone it", "cannot make it a replica: %w", err)
+			return a.finalError("clone the server", "it cannot become a replica: %w", err)
 		}
 		if err := a.do(ctx, adopt...); err != nil {
 			return err

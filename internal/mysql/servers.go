@@ -251,7 +251,7 @@ func (a *actor) mayReceivePasswords() bool {
 }
 
 // errPasswordNeeded is returned if an act needs a password that the server must not receive.
-var errPasswordNeeded = errors.New("this step sends a password, but the server's certificate is not verified; set " +
+var errPasswordNeeded = errors.New("a password must be sent, but the server's certificate is not verified; set " +
 	"`mysql.tls.mode` to `verify`, or add the server to `seeds` or `discovery.allow` in each voter's configuration file")
 
 // read returns the state of the server.

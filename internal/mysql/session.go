@@ -84,7 +84,7 @@ func (s *session) readAfter(ctx context.Context, first string) (*dialect.Reading
 		return nil, err
 	}
 	if len(results) != want {
-		return nil, fmt.Errorf("%w: %d results for %d statements", sqltext.ErrMalformed, len(results), want)
+		return nil, fmt.Errorf("%w: expected %d result sets but received %d", sqltext.ErrMalformed, want, len(results))
 	}
 	if first != "" {
 		results = results[1:]
@@ -208,7 +208,7 @@ func (s *session) readOneByOne(ctx context.Context) (*dialect.Reading, error) {
 			if s.denied == nil {
 				s.denied = map[string]error{}
 			}
-			s.denied[p.Name] = fmt.Errorf("cannot read the %s (grant %s): %w", p.Name, p.Privilege, err)
+			s.denied[p.Name] = fmt.Errorf("cannot read the %s (requires %s): %w", p.Name, p.Privilege, err)
 			if p.Essential {
 				essential = s.denied[p.Name]
 			}

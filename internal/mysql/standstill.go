@@ -37,8 +37,8 @@ func (a *actor) restartReplication(ctx context.Context, stood []dialect.Channel,
 	for _, c := range stood {
 		if c.IO == topology.ThreadNo || c.SQL == topology.ThreadNo {
 			words = append(words, fmt.Sprintf(
-				"replication from %s was stopped for this operation and not restarted, because only one thread was running "+
-					"before; start the threads that you need", c.Addr))
+				"replication from %s was stopped for this operation and was not restarted, because only one of its "+
+					"threads had been running; start the threads that you need", c.Addr))
 			continue
 		}
 		starts = append(starts, a.session.dialect.Start(c.Channel))

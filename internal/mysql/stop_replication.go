@@ -92,7 +92,7 @@ func (a *actor) killApplier(ctx context.Context, c dialect.Channel) {
 		return
 	}
 	if err := a.do(ctx, a.session.dialect.Kill(uint64(appliers[0]))); err != nil {
-		a.log.Warn("SQL thread not killed", "error", err,
+		a.log.Warn("cannot kill SQL thread", "error", err,
 			"effect", "the SQL thread can wait up to a minute for the rest of a transaction", "solution", "grant SYSTEM_USER")
 		return
 	}

@@ -158,7 +158,7 @@ func TestInvalidTLSSettingsAreRejected(t *testing.T) {
 		{func(c *Config) { c.ReplicationTLS, c.ReplicationTLSFiles.Cert = "on", "/cert.pem" }, "cert and key must be set together"},
 		{func(c *Config) { c.ReplicationTLSFiles.CA = "/ca.pem" }, "on or verify"},
 		{func(c *Config) { c.ReplicationTLS, c.ReplicationTLSFiles.CA = TLSVerify, "/ca.pem" }, ""},
-		{func(c *Config) { c.TLS = TLS{Mode: TLSRequired, Cert: "/nonexistent", Key: "/nonexistent"} }, "tls cert and key"},
+		{func(c *Config) { c.TLS = TLS{Mode: TLSRequired, Cert: "/nonexistent", Key: "/nonexistent"} }, "cannot load the client certificate and key"},
 	} {
 		cfg := testConfig()
 		c.change(&cfg)

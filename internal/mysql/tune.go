@@ -33,8 +33,8 @@ func (a *actor) setTimes(ctx context.Context, name string) error {
 	c := r.ChannelNamed(name)
 	switch {
 	case c == nil || c.IO != topology.ThreadNo:
-		return a.failed("its IO thread is running or its channel was removed; someone else may be reconfiguring the " +
-			"replica")
+		return a.failed("its IO thread is unexpectedly running, or its channel was removed; someone else may be " +
+			"reconfiguring the replica")
 	case d.Texts().ChangesRunning:
 		err = a.runApplier(ctx, c)
 	case c.SQL != topology.ThreadNo:

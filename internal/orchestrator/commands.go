@@ -78,7 +78,7 @@ var refusals = table(map[string]string{
 		"graceful-master-takeover",
 	"register-hostname-unresolve deregister-hostname-unresolve": "Remora identifies a server by its ID, regardless " +
 		"of its host name. To choose the host name that Remora uses, set report_host on the server",
-	"reset-replica": "the replica would silently leave the cluster. Use detach-replica, which can be reverted",
+	"reset-replica": "the replica would silently leave the cluster. Use detach-replica, which can be undone",
 	"skip-query": "the replica's GTID set would include a transaction that the replica never applied. Fix the cause " +
 		"of the error, or run `remora rejoin CLUSTER HOST:PORT --clone`",
 	"locate-gtid-errant": "Remora saves errant transactions as SQL instead. Run `remora rescued list`",
@@ -89,17 +89,17 @@ var refusals = table(map[string]string{
 	"enable-semi-sync-master disable-semi-sync-master enable-semi-sync-replica disable-semi-sync-replica": "the " +
 		"policy controls semi-sync replication. Change the durability setting in the policy, and run `remora config " +
 		"apply`",
-	"restart-replica-statements": "Remora does not generate the statements that restart replication. Use " +
-		"stop-replica, run your statement, and use start-replica",
-	"delay-replication": "Remora does not change the replication delay. Use stop-replica, set MASTER_DELAY or " +
-		"SOURCE_DELAY, and use start-replica",
+	"restart-replica-statements": "Remora does not generate the statements that restart replication. Call " +
+		"stop-replica, run your statement, then call start-replica",
+	"delay-replication": "Remora does not change the replication delay. Call stop-replica, set MASTER_DELAY or " +
+		"SOURCE_DELAY, then call start-replica",
 	"flush-binary-logs purge-binary-logs": "Remora does not manage binary logs. Run the statement on the server",
 	"last-pseudo-gtid": "Remora uses GTIDs instead of Pseudo-GTID. To see the GTID set, use the " +
 		"`instance` command",
 	"enable-gtid disable-gtid": "Remora does not change GTID positioning. Run `remora doctor` to see the required " +
 		"statements",
 	"regroup-replicas regroup-replicas-gtid regroup-replicas-pgtid regroup-replicas-bls": "Remora regroups replicas " +
-		"only during a recovery. Use take-siblings",
+		"only during a recovery. Use take-siblings instead",
 	"set-cluster-alias": "Remora cannot rename a cluster. Remove it with `remora cluster remove`, then " +
 		"add it again with `remora cluster add`",
 	"kill-query": "Remora does not kill queries on request. Run `KILL QUERY` on the server",

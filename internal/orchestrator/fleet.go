@@ -162,8 +162,8 @@ func (c *call) awaitSeed(name string, seed topology.Addr) (i *Instance, err erro
 		}
 	}
 	if i == nil {
-		return nil, fmt.Errorf("cannot query instance %s; check the address, and the account that mysql.user names in "+
-			"the Remora configuration", seed)
+		return nil, fmt.Errorf("cannot query instance %s; check the address, and check mysql.user and "+
+			"mysql.password in the Remora configuration", seed)
 	}
 	return i, nil
 }

@@ -172,8 +172,8 @@ func (c *call) confirmAccess() (any, error) {
 	case !wantsWrites && isPrimary:
 		return nil, fmt.Errorf("%s is the primary; to replace it, use graceful-master-takeover", i.addr)
 	case !i.IsLastCheckValid || i.ReadOnly == wantsWrites:
-		return nil, fmt.Errorf("cannot confirm that %s has the requested read_only value. Remora changes read_only "+
-			"only through its own repairs; run `remora status %s` to check the instance",
+		return nil, fmt.Errorf("cannot confirm that %s has the requested read_only value. Remora manages read_only "+
+			"itself and does not change it on request; run `remora status %s` to check the instance",
 			i.addr, cl.name)
 	}
 	return ok(i, "Nothing to change on %s", i.addr), nil

@@ -32,11 +32,11 @@ func Read(pid int) (Process, error) {
 	text := string(raw)
 	from, to := strings.IndexByte(text, '('), strings.LastIndexByte(text, ')')
 	if from < 0 || to < from {
-		return Process{}, fmt.Errorf("process %d: its state is %q", pid, text)
+		return Process{}, fmt.Errorf("cannot parse the status of process %d: %q", pid, text)
 	}
 	fields := strings.Fields(text[to+1:])
 	if len(fields) < 2 {
-		return Process{}, fmt.Errorf("process %d: its state is %q", pid, text)
+		return Process{}, fmt.Errorf("cannot parse the status of process %d: %q", pid, text)
 	}
 	parent, err := strconv.Atoi(fields[1])
 	return Process{Name: text[from+1 : to], parent: parent, Ended: fields[0] == "Z" || fields[0] == "X"}, err

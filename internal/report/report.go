@@ -100,7 +100,7 @@ func New(in *Incident) *Report {
 // summary answers in a few sentences what happened, who was affected and what was lost.
 func (in *Incident) summary() []string {
 	r, i := &in.Recovery, &in.Recovery.Intent
-	list := []string{fmt.Sprintf("At %s UTC %s started: %s.", clock(i.At), "the "+string(i.Kind)+" of "+i.Cluster,
+	list := []string{fmt.Sprintf("At %s UTC, the %s of cluster %s started. Reason: %s.", clock(i.At), i.Kind, i.Cluster,
 		strings.TrimSuffix(i.Reason, "."))}
 	switch {
 	case i.Kind == failover.KindOutage, i.Kind == failover.KindSuppressed:

@@ -103,7 +103,7 @@ func TestTheClientStopsAtItsDeadline(t *testing.T) {
 			}))
 			want := "GET " + s.URL + "/v1/status: context deadline exceeded"
 			if header {
-				want = "GET " + s.URL + "/v1/status: read the response: context deadline exceeded"
+				want = "GET " + s.URL + "/v1/status: cannot read the response: context deadline exceeded"
 			}
 			var err error
 			// On a busy host, the beginning of the answer may arrive after a short deadline.
@@ -127,9 +127,9 @@ func TestBrokenConnections(t *testing.T) {
 	for name, tc := range map[string]struct{ said, want string }{
 		"at once":         {"", "EOF"},
 		"in the header":   {"HTTP/1.1 200 OK\r\nContent-Ty", "transport connection broken: malformed MIME header"},
-		"in the body":     {"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{}", "read the response: unexpected EOF"},
+		"in the body":     {"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{}", "cannot read the response: unexpected EOF"},
 		"not HTTP":        {"5.5.5-10.11.14-MariaDB\r\n\r\n", "malformed HTTP"},
-		"in its encoding": {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n", "read the response: invalid byte in chunk length"},
+		"in its encoding": {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n", "cannot read the response: invalid byte in chunk length"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			addr := says(t, tc.said)
@@ -187,7 +187,7 @@ func TestTheSizeOfAnAnswerIsLimited(t *testing.T) {
 		}
 	}))
 	_, err := client(t, s, "").Status(t.Context())
-	wantText(t, err, "GET "+s.URL+"/v1/status: the response is longer than 64 MiB")
+	wantText(t, err, "GET "+s.URL+"/v1/status: the response exceeds the size limit of 64 MiB")
 }
 
 func TestTheAddressMayBeAURL(t *testing.T) {

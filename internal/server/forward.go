@@ -57,8 +57,8 @@ func (s *server) forwardedBy(r *http.Request) string {
 func (s *server) forward(w http.ResponseWriter, r *http.Request, failed func(error)) {
 	base, _ := s.node.Leader()
 	if base == "" {
-		failed(fmt.Errorf("%w: %s sees no leader; a majority of the voters must be able to reach each other; see "+
-			"`remora status`", api.ErrNoLeader, s.node.Name()))
+		failed(fmt.Errorf("%w: %s cannot forward the request. To elect a leader, a majority of the voters must be "+
+			"able to reach each other; see `remora status`", api.ErrNoLeader, s.node.Name()))
 		return
 	}
 	if by := s.forwardedBy(r); by != "" {
@@ -75,7 +75,7 @@ func (s *server) forward(w http.ResponseWriter, r *http.Request, failed func(err
 func (s *server) forwardTo(w http.ResponseWriter, r *http.Request, base string, failed func(error)) {
 	target, err := url.Parse(base)
 	if by := s.forwardedBy(r); by != "" {
-		err = fmt.Errorf("%.100s has already forwarded this request", by)
+		err = fmt.Errorf("the request was already forwarded by %.100s and cannot be forwarded again", by)
 	}
 	if err != nil {
 		failed(err)

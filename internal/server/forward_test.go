@@ -40,7 +40,7 @@ func TestWithoutALeaderAFollowerAnswersSomeRequests(t *testing.T) {
 	dead := httptest.NewServer(http.NotFoundHandler())
 	dead.Close()
 	for name, tc := range map[string]struct{ leader, want string }{
-		"none known": {"", "no leader: n2 sees no leader; a majority of the voters must be able to reach each other"},
+		"none known": {"", "no leader: n2 cannot forward the request. To elect a leader, a majority of the voters must be able to reach each other"},
 		"nobody listens": {dead.URL, "no leader: n2 got no response from the leader at " + dead.URL + ": " +
 			dead.Listener.Addr().String() + ": it refused the connection"},
 		"a bad address":    {"http://a b", `no leader: n2 got no response from the leader at http://a b: parse`},

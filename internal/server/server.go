@@ -54,7 +54,7 @@ func (s *server) events(w http.ResponseWriter, r *http.Request) {
 func (s *server) report(w http.ResponseWriter, r *http.Request) {
 	format := r.URL.Query().Get("format")
 	if !slices.Contains([]string{"", "markdown", "html"}, format) {
-		s.fail(w, r, fmt.Errorf("%w: format=%.50s: expected markdown or html", api.ErrBadInput, format))
+		s.fail(w, r, fmt.Errorf("%w: unknown format %.50q; use markdown or html", api.ErrBadInput, format))
 		return
 	}
 	rec, err := s.recovery(r)
@@ -98,7 +98,7 @@ func (s *server) rescuedFile(w http.ResponseWriter, r *http.Request) {
 	id, list := r.PathValue("id"), s.rescuedFiles()
 	i := slices.IndexFunc(list, func(f api.RescuedFile) bool { return f.ID == id })
 	if i < 0 {
-		s.fail(w, r, fmt.Errorf("saved transactions %.200q: %w; run `remora rescued list`", id, api.ErrNotFound))
+		s.fail(w, r, fmt.Errorf("transaction file %.200q was %w; run `remora rescued list`", id, api.ErrNotFound))
 		return
 	}
 	content, base, err := s.Archive.OpenRescued(list[i])
@@ -327,7 +327,7 @@ func (s *server) encode(status int, out any) (int, []byte) {
 	if err != nil {
 		s.log.Error("answer not encoded", "error", err)
 		return http.StatusInternalServerError,
-			[]byte(`{"error":"the response could not be encoded as JSON; this is a bug in Remora, see its log"}`)
+			[]byte(`{"error":"the response could not be encoded as JSON; this is a bug in Remora (see its log)"}`)
 	}
 	return status, raw
 }

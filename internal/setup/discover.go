@@ -122,8 +122,8 @@ func (c *Cluster) discover(ctx context.Context) error {
 			manager)
 	}
 	if c.noteHostgroups(ctx); len(chain) > 1 && len(chain[0].Hostgroups) == 0 {
-		return fmt.Errorf("cannot identify the primary: %s replicates from %s, which is in no ProxySQL hostgroup\n"+
-			"%s", chain[1].Addr, chain[0].Addr, oldSource)
+		return fmt.Errorf("cannot identify the primary: %s replicates from %s, which is not in any ProxySQL "+
+			"hostgroup\n%s", chain[1].Addr, chain[0].Addr, oldSource)
 	}
 	rows := slices.Clone(c.Proxy.Servers)
 	for {
@@ -181,7 +181,7 @@ func (c *Cluster) chain(ctx context.Context, addr topology.Addr) (list []*Server
 		s, err := c.read(ctx, addr)
 		switch {
 		case err != nil && len(list) > 0:
-			return nil, fmt.Errorf("the source of %s: %w\n%s", list[len(list)-1].Addr, err, oldSource)
+			return nil, fmt.Errorf("cannot check the source of %s: %w\n%s", list[len(list)-1].Addr, err, oldSource)
 		case err != nil:
 			return nil, fmt.Errorf("%w\nthe account must be able to log in over TCP from this host", err)
 		case slices.Contains(list, s):

@@ -48,7 +48,7 @@ func only(role string, chosen int, candidates []int) (int, error) {
 	case len(candidates) == 0:
 		return 0, fmt.Errorf("no ProxySQL hostgroup contains only the primary; set --%s-hostgroup", role)
 	case len(candidates) > 1:
-		return 0, fmt.Errorf("any of the hostgroups %s could be the %s hostgroup; set --%s-hostgroup",
+		return 0, fmt.Errorf("hostgroups %s could each be the %s hostgroup; choose one with --%s-hostgroup",
 			phrase.List(xslices.Map(candidates, strconv.Itoa)), role,
 			role)
 	case candidates[0] == 0:

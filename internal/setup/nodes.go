@@ -26,7 +26,7 @@ func ParseNode(text, defaultName string) (config.Node, error) {
 	number, err := strconv.Atoi(port)
 	n := config.Node{Name: name, API: net.JoinHostPort(host, port), Raft: net.JoinHostPort(host, strconv.Itoa(number+1))}
 	if err = cmp.Or(err, config.CheckNode(n)); err != nil {
-		return n, fmt.Errorf("invalid node %.100q: expected [NAME=]HOST[:PORT]: %w", text, err)
+		return n, fmt.Errorf("invalid node %.100q (expected [NAME=]HOST[:PORT]): %w", text, err)
 	}
 	return n, nil
 }

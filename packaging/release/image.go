@@ -31,7 +31,7 @@ func (r *release) writeImage(programs map[string]string) error {
 	for _, arch := range slices.Sorted(maps.Keys(programs)) {
 		image, err := r.image(arch, programs[arch])
 		if err != nil {
-			return fmt.Errorf("build the image for %s: %w", arch, err)
+			return fmt.Errorf("cannot build the image for %s: %w", arch, err)
 		}
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: image,
 			Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: arch}}})

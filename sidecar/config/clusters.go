@@ -103,8 +103,8 @@ func (c *Config) validateReferences(report reportFunc) {
 	check := func(p policy.Policy, at string) {
 		resolved := p.WithCommands(func(key, name string) string {
 			if _, ok := c.Commands[name]; !ok && name != "" {
-				once(at+"."+key, "%.60q is not the name of an entry in `commands`; define the command line there, and use "+
-					"its name here", name)
+				once(at+"."+key, "%.60q is not defined in `commands`; add the command there, and refer to it by "+
+					"name here", name)
 			}
 			return cmp.Or(c.Commands[name], "undefined")
 		})

@@ -79,7 +79,8 @@ func (c *Config) validateNodes(report reportFunc) {
 			if err != nil {
 				report(at+"."+a.key, "%v", err)
 			} else if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-				report(at+"."+a.key, "%q has no host; use the address that the other nodes connect to", a.addr)
+				report(at+"."+a.key, "%q does not name a specific host; use the address that the other nodes "+
+					"connect to", a.addr)
 			} else if first, twice := addrs[a.addr]; twice {
 				report(at+"."+a.key, "%q is already %s", a.addr, first)
 			} else {

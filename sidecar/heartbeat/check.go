@@ -42,8 +42,9 @@ func (r *Receiver) checkHeartbeat(h *peer.Heartbeat, state *ledger.State) error 
 			"correct that sidecar's configuration file", api.ErrBadInput, h.Node, h.TTL, h.FenceTime, config.LongestLease)
 	}
 	if newest := newestEpoch(*h); newest > max(MaxEpochAhead, state.Base+state.Index) {
-		return fmt.Errorf("%w: heartbeat from %s: the sidecar reports an invalid epoch (%d); the ledger is only at "+
-			"index %d. Stop that sidecar, remove %s from its data_dir, restart its ProxySQL, and start the sidecar again",
+		return fmt.Errorf("%w: the sidecar on %s reports an invalid epoch (%d), which is ahead of the ledger "+
+			"(index %d). Stop that sidecar, remove %s from its data_dir, restart its ProxySQL, "+
+			"and start the sidecar again",
 			api.ErrBadInput, h.Node, newest, state.Base+state.Index, config.AcknowledgedFile)
 	}
 	return nil

@@ -56,7 +56,8 @@ func (r *Receiver) Receive(ctx context.Context, h peer.Heartbeat) (peer.Heartbea
 			api.ErrBadInput, h.Node)
 	}
 	if h.Node != r.Config.Node && r.IsClone(h.Node, h.ID, h.API) {
-		return peer.HeartbeatReply{}, api.Refusef("%s is still reporting from %s", h.Node, have.API)
+		return peer.HeartbeatReply{}, api.Refusef("another sidecar named %s is still reporting from %s", h.Node,
+			have.API)
 	}
 	if err := r.store(&h, state); err != nil {
 		return peer.HeartbeatReply{}, err
@@ -99,13 +100,13 @@ func (r *Receiver) grant(ctx context.Context, h peer.Heartbeat, want ledger.Node
 		return none, fmt.Errorf("register %s: %w", h.Node, err)
 	}
 	if reason := r.leaseRefusal(h); reason != "" {
-		return none, api.Refusef("%s grants %s no lease: %s", r.Config.Node, h.Node, reason)
+		return none, api.Refusef("%s did not renew the lease of %s: %s", r.Config.Node, h.Node, reason)
 	}
 	// The confirmation must start after the request arrived. A leader that was replaced or frozen may
 	// not know it. Its lease could then last longer than the new leader waits.
 	if err := verify(ctx); err != nil {
-		return none, fmt.Errorf("no lease was granted to sidecar %s, because the responding node is %w: "+
-			"%w", h.Node, api.ErrNotLeader, err)
+		return none, fmt.Errorf("the lease of %s was not renewed, because %s is %w (%w)", h.Node, r.Config.Node,
+			api.ErrNotLeader, err)
 	}
 	isGranted := r.Evidence.Leases.Grant(h.Node, r.Clock().Boot)
 	state := r.Consensus.State()
@@ -173,11 +174,11 @@ func (r *Receiver) leaseRefusal(h peer.Heartbeat) string {
 	case waits == "":
 		return ""
 	case len(h.Problems) > 0:
-		return fmt.Sprintf("%s is waiting for the requesting node's proxy, but that node has a problem: %s", waits,
+		return fmt.Sprintf("%s is waiting for the proxy on %s, but that node has a problem: %s", waits, h.Node,
 			strings.Join(h.Problems, "; "))
 	case late:
-		return fmt.Sprintf("%s is waiting for the requesting node's proxy, but that node's ledger has been behind for "+
-			"%s", waits,
+		return fmt.Sprintf("%s is waiting for the proxy on %s, but that node's ledger has been behind for "+
+			"%s", waits, h.Node,
 			behind.Round(100*time.Millisecond))
 	}
 	return ""

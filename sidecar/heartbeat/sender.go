@@ -88,7 +88,7 @@ func (s *Sender) beat(ctx context.Context, seq uint64, t *viewDelta) (repeat boo
 	defer cancel()
 	leader, ok := s.Leader()
 	if !ok {
-		return false, fmt.Errorf("heartbeat: %w: %s does not know of any leader", api.ErrNoLeader, s.Config.Node)
+		return false, fmt.Errorf("%s cannot send its heartbeat: %w is known", s.Config.Node, api.ErrNoLeader)
 	}
 	asked, now := s.Lease.Ask(), time.Now()
 	h := s.Describe()

@@ -70,8 +70,8 @@ func (ctl *Controller) readAll(ctx context.Context, r *failover.Request) (c fail
 func notRead(a topology.Addr) failover.Refusal {
 	return failover.Refusal{
 		Rule: "unread", Subject: a, Message: fmt.Sprintf(
-			"the status of %s is unknown: its monitoring sidecar is down or cannot reach it, and some other sidecars have not "+
-				"responded", a),
+			"the status of %s is unknown: the sidecar that monitors it is down or cannot reach it, and some of the "+
+				"other sidecars have not responded", a),
 		Remedy: "try again in a few seconds",
 	}
 }

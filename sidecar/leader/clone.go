@@ -132,8 +132,8 @@ func (d *dataCloner) copyData(ctx context.Context, step failover.Step) error {
 	d.log.Info("clone command ended", "instance", step.Target, "donor", step.Source,
 		"exit", out.Exit, "took", out.Took, "output", out.Output)
 	if out.Err != nil {
-		return fmt.Errorf("the clone command failed (%w), and %w. Output of the command: %s", out.Err,
-			failover.ErrDataGone, out.Output)
+		return fmt.Errorf("%w, because the clone command failed (%w). Command output: %s", failover.ErrDataGone,
+			out.Err, out.Output)
 	}
 	return nil
 }

@@ -145,7 +145,7 @@ func (t *Term) checkDefinitions(ctx context.Context, state *ledger.State,
 			warnings = append(warnings, n.Name+" did not respond; make sure that its configuration file defines all "+
 				"commands and accounts that the clusters use")
 		} else if missing := config.Undefined(clusters, keys[i]); len(missing) > 0 {
-			return nil, api.Refusef("cannot change the configuration: %s does not define %s; add what is missing to its "+
+			return nil, api.Refusef("cannot change the configuration: %s does not define %s; update its "+
 				"configuration file, and run `remora config reload` there", n.Name, phrase.List(missing))
 		}
 	}
@@ -164,9 +164,9 @@ func (t *Term) testNewClusters(ctx context.Context, state *ledger.State,
 			continue
 		}
 		if why := t.Ports.TestLogin(ctx, spec, spec.Seeds[0]); why != "" {
-			warnings = append(warnings, fmt.Sprintf("%s in cluster %s rejects Remora's login: %s; check the password. If "+
-				"the account does not exist, create it on the cluster's primary, or use another account from "+
-				"mysql.accounts", spec.Seeds[0], name, why))
+			warnings = append(warnings, fmt.Sprintf("%s in cluster %s rejects Remora's login (%s). Check the "+
+				"password. If the account does not exist, create it on the cluster's primary, or use another "+
+				"account from mysql.accounts", spec.Seeds[0], name, why))
 		}
 	}
 	return warnings

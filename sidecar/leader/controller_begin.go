@@ -100,7 +100,7 @@ func (ctl *Controller) decline(ctx context.Context, c *failover.Case, in *failov
 		ctl.Log.Warn("declined recovery not recorded", "recovery", in.ID, "error", err)
 		async.Sleep(ctx, recordPause) // otherwise the hooks would run again at once
 	}
-	sentence := fmt.Sprintf("%s: %s from %s stopped: %s", ctl.cluster, in.Kind, in.From, r)
+	sentence := fmt.Sprintf("%s: the %s from %s was stopped: %s", ctl.cluster, in.Kind, in.From, r)
 	ctl.setSentence(sentence)
 	return &api.RefusedError{Message: sentence, Refusals: []failover.Refusal{r}}
 }

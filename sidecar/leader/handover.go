@@ -221,7 +221,7 @@ func (t *Term) mayHandOver(self *fitness) bool {
 // handOver transfers the leadership to another node because of the problems of this one. Meanwhile
 // this node starts no recovery.
 func (t *Term) handOver(ctx context.Context, self fitness, to string) {
-	why := fmt.Sprintf("%s is transferring leadership to %s, because %[1]s has a problem: %[3]s", t.Config.Node, to,
+	why := fmt.Sprintf("%s has a problem and is transferring leadership to %s: %s", t.Config.Node, to,
 		self.reason())
 	t.Log.Warn("transferring the leadership", "to", to, "reason", self.reason())
 	*t.NextHandover = time.Now().Add(handoverPause)
@@ -302,11 +302,11 @@ func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 		case words == "":
 			return o.node, nil
 		case r.To != "":
-			return "", api.Refusef("%s remains the leader, because %s is not suitable: %s; fix the problem, or choose "+
+			return "", api.Refusef("%s remains the leader, because %s is not suitable: %s. Fix the problem, or choose "+
 				"another node", t.Config.Node, o.node, words)
 		}
 		against = append(against, o.node+": "+words)
 	}
-	return "", api.Refusef("%s remains the leader, because no other node is suitable. %s. See `remora "+
+	return "", api.Refusef("%s remains the leader, because no other node is suitable (%s). See `remora "+
 		"status`", t.Config.Node, strings.Join(against, "; "))
 }

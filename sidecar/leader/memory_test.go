@@ -80,7 +80,7 @@ func TestAPrimaryIsOpenedOnceAfterARestart(t *testing.T) {
 		fake.AdvanceTime(time.Minute)
 		s.want("acts", s.done(), "set a:3306 writable")
 		if f := d.LastVerdict().Findings; !slices.ContainsFunc(f, func(f failover.Finding) bool {
-			return f.Code == "NoWriteableMaster" && strings.Contains(f.Message, "this server was writable after it restarted")
+			return f.Code == "NoWriteableMaster" && strings.Contains(f.Message, "and was writable after that")
 		}) {
 			t.Errorf("found %v", f)
 		}

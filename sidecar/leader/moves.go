@@ -58,7 +58,7 @@ func (ctl *Controller) Move(ctx context.Context, r api.MoveRequest) (reply api.M
 		state, changed := ctl.Ports.Consensus.Watch()
 		switch list := state.Clusters[ctl.cluster].Moves; {
 		case list == nil || list.ID != r.ID:
-			return reply, fmt.Errorf("%s: a newer request has replaced this request; see `remora events` for the "+
+			return reply, fmt.Errorf("%s: a newer request has replaced this one; see `remora events` for the "+
 				"result", ctl.cluster)
 		case list.Error != "":
 			return reply, fmt.Errorf("%s: could not %s: %s (%d of %d done)", ctl.cluster, list.Moves[list.Done], list.Error,
@@ -156,7 +156,7 @@ func (m *mover) run(ctx context.Context, list *failover.MoveList) error {
 			return err
 		}
 	}
-	return errors.New("the replica does not remain in the requested state; another user or tool may be changing it")
+	return errors.New("the replica did not stay in the requested state; another user or tool may be changing it")
 }
 
 // remaining reads the cluster, and returns the steps that remain of the current move.

@@ -15,8 +15,8 @@ import (
 func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (reply api.RecoveryReply, err error) {
 	prepared := !r.DryRun && r.Kind == failover.KindSwitchover && ctl.preparer.prepare(ctx, &r.Request)
 	if !ctl.turn.take(ctx) {
-		return reply, fmt.Errorf("%s of %s: timed out waiting for another recovery or its hooks: %w; send the request "+
-			"again with the same id", r.Kind, ctl.cluster, ctx.Err())
+		return reply, fmt.Errorf("the %s of cluster %s timed out waiting for another recovery or its hooks (%w); "+
+			"send the request again with the same id", r.Kind, ctl.cluster, ctx.Err())
 	}
 	defer ctl.turn.end()
 	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]

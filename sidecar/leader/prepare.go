@@ -60,7 +60,8 @@ func (p *preparer) prepare(ctx context.Context, r *failover.Request) bool {
 		bounded, cancel := context.WithTimeout(ctx, askClients)
 		defer cancel()
 		if uses, err := p.tester.RemembersInsertIDs(bounded, c.Snapshot.Route.Writer); uses || err != nil {
-			p.log.Info("sessions stay pinned after an INSERT", "uses_last_insert_id", uses, "error", err)
+			p.log.Info("keeping sessions pinned after INSERT", "reason", "applications may rely on LAST_INSERT_ID()",
+				"uses_last_insert_id", uses, "error", err)
 			return true
 		}
 	}
@@ -99,7 +100,7 @@ func (p *preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 		}
 		asking.Go(func() {
 			if err := p.nodeClient(n.Name).PrepareProxy(ctx, r); err != nil {
-				p.log.Warn("proxy not prepared for a switchover", "node", n.Name, "error", err)
+				p.log.Warn("cannot prepare proxy for switchover", "node", n.Name, "error", err)
 			}
 		})
 	}

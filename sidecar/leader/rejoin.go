@@ -84,7 +84,7 @@ func (j *rejoiner) rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinR
 	case refusal != nil:
 		j.turn.end()
 		return api.RejoinReply{}, &api.RefusedError{
-			Message:  fmt.Sprintf("%s: %s%s is not rejoined: %s", j.cluster, trusted, r.Instance, refusal),
+			Message:  fmt.Sprintf("%s: %s%s cannot be rejoined: %s", j.cluster, trusted, r.Instance, refusal),
 			Refusals: []failover.Refusal{*refusal},
 		}
 	case r.DryRun:
@@ -149,7 +149,7 @@ func (j *rejoiner) previewRejoin(ctx context.Context, steps []failover.Step) (ap
 		}
 		found, err := j.rescuer.Discard(ctx, step.Target, step.Until, true)
 		if err != nil {
-			return reply, api.Refusef("%s: %s is not rejoined: %v", j.cluster, step.Target, err)
+			return reply, api.Refusef("%s: %s cannot be rejoined: %v", j.cluster, step.Target, err)
 		}
 		reply.Rows = found.Rows
 	}

@@ -122,7 +122,7 @@ func TestRoomForSavedTransactions(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			room, err := spaceFor("dir", tt.used, tt.free)
 			if room != tt.want || (err == nil) != (tt.want > 0) || err != nil &&
-				!strings.Contains(err.Error(), "move them to another") {
+				!strings.Contains(err.Error(), "move them elsewhere") {
 				t.Errorf("%d bytes, %v", room, err)
 			}
 		})
@@ -234,7 +234,7 @@ func TestACloneByCommand(t *testing.T) {
 		if _, err := d.rejoiner.rejoin(patient, rejoin(false, true, false)); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("error after the client disconnected: %v", err)
 		}
-		found("RejoinUnderWay: Remora is rejoining b:3306: clone b:3306 from a:3306 (running for")
+		found("RejoinUnderWay: Remora is rejoining b:3306; the step \"clone b:3306 from a:3306\" has been running for")
 		if _, err := d.rejoiner.rejoin(context.Background(), rejoin(false, true, false)); err == nil ||
 			!strings.Contains(err.Error(), "clone b:3306 from a:3306, started") {
 			t.Errorf("a second one: %v", err)

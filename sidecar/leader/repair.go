@@ -192,8 +192,8 @@ func (r *repairs) awaitEnd(ctx context.Context, a topology.Addr) error {
 		select {
 		case <-m.ended:
 		case <-ctx.Done():
-			return fmt.Errorf("the repair %q was cancelled but has not stopped: %w; check whether the server is responding",
-				m.step, ctx.Err())
+			return fmt.Errorf("the repair %q was cancelled but has not stopped (%w); check whether the server is "+
+				"responding", m.step, ctx.Err())
 		}
 	}
 	return nil

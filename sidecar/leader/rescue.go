@@ -164,8 +164,8 @@ func spaceFor(dir string, used, free int64) (int, error) {
 	}
 	if room < small {
 		return 0, fmt.Errorf("not enough space: %s uses %d MiB of its %d MiB limit. The disk has %d MiB free, and %d "+
-			"MiB must stay free for Raft. If the limit is reached, review the saved files and move them to another "+
-			"location. Otherwise free up disk space",
+			"MiB must stay free for Raft. If the directory is at its limit, review the saved files and move them "+
+			"elsewhere. Otherwise, free up disk space",
 			dir, used>>20, int64(rescuedLimit>>20), free>>20, int64(rescueReserve>>20))
 	}
 	return int(room), nil

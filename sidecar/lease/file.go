@@ -51,7 +51,7 @@ func BootID() (string, error) {
 // Errors of lease files; use errors.Is.
 var (
 	ErrExpired = errors.New("the lease has expired")
-	ErrUnknown = errors.New("the lease file contains no valid lease")
+	ErrUnknown = errors.New("the lease file does not contain a valid lease")
 )
 
 // ParseRecord parses the text of a lease file. The text can be damaged.

@@ -160,7 +160,7 @@ func (a *Acknowledged) await(ctx context.Context, cluster string, isSaved func(t
 		select {
 		case <-done:
 		case <-ctx.Done():
-			return fmt.Errorf("cannot write %s: the disk is not responding: %w", config.AcknowledgedFile, ctx.Err())
+			return fmt.Errorf("cannot write %s: the disk is not responding (%w)", config.AcknowledgedFile, ctx.Err())
 		}
 	}
 }

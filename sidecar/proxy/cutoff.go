@@ -67,11 +67,12 @@ func NewCutoff(methods []config.Cutoff, admin string, log *slog.Logger) (Cutoff,
 		case c.Method == config.Filter:
 			uid, err := lookUpUser(c.User)
 			if err != nil {
-				return nil, fmt.Errorf("proxysql.fencing: filter: %w; set `user` to the user that ProxySQL runs as", err)
+				return nil, fmt.Errorf("proxysql.fencing: %w; set `user` of the filter method to the OS user that "+
+					"ProxySQL runs as", err)
 			}
 			if uid == os.Getuid() {
-				return nil, fmt.Errorf("proxysql.fencing: filter: Remora and ProxySQL both run as %s, so the filter would also "+
-					"block Remora; run ProxySQL as a different user", c.User)
+				return nil, fmt.Errorf("proxysql.fencing: Remora and ProxySQL both run as %s, so the filter method "+
+					"would also block Remora; run ProxySQL as a different user", c.User)
 			}
 			l.methods = append(l.methods, filterMethod{uid, c.Timeout.D()})
 		case c.Method != config.Hook:

@@ -44,16 +44,16 @@ func (r stopMethod) cut(ctx context.Context, _ string, _ []topology.Addr) error 
 		return fmt.Errorf("cannot stop ProxySQL: process %d from the PID file %s has exited, and Remora cannot tell "+
 			"whether another ProxySQL process is still running", pid, r.pidFile)
 	case !strings.HasPrefix(p.Name, "proxysql"):
-		return fmt.Errorf("cannot stop ProxySQL: process %d from the PID file %s is named %q and is not ProxySQL",
+		return fmt.Errorf("cannot stop ProxySQL: process %d from the PID file %s is %q, not ProxySQL",
 			pid, r.pidFile, p.Name)
 	}
 	if err := host.Freeze(pid); err != nil {
-		return fmt.Errorf("cannot stop ProxySQL: signal process %d: %w", pid, err)
+		return fmt.Errorf("cannot suspend ProxySQL process %d before killing it: %w", pid, err)
 	}
 	pids := append(process.Children(pid, "proxysql"), pid)
 	for _, p := range pids {
 		if err := host.Kill(p); err != nil && !errors.Is(err, syscall.ESRCH) {
-			return fmt.Errorf("cannot stop ProxySQL: kill process %d: %w", p, err)
+			return fmt.Errorf("cannot kill ProxySQL process %d: %w", p, err)
 		}
 	}
 	if err := process.AwaitEnd(ctx, pids); err != nil {

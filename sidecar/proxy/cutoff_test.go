@@ -94,7 +94,7 @@ func TestStopEndsParentAndChildren(t *testing.T) {
 func TestAForeignProcessIsNotStopped(t *testing.T) {
 	file := startParent(t, "postgres")
 	cut, err := runCutoff(t, config.Cutoff{Method: config.Stop, PIDFile: file})
-	if err == nil || cut.Method != "" || !strings.Contains(err.Error(), `is named "postgres" and is not ProxySQL`) {
+	if err == nil || cut.Method != "" || !strings.Contains(err.Error(), `is "postgres", not ProxySQL`) {
 		t.Errorf("%+v, %v", cut, err)
 	}
 	if p, err := process.Read(fake.ReadPID(t, file)); err != nil || p.Ended {

@@ -365,7 +365,7 @@ func (k *reconciler) look(ctx context.Context) time.Duration {
 		k.verifiedEpoch = 0
 	}
 	if p.Epoch != k.route.Epoch || p.Mode != k.route.Mode || len(p.Drift) > 0 {
-		k.logOnce("restoring route changed by another tool", "epoch", p.Epoch, "mode", p.Mode, "wanted_epoch",
+		k.logOnce("reverting an external route change", "epoch", p.Epoch, "mode", p.Mode, "wanted_epoch",
 			k.route.Epoch, "wanted_mode", k.route.Mode, "rows", p.Drift)
 		// The change can come from the watchdog, which can also have cut ProxySQL off.
 		k.applied, k.watchdogCutoffReleased = false, false

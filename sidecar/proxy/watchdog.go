@@ -127,8 +127,8 @@ func (w *Watchdog) fenceAll(ctx context.Context, overdue []*guarded) error {
 		}
 		switch {
 		case err != nil:
-			failed = append(failed, fmt.Errorf("this node has no valid lease for %s: %w. Writes could not be blocked: "+
-				"%w", g.name,
+			failed = append(failed, fmt.Errorf("this node has no valid lease for %s (%w), but the watchdog could "+
+				"not block writes: %w", g.name,
 				why, err))
 		case how != "":
 			closed = append(closed, fmt.Sprintf("%s (%v)", how, why))
@@ -369,8 +369,8 @@ func (w *Watchdog) fence(ctx context.Context, g *guarded) (how string, err error
 	if g.cut = cut; cutErr != nil {
 		return "", fmt.Errorf("%w; external fencing also failed: %w", err, cutErr)
 	}
-	return fmt.Sprintf("hostgroup %d externally, because the admin interface failed (method: %s)", g.writer,
-		cut.Method), nil
+	return fmt.Sprintf("hostgroup %d (fenced externally with the %s method, because the admin interface failed)",
+		g.writer, cut.Method), nil
 }
 
 // fenceWriter uses the admin interface. It also ends the sessions on the writer, because one with

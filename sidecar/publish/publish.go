@@ -278,7 +278,7 @@ func (p *Publisher) recordDrift(k *publication, drift []topology.Change) {
 	for _, c := range drift {
 		k.Drift = append(k.Drift, c.String())
 	}
-	p.log.Warn("published keys changed by another tool", "store", p.Store.Name, "keys", k.Drift)
+	p.log.Warn("another tool changed the published keys", "store", p.Store.Name, "keys", k.Drift)
 }
 
 // State returns the state of a cluster's document in the store.

@@ -301,7 +301,7 @@ func TestASidecarThatCannotStartUsesItsLastConfiguration(t *testing.T) {
 		must(t, editConfig(node, wrong, right))
 	}
 	must(t, errors.Join(node.Kill(), editConfig(node, "REMORA_MYSQL_PASSWORD", "REMORA_MYSQL_PASSWROD")))
-	remora(t, ctx, f, "", "status", "--without-leader").want(t, 0, "the last valid configuration is used")
+	remora(t, ctx, f, "", "status", "--without-leader").want(t, 0, "using the last valid configuration")
 }
 
 func TestTheFleetReturnsDuringAFailoverByHand(t *testing.T) {

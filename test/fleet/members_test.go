@@ -348,7 +348,7 @@ func TestPublicIncidentsWithMembersAndTheRecoveryOfAFleet(t *testing.T) {
 		Config: strings.NewReplacer(changes...).Replace(string(text))})
 	must(t, err)
 	eventually(t, ctx, "the refusal", func() (bool, string) {
-		return len(grep(t, clone, "this node is already running")) > 0, clone.LogTail(5)
+		return len(grep(t, clone, "a node with this name is already running")) > 0, clone.LogTail(5)
 	})
 	shows(0, "node list", f.APIs[2])
 	must(t, clone.Kill())

@@ -72,7 +72,7 @@ func takeOver(t *testing.T, ctx context.Context, f *fleet.Fleet, l *lab.Lab, pri
 	out := remora(t, ctx, f, "", "manage", fleet.Cluster, "--dry-run")
 	out.want(t, 0, "Remora is ready to manage main", "node1")
 	t.Log(out.stdout)
-	if strings.Contains(out.stdout, "(now ONLINE)") {
+	if strings.Contains(out.stdout, "(currently ONLINE)") {
 		t.Error("the takeover would withdraw statements from a server that works")
 	}
 	remora(t, ctx, f, "", "manage", fleet.Cluster).want(t, 0, "Remora manages cluster main")

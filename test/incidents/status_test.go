@@ -87,5 +87,5 @@ func TestStatusTellsThatRemoraIsLockedOut(t *testing.T) {
 	}
 	says(t, ctx, f, "status", 0, "clients can write") // by the connections that it has
 	must(t, f.Sidecars[0].Restart(ctx))
-	says(t, ctx, f, "status", 2, "NOT KNOWN WHETHER CLIENTS CAN WRITE", "Fix Remora's account")
+	says(t, ctx, f, "status", 2, "CANNOT TELL WHETHER CLIENTS CAN WRITE", "Fix Remora's account")
 }

@@ -116,7 +116,7 @@ func (s *site) follow(i int, line, page string) {
 	switch export, join, isPipe := strings.Cut(line, " | "); {
 	case isPipe:
 		files := s.want(0, strings.TrimPrefix(export, "ssh node1 "), "", 0)
-		s.want(i, join+" --proxysql "+s.proxies[i].AdminAddr, files, 0, "for the node "+s.hosts[i].Name)
+		s.want(i, join+" --proxysql "+s.proxies[i].AdminAddr, files, 0, "for node "+s.hosts[i].Name)
 		eventually(s.t, s.ctx, "the accounts on the replicas", func() (bool, string) {
 			out, code := s.run(i, "remora config check", "")
 			return code == 0, out
@@ -158,9 +158,9 @@ func (s *site) wantUnnoticed(what string, since time.Time) {
 // answerInit runs `remora init` in a terminal. It must ask the questions of the page.
 func (s *site) answerInit(page string) {
 	answers := [][2]string{
-		{"Address of the ProxySQL admin interface on this host", s.proxies[0].AdminAddr}, {"Its admin user", ""},
-		{"Its password", lab.AdminUser.Password}, {"Address of any database server in the cluster", s.db.Servers[2].Addr},
-		{"Admin account on that database server", ""}, {"Its password", lab.RootUser.Password},
+		{"Address of the ProxySQL admin interface on this host", s.proxies[0].AdminAddr}, {"ProxySQL admin user", ""},
+		{"ProxySQL admin password", lab.AdminUser.Password}, {"Address of any database server in the cluster", s.db.Servers[2].Addr},
+		{"Admin account on that database server", ""}, {"Database admin password", lab.RootUser.Password},
 		{"Address that other nodes use to reach this host", ""},
 		{"Addresses of all other hosts", fmt.Sprint(s.hosts[1].IP, ", ", s.hosts[2].IP)}, {"Create the accounts", "yes"},
 	}
@@ -181,7 +181,7 @@ func (s *site) answerInit(page string) {
 		case len(answers) > 0 && strings.Contains(question, answers[0][0]) && strings.Contains(page, answers[0][0]):
 			eventually(s.t, s.ctx, "a password is not shown", func() (bool, string) {
 				mode, err := unix.IoctlGetTermios(int(screen.Fd()), unix.TCGETS)
-				return err == nil && (mode.Lflag&unix.ECHO == 0) == (answers[0][0] == "Its password"), question
+				return err == nil && (mode.Lflag&unix.ECHO == 0) == strings.HasSuffix(answers[0][0], "password"), question
 			})
 			_, _ = screen.WriteString(answers[0][1] + "\n")
 			answers = answers[1:]

@@ -25,7 +25,7 @@ func (p *Publisher) Check(ctx context.Context, clusters []string) doctor.Store {
 	for _, cluster := range clusters {
 		epoch, err := p.checkCluster(ctx, kv.KeysOf(p.cfg.prefix(), cluster))
 		if err != nil {
-			err = p.explain("check the keys of "+cluster, err)
+			err = p.explain("cannot check the keys of "+cluster, err)
 			s.Error, s.Denied = topology.ErrorText(err), errors.Is(err, ErrDenied)
 			return s
 		}
@@ -48,7 +48,7 @@ func (p *Publisher) checkCluster(ctx context.Context, k kv.Keys) (epoch uint64, 
 	}
 	switch err := p.write(ctx, ops); {
 	case err == nil:
-		return 0, errors.New("the server is not a Consul server: it accepted a check-and-set with an invalid index")
+		return 0, errors.New("the server accepted a check-and-set with an invalid index, so it is not a Consul server")
 	case !errors.Is(err, kv.ErrConflict):
 		return 0, err
 	}

@@ -65,17 +65,17 @@ func tlsConfig(t TLS) (*tls.Config, error) {
 	if t.CAFile != "" {
 		pem, err := os.ReadFile(t.CAFile)
 		if err != nil {
-			return nil, fmt.Errorf("read the CA certificate: %w", err)
+			return nil, fmt.Errorf("cannot read the CA certificate: %w", err)
 		}
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("cannot load the CA file: %s contains no certificate", t.CAFile)
+			return nil, fmt.Errorf("the CA file %s does not contain a PEM certificate", t.CAFile)
 		}
 	}
 	if t.CertFile != "" {
 		cert, err := tls.LoadX509KeyPair(t.CertFile, t.KeyFile)
 		if err != nil {
-			return nil, fmt.Errorf("read the client certificate: %w", err)
+			return nil, fmt.Errorf("cannot read the client certificate: %w", err)
 		}
 		c.Certificates = []tls.Certificate{cert}
 	}

@@ -261,17 +261,17 @@ func TestBadConfigurations(t *testing.T) {
 	nothing := filepath.Join(t.TempDir(), "nothing.pem")
 	must(t, os.WriteFile(nothing, []byte("no certificate"), 0o600))
 	for want, cfg := range map[string]Config{
-		"no address":              {},
-		"expected host:port":      {Address: "ftp://a"},
-		"has no host":             {Address: "https://"},
-		"use an ACL token":        {Address: "http://user:pass@a:8500"},
-		"does not use https":      {Address: "http://a:8500", TLS: TLS{Insecure: true}},
-		"both a certificate file": {Address: "a:8500", TLS: TLS{CertFile: certFile}},
-		"a timeout is negative":   {Address: "a:8500", Timeout: -1},
-		"single slashes":          {Address: "a:8500", Prefix: "a//b"},
-		"CA certificate:":         {Address: "a:8500", TLS: TLS{CAFile: "/does/not/exist"}},
-		"contains no certificate": {Address: "a:8500", TLS: TLS{CAFile: nothing}},
-		"client certificate:":     {Address: "a:8500", TLS: TLS{CertFile: certFile, KeyFile: nothing}},
+		"no address":                         {},
+		"expected host:port":                 {Address: "ftp://a"},
+		"has no host":                        {Address: "https://"},
+		"use an ACL token":                   {Address: "http://user:pass@a:8500"},
+		"does not use https":                 {Address: "http://a:8500", TLS: TLS{Insecure: true}},
+		"both a certificate file":            {Address: "a:8500", TLS: TLS{CertFile: certFile}},
+		"a timeout is negative":              {Address: "a:8500", Timeout: -1},
+		"single slashes":                     {Address: "a:8500", Prefix: "a//b"},
+		"CA certificate:":                    {Address: "a:8500", TLS: TLS{CAFile: "/does/not/exist"}},
+		"does not contain a PEM certificate": {Address: "a:8500", TLS: TLS{CAFile: nothing}},
+		"client certificate:":                {Address: "a:8500", TLS: TLS{CertFile: certFile, KeyFile: nothing}},
 	} {
 		p, err := New(cfg)
 		if err == nil {

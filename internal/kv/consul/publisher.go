@@ -54,7 +54,7 @@ func (p *Publisher) Close() {
 //
 // Errors: ErrStale, ErrDenied, ErrConflict (all: nothing was changed), ErrUnreachable, ErrRefused.
 func (p *Publisher) Publish(ctx context.Context, d topology.Document) (kv.Result, error) {
-	what := fmt.Sprintf("publish %s at epoch %d", d.Cluster, d.Epoch)
+	what := fmt.Sprintf("cannot publish cluster %s (epoch %d)", d.Cluster, d.Epoch)
 	if err := kv.Check(d); err != nil {
 		return kv.Result{}, fmt.Errorf("%s: %s: %w", p.cfg.where(), what, err)
 	}
@@ -96,7 +96,7 @@ func (s store) Write(ctx context.Context, k kv.Keys, epoch uint64, want map[stri
 // Show compares without any change. Errors: those of Publish, except ErrStale and ErrConflict.
 func (p *Publisher) Show(ctx context.Context, d topology.Document) (topology.Stored, error) {
 	s := topology.Stored{Store: p.cfg.Name}
-	what := "read " + d.Cluster
+	what := "cannot read " + d.Cluster
 	if err := kv.Check(d); err != nil {
 		return s, fmt.Errorf("%s: %s: %w", p.cfg.where(), what, err)
 	}
@@ -167,7 +167,7 @@ func (p *Publisher) write(ctx context.Context, ops api.TxnOps) error {
 	ok, resp, _, err := p.client.Txn().Txn(ops, (&api.QueryOptions{}).WithContext(ctx))
 	switch {
 	case err != nil:
-		return fmt.Errorf("write %d keys: %w", len(ops), err)
+		return fmt.Errorf("the transaction with %d keys failed: %w", len(ops), err)
 	case ok && len(resp.Results) == len(ops):
 		return nil
 	case ok:

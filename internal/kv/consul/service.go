@@ -48,11 +48,12 @@ const (
 //
 // Errors: ErrDenied, ErrUnreachable, ErrRefused. Changes before an error remain.
 func (p *Publisher) Register(ctx context.Context, group string, services []Service) error {
-	what := "register services of " + group
+	what := "cannot register the services of " + group
 	want := map[string]Service{}
 	for _, s := range services {
 		if s.Name == "" || s.Addr == "" || group == "" {
-			return fmt.Errorf("%s: %s: internal error: a service has no cluster, name or address", p.cfg.where(), what)
+			return fmt.Errorf("%s: %s: internal error: a service is missing its cluster, name "+
+				"or address", p.cfg.where(), what)
 		}
 		s.TTL = max(s.TTL, minTTL)
 		want[s.id(group)] = s
@@ -69,7 +70,7 @@ func (p *Publisher) Register(ctx context.Context, group string, services []Servi
 	for _, id := range slices.Sorted(maps.Keys(have)) {
 		if _, ok := want[id]; !ok {
 			if err := p.client.Agent().ServiceDeregisterOpts(id, q); err != nil {
-				errs = append(errs, p.explain("deregister service "+id, err))
+				errs = append(errs, p.explain("cannot deregister service "+id, err))
 			}
 		}
 	}
@@ -78,7 +79,7 @@ func (p *Publisher) Register(ctx context.Context, group string, services []Servi
 		if !s.registered(have[id]) {
 			opts := api.ServiceRegisterOpts{ReplaceExistingChecks: true}.WithContext(ctx)
 			if err := p.client.Agent().ServiceRegisterOpts(s.registration(id, group), opts); err != nil {
-				errs = append(errs, p.explain("register service "+id, err))
+				errs = append(errs, p.explain("cannot register service "+id, err))
 				continue
 			}
 		}

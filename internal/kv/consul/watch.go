@@ -73,11 +73,11 @@ func (p *Publisher) await(ctx context.Context, index uint64) (map[string]kv.Entr
 	opts := &api.QueryOptions{WaitIndex: index, WaitTime: p.cfg.Wait}
 	pairs, meta, err := p.client.KV().List(p.cfg.prefix()+"/", opts.WithContext(ctx))
 	if err != nil {
-		return nil, 0, p.explain("watch "+p.cfg.prefix(), err)
+		return nil, 0, p.explain("cannot watch "+p.cfg.prefix(), err)
 	}
 	have, err := visible(pairs, meta)
 	if err != nil {
-		return nil, 0, p.explain("watch "+p.cfg.prefix(), err)
+		return nil, 0, p.explain("cannot watch "+p.cfg.prefix(), err)
 	}
 	return have, meta.LastIndex, nil
 }
@@ -95,7 +95,7 @@ func (p *Publisher) inspect(ctx context.Context, have map[string]kv.Entry) (drif
 			err := p.confirm(ctx, kv.KeysOf(p.cfg.prefix(), c.Cluster), have)
 			end()
 			if err != nil {
-				return nil, p.explain("watch "+p.cfg.prefix(), err)
+				return nil, p.explain("cannot watch "+p.cfg.prefix(), err)
 			}
 		}
 		return have, nil

@@ -98,7 +98,7 @@ func (p *Publisher) Publish(ctx context.Context, d topology.Document) (res kv.Re
 	if err = kv.Check(d); err == nil {
 		res, err = p.writer.Publish(ctx, d)
 	}
-	return res, p.explain(fmt.Sprintf("publish %s at epoch %d", d.Cluster, d.Epoch), err)
+	return res, p.explain(fmt.Sprintf("cannot publish cluster %s (epoch %d)", d.Cluster, d.Epoch), err)
 }
 
 // Forget is [kv.Writer.Forget].
@@ -108,7 +108,7 @@ func (p *Publisher) Forget(cluster string) { p.writer.Forget(cluster) }
 func (p *Publisher) Show(ctx context.Context, d topology.Document) (topology.Stored, error) {
 	s, err := p.writer.Show(ctx, d)
 	s.Store = p.cfg.Name
-	return s, p.explain("read "+d.Cluster, err)
+	return s, p.explain("cannot read "+d.Cluster, err)
 }
 
 // Check reports whether the znodes of the clusters can be read, and which epochs they have.
@@ -118,7 +118,8 @@ func (p *Publisher) Check(ctx context.Context, clusters []string) doctor.Store {
 		k := kv.KeysOf(p.cfg.root(), cluster)
 		have, err := store{p}.Read(ctx, k)
 		if err != nil {
-			s.Error, s.Denied = topology.ErrorText(p.explain("read "+cluster, err)), errors.Is(err, zk.ErrNoAuth)
+			s.Error, s.Denied = topology.ErrorText(p.explain("cannot read "+cluster, err)),
+				errors.Is(err, zk.ErrNoAuth)
 			break
 		}
 		if epoch := kv.StoredEpoch(k, have); epoch > 0 {
@@ -136,7 +137,7 @@ func (p *Publisher) Watch(ctx context.Context, notice func(drift []topology.Chan
 		for _, k := range p.writer.Published() {
 			have, err := store{p}.Read(ctx, k)
 			if err != nil {
-				return nil, p.explain("watch "+string(k), err)
+				return nil, p.explain("cannot watch "+string(k), err)
 			}
 			maps.Copy(all, have)
 		}

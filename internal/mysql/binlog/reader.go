@@ -55,7 +55,7 @@ var (
 	// ErrTooLarge is returned if an event, a transaction or the output exceeds its size limit.
 	ErrTooLarge = errors.New("the size limit was exceeded")
 	// errNoBinlogs is returned for a server without binary logs.
-	errNoBinlogs = errors.New("the server has no binary log")
+	errNoBinlogs = errors.New("the server has no binary logs")
 )
 
 // Read reads the transactions in a set. It returns those that are purged, which the visitor does
@@ -110,7 +110,7 @@ func (l *Logs) firstFileWith(ctx context.Context, want gtid.Set) (file string, b
 	const list = "SHOW BINARY LOGS"
 	results, err := l.Server.Query(ctx, list)
 	if err == nil && len(results) != 1 {
-		err = fmt.Errorf("%w: %d results for one statement", sqltext.ErrMalformed, len(results))
+		err = fmt.Errorf("%w: expected 1 result set but received %d", sqltext.ErrMalformed, len(results))
 	}
 	if err != nil {
 		return "", before, &Error{list, err}

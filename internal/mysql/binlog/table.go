@@ -48,7 +48,7 @@ func (r *transactionReader) table(ctx context.Context, db, name string) (*table,
 		"SELECT ENGINE AS engine FROM information_schema.TABLES" + where
 	results, err := r.server.Query(ctx, query)
 	if err == nil && len(results) != 4 {
-		err = fmt.Errorf("%w: %d results for 4 statements", sqltext.ErrMalformed, len(results))
+		err = fmt.Errorf("%w: expected 4 result sets but received %d", sqltext.ErrMalformed, len(results))
 	}
 	if err != nil {
 		return nil, &Error{"the columns of " + key, err}
@@ -67,7 +67,7 @@ func (r *transactionReader) table(ctx context.Context, db, name string) (*table,
 	case len(t.columns) == 0:
 		t.fixed = fmt.Sprintf("Remora cannot read the columns of table %s", key)
 	case results[1].First()["n"] != "0":
-		t.fixed = fmt.Sprintf("table %s has triggers, and they would fire again", key)
+		t.fixed = fmt.Sprintf("table %s has triggers that reverting the rows would fire", key)
 	case results[2].First()["n"] != "0":
 		t.fixed = fmt.Sprintf("a cascading foreign key references table %s, and cascaded changes are not in the binary "+
 			"log", key)

@@ -167,7 +167,7 @@ func (c *Conn) QueryOne(ctx context.Context, query string) (sqltext.Result, erro
 		return nil, err
 	}
 	if len(results) != 1 {
-		return nil, fmt.Errorf("%w: %d results for one statement", sqltext.ErrMalformed, len(results))
+		return nil, fmt.Errorf("%w: expected 1 result set but received %d", sqltext.ErrMalformed, len(results))
 	}
 	return results[0], nil
 }

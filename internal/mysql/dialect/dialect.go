@@ -135,7 +135,7 @@ type SourceOptions struct {
 }
 
 // errTooOld is returned for a server before the first supported release.
-var errTooOld = errors.New("the server is too old: it has version")
+var errTooOld = errors.New("the server runs version")
 
 var versionPattern = regexp.MustCompile(`^(?:5\.5\.5-)?(\d+)\.(\d+)\.(\d+)`)
 

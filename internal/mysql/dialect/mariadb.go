@@ -106,8 +106,8 @@ func (mariadb) ResetRelayLog(c string) sqltext.Statement {
 // the name of the source's log at the beginning of the relay log.
 func (mariadb) KeepRelayLog(r *Reading, c Channel) (before, restore []sqltext.Statement, err error) {
 	if c.Received.Empty() && !r.State.GTIDStrict {
-		return nil, nil, errors.New("neither replication thread has run since the server started, and without " +
-			"gtid_strict_mode, transactions in the relay log could be applied twice")
+		return nil, nil, errors.New("transactions could be applied twice, because gtid_strict_mode is OFF and " +
+			"neither replication thread has run since the server started")
 	}
 	if r.workers > 0 {
 		const workers = "SET GLOBAL slave_parallel_threads=%d"
@@ -202,8 +202,8 @@ func (mariadb) ReplicateFromExecuted(r *Reading) ([]sqltext.Statement, error) {
 	position := r.State.Executed.Heads()
 	for domain, entries := range Domains(position) {
 		if len(entries) > 1 {
-			return nil, fmt.Errorf("GTID domain %s has diverged: %s have the same sequence number, so there is no valid GTID "+
-				"position", domain, strings.Join(entries, " and "))
+			return nil, fmt.Errorf("GTID domain %s has diverged (%s have the same sequence number), so there is no "+
+				"valid GTID position", domain, strings.Join(entries, " and "))
 		}
 	}
 	return []sqltext.Statement{sqltext.Plain("SET GLOBAL gtid_slave_pos=%s", sqltext.Quote(position.String()))}, nil
