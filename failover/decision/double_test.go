@@ -81,9 +81,11 @@ func TestAFailureDuringARecovery(t *testing.T) {
 			[]string{"proxies: writer fenced", "choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306",
 				"repoint d:3306 to c:3306", "finish"}},
 		{"the candidate dies when the proxies are closed", func(t *testing.T) *build { return four().until(t, failover.CloseProxies).kill("b") },
-			[]string{"choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306", "repoint d:3306 to c:3306", "finish"}},
+			[]string{"choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306",
+				"repoint d:3306 to c:3306", "finish"}},
 		{"the candidate dies when it was promoted", func(t *testing.T) *build { return four().until(t, failover.Promote).kill("b") },
-			[]string{"choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306", "repoint d:3306 to c:3306", "finish"}},
+			[]string{"choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306",
+				"repoint d:3306 to c:3306", "finish"}},
 		{"the candidate is not heard when it was promoted, nor called dead", func(t *testing.T) *build {
 			b := four().until(t, failover.Promote)
 			b.inst("b").Reach = topology.Unclear
@@ -131,11 +133,13 @@ func TestAFailureDuringARecovery(t *testing.T) {
 		}, []string{"wait for c:3306 to catch up"}},
 		{"the candidate that alone has everything is forgotten", func(t *testing.T) *build {
 			return aheadAlone().until(t, failover.CloseProxies).kill("c").rule("c", policy.ServerRule{Ignore: true})
-		}, []string{"choose b:3306 as the new primary", "repoint d:3306 to b:3306", "promote b:3306", "route writes to b:3306", "finish"}},
+		}, []string{"choose b:3306 as the new primary", "repoint d:3306 to b:3306", "promote b:3306",
+			"route writes to b:3306", "finish"}},
 		{"the candidate dies when others were moved to it", func(t *testing.T) *build {
 			b := donorAlone().until(t, failover.Promote)
 			return b.kill("b").until(t, failover.Retarget)
-		}, []string{"repoint d:3306 to c:3306", "wait for d:3306 to catch up", "apply the relay log on d:3306", "repoint c:3306 to d:3306",
+		}, []string{"repoint d:3306 to c:3306", "wait for d:3306 to catch up", "apply the relay log on d:3306",
+			"repoint c:3306 to d:3306",
 			"promote d:3306", "route writes to d:3306", "finish"}},
 		{"one that may have acknowledged what nobody else has dies before it was stopped", func(t *testing.T) *build {
 			return primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a").begin().kill("d").

@@ -53,12 +53,13 @@ func (b *build) stop(names ...string) *build {
 
 func TestTheDurabilityFenceReplacesTheWaitForASilentProxy(t *testing.T) {
 	b := stale()
-	expectPlan(t, plan.Remaining(&b.c), "proxies: writer fenced, stop the IO thread on b:3306, stop the IO thread on c:3306",
+	expectPlan(t, plan.Remaining(&b.c),
+		"proxies: writer fenced, stop the IO thread on b:3306, stop the IO thread on c:3306",
 		"repoint c:3306 to b:3306", "promote b:3306", "route writes to b:3306", "finish")
 	b.acknowledge().stop("b", "c")
 	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to b:3306", "promote b:3306", "route writes to b:3306", "finish")
 	why := plan.Remaining(&b.c)[1][0].Reason
-	if !strings.Contains(why, "s2 stopped sending writes") {
+	if !strings.Contains(why, "s2 has not confirmed") {
 		t.Errorf("the promotion does not name who was not waited for: %s", why)
 	}
 	for b.c.Intent != nil {
@@ -82,7 +83,8 @@ func TestReplicasThatMayHaveAcknowledgedMoreAreStoppedFirst(t *testing.T) {
 	rest := []string{"promote b:3306", "route writes to b:3306", "finish"}
 
 	b := unreached("b")
-	expectPlan(t, plan.Remaining(&b.c), append([]string{"stop the IO thread on c:3306", "repoint c:3306 to b:3306"}, rest...)...)
+	expectPlan(t, plan.Remaining(&b.c), append([]string{"stop the IO thread on c:3306", "repoint c:3306 to b:3306"},
+		rest...)...)
 	if plan.Remaining(&b.c)[0][0].Optional {
 		t.Error("c may be moved while it is being stopped")
 	}
@@ -91,7 +93,8 @@ func TestReplicasThatMayHaveAcknowledgedMoreAreStoppedFirst(t *testing.T) {
 	expectPlan(t, plan.Remaining(&b.c)[:1], "choose c:3306 as the new primary")
 
 	b = unreached("c")
-	expectPlan(t, plan.Remaining(&b.c), append([]string{"apply the relay log on b:3306", "repoint c:3306 to b:3306"}, rest...)...)
+	expectPlan(t, plan.Remaining(&b.c), append([]string{"apply the relay log on b:3306", "repoint c:3306 to b:3306"},
+		rest...)...)
 }
 
 func TestWhatPreventsTheDurabilityFence(t *testing.T) {

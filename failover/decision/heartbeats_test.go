@@ -196,7 +196,8 @@ func TestTransactionsThatChangeNoData(t *testing.T) {
 	}
 	old := func() *build { return primary("b").replica("c").orphan("a", has("", "0-1-102")) }
 	b := saved(old(), "a", "0-1-100", 2, 0)
-	if v := Examine(&b.c); failover.Stage(v.Repairs).String() != "revert errant transactions on a:3306" || hasFinding(&v, "OldPrimaryDiverged") {
+	if v := Examine(&b.c); failover.Stage(v.Repairs).String() != "revert errant transactions on a:3306" || hasFinding(&v,
+		"OldPrimaryDiverged") {
 		t.Errorf("heartbeats: %v, %v", v.Repairs, v.Findings)
 	}
 	for name, change := range map[string]func(*failover.Rescued){

@@ -47,7 +47,7 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 		t.Refusals = append(t.Refusals, diagnosis.NoRoute(f))
 		return t
 	case f.Dead(f.PrimaryAddr):
-		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will start a failover immediately.",
+		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will try to fail over at once.",
 			f.PrimaryAddr))
 	case !f.Primary.Fresh() || !f.Primary.State.Writable():
 		refuse("primary", "wait until the other tool promotes another instance, or make the primary writable. If the "+

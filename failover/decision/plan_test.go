@@ -173,7 +173,8 @@ func TestASwitchoverStartsTheStoppedTarget(t *testing.T) {
 	}
 	b := lags()
 	halt(b, "could not find the log file")
-	expectPlan(t, plan.Remaining(&b.c), append([]string{pause, "set a:3306 read-only", "wait for b:3306 to catch up"}, rest...)...)
+	expectPlan(t, plan.Remaining(&b.c), append([]string{pause, "set a:3306 read-only", "wait for b:3306 to catch up"},
+		rest...)...)
 }
 
 // The test interrupts each kind of recovery after every step.
@@ -255,7 +256,8 @@ func TestRetarget(t *testing.T) {
 	closed := func(b *build) *build { b.perform(plan.Remaining(&b.c)[0]); return b }
 	t.Run("the chosen one died", func(t *testing.T) {
 		b := closed(open()).kill("b")
-		expectPlan(t, plan.Remaining(&b.c), "choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306", "finish")
+		expectPlan(t, plan.Remaining(&b.c), "choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306",
+			"finish")
 		interrupt(t, b)
 	})
 	t.Run("another one received more", func(t *testing.T) {
@@ -268,7 +270,8 @@ func TestRetarget(t *testing.T) {
 		b := closed(open())
 		b.perform(plan.Remaining(&b.c)[0])
 		b.kill("b")
-		expectPlan(t, plan.Remaining(&b.c), "choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306", "finish")
+		expectPlan(t, plan.Remaining(&b.c), "choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306",
+			"finish")
 	})
 	t.Run("whether it was opened is not known: wait", func(t *testing.T) {
 		b := closed(open())

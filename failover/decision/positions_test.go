@@ -180,7 +180,7 @@ func TestTheRefusalWithoutGTIDContainsThePositions(t *testing.T) {
 	// The old primary answers, so the failover is rolled back.
 	b.inst("a").Reach, b.inst("a").ReadAt, b.inst("a").State.SuperReadOnly = topology.Up, b.c.Snapshot.TakenAt, true
 	plan := words(plan.Remaining(&b.c))
-	if plan[len(plan)-1][:18] != "roll back to a:3306, " ||
+	if !strings.HasPrefix(plan[len(plan)-1], "roll back to a:3306, ") ||
 		!strings.Contains(strings.Join(plan, "\n"), "start replication on b:3306") {
 		t.Errorf("the plan is\n%s", indent(plan))
 	}
@@ -287,7 +287,8 @@ func TestAnInvalidAnchorIsReplaced(t *testing.T) {
 	b = located()
 	b.unreachable("b", "s1", "s2", "s3")
 	source(b.inst("c")).IO, source(b.inst("c")).SQL = topology.ThreadNo, topology.ThreadNo
-	expectPlan(t, plan.Remaining(&b.c)[:3], "choose c:3306 as the new primary", "read the position of c:3306", "promote c:3306")
+	expectPlan(t, plan.Remaining(&b.c)[:3], "choose c:3306 as the new primary", "read the position of c:3306",
+		"promote c:3306")
 	b.perform(plan.Remaining(&b.c)[0])
 	expectPlan(t, plan.Remaining(&b.c)[:2], "read the position of c:3306", "promote c:3306")
 }

@@ -151,7 +151,7 @@ var routingProblems = []Problem{
 		}),
 	},
 	{
-		Code: "ProxyBehind", Priority: broken, Title: "ProxySQL on SUBJECT has outdated routing",
+		Code: "ProxyBehind", Priority: broken, Title: "ProxySQL on SUBJECT is not using the current route",
 		Meaning: "ProxySQL has not applied the current routing. ProxySQL may be hung, stopped, fenced or still " +
 			"updating, or its sidecar may have stopped reporting.",
 		Remedy: "If ProxySQL is hung or stopped, restart it. If its sidecar is not reporting, start the sidecar. " +

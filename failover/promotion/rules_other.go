@@ -153,9 +153,9 @@ var otherRules = []Rule{
 			"new primary",
 	},
 	{
-		Name: "target", Title: "SUBJECT is not a replica in this cluster",
+		Name: "target", Title: "SUBJECT is not a managed replica in this cluster",
 		Command: "remora topology CLUSTER",
-		Meaning: "The specified instance is not a replica in this cluster.",
+		Meaning: "The specified instance is not a replica in this cluster, or the policy ignores it.",
 		Remedy:  "choose an instance listed by `remora topology`",
 	},
 	{

@@ -267,9 +267,9 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "stopped", Title: "Replication is stopped on SUBJECT",
-			Meaning: "Replication is stopped on the instance. A switchover requires both replication threads to be running.",
-			Remedy:  "start its replication",
+			Name: "stopped", Title: "Replication is not running on SUBJECT",
+			Meaning: "A switchover requires both replication threads on the instance to be running.",
+			Remedy:  "start its replication, or fix its connection to the primary",
 		},
 		Check: "candidate replicates directly", find: replicationStopped,
 	},

@@ -70,7 +70,7 @@ func TestExitCodes(t *testing.T) {
 		"ambiguous start of an ID":   {node: func(n *fakeNode) { n.history = [][]failover.Recovery{{rolledBack(), switchedOver()}} }, args: "recoveries main", code: exitError, text: "main-42, main-43"},
 		"unknown recovery":           {args: "recoveries F9", code: exitError, text: "F9"},
 		"dry run, possible":          {node: func(n *fakeNode) { n.reply = possible() }, args: "switchover main --dry-run", code: exitOK, text: "Switchover of main is possible: a:3306 → b:3306. 2 checks passed."},
-		"transactions stay open":     {node: func(n *fakeNode) { n.reply = possible() }, args: "switchover main --wait-for-transactions 1ms", code: exitRefused, text: "not started, because 1 transaction is still open"},
+		"transactions stay open":     {node: func(n *fakeNode) { n.reply = possible() }, args: "switchover main --wait-for-transactions 1ms", code: exitRefused, text: "did not start the switchover of main, because 1 transaction is still open"},
 		"no transactions":            {node: func(n *fakeNode) { n.history = [][]failover.Recovery{{switchedOver()}} }, args: "switchover main --wait-for-transactions 1m", code: exitOK, text: "a:3306 → b:3306"},
 		"forced dry run":             {node: func(n *fakeNode) { n.reply = possible() }, args: "switchover main --dry-run --force", code: exitOK, text: "--to b:3306 --force`"},
 		"dry run refused":            {node: func(n *fakeNode) { n.reply = refusedDryRun() }, args: "switchover main --dry-run --verbose", code: exitRefused, text: "✗ lag"},

@@ -281,8 +281,8 @@ custom policy, define the cluster in a file and run ` + "`remora config apply`" 
 	}
 	fl := c.Flags()
 	fl.StringSliceVar(&seeds, "seed", nil, "discover the cluster from the server at `HOST:PORT`; can be repeated")
-	fl.IntVar(&spec.Hostgroups.Writer, "writer-hostgroup", 0, "`ID` of the writer hostgroup in ProxySQL")
-	fl.IntVar(&spec.Hostgroups.Reader, "reader-hostgroup", 0, "`ID` of the reader hostgroup in ProxySQL")
+	fl.IntVar(&spec.Hostgroups.Writer, "writer-hostgroup", 0, "send writes to ProxySQL hostgroup `ID`")
+	fl.IntVar(&spec.Hostgroups.Reader, "reader-hostgroup", 0, "send reads to ProxySQL hostgroup `ID`")
 	fl.StringVar(&spec.Account, "account", "", "log in with the account defined as `NAME` in mysql.accounts")
 	fl.StringVar(&like, "like", "", "use the same policy and account as `CLUSTER`")
 	fl.BoolVar(&observe, "observe", false, "only monitor the cluster until you run 'remora manage'")

@@ -77,9 +77,9 @@ one ProxySQL host; it prints the commands to run on the other hosts.`,
 		"`PATTERN`")
 	fl.StringVar(&o.cluster, "cluster", "main", "use `NAME` as the cluster name in Remora")
 	fl.StringSliceVar(&o.peers, "peer", nil, "address of another node, as `[NAME=]HOST[:PORT]`; can be repeated")
-	fl.IntVar(&o.hostgroups.Writer, "writer-hostgroup", 0, "`ID` of the writer hostgroup; needed if Remora cannot "+
+	fl.IntVar(&o.hostgroups.Writer, "writer-hostgroup", 0, "use `ID` as the writer hostgroup; needed if Remora cannot "+
 		"detect it")
-	fl.IntVar(&o.hostgroups.Reader, "reader-hostgroup", 0, "`ID` of the reader hostgroup; needed if Remora cannot "+
+	fl.IntVar(&o.hostgroups.Reader, "reader-hostgroup", 0, "use `ID` as the reader hostgroup; needed if Remora cannot "+
 		"detect it")
 	o.placeFlags(c)
 	c.AddCommand(a.initExportCommand(), a.initJoinCommand())

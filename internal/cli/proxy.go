@@ -40,18 +40,18 @@ func (a *app) proxyCommand() *cobra.Command {
 			return a.override(ctx, d, clusters[0], &o)
 		})
 		if mode != topology.Fenced {
-			c.Flags().StringVar(&o.primary, "primary", "", "`HOST:PORT` of the server to send writes to")
+			c.Flags().StringVar(&o.primary, "primary", "", "send writes to the server at `HOST:PORT`")
 		}
 		c.Flags().BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
-		c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the check results and any risks, without changing anything")
+		c.Flags().BoolVar(&o.dryRun, "dry-run", false, "run the safety checks and show any risks, but change nothing")
 		return c
 	}
 	open := command(topology.Open, &cobra.Command{
 		Use: "open CLUSTER --primary HOST:PORT", Short: "Allow writes through this host's ProxySQL while there is no " +
 			"leader",
-		Long: `Makes this host's ProxySQL send writes to the --primary server while there is no leader. The
-command refuses if it finds another writable server. The sidecar and the watchdog will not fence
-this proxy, so you must make sure that no other server accepts writes.
+		Long: `Makes this host's ProxySQL send writes to the server given by --primary while there is no leader.
+The command refuses to run if another server is writable. The sidecar and the watchdog will not
+fence this proxy, so you must make sure that no other server accepts writes.
 
 When the sidecar reconnects to a leader, Remora records this manual override in its history and
 manages the proxy again. If you promoted another server manually, Remora accepts it as the

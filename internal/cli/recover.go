@@ -30,7 +30,7 @@ type recoveryOptions struct {
 
 func (o *recoveryOptions) flags(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&o.to, "to", "", "`HOST:PORT` of the new primary (default: the best candidate)")
+	f.StringVar(&o.to, "to", "", "promote the server at `HOST:PORT` (default: the best candidate)")
 	f.StringVar(&o.reason, "reason", "", "reason to save in the history")
 	f.DurationVar(&o.wait, "wait", time.Minute, "how long to wait for the result")
 }

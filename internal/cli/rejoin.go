@@ -34,8 +34,8 @@ In both cases, Remora first saves the transactions as SQL. To list the saved fil
 ` + "`remora rescued list`" + `. With --allow-data-loss, Remora continues even if the transactions cannot
 be saved.
 
-If Remora reports that the instance is missing data, restore the data or verify that it is
-complete. Then use --restored to clear the finding.
+If Remora reports that the instance's data may be incomplete, restore it from a backup or check
+that nothing is missing. Then use --restored to clear the finding.
 
 Before it changes data, the command shows the steps and asks for confirmation. In scripts, add
 --yes. For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: "  remora rejoin main db1:3306 --discard --dry-run",
@@ -53,8 +53,7 @@ Before it changes data, the command shows the steps and asks for confirmation. I
 	flags.BoolVar(&r.Discard, "discard", false, "revert the transactions that the primary does not have")
 	flags.BoolVar(&r.Clone, "clone", false, "replace all data on the instance with a fresh copy")
 	flags.BoolVar(&r.AllowDataLoss, "allow-data-loss", false, "continue even if the errant transactions cannot be saved")
-	flags.BoolVar(&r.Restored, "restored", false, "confirm that you have restored or verified the data that Remora "+
-		"reports as missing")
+	flags.BoolVar(&r.Restored, "restored", false, "confirm that the instance's data is complete")
 	flags.BoolVar(&r.DryRun, "dry-run", false, "show the steps without changing anything")
 	flags.BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	flags.DurationVar(&wait, "wait", 2*time.Hour, "how long to wait for the result; the rejoin continues even if the "+

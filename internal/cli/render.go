@@ -31,7 +31,7 @@ func (a *app) renderCommand() *cobra.Command {
 		Use: "render --template FILE --destination FILE", Short: "Generate a proxy configuration with the " +
 			"server addresses from Consul",
 		Long: `Generates a proxy configuration file from a template and the server addresses in Consul.
-It keeps the file up to date until SIGINT or SIGTERM.
+It keeps the file up to date until it receives SIGINT or SIGTERM.
 It validates each new file before replacing the old one. After an error, it keeps the old file
 and retries.
 
@@ -49,24 +49,24 @@ The --check and --reload commands run in /bin/sh, with the file's path in $REMOR
 		RunE:                  func(c *cobra.Command, _ []string) error { return a.render(c, &f) },
 	}
 	fl := c.Flags()
-	fl.StringVar(&f.cfg.Source, "template", "", "template `FILE`, or the name of a built-in template")
+	fl.StringVar(&f.cfg.Source, "template", "", "use the template in `FILE`, or a built-in template with that name")
 	fl.StringVar(&f.cfg.Destination, "destination", "", "write the generated configuration to `FILE`")
 	fl.StringVar(&f.permissions, "permissions", "",
-		"permissions of the generated file, as an octal `MODE` (default: unchanged for an existing file, 0600 for a "+
+		"set the file permissions to `MODE`, in octal (default: unchanged for an existing file, 0600 for a "+
 			"new file)")
-	fl.StringVar(&f.check, "check", "", "`COMMAND` that validates the new file; $REMORA_FILE contains the file's path")
-	fl.StringVar(&f.reload, "reload", "", "`COMMAND` to run after the file is replaced")
+	fl.StringVar(&f.check, "check", "", "validate the new file with `COMMAND`; $REMORA_FILE contains the file's path")
+	fl.StringVar(&f.reload, "reload", "", "run `COMMAND` after the file is replaced")
 	fl.DurationVar(&f.cfg.CheckTimeout, "check-timeout", templates.DefaultCommandTimeout, "timeout for the --check "+
 		"command")
 	fl.DurationVar(&f.cfg.ReloadTimeout, "reload-timeout", templates.DefaultCommandTimeout, "timeout for the --reload "+
 		"command")
-	fl.StringVar(&f.cfg.Prefix, "prefix", templates.DefaultPrefix, "`PREFIX` of the cluster keys in Consul")
+	fl.StringVar(&f.cfg.Prefix, "prefix", templates.DefaultPrefix, "read the cluster keys under `PREFIX` in Consul")
 	fl.StringToStringVar(&f.cfg.Env, "env", nil,
 		"set an environment variable for the template (`NAME=VALUE`); can be repeated")
-	fl.StringVar(&f.cfg.Socket, "haproxy-socket", "", "`PATH` of HAProxy's master or stats socket, used to switch "+
+	fl.StringVar(&f.cfg.Socket, "haproxy-socket", "", "use HAProxy's master or stats socket at `PATH` to switch "+
 		"traffic to a new primary without waiting for a reload")
 	fl.StringVar(&f.cfg.Consul.Address, "consul", "",
-		"`HOST:PORT` of Consul (default: $CONSUL_HTTP_ADDR if set, otherwise "+"127.0.0.1:8500)")
+		"connect to Consul at `HOST:PORT` (default: $CONSUL_HTTP_ADDR if set, otherwise 127.0.0.1:8500)")
 	fl.StringVar(&f.cfg.Consul.TokenFile, "consul-token-file", "", "read the Consul token from `FILE`")
 	fl.BoolVar(&f.cfg.Consul.TLS.Enabled, "consul-tls", false, "use TLS for Consul")
 	fl.StringVar(&f.cfg.Consul.TLS.CAFile, "consul-ca", "", "read the CA certificates for Consul from `FILE`")

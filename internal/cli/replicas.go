@@ -129,7 +129,7 @@ changes nothing. See docs/how-to/replicas.md.`,
 			}))
 		}),
 	}
-	c.Flags().StringVar(&below, "below", "", "`HOST:PORT` of the server to replicate from")
+	c.Flags().StringVar(&below, "below", "", "replicate from the server at `HOST:PORT`")
 	c.Flags().StringVar(&replicasOf, "replicas-of", "", "move all direct replicas of `SERVER`")
 	return flags.addTo(c)
 }
@@ -235,7 +235,7 @@ func (a *app) setProperties(ctx context.Context, f *fleet, name string, r api.Pr
 
 func (a *app) serverCommand() *cobra.Command {
 	list := &cobra.Command{
-		Use: "list [NAME[=VALUE]]", Short: "List server properties, optionally filtered by tag",
+		Use: "list [NAME[=VALUE]]", Short: "List servers with their tags and promotion rules",
 		Args: takes("[NAME[=VALUE]]"), RunE: a.online(a.listServers),
 	}
 	tag := &cobra.Command{

@@ -39,9 +39,8 @@ can redirect all writes.`, Example: "  remora secret new /etc/remora/secret", Ar
 this certificate to verify the API. Such clients include monitoring systems, browsers, and
 the remora command on other hosts (set REMORA_CA). The certificate is not secret.
 
-The certificate is valid only for the hosts in the configuration file, so it is safe to trust in
-a browser. If an agent will use this CA certificate, add --any-host so that the agent also trusts
-voters that are added later.`,
+This CA is restricted to the hosts in the configuration file, so it is safe to trust in a browser.
+For agents, add --any-host. Otherwise, they will reject voters that you add later.`,
 		Example: `  remora secret ca --config /etc/remora/config.yaml > remora-ca.pem
   curl --cacert remora-ca.pem -H "Authorization: Bearer $TOKEN" https://node1:3030/v1/status`,
 		DisableFlagsInUseLine: true, Args: takes(),

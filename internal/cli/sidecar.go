@@ -25,7 +25,7 @@ import (
 func (a *app) runCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "run --config FILE", Short: "Run the sidecar",
-		Long: `Runs the sidecar in the foreground until SIGINT or SIGTERM. It logs to stderr.
+		Long: `Runs the sidecar in the foreground until it receives SIGINT or SIGTERM. It logs to stderr.
 
 If the configuration file is invalid, the sidecar starts with the last valid configuration and
 reports the problem. It keeps a copy of the last valid configuration in
@@ -53,9 +53,9 @@ func (a *app) superviseCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "supervise --config FILE -- PROXYSQL [ARGUMENT...]", Short: "Run an agent and its ProxySQL in one container",
 		Long: `Runs ProxySQL, an agent and the watchdog together. If one of them exits, the command stops the
-others. ProxySQL therefore never runs without its agent, so the fleet can safely remove an agent
-that stops reporting. ProxySQL must run in the foreground, and the configuration file must set
-lease.file.
+others. Because ProxySQL cannot outlive its agent, the fleet can safely remove an agent that has
+stopped sending heartbeats. ProxySQL must run in the foreground, and the configuration file must
+set lease.file.
 
 On SIGTERM, the agent first drains the proxy and leaves the fleet. Then ProxySQL stops.`,
 		Example:               "  remora supervise --config /etc/remora/agent.yaml -- proxysql -f -c /etc/proxysql.cnf",

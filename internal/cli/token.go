@@ -65,7 +65,7 @@ must have the admin role.`,
 		}),
 	}
 	c.Flags().StringVar(&role, "role", "", "role of the token: read, operate, admin or agent")
-	c.Flags().StringVar(&expires, "expires", "", "when the token expires, as a `DURATION` such as 30d or 12h, or a "+
+	c.Flags().StringVar(&expires, "expires", "", "let the token expire after `DURATION` such as 30d or 12h, or on a "+
 		"date such as 2027-12-31 (default: never)")
 	return c
 }

@@ -116,7 +116,7 @@ func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
 	}
 	lags := func(r failover.Refusal) bool { return r.Rule == "lag" && r.Subject == in.To }
 	if slices.ContainsFunc(d.Refusals, lags) {
-		words += fmt.Sprintf(", because %s is lagging and must catch up first. If it does not catch up in time, the "+
+		words += fmt.Sprintf(". %s is lagging and must catch up during that time. If it does not, the "+
 			"switchover is rolled back", in.To)
 	}
 	for _, step := range slices.Concat(plan...) {

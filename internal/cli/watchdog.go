@@ -70,13 +70,13 @@ servers. Writes continue as long as the servers show that the primary has not ch
 Otherwise, the watchdog blocks writes in ProxySQL (fencing) until it can verify the primary
 again.
 
-Options that are not on the command line come from the sidecar's configuration. The watchdog
-must be able to read the MySQL password and data_dir. If it cannot, or if you omit --config, it
+Flags default to the values in the sidecar's configuration. To verify the primary, the watchdog
+needs the MySQL password and read access to data_dir. Without them, or if you omit --config, it
 blocks writes as soon as the lease has expired.
 
-The watchdog runs until SIGINT or SIGTERM. With --once, it checks the lease, fences ProxySQL if
-necessary, and exits, so you can run it from ProxySQL's scheduler. The exit code is 1 if fencing
-failed.`,
+The watchdog runs until it receives SIGINT or SIGTERM. With --once, it checks the lease, fences
+ProxySQL if necessary, and exits, so you can run it from ProxySQL's scheduler. The exit code is 1
+if fencing failed.`,
 		Example: `  remora watchdog --config /etc/remora/config.yaml
   remora watchdog --once --lease-file=/run/remora/lease --password-file=/etc/remora/proxysql --hostgroup=10`,
 		DisableFlagsInUseLine: true, Args: takes(),
@@ -97,14 +97,14 @@ failed.`,
 		},
 	}
 	fl := c.Flags()
-	fl.StringVar(&cfg.LeaseFile, "lease-file", "", "the sidecar's lease `FILE`")
-	fl.StringVar(&cfg.Admin, "admin", "127.0.0.1:6032", "`HOST:PORT` of the ProxySQL admin interface")
-	fl.StringVar(&cfg.User, "user", "admin", "`NAME` of the ProxySQL admin user")
+	fl.StringVar(&cfg.LeaseFile, "lease-file", "", "read the sidecar's lease from `FILE`")
+	fl.StringVar(&cfg.Admin, "admin", "127.0.0.1:6032", "connect to the ProxySQL admin interface at `HOST:PORT`")
+	fl.StringVar(&cfg.User, "user", "admin", "log in to the ProxySQL admin interface as `NAME`")
 	fl.StringVar(&cfg.Password.File, "password-file", "", "read the ProxySQL admin password from `FILE`")
 	fl.DurationVar(&cfg.Grace, "grace", watchdogInterval, "how long to wait after the lease expires before fencing "+
 		"ProxySQL")
 	fl.DurationVar(&cfg.Interval, "interval", watchdogInterval, "interval between checks")
-	fl.IntSliceVar(&hostgroups, "hostgroup", nil, "`ID` of a writer hostgroup to fence even if the lease file "+
+	fl.IntSliceVar(&hostgroups, "hostgroup", nil, "fence writer hostgroup `ID` even if the lease file "+
 		"cannot be read; can be repeated")
 	fl.BoolVar(&cfg.UntilRenewed, "until-renewed", false, "exit as soon as the sidecar renews its lease")
 	fl.BoolVar(&cfg.Once, "once", false, "check the lease, fence ProxySQL if necessary, and exit")

@@ -48,7 +48,7 @@ func TestOlderNodeAmongNewerNodes(t *testing.T) {
 	old := c.nodes["n3"]
 	knows(t, old, host(1))
 	eventually(t, "the older node says what to do", func() bool {
-		return strings.Contains(old.Stats().Halted, "newer Remora version")
+		return strings.Contains(old.Stats().Halted, "newer version of Remora")
 	})
 	c.stop("n3")
 	c.start("n3")

@@ -305,8 +305,8 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_users",
-		Meaning: "A ProxySQL user has `transaction_persistent = 0`, or the user's default_hostgroup is not a writer " +
-			"hostgroup with servers.",
+		Meaning: "A ProxySQL user has `transaction_persistent = 0`, or the user's default_hostgroup is a reader " +
+			"hostgroup or has no servers.",
 		Why:    "An application's writes must reach the primary, and a transaction must stay on one server.",
 		Remedy: "Correct the user's default_hostgroup and transaction_persistent.",
 		look:   proxies(proxyUsers),

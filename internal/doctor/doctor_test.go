@@ -37,7 +37,7 @@ var sicknesses = []sick{
 		shop(0, func(s *Server) { s.Plugins["clone"] = true }), shop(1, func(s *Server) {
 			s.WithholdPasswords, s.Plugins["clone"] = true, true
 		}))},
-	{"discovery", diagnostics.Hint, "d:3306", "discovery.allow does not include it", "", func(f *Facts) { f.Clusters[0].NotAllowed = []topology.Addr{"d:3306"} }},
+	{"discovery", diagnostics.Hint, "d:3306", "does not match discovery.allow", "", func(f *Facts) { f.Clusters[0].NotAllowed = []topology.Addr{"d:3306"} }},
 	{"binary_log", diagnostics.Error, "b:3306", "log_bin is off", "", main(1, func(s *Server) { s.State.LogBin = false })},
 	{"binary_log", diagnostics.Error, "y:3306", "does not write replicated transactions", "", shop(1, func(s *Server) { s.State.LogReplicaUpdates = false })},
 	{"binlog_format", diagnostics.Warning, "a:3306", "MIXED", "", main(0, func(s *Server) { s.State.BinlogFormat = "MIXED" })},
@@ -93,7 +93,7 @@ var sicknesses = []sick{
 	{"net_timeout", diagnostics.Warning, "b:3306", "slave_net_timeout is 3600 s", "SET GLOBAL slave_net_timeout = 60", main(1, variable("slave_net_timeout", "3600"))},
 	{"net_timeout", diagnostics.Warning, "y:3306", "replica_net_timeout is 3600 s", "SET PERSIST replica_net_timeout = 60", shop(1, variable("replica_net_timeout", "3600"))},
 	{"appliers", diagnostics.Hint, "b:3306", "one transaction at a time", "", main(1, variable("slave_parallel_threads", "0"))},
-	{"appliers", diagnostics.Error, "y:3306", "OFF with 4 workers", "", shop(1, variable("replica_preserve_commit_order", "OFF"))},
+	{"appliers", diagnostics.Error, "y:3306", "the 4 applier threads", "", shop(1, variable("replica_preserve_commit_order", "OFF"))},
 	{"relay_log", diagnostics.Warning, "y:3306", "relay_log_recovery is ON", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }), shop(1, variable("relay_log_recovery", "ON")))},
 	{"relay_log", diagnostics.Warning, "y:3306", "relay_log_recovery is OFF, and this replica does not use GTIDs", "", shop(1, func(s *Server) { s.State.Sources[0].GTID = false })},
 	{"candidate", diagnostics.Error, "cluster main", "no replica can be promoted: b lags", "", func(f *Facts) { f.Clusters[0].Promotable, f.Clusters[0].NoCandidateReason = false, "b lags" }},

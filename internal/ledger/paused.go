@@ -49,8 +49,8 @@ func (r *Resume) apply(s *State, e entry) Result {
 		}
 		s.Paused = nil
 		still := s.pausedClusters(e)
-		s.note(e, event.Event{Kind: event.Resumed, Message: "Resumed all clusters." + phrase.When(len(still) > 0,
-			" Individual pauses remain in effect for: %s.", list(still))})
+		s.note(e, event.Event{Kind: event.Resumed, Message: "Resumed all clusters" + phrase.When(len(still) > 0,
+			" except those that are paused individually: %s", list(still)) + "."})
 		return Result{}
 	}
 	return s.change(r.Cluster, func(c *Cluster) Result {

@@ -203,7 +203,7 @@ func TestADonorThatDiesDuringThePluginInstallation(t *testing.T) {
 		return nil
 	}
 	err := s.Do(testContext(t), failover.Step{Act: failover.Clone, Target: addr(target), Source: addr(donor)})
-	if err == nil || !strings.Contains(err.Error(), "the donor needs the clone plugin") {
+	if err == nil || !strings.Contains(err.Error(), "the clone plugin on the donor") {
 		t.Errorf("%v", err)
 	}
 	if src := look(t, target).Source(); src == nil || src.SQL != topology.ThreadYes {

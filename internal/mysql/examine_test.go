@@ -159,7 +159,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 			"REVOKE REPLICATION SLAVE ON *.* FROM repl@'%'"),
 		like("privileges", true, false, "is missing RELOAD", append(unlogged, "REVOKE RELOAD ON *.* FROM remora@'%'")...),
 		like("privileges", false, false, "is missing TRIGGER", "REVOKE TRIGGER ON *.* FROM remora@'%'"),
-		like("event_scheduler", true, false, "has enabled events",
+		like("event_scheduler", true, false, "events are enabled",
 			append(unlogged, "GRANT EVENT ON *.* TO remora@'%'", "CREATE EVENT lab.hourly ON SCHEDULE EVERY 1 HOUR DO DO 1",
 				"SET GLOBAL event_scheduler=ON")...),
 		{check: "appliers", replica: true, says: "one transaction at a time", mariadb: []string{"DO 0"}},

@@ -172,7 +172,7 @@ func TestAFailoverByPosition(t *testing.T) {
 	refused(t, follow, "it is at "+standsAt(t, behind).String(), "but must be at "+an.Source.String())
 	wait := failover.Step{Act: failover.CatchUp, Target: addr(behind), Position: an.Source,
 		Wait: policy.Duration(time.Second)}
-	refused(t, wait, "executed up to "+standsAt(t, behind).String(), "but must be at "+an.Source.String())
+	refused(t, wait, "applied them up to "+standsAt(t, behind).String(), "but must be at "+an.Source.String())
 	if src := look(t, behind).Source(); src.Addr != addr(a) {
 		t.Errorf("it was moved to %s", src.Addr)
 	}

@@ -177,7 +177,8 @@ func parseDuration(text string) (topology.Duration, error) {
 		'w': 7 * day}[text[len(text)-1]]
 	n, err := strconv.ParseInt(text[:len(text)-1], 10, 64)
 	if err != nil || unit == 0 || n <= 0 || n > int64(longest/unit) {
-		return 0, fmt.Errorf("invalid duration %.20s; expected a positive integer followed by s, m, h, d or w", text)
+		return 0, fmt.Errorf("invalid duration %.20s; expected a positive integer followed by s, m, h, d or w "+
+			"(at most %d days)", text, longest/day)
 	}
 	return topology.Duration(time.Duration(n) * unit), nil
 }

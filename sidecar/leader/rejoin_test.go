@@ -158,7 +158,8 @@ func TestARejoinByDiscard(t *testing.T) {
 			t.Errorf("plain: %v", err)
 		}
 		reply, err := d.rejoiner.rejoin(context.Background(), rejoin(true, false, true))
-		if err != nil || reply.Rows != 6 || failover.Stage(reply.Plan).String() != "save errant transactions of b:3306, revert errant transactions on b:3306" {
+		if err != nil || reply.Rows != 6 || failover.Stage(reply.Plan).String() !=
+			"save errant transactions of b:3306, revert errant transactions on b:3306" {
 			t.Errorf("dry: %+v, %v", reply, err)
 		}
 		reply, err = d.rejoiner.rejoin(context.Background(), rejoin(true, false, false))

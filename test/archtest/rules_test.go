@@ -190,8 +190,9 @@ var rules = []rule{
 		tests: "test/fake",
 	},
 	{
-		pkg:     "internal/setup",
-		imports: "failover/topology internal/access internal/login internal/mysql proxysql sidecar/config gopkg.in/yaml.v3",
+		pkg: "internal/setup",
+		imports: "failover/phrase failover/topology internal/access internal/login internal/mysql proxysql sidecar/config " +
+			"gopkg.in/yaml.v3",
 	},
 	{
 		pkg: "internal/cli",

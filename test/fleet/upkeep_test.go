@@ -219,7 +219,7 @@ func operator(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab.Load) {
 	remora(t, ctx, f, "", "topology", fleet.Cluster).want(t, 0, primary.Addr, others[0].Addr, others[1].Addr)
 	kept := remora(t, ctx, f, "", "snapshot", fleet.Cluster)
 	kept.want(t, 0)
-	remora(t, ctx, f, kept.stdout, "analyze", "-").want(t, 0, primary.Addr+" is primary", "start nothing")
+	remora(t, ctx, f, kept.stdout, "analyze", "-").want(t, 0, primary.Addr+" is the primary", "start nothing")
 	last := newest(t, ctx, f).Intent.ID
 	remora(t, ctx, f, "", "recoveries").want(t, 0, last, "failover", "switchover", "rolled back")
 

@@ -57,7 +57,7 @@ func TestAWatchdogClosesTheProxyOfADeadSidecar(t *testing.T) {
 			t.Errorf("one look at a closed writer: exit %d\n%s", out.code, out.stderr)
 		}
 		if out := bare(t, ctx, f, append(args, "--once", "--admin=127.0.0.1:1")...); out.code != 1 ||
-			!strings.Contains(out.stderr, "could not be blocked") {
+			!strings.Contains(out.stderr, "could not block writes") {
 			t.Errorf("one look without a proxy: exit %d\n%s", out.code, out.stderr)
 		}
 		must(t, fault.heal())

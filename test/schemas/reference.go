@@ -138,8 +138,8 @@ func (p *page) key(keys []string, value, mark, meaning string) {
 
 func commandsPage() *page {
 	root := cli.Commands()
-	p := newPage("Commands", "the help texts in internal/cli", "The flag `--help` and the man pages show "+
-		"the same texts. Every command accepts these flags:")
+	p := newPage("Commands", "the help texts in internal/cli", "The same text is available through `--help` "+
+		"and in the man pages. Every command accepts these flags:")
 	fmt.Fprintf(p, "\n```text\n%s```\n", root.PersistentFlags().FlagUsagesWrapped(100))
 	var describe func(c *cobra.Command)
 	describe = func(c *cobra.Command) {

@@ -46,7 +46,10 @@ func TestACommitWhoseAcknowledgementsWereLostIsFoundAndFreed(t *testing.T) {
 		for _, sentence := range w.failures {
 			t.Error(sentence)
 		}
-		if !slices.ContainsFunc(w.trace, func(line string) bool { return strings.Contains(line, "release waiting commits") }) {
+		if !slices.ContainsFunc(w.trace, func(line string) bool {
+			return strings.Contains(line,
+				"release waiting commits")
+		}) {
 			t.Error("the commit was freed by itself; real servers do not free it")
 		}
 		if t.Failed() {
