@@ -7,7 +7,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/access"
 )
 
 // Status is the state of the fleet and its clusters, as the answering node knows it.
@@ -410,7 +409,7 @@ type Session struct {
 	// Name is the name of the token. It is empty if nobody is logged in.
 	Name string `json:"name"`
 	// Role is "read", "operate" or "admin".
-	Role access.Role `json:"role"`
+	Role string `json:"role"`
 	// Needed says that the API requires a token.
 	Needed bool `json:"needed"`
 }

@@ -74,6 +74,8 @@ type Intent struct {
 	// LastWritable is the last time when From was seen writable, if it was dead at the start of the
 	// failover.
 	LastWritable time.Time `json:"last_writable,omitzero"`
+	// WasUnsynced says that From did not sync its commits to disk before a failover.
+	WasUnsynced bool `json:"was_unsynced,omitempty"`
 	// Deadline is when a switchover is rolled back.
 	Deadline time.Time `json:"deadline,omitzero"`
 }

@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -70,7 +69,7 @@ type PrivilegedSession struct {
 	Active bool `json:"active,omitempty"`
 }
 
-// String returns "a session of USER from HOST".
+// String returns "USER@HOST".
 func (s PrivilegedSession) String() string {
-	return fmt.Sprintf("user %s from host %s", s.User, s.Host)
+	return s.User + "@" + s.Host
 }

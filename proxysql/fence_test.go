@@ -2,10 +2,13 @@ package proxysql
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -256,6 +259,58 @@ func TestSessions(t *testing.T) {
 		}
 		if !slices.Contains([]string{"", writer.Host()}, string(b.status(t, r).Writer)) {
 			t.Error("a writer")
+		}
+	})
+}
+
+func TestAnAdvisoryLockIsListedWhileItsSessionIsBusy(t *testing.T) {
+	s, err := lab.ForTest(t, lab.Options{}).Server(within(t), lab.ServerOptions{Name: "db", Writable: true})
+	must(t, err)
+	must(t, s.Exec(within(t), "CREATE DATABASE lab"))
+	onProxies(t, func(t *testing.T, b *bench) {
+		if b.Kind() == lab.StandIn {
+			t.Skip("the simulator does not report the flags of sessions")
+		}
+		b.apply(t, topology.Route{Cluster: "main", Epoch: 1, Writer: topology.MustParseAddr(s.Addr), Mode: topology.Open})
+		migration := openClient(t, b)
+		migration.exec(t, "SELECT GET_LOCK('migration', 0)")
+		var running sync.WaitGroup
+		defer running.Wait()
+		running.Go(func() { migration.exec(t, "SELECT SLEEP(2)") })
+		eventually(t, "the statement runs", func() (bool, string) {
+			commands := table(t, b.Proxy, "SELECT command FROM stats_mysql_processlist")
+			return strings.Contains(commands, "Query"), commands
+		})
+		if kept, err := b.admin.PinnedSessions(within(t)); err != nil || len(kept) != 1 || !kept[0].HasLock {
+			t.Errorf("%+v, %v", kept, err)
+		}
+	})
+}
+
+func TestAReadOnlyProxyIsAConflict(t *testing.T) {
+	onProxies(t, func(t *testing.T, b *bench) {
+		if b.Kind() == lab.StandIn {
+			t.Skip("the simulator has no read-only mode")
+		}
+		sqlExec(t, b.Proxy, "PROXYSQL READONLY")
+		defer sqlExec(t, b.Proxy, "PROXYSQL READWRITE")
+		_, err := newBench(t, b.Proxy).admin.Apply(within(t), route(5, "db1:3306", topology.Open), tens)
+		wantErr(t, err, ErrConflict)
+	})
+}
+
+func TestTheAdminInterfaceWorksOverTLS(t *testing.T) {
+	onProxies(t, func(t *testing.T, b *bench) {
+		if b.Kind() == lab.StandIn {
+			t.Skip("the simulator has no TLS")
+		}
+		cfg, isEncrypted := b.admin.cfg, false
+		cfg.TLS = &tls.Config{InsecureSkipVerify: true,
+			VerifyConnection: func(tls.ConnectionState) error { isEncrypted = true; return nil }}
+		b.admin = New(cfg, slog.New(slog.DiscardHandler), func() {})
+		defer b.admin.Close()
+		if p := b.apply(t, route(5, "db1:3306", topology.Open)); p.Epoch != 5 || !isEncrypted {
+			t.Errorf("%+v, encrypted: %t", p, isEncrypted)
 		}
 	})
 }

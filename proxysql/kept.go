@@ -2,7 +2,7 @@ package proxysql
 
 import (
 	"context"
-	"strconv"
+	"fmt"
 	"strings"
 
 	"github.com/remora-ha/remora/api/diagnostics"
@@ -12,7 +12,8 @@ import (
 const maxKeptGroups = 100
 
 // PinnedSessions lists the idle sessions that keep their connection to a server, by account, client
-// and cause. They cannot move to another server. It changes nothing.
+// and cause, and also busy ones with an advisory lock. They cannot move to another server.
+// It changes nothing.
 func (a *Admin) PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error) {
 	end, err := a.begin(ctx)
 	if err != nil {
@@ -25,8 +26,8 @@ func (a *Admin) PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSession
 func (a *Admin) keptSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error) {
 	rows, err := a.query(ctx, statement{"read idle sessions",
 		"SELECT user, cli_host, hostgroup, status_flags, COUNT(*) FROM stats_mysql_processlist " +
-			"WHERE command = 'Sleep' AND srv_host <> '' GROUP BY 1, 2, 3, 4 ORDER BY 5 DESC LIMIT " +
-			strconv.Itoa(maxKeptGroups)})
+			fmt.Sprintf("WHERE (command = 'Sleep' OR status_flags & %d) AND srv_host <> '' GROUP BY 1, 2, 3, 4 "+
+				"ORDER BY status_flags & %[1]d DESC, 5 DESC LIMIT %d", advisoryLock, maxKeptGroups)})
 	if err != nil {
 		return nil, err
 	}

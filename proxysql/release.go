@@ -99,6 +99,9 @@ func (a *Admin) Release(ctx context.Context, route topology.Route, hg Hostgroups
 		return nil, err
 	}
 	defer end()
+	if err := a.readClustering(ctx); err != nil {
+		return nil, err
+	}
 	of := subject{route.Cluster, hg}
 	states, err := a.read(ctx, reading{of: []subject{of}})
 	if err != nil {
@@ -180,10 +183,15 @@ func (a *Admin) addSettings(ctx context.Context, p *releasePlan, of subject, has
 			fmt.Sprintf("DELETE FROM main.%s WHERE hostgroup_id = %d", attributesTable, of.hg.Writer))
 	}
 	for _, r := range found["undo"] {
-		if isShared := r[0] == fmt.Sprint(wholeProxy); isOwn(r) || isShared && isLast {
-			if p.add(r[1], r[2]); isShared {
-				p.loads = append(p.loads, "LOAD ADMIN VARIABLES TO RUNTIME")
-			}
+		switch {
+		case isOwn(r):
+			p.add(r[1], r[2])
+		case r[0] != fmt.Sprint(wholeProxy) || !isLast:
+		case a.cluster.copies(adminVariables):
+			p.add(r[1]+"; this takes effect the next time you run `LOAD ADMIN VARIABLES TO RUNTIME`", r[2])
+		default:
+			p.add(r[1], r[2])
+			p.loads = append(p.loads, "LOAD ADMIN VARIABLES TO RUNTIME")
 		}
 	}
 	if !isLast || len(found["rules"]) == 0 {

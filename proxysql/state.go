@@ -42,6 +42,7 @@ var claimTables = []struct {
 	{"mysql_galera_hostgroups",
 		[]string{"writer_hostgroup", "backup_writer_hostgroup", "reader_hostgroup", "offline_hostgroup"}},
 	{"mysql_aws_aurora_hostgroups", []string{"writer_hostgroup", "reader_hostgroup"}},
+	{"mysql_aws_rds_bgd_hostgroups", []string{"writer_hostgroup", "reader_hostgroup"}},
 }
 
 // names returns the SQL condition for rows that name one of the hostgroups in the given columns.

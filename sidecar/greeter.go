@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/api"
@@ -42,6 +43,8 @@ type greeter struct {
 	changed, retire func()
 	log             *slog.Logger
 
+	isCopy atomic.Bool // a copy must not replace its original later
+
 	mu      sync.Mutex
 	learned map[string]peer.Hello // what other nodes said about themselves, by ID
 	leader  string                // host:port of the leader's API, according to another node
@@ -65,6 +68,10 @@ func (g *greeter) run(ctx context.Context) {
 		quietUntil = time.Now().Add(g.cfg.Lease.TTL.D())
 	}
 	for ctx.Err() == nil {
+		if g.isCopy.Load() {
+			<-ctx.Done()
+			return
+		}
 		self, pause := g.hello(), g.cfg.Lease.TTL.D()/4
 		if g.raft.State().IsRetired(self.ID) {
 			g.noteRetirement(false)
@@ -137,6 +144,11 @@ func (g *greeter) noteReply(reply peer.HelloReply) {
 		g.noteRetirement(reply.IsAwaited)
 	case reply.Refused != "":
 		g.setNotice(fmt.Sprintf("the leader (%s) refused to add this node: %s", reply.Name, reply.Refused))
+	}
+	if reply.IsCopy { // the original acknowledges epochs under this name, so no failover waits for this proxy
+		g.raft.Withdraw()
+		g.retire()
+		g.isCopy.Store(true)
 	}
 }
 
@@ -215,7 +227,8 @@ func (g *greeter) answer(ctx context.Context, h peer.Hello) (peer.HelloReply, er
 	}
 	name, hasLeader := g.raft.Leader()
 	t, known := g.leading(), state.Nodes[h.Name]
-	if t != nil && (t.Receiver.IsClone(h.Name, h.ID, h.API) || g.runsElsewhere(ctx, &known, h)) {
+	reply.IsCopy = t != nil && g.runsElsewhere(ctx, &known, h)
+	if reply.IsCopy || t != nil && t.Receiver.IsClone(h.Name, h.ID, h.API) {
 		reply.Refused = "a node with this name is already running at " + known.API + "; if this host is a clone, " +
 			"give it a different node name and an empty data_dir"
 		return reply, nil

@@ -59,6 +59,15 @@ func TestACopyOfANodeIsRefusedWhileTheOriginalAnswers(t *testing.T) {
 			if err != nil || strings.Contains(reply.Refused, "already running") != c.isRefused {
 				t.Errorf("%s: %q, %v", name, reply.Refused, err)
 			}
+			_, err = f.Heartbeat(t.Context(), peer.Heartbeat{Node: "n2", ID: "n2/a", API: "copy:1", Seq: 1,
+				Started: time.Now()})
+			if (err != nil) != c.isRefused {
+				t.Errorf("%s: its heartbeat: %v", name, err)
+			}
+			sender := newFollower()
+			if sender.greeter.noteReply(reply); sender.mustClose(sender.raft.State()) != c.isRefused {
+				t.Errorf("%s: its proxy is fenced: %t", name, !c.isRefused)
+			}
 		})
 	}
 }

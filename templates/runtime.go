@@ -183,7 +183,7 @@ func (s *haproxy) switchWorker(ctx context.Context, worker string) error {
 	case err != nil:
 		return err
 	case s.ip == "" && have.up, s.ip != "" && (!have.up || !s.at(have)):
-		return fmt.Errorf("%w: the backend server points to %s and is %s; HAProxy replied: %q", ErrNotSwitched,
+		return fmt.Errorf("%w: the backend server still points to %s and is %s; HAProxy replied: %q", ErrNotSwitched,
 			net.JoinHostPort(have.ip, have.port), map[bool]string{true: "up", false: "down"}[have.up],
 			phrase.Clip(strings.TrimSpace(said), quoteLimit))
 	}

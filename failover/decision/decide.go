@@ -131,6 +131,9 @@ func newIntent(f *facts.Facts, kind failover.Kind, ch *promotion.Choice, reason 
 	if kind == failover.KindFailover && f.Dead(f.PrimaryAddr) && f.Primary.State.Writable() {
 		in.LastWritable = f.Primary.ReadAt
 	}
+	if st := f.Snapshot.State(f.PrimaryAddr); kind == failover.KindFailover && st != nil {
+		in.WasUnsynced = st.MayLoseCommits
+	}
 	if s := facts.StallOf(f); kind == failover.KindFailover && s != nil {
 		in.LastWritable = s.Since
 	}

@@ -252,6 +252,17 @@ func TestWhatSemiSyncCanProve(t *testing.T) {
 	}
 }
 
+func TestASwitchoverToTheOnlyUpgradedReplicaAsksForAnotherUpgrade(t *testing.T) {
+	b := three().semiSync(1).change("b", func(st *topology.State) { st.Version = "11.4.2-MariaDB" }).
+		ask(failover.Request{Kind: failover.KindSwitchover, To: at("b")})
+	refusals := Examine(&b.c).Decision.Refusals
+	if !slices.ContainsFunc(refusals, func(r failover.Refusal) bool {
+		return r.Rule == "durability" && strings.HasPrefix(r.Remedy, "upgrade c:3306")
+	}) {
+		t.Errorf("%+v", refusals)
+	}
+}
+
 func TestAReplicaThatCouldNeverFollowDoesNotCountAsAcknowledging(t *testing.T) {
 	for want, b := range map[string]*build{
 		"has purged":         three().oracle(map[string]string{"a": "a:1-100", "b": "a:1-100", "c": "a:1-50"}).purge("b", "a:1-90"),

@@ -117,6 +117,10 @@ func TestWhenADivergedServerIsCloned(t *testing.T) {
 		}), ""},
 		"not a former primary that did not sync its commits": {diverged().rescued("a", "0-1-105", "").
 			change("a", func(st *topology.State) { st.MayLoseCommits = true }), ""},
+		"not if it syncs them only since its restart": {diverged().rescued("a", "0-1-105", "").with(func(c *failover.Case) {
+			before := three().change("a", func(st *topology.State) { st.MayLoseCommits = true }).kill("a")
+			c.Last = &failover.Recovery{Intent: *Examine(&before.c).Decision.Intent, Outcome: failover.Succeeded}
+		}), ""},
 		"not in downtime":                                         {diverged().rescued("a", "0-1-105", "").downtime("a"), ""},
 		"not during another rejoin":                               {diverged().rescued("a", "0-1-105", "").rejoins("a", ""), ""},
 		"an old primary without extra transactions follows":       {primary("b").replica("c").orphan("a").policy(auto), "repoint a:3306 to b:3306"},

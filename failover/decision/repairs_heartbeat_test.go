@@ -12,6 +12,13 @@ import (
 
 func TestRepairsOfHeartbeats(t *testing.T) {
 	slow, off := beats(30*time.Second), beats(0)
+	oldPassword := func(names ...string) func(*failover.Case) {
+		return func(c *failover.Case) {
+			for _, name := range names {
+				c.OldPassword = append(c.OldPassword, at(name))
+			}
+		}
+	}
 	semi := func(b *build) *build { b.c.Policy.Durability = policy.SemiSync; return b }
 	acks := with(func(st *topology.State) { st.SemiSync.ReplicaEnabled, st.SemiSync.ReplicaActive = true, true })
 	source := with(func(st *topology.State) {
@@ -38,6 +45,8 @@ func TestRepairsOfHeartbeats(t *testing.T) {
 		{"not while the replica lags", primary("a").replica("b", slow, lag(2*time.Second)), ""},
 		{"not while the replica is stopped", primary("a").replica("b", slow, failedBy(-1, 0)), ""},
 		{"not a replica of another replica", primary("a").replica("b").replica("c", under("b"), slow), ""},
+		{"but that replica gets a new password", primary("a").replica("b").replica("c", under("b")).with(oldPassword("c")), "repoint c:3306 to b:3306"},
+		{"after its source", primary("a").replica("b", lag(2*time.Second)).replica("c", under("b")).with(oldPassword("b", "c")), ""},
 		{"a commit may need its acknowledgement", semi(primary("a", source).replica("b", slow, acks)), ""},
 		{"no commit needs its acknowledgement", semi(primary("a", source).replica("b", slow, acks).replica("c", acks)), "repoint b:3306 to a:3306"},
 		{"MariaDB would discard the relay log of a delayed replica", primary("a").replica("b", slow, delayed), ""},

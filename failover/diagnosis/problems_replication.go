@@ -74,7 +74,7 @@ var semiSyncProblems = []Problem{
 			}),
 	},
 	{
-		Code: "LockedSemiSyncMasterHypothesis", Priority: weak, Title: "The next commit on SUBJECT will wait for a replica",
+		Code: "LockedSemiSyncMasterHypothesis", Priority: weak, Title: "Too few semi-sync replicas: the next commit on SUBJECT will block",
 		Meaning: "Too few semi-sync replicas are connected. The next commit will wait.",
 		Remedy:  "Start the missing replicas.",
 		match: semiSync(func(s topology.SemiSync) bool { return s.Clients < s.WaitCount && s.Waiting == 0 },

@@ -122,8 +122,8 @@ var writerProblems = []Problem{
 		Meaning: "An instance has transactions that the primary lacks, and does not replicate from the primary. Remora " +
 			"does not use the instance. By default, Remora saves these transactions to an SQL file.",
 		Remedy: "First review the transactions that the primary lacks. If Remora has saved them, `remora rescued list` " +
-			"shows them. On the primary, apply the ones that you need. Then check whether the transactions can be " +
-			"reverted on the diverged instance. If they cannot, rebuild that instance by cloning. See " +
+			"shows the file. On the primary, apply the ones that you need. Then revert all of them on the " +
+			"diverged instance. If that is not possible, rebuild that instance by cloning. See " +
 			"docs/how-to/after-failover.md#a-diverged-server.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {

@@ -93,8 +93,8 @@ func (p *Planner) locate(source topology.Addr, wait policy.Duration) {
 	why := fmt.Sprintf("%s must apply its relay log, so that the other replicas can be repointed at its final position",
 		p.target)
 	if source != "" {
-		why = fmt.Sprintf("%s must apply all transactions from %s, so that the other replicas can be repointed at its "+
-			"final position", p.target, source)
+		why = fmt.Sprintf("%s must apply all transactions from %s, so that the other replicas can start from the "+
+			"final position of %[1]s", p.target, source)
 	}
 	p.add(failover.Step{Act: failover.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "",
 		Reason: why})

@@ -67,6 +67,8 @@ type promotionRule struct {
 	phase phase
 	// find returns the sentence of the refusal; empty: the rule allows the promotion.
 	find func(s *selection, x *Candidate) string
+	// remedy returns what helps if Remedy would not; nil or empty: Remedy helps.
+	remedy func(s *selection, x *Candidate) string
 }
 
 // phase says when a rule is evaluated: some rules depend on the results of others.
@@ -95,6 +97,9 @@ func (s *selection) refusalsOf(x *Candidate, p phase) []failover.Refusal {
 			continue
 		}
 		if sentence := r.find(s, x); sentence != "" {
+			if r.remedy != nil {
+				r.Remedy = cmp.Or(r.remedy(s, x), r.Remedy)
+			}
 			list = append(list, failover.Refusal{
 				Rule: r.Name, Subject: x.Addr(), Message: sentence, Remedy: WithNames(r.Remedy, s.Snapshot.Cluster, x.Addr()),
 				Overridable: r.Overridable,

@@ -236,7 +236,7 @@ var PromotionRules = []promotionRule{
 			Remedy: "start the missing replicas or the old primary. If the cluster has too few replicas, lower " +
 				"wait_count in the policy",
 		},
-		Check: "wait count", find: tooFewAcknowledge,
+		Check: "wait count", find: tooFewAcknowledge, remedy: remedyForFollowers,
 	},
 	{
 		Rule: Rule{

@@ -186,6 +186,20 @@ func (s *selection) acknowledging(x *Candidate) (list []topology.Addr, behind []
 	return list, behind
 }
 
+// remedyForFollowers is the remedy if a running replica could never replicate from x.
+func remedyForFollowers(s *selection, x *Candidate) string {
+	for _, o := range s.All {
+		switch {
+		case o == x || !canBeMoved(s.Facts, o):
+		case facts.TooOld(s.Facts, o.St, x.St):
+			return fmt.Sprintf("upgrade %s first, or promote another replica", o.Addr())
+		case facts.HasSameServerID(x.St, o.St):
+			return fmt.Sprintf("give %s a unique server_id, or promote another replica", o.Addr())
+		}
+	}
+	return ""
+}
+
 // unlisted does not apply to semi-sync, where the durability fence usually makes a silent proxy
 // harmless. Otherwise the plan waits.
 func unlisted(s *selection, x *Candidate) string {

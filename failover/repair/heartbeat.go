@@ -30,14 +30,38 @@ func heartbeatRepair(f *facts.Facts) []failover.Step {
 			return []failover.Step{step}
 		}
 	}
+	return indirectPasswordRepair(f)
+}
+
+// indirectPasswordRepair gives the current password to one replica of an intermediate source. That
+// source must be up to date, so that it has the changed account.
+func indirectPasswordRepair(f *facts.Facts) []failover.Step {
+	for _, a := range f.Case.OldPassword {
+		r, source := f.Snapshot.Instance(a), f.Snapshot.Instance(f.Snapshot.SourceOf(a))
+		if !r.Fresh() || !source.Fresh() || source == f.Primary || r.State.MultiSource() ||
+			slices.Contains(f.Case.OldPassword, source.Addr) {
+			continue
+		}
+		src := r.State.Source()
+		step := failover.Step{Act: failover.Repoint, Target: a, Source: src.Addr, NewPassword: true,
+			Reason: fmt.Sprintf("replica %s still has the old replication password", a)}
+		lag, known := facts.ReplicaLag(f, r)
+		if known && lag <= keepsUp && src.GTID && src.Delay == 0 && src.SQL == topology.ThreadYes &&
+			f.Receives(r, source.Addr) && !f.LeftAlone(r) && f.Downtime(a) == nil && facts.ActiveRejoin(f, a) == nil &&
+			allReceive(f) && !IsExhausted(f, step) {
+			return []failover.Step{step}
+		}
+	}
 	return nil
 }
 
 // allReceive says that no replica has failed to connect, as it would with a wrong password.
 func allReceive(f *facts.Facts) bool {
-	return !slices.ContainsFunc(f.DirectReplicas, func(r *topology.Instance) bool {
-		return r.Fresh() && f.Snapshot.ChannelTo(r, f.PrimaryAddr).IOErrno == topology.AccessDenied &&
-			!slices.Contains(f.Case.OldPassword, r.Addr)
+	return !slices.ContainsFunc(f.Members(), func(r *topology.Instance) bool {
+		return r.Fresh() && !slices.Contains(f.Case.OldPassword, r.Addr) &&
+			slices.ContainsFunc(r.State.Sources, func(src topology.Source) bool {
+				return src.IOErrno == topology.AccessDenied && f.Snapshot.Instance(f.Snapshot.Resolve(src.Addr)) != nil
+			})
 	})
 }
 

@@ -52,8 +52,15 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 func mayBeAheadOfItsLog(f *facts.Facts, i *topology.Instance, x *failover.Incomplete) bool {
 	src := i.State.Source()
 	hasLostOwn := x != nil && x.Instance == i.Addr && x.Reason == failover.OwnTransactionsSkipped
-	return i.State.MayLoseCommits &&
+	return wasUnsynced(f, i) &&
 		(hasLostOwn || facts.WasPrimary(f, i) && (!i.State.Lost.Empty() || src != nil && src.SQLErrno != 0))
+}
+
+// wasUnsynced says that an instance does not sync its commits to disk, or did not when it failed as
+// the primary. Its restart may have changed the setting.
+func wasUnsynced(f *facts.Facts, i *topology.Instance) bool {
+	was := func(r failover.Recovery) bool { return r.Intent.From == i.Addr && r.Intent.WasUnsynced }
+	return i.State.MayLoseCommits || f.Case.Last != nil && was(*f.Case.Last) || slices.ContainsFunc(f.Case.Losses, was)
 }
 
 // hasUnexplainedRows says that replication on a former primary has found a row or a GTID that no
@@ -398,6 +405,6 @@ func autoClone(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 // mayHaveLastCopy is stricter than the refusal of an operator's clone. A former primary that did
 // not sync its commits can have rows that no sidecar has seen in its binary log.
 func mayHaveLastCopy(f *facts.Facts, i *topology.Instance) bool {
-	return i.State.MayLoseCommits && facts.WasPrimary(f, i) ||
+	return wasUnsynced(f, i) && facts.WasPrimary(f, i) ||
 		refuseLastCopy(f, i, failover.RejoinRequest{Clone: true}) != nil
 }

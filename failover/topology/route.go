@@ -34,7 +34,7 @@ type Route struct {
 	// At is when the route was made.
 	At time.Time `json:"at,omitzero"`
 	// Since is the time when the writer got its role. A rollback or a change of the readers does not
-	// change it. Use [Route.Began], because routes of older versions do not have it.
+	// change it. If it is missing, At applies.
 	Since time.Time `json:"since,omitzero"`
 }
 

@@ -137,3 +137,9 @@ func (f *Fleet) Encrypted() bool { return f.rules.Load().current != nil }
 
 // Certified reports whether every member must present a certificate.
 func (f *Fleet) Certified() bool { return !f.rules.Load().acceptsPlain() }
+
+// AcceptsOld reports whether an old secret or authority is still accepted.
+func (f *Fleet) AcceptsOld() bool {
+	r := f.rules.Load()
+	return r.acceptsOld() && r.old != nil
+}

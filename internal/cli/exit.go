@@ -35,7 +35,7 @@ const exitHelp = `All commands use these exit codes:
   3  Remora refused the request, you did not confirm it, or a hook stopped it. Nothing was
      changed. The output shows the reason and what to do.
   4  The switchover or failover was rolled back. The primary has not changed.
-  5  The result is unknown, because the request may still be running. After a switchover or
+  5  The result is unknown. The operation may still be running. After a switchover or
      failover, run ` + "`remora recoveries`" + `. After other commands, run ` + "`remora status`" + `.
   6  Some doctor checks could not run. The other checks found no problems.`
 

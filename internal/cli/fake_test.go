@@ -260,7 +260,8 @@ func (n *fakeNode) RevokeToken(_ context.Context, name string) error {
 
 // handler returns the API of the node for use without a network.
 func (n *fakeNode) handler() http.Handler {
-	return server.NewHandler(n, server.Options{Hosts: []string{"r1", "r2", "r3"}}, slog.New(slog.DiscardHandler))
+	return server.NewHandler(n, server.Options{Hosts: []string{"r1", "r2", "r3"}, Archive: archive{}},
+		slog.New(slog.DiscardHandler))
 }
 
 // serve starts an HTTP server with the API of the node, and returns its URL.

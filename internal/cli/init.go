@@ -135,7 +135,7 @@ func (a *app) initFleet(ctx context.Context, o *initOptions, given func(flag str
 		return err
 	}
 	if err := found.PrepareAccounts(ctx, &fleet.Accounts); err != nil {
-		return fmt.Errorf("%w\nchoose another name with --account", err)
+		return err
 	}
 	if fleet.Nodes, err = a.askForNodes(ctx, o, given, found.Servers[0].Addr); err != nil {
 		return err

@@ -42,8 +42,8 @@ func (a *app) nodeCommand() *cobra.Command {
 	fenced := &cobra.Command{
 		Use: "confirm-fenced NODE", Short: "Confirm that ProxySQL is stopped on a node that is not reporting",
 		Long: `Tells Remora that ProxySQL on NODE is stopped, so that a failover no longer has to wait for that
-node. A failover waits if a sidecar reports that its ProxySQL is not responding and then becomes
-unreachable. Your confirmation remains valid until the sidecar reports again or the leader changes.
+node. A failover waits if a sidecar becomes unreachable after reporting that its ProxySQL is not
+responding. Your confirmation remains valid until the sidecar reports again or the leader changes.
 
 Warning: stop ProxySQL on NODE, or power off the host, before you run this command. Remora cannot
 verify that you have done so. If ProxySQL is still running, clients may write to both the old and

@@ -28,7 +28,7 @@ without full row images. It also cannot revert a change if the table has trigger
 was changed again later.
 
 --clone replaces all data on the instance with a copy from another instance. It uses
-clone.command from the policy, or MySQL's CLONE.
+clone.command if the policy sets it, and MySQL's CLONE otherwise.
 
 In both cases, Remora first saves the transactions as SQL. To list the saved files, run
 ` + "`remora rescued list`" + `. With --allow-data-loss, Remora continues even if the transactions cannot

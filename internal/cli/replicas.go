@@ -152,7 +152,7 @@ func (a *app) replicaCommand() *cobra.Command {
 		member(failover.MoveStart, "Start replication"),
 		member(failover.MoveStop, "Stop replication; automatic repairs do not restart it"),
 		member(failover.MoveDetach, "Detach a replica from its source; the replica stays read-only"),
-		member(failover.MoveAttach, "Reattach a detached replica to its previous source or the primary"))
+		member(failover.MoveAttach, "Reattach a detached replica to its old source or, failing that, the primary"))
 }
 
 // move shows the plan for a list of moves, and executes it.

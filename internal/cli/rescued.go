@@ -12,7 +12,7 @@ import (
 
 func (a *app) rescuedCommand() *cobra.Command {
 	list := &cobra.Command{
-		Use: "list", Short: "List the files of saved transactions, newest first", Args: takes(),
+		Use: "list", Short: "List the SQL files that Remora saved, newest first", Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
 			files, err := f.ask("saved transactions").RescuedFiles(ctx)
 			if err != nil {
@@ -23,7 +23,7 @@ func (a *app) rescuedCommand() *cobra.Command {
 	}
 	show := &cobra.Command{
 		Use: "show ID", Short: "Print saved transactions as SQL",
-		Long: "Prints a file of saved transactions as SQL. Remora fetches the file from the node that saved it.\n" +
+		Long: "Prints the transactions in a saved SQL file. Remora fetches the file from the node that saved it.\n" +
 			"If you use an API token, the token must have the operate or admin role.",
 		Example: "  remora rescued show ID > lost.sql", Args: takes("ID"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {

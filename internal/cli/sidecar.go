@@ -29,7 +29,7 @@ func (a *app) runCommand() *cobra.Command {
 
 If the configuration file is invalid, the sidecar starts with the last valid configuration and
 reports the problem. It keeps a copy of the last valid configuration in
-$STATE_DIRECTORY, /var/lib/remora or ~/.local/state/remora.`,
+the first usable one of these directories: $STATE_DIRECTORY, /var/lib/remora, ~/.local/state/remora.`,
 		DisableFlagsInUseLine: true, Args: takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := host.Supported(); err != nil {
@@ -53,7 +53,7 @@ func (a *app) superviseCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "supervise --config FILE -- PROXYSQL [ARGUMENT...]", Short: "Run an agent and its ProxySQL in one container",
 		Long: `Runs ProxySQL, an agent and the watchdog together. If one of them exits, the command stops the
-others. Because ProxySQL cannot outlive its agent, the fleet can safely remove an agent that has
+others. ProxySQL thus stops with its agent, so the fleet can safely remove an agent that has
 stopped sending heartbeats. ProxySQL must run in the foreground, and the configuration file must
 set lease.file.
 

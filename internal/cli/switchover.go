@@ -57,8 +57,8 @@ For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora
 		"maximum time that writes stay paused before the switchover is rolled back "+
 			"(default: switchover.timeout in the policy)")
 	c.Flags().DurationVar(&transactions, "wait-for-transactions", 0,
-		"maximum `TIME` to wait for long transactions (open for at least 1 second) to finish before pausing "+
-			"writes")
+		"wait up to `TIME` for long transactions and advisory locks to end; if they do not, cancel the "+
+			"switchover")
 	c.Flags().BoolVar(&force, "force", false,
 		"override failed checks where possible, after asking for confirmation (see 'remora help refusals')")
 	c.Flags().BoolVar(&yes, "yes", false, "with --force: do not ask for confirmation")

@@ -47,7 +47,7 @@ stores only its hash. Pass it with --token-file or REMORA_TOKEN. The roles are:
   admin     also manage tokens, nodes and the configuration
   agent     for agents only: register with the fleet and fetch the routes
 
-Create the first token on a host that runs a sidecar. On that host, you do not need a token if
+Create the first token on a host that runs a sidecar. There, this command works without a token if
 you can read the configuration file. If API authentication is not enabled yet, the first token
 must have the admin role.`,
 		Example: `  remora token create oncall --role operate --expires 30d > token
@@ -65,7 +65,7 @@ must have the admin role.`,
 		}),
 	}
 	c.Flags().StringVar(&role, "role", "", "role of the token: read, operate, admin or agent")
-	c.Flags().StringVar(&expires, "expires", "", "let the token expire after `DURATION` such as 30d or 12h, or on a "+
+	c.Flags().StringVar(&expires, "expires", "", "when the token expires: a `DURATION` such as 30d or 12h, or a "+
 		"date such as 2027-12-31 (default: never)")
 	return c
 }

@@ -8,24 +8,29 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
 )
 
-// viewRecoveries lists the history, newest first.
-func viewRecoveries(p *page, list []failover.Recovery) {
+// viewRecoveries lists the history, newest first. `durability` is by cluster.
+func viewRecoveries(p *page, list []failover.Recovery, durability map[string]policy.Durability) {
 	if len(list) == 0 {
 		p.say(0, plain, "There have been no failovers or switchovers.")
 		return
 	}
 	t := &table{head: []string{"ID", "CLUSTER", "KIND", "FROM → TO", "STARTED", "OUTCOME", "WRITES IMPOSSIBLE FOR",
-		"ACKNOWLEDGED"}}
+		"LOST", "ACKNOWLEDGED"}}
 	for i := range list {
 		r := &list[i]
 		ack := ""
 		if r.Acknowledged != nil {
 			ack = "by " + r.Acknowledged.By
 		}
+		var lost any = ""
+		if loss := r.Loss(durability[r.Intent.Cluster]); loss.HasLoss {
+			lost = cell{loss.Summary, bad}
+		}
 		t.add(r.Intent.ID, r.Intent.Cluster, kind(&r.Intent), fromTo(&r.Intent, r.To), p.instant(r.Intent.At),
-			outcomeOf(r), impossibleFor(r), ack)
+			outcomeOf(r), impossibleFor(r), lost, ack)
 	}
 	p.table(0, t)
 }

@@ -63,7 +63,7 @@ func (a *app) watchdogCommand() *cobra.Command {
 	cfg := proxy.WatchdogConfig{Hostgroups: map[string]int{}, TTL: config.Default().Lease.TTL.D()}
 	var hostgroups []int
 	c := &cobra.Command{
-		Use: "watchdog --config FILE", Short: "Block writes if the sidecar is down and the primary cannot be verified",
+		Use: "watchdog --config FILE", Short: "Block writes if the sidecar is down and the primary may have changed",
 		Long: `Monitors the sidecar's lease file (lease.file in its configuration). The lease is the sidecar's
 permission to route writes. If the sidecar stops renewing it, the watchdog queries the database
 servers. Writes continue as long as the servers show that the primary has not changed.
@@ -104,7 +104,7 @@ if fencing failed.`,
 	fl.DurationVar(&cfg.Grace, "grace", watchdogInterval, "how long to wait after the lease expires before fencing "+
 		"ProxySQL")
 	fl.DurationVar(&cfg.Interval, "interval", watchdogInterval, "interval between checks")
-	fl.IntSliceVar(&hostgroups, "hostgroup", nil, "fence writer hostgroup `ID` even if the lease file "+
+	fl.IntSliceVar(&hostgroups, "hostgroup", nil, "`ID` of a writer hostgroup to fence if the lease file "+
 		"cannot be read; can be repeated")
 	fl.BoolVar(&cfg.UntilRenewed, "until-renewed", false, "exit as soon as the sidecar renews its lease")
 	fl.BoolVar(&cfg.Once, "once", false, "check the lease, fence ProxySQL if necessary, and exit")

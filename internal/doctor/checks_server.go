@@ -144,8 +144,9 @@ var serverChecks = []Check{
 		Name:    "event_scheduler",
 		Meaning: "Events run on a replica, or a replica's event_scheduler is off.",
 		Why:     "Scheduled events must run only on the primary. If they run on a replica, the replica's data diverges.",
-		Remedy:  "Disable the events on replicas, and set `event_scheduler = ON` everywhere.",
-		look:    servers(eventScheduler),
+		Remedy: "Make sure that each event is marked `DISABLE ON SLAVE` on the replicas. Then set `event_scheduler = " +
+			"ON` on every server, so that the events can run after a promotion.",
+		look: servers(eventScheduler),
 	},
 	{
 		Name: "versions", Meaning: "A replica runs an older version than the primary, or the cluster mixes MySQL and " +

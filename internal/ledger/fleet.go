@@ -72,7 +72,7 @@ func (s *State) Recovered(r Recovery) *State {
 			rec := *c.Recovery
 			rec.Outcome, rec.EndedAt, rec.Error = failover.Aborted, r.At, "the result is unknown, because the fleet was "+
 				"recovered from an older ledger in which this recovery was still running"
-			c.Recoveries = keepNewest(KeptRecoveries, c.Recoveries, rec)
+			c.Recoveries = withRecovery(c.Recoveries, rec)
 		}
 		c.Route, c.Promotable, c.Intent, c.Recovery = topology.Route{}, nil, nil, nil
 		next.Clusters[name] = c

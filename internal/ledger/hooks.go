@@ -48,7 +48,7 @@ func (d *Decline) change(s *State, c *Cluster, e entry) Result {
 		history = slices.Concat(history[:i], history[i+1:])
 	}
 	rec.Hooks = keepHooks(rec.Hooks, d.Hooks...)
-	c.Recoveries = keepNewest(KeptRecoveries, history, rec)
+	c.Recoveries = withRecovery(history, rec)
 	if i < 0 { // a repeated attempt has no further events
 		s.note(e, append(hookEvents(&in, d.Hooks), endedEvent(&rec))...)
 	}

@@ -196,9 +196,21 @@ func (d *Conclude) change(s *State, c *Cluster, e entry) Result {
 	rec.Intent.Regroup = nil               // no more replicas will be moved
 	rec.Error = cmp.Or(d.Error, rec.Error) // the reason of an Abort stays
 	c.Intent, c.Recovery = nil, nil
-	c.Recoveries = keepNewest(KeptRecoveries, c.Recoveries, rec)
+	c.Recoveries = withRecovery(c.Recoveries, rec)
 	s.note(e, append(stepEvents(&rec.Intent, d.Steps), endedEvent(&rec))...)
 	return Result{Epoch: c.Route.Epoch}
+}
+
+// withRecovery returns a copy of a history with one more record. If it is full, an old record is
+// dropped, preferably not a loss that nobody has acknowledged.
+func withRecovery(history []failover.Recovery, rec failover.Recovery) []failover.Recovery {
+	if len(history) >= KeptRecoveries {
+		i := max(0, slices.IndexFunc(history[:KeptRecoveries/2], func(r failover.Recovery) bool {
+			return r.Acknowledged != nil || !r.MayHaveLost()
+		}))
+		history = slices.Concat(history[:i], history[i+1:])
+	}
+	return keepNewest(KeptRecoveries, history, rec)
 }
 
 // check refuses an outcome that contradicts the current route.

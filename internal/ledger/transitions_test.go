@@ -343,3 +343,17 @@ func TestClockOfAnotherLeader(t *testing.T) {
 		t.Errorf("begun %s, routed %s, ended %s", last.Intent.At, last.RoutedAt, last.EndedAt)
 	}
 }
+
+func TestALossStaysInAFullHistoryUntilItIsAcknowledged(t *testing.T) {
+	history := []failover.Recovery{{Intent: failover.Intent{ID: "loss"}, Lost: []failover.LostPart{{}}}}
+	for range 2 * KeptRecoveries {
+		history = withRecovery(history, failover.Recovery{})
+	}
+	if len(history) != KeptRecoveries || history[0].Intent.ID != "loss" {
+		t.Fatalf("%d records, the first is %q", len(history), history[0].Intent.ID)
+	}
+	history[0].Acknowledged = &failover.Acknowledgement{}
+	if withRecovery(history, failover.Recovery{})[0].Intent.ID == "loss" {
+		t.Error("an acknowledged loss stays")
+	}
+}

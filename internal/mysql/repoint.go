@@ -143,8 +143,7 @@ func (a *actor) startReplica(ctx context.Context, step failover.Step) error {
 	}
 	c := r.ChannelFrom(step.Source)
 	if c == nil {
-		return a.failed("it does not replicate from %s as expected; someone else may be repointing the "+
-			"replica", step.Source)
+		return a.failed("the replica's source is not %s; someone else may be repointing it", step.Source)
 	}
 	if _, err := a.semiSync(r, step.SemiSync); err != nil {
 		return err

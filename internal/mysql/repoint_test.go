@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"strings"
 	"testing"
@@ -222,6 +223,36 @@ func TestDetachRemovesTheSource(t *testing.T) {
 	}
 	if src := look(t, b).Source(); src == nil || src.IO != topology.ThreadYes {
 		t.Errorf("its replica does not follow any more: %+v", src)
+	}
+}
+
+func TestARepointThatBreaksAReplicaIsUndone(t *testing.T) {
+	top := startReplication(t, lab.Spec{Servers: 2})
+	primary, replica := top.Servers[0], top.Servers[1]
+	err := servers(t, testConfig()).Do(testContext(t),
+		failover.Step{Act: failover.Repoint, Target: addr(replica), Source: "127.0.0.1:1", Undo: addr(primary)})
+	if err == nil || !strings.Contains(err.Error(), "was repointed back") {
+		t.Fatal(err)
+	}
+	write(t, primary, 1)
+	hasWritten(t, replica, 1)
+}
+
+func TestASessionThatARoleLetsBypassReadOnlyIsFound(t *testing.T) {
+	only(t, lab.MariaDB, "MySQL has super_read_only")
+	primary := startReplication(t, lab.Spec{Servers: 2}).Servers[0]
+	db, err := sql.Open("mysql", fmt.Sprintf("%s:%s@tcp(%s)/", lab.AppUser.Name, lab.AppUser.Password, primary.Addr))
+	must(t, err)
+	defer db.Close()
+	must(t, db.PingContext(testContext(t)))
+	must(t, primary.Exec(testContext(t), "CREATE ROLE tools, bypass", "GRANT bypass TO tools",
+		"GRANT tools TO "+lab.AppUser.Name))
+	for _, privilege := range []string{"CONNECTION ADMIN", "READ_ONLY ADMIN"} {
+		must(t, primary.Exec(testContext(t), "GRANT "+privilege+" ON *.* TO bypass"))
+		found := servers(t, testConfig()).Test(testContext(t), addr(primary), false).Privileged
+		if strings.Contains(fmt.Sprint(found), lab.AppUser.Name+"@") != (privilege == "READ_ONLY ADMIN") {
+			t.Errorf("with %s: %v", privilege, found)
+		}
 	}
 }
 

@@ -134,7 +134,8 @@ func (a *NewAccounts) Prepare(ctx context.Context, primary topology.Addr, cfg *C
 	case client.LacksPrivilege(err):
 		return nil
 	case len(found) > 0:
-		return fmt.Errorf("the account %s already exists on %s", found.First()["name"], primary)
+		return fmt.Errorf("the account %s already exists on %s\nchoose another name with --account",
+			found.First()["name"], primary)
 	}
 	return err
 }

@@ -154,6 +154,8 @@ type HeartbeatReply struct {
 	// Lease is how long the sidecar may continue to route writes, from the time before it sent the
 	// heartbeat.
 	Lease topology.Duration `json:"lease"`
+	// Clock is the time of day of most sidecars. Only voters get it.
+	Clock time.Time `json:"clock,omitzero"`
 	// ProcessedSeq is the newest heartbeat that the leader has processed completely. The next
 	// heartbeats need only contain changes since then. 0: the next one must contain everything.
 	ProcessedSeq uint64 `json:"processed_seq,omitempty"`

@@ -22,6 +22,8 @@ type HelloReply struct {
 	IsRetired bool `json:"is_retired,omitempty"`
 	// IsAwaited says that failovers still wait for the proxy of a retired sender.
 	IsAwaited bool `json:"is_awaited,omitempty"`
+	// IsCopy says that a node with the ID of the sender has just answered at another address.
+	IsCopy bool `json:"is_copy,omitempty"`
 	// Refused says why the leader does not accept the sender.
 	Refused string `json:"refused,omitempty"`
 }

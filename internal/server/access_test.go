@@ -295,3 +295,24 @@ func TestARefusalDoesNotWaitForTheBody(t *testing.T) {
 }
 
 func yes() bool { return true }
+
+func TestATokenExpiresByTheTimeOfTheFleet(t *testing.T) {
+	n := leading()
+	token := withToken(n, "oncall", access.Read)
+	n.tokens[0].Expires = time.Now().Add(time.Hour)
+	for behind, want := range map[time.Duration]int{0: 200, 2 * time.Hour: 401} {
+		s := serveWith(t, n, Options{Now: func() time.Time { return time.Now().Add(behind) }}, slog.DiscardHandler)
+		if got := ask(t, s.URL, "GET", "/v1/events", "", bearer(token)); got.status != want {
+			t.Errorf("the clock of the node is %s behind: %d, want %d", behind, got.status, want)
+		}
+	}
+}
+
+func TestNoTokenIsCreatedWhileAnOldSecretIsAccepted(t *testing.T) {
+	n := leading()
+	s := serveWith(t, n, Options{AcceptsOld: yes}, slog.DiscardHandler)
+	_, err := client(t, s, "").CreateToken(t.Context(), api.TokenRequest{Name: "intruder", Role: "admin"})
+	if err == nil || !strings.Contains(err.Error(), "accept_old") || len(n.Tokens()) > 0 {
+		t.Errorf("%v, %d tokens", err, len(n.Tokens()))
+	}
+}

@@ -111,7 +111,7 @@ func (s *server) byToken(hash string) (caller, error) {
 		if !access.SameHash(hash, t.Hash) {
 			continue
 		}
-		if !t.Expires.IsZero() && !time.Now().Before(t.Expires) {
+		if !t.Expires.IsZero() && !s.Now().Before(t.Expires) {
 			return caller{}, fmt.Errorf("token %s expired at %s", t.Name, t.Expires.Format(time.RFC3339))
 		}
 		role, err := access.ParseTokenRole(t.Role)

@@ -71,7 +71,7 @@ func TestAnswersThatNobodyReadsTakeLittleMemory(t *testing.T) {
 	}
 }
 
-func TestHeartbeatsDoNotWaitForUsers(t *testing.T) {
+func TestHeartbeatsAndOperatorsDoNotWaitForReaders(t *testing.T) {
 	n := leading()
 	s := newServer(n, Options{}, slog.New(slog.DiscardHandler))
 	web := serveHandler(t, s.handler())
@@ -81,6 +81,9 @@ func TestHeartbeatsDoNotWaitForUsers(t *testing.T) {
 	c := client(t, web, "")
 	if _, err := (peer.Client{Client: c}).Heartbeat(t.Context(), peer.Heartbeat{Node: "n2"}); err != nil {
 		t.Error(err)
+	}
+	if got := ask(t, web.URL, "POST", "/v1/clusters/main/acknowledge", `{"by": "ana"}`, nil); got.status != 204 {
+		t.Errorf("an operator's request: %d %s", got.status, got.sentence)
 	}
 	n.requests()
 	soon, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)

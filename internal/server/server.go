@@ -232,6 +232,10 @@ type Options struct {
 	// Certificates says whether sidecars authenticate with certificates. If it is nil, they use
 	// Token, or nothing if the API is open to everybody on the host.
 	Certificates func() bool
+	// AcceptsOld says whether an old secret or authority is still accepted; nil: no.
+	AcceptsOld func() bool
+	// Now returns the time by which tokens expire; nil: that of this node.
+	Now func() time.Time
 	// Hosts are the host names under which clients may call the API. IP addresses and localhost are
 	// always accepted.
 	Hosts []string
@@ -284,6 +288,9 @@ func newServer(node Node, options Options, log *slog.Logger) *server {
 	}
 	if options.Certificates == nil {
 		options.Certificates = func() bool { return false }
+	}
+	if options.Now == nil {
+		options.Now = time.Now
 	}
 	if options.Metrics == nil {
 		options.Metrics = http.NotFoundHandler()

@@ -134,7 +134,7 @@ func (s *server) session(r *http.Request) (who api.Session, ok bool) {
 	if err != nil {
 		c, err = s.retryLogin(r, access.Read)
 	}
-	who.Name, who.Role = cmp.Or(c.user, strings.TrimPrefix(c.name, "token ")), c.role
+	who.Name, who.Role = cmp.Or(c.user, strings.TrimPrefix(c.name, "token ")), string(c.role)
 	return who, err == nil
 }
 

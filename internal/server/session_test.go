@@ -66,7 +66,7 @@ func TestABrowserLogsInWithAToken(t *testing.T) {
 		t.Errorf("a wrong token: %d %v", res.StatusCode, res.Cookies())
 	}
 	res := browse(t, s, "POST", "/v1/session", `{"token": "`+token+`"}`, "", nil)
-	if got := sessionOf(t, res); got != (api.Session{Name: "oncall", Role: access.Operate, Needed: true}) ||
+	if got := sessionOf(t, res); got != (api.Session{Name: "oncall", Role: "operate", Needed: true}) ||
 		len(res.Cookies()) != 1 {
 		t.Fatalf("the login: %+v %v", got, res.Cookies())
 	}

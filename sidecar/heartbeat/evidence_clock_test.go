@@ -3,6 +3,7 @@ package heartbeat
 import (
 	"testing"
 	"time"
+	"unsafe"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/internal/peer"
@@ -38,5 +39,27 @@ func TestALeaderWithAWrongClockUsesTheTimeOfTheOthers(t *testing.T) {
 				t.Errorf("a downtime ends %s later, want %s", got, tc.want)
 			}
 		})
+	}
+}
+
+// afterJump returns a time whose time of day is later, and whose monotonic reading is the same.
+// Package time stores the seconds above bit 30 of its first field, and has no function for this.
+func afterJump(at time.Time, d time.Duration) time.Time {
+	*(*uint64)(unsafe.Pointer(&at)) += uint64(d/time.Second) << 30
+	return at
+}
+
+func TestAJumpOfTheLeadersClockEndsNoPause(t *testing.T) {
+	before := time.Now()
+	e := NewEvidence(config.Default().Lease, 0)
+	for _, node := range []string{"a", "b", "c"} {
+		e.Add(peer.Heartbeat{Node: node, Seq: 1, Started: before, Clock: before}, before)
+	}
+	pause, now := &failover.Paused{Until: before.Round(0).Add(time.Hour)}, afterJump(before, 2*time.Hour)
+	if pause.Current(now) != nil {
+		t.Fatal("the clock did not jump; adapt afterJump to this version of Go")
+	}
+	if e.Paused(pause, now) == nil {
+		t.Error("the pause has ended before the next heartbeats")
 	}
 }

@@ -55,9 +55,9 @@ func (r *Receiver) Receive(ctx context.Context, h peer.Heartbeat) (peer.Heartbea
 		return peer.HeartbeatReply{}, fmt.Errorf("%w: heartbeat from %.100q, which is not a member of this fleet",
 			api.ErrBadInput, h.Node)
 	}
-	if h.Node != r.Config.Node && r.IsClone(h.Node, h.ID, h.API) {
-		return peer.HeartbeatReply{}, api.Refusef("another sidecar named %s is still reporting from %s", h.Node,
-			have.API)
+	// Only a greeting changes the address, because the leader then checks that the node is no copy.
+	if h.Node != r.Config.Node && h.API != "" && have.API != "" && h.API != have.API {
+		return peer.HeartbeatReply{}, api.Refusef("node %s is registered with a different address (%s)", h.Node, have.API)
 	}
 	if err := r.store(&h, state); err != nil {
 		return peer.HeartbeatReply{}, err
@@ -70,7 +70,8 @@ func (r *Receiver) Receive(ctx context.Context, h peer.Heartbeat) (peer.Heartbea
 	if h.ProbeGroup != "" {
 		reply.ProbeGroupMembers = r.Evidence.probeGroupMembers(h.ProbeGroup, state.Voters(), time.Now(), r.TakeoverDelay())
 	}
-	reply.ProbeNow = r.Evidence.unanswered(h.Node, time.Now())
+	now := time.Now()
+	reply.ProbeNow, reply.Clock = r.Evidence.unanswered(h.Node, now), now.Add(-r.Evidence.ClockError(now))
 	return reply, nil
 }
 

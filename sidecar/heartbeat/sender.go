@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/api"
@@ -28,6 +29,20 @@ type Sender struct {
 	Send     func(ctx context.Context, leader string, h peer.Heartbeat) (peer.HeartbeatReply, error)
 	Alive    func() // called after each heartbeat
 	Log      *slog.Logger
+
+	fleetClock atomic.Pointer[clockReading]
+}
+
+// clockReading is a time of day, and when this node received it.
+type clockReading struct{ value, at time.Time }
+
+// FleetTime returns the time of day of most sidecars according to the last reply of a leader.
+// Before the first reply, it returns the time of this node.
+func (s *Sender) FleetTime() time.Time {
+	if c := s.fleetClock.Load(); c != nil {
+		return c.value.Add(time.Since(c.at))
+	}
+	return time.Now()
 }
 
 // Run sends heartbeats until ctx ends: at each interval, and immediately after a change.
@@ -113,6 +128,9 @@ func (s *Sender) beat(ctx context.Context, seq uint64, t *viewDelta) (repeat boo
 		return false, fmt.Errorf("heartbeat to %s: %w", leader, err)
 	}
 	s.Lease.Renew(asked, reply)
+	if !reply.Clock.IsZero() {
+		s.fleetClock.Store(&clockReading{reply.Clock.Round(0), time.Now()})
+	}
 	if s.Monitor != nil {
 		s.Monitor.ShareWith(reply.ProbeGroupMembers)
 		s.Monitor.Request(reply.ProbeNow)

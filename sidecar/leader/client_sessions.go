@@ -2,48 +2,53 @@ package leader
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // askClients limits the time for questions about client sessions.
 const askClients = 2 * time.Second
 
 // clientsOf returns the sessions that a switchover would affect: idle sessions that a proxy would
-// disconnect, and sessions with a long transaction or an advisory lock. Sessions that cannot be
-// read in time are missing.
-func (p *preparer) clientsOf(ctx context.Context, primary topology.Addr) (disconnects []diagnostics.PinnedSessions,
+// disconnect, and sessions with a long transaction or an advisory lock. A server or proxy that
+// does not answer in time counts as such a session, so that one slow answer does not end a wait.
+// Silent proxies and those of agents are not asked.
+func (p *preparer) clientsOf(ctx context.Context, s *topology.Snapshot) (disconnects []diagnostics.PinnedSessions,
 	transactions []string) {
 	ctx, cancel := context.WithTimeout(ctx, askClients)
 	defer cancel()
+	primary := s.Route.Writer
 	var asking sync.WaitGroup
 	if p.tester != nil {
 		asking.Go(func() {
 			var err error
 			if transactions, err = p.tester.LongTransactions(ctx, primary); err != nil {
 				p.log.Warn("open transactions not read", "instance", primary, "error", err)
+				transactions = []string{fmt.Sprintf("possibly one on %s (its sessions could not be read)", primary)}
 			}
 		})
 	}
-	nodes := p.raft.State().NodesWith(ledger.Voter, ledger.Joining)
-	lists := make([][]diagnostics.PinnedSessions, len(nodes))
-	for i, n := range nodes {
-		if !p.raft.State().MayRoute(&n, p.cluster) {
-			continue
-		}
-		asking.Go(func() {
-			var err error
-			if lists[i], err = p.nodeClient(n.Name).PinnedSessions(ctx); err != nil {
-				p.log.Warn("proxy sessions not read", "node", n.Name, "error", err)
-			}
-		})
+	proxies := xslices.Filter(s.Proxies, func(x topology.Proxy) bool {
+		return !x.Agent && !x.Silent && x.Mode == topology.Open
+	})
+	lists, errs := make([][]diagnostics.PinnedSessions, len(proxies)), make([]error, len(proxies))
+	for i, x := range proxies {
+		asking.Go(func() { lists[i], errs[i] = p.nodeClient(x.Node).PinnedSessions(ctx) })
 	}
 	asking.Wait()
+	for i, x := range proxies {
+		if errs[i] != nil {
+			p.log.Warn("proxy sessions not read", "node", x.Node, "error", errs[i])
+			transactions = append(transactions,
+				fmt.Sprintf("possibly an advisory lock on proxy %s (its sessions could not be read)", x.Node))
+		}
+	}
 	writers := p.raft.State().Spec(p.cluster).Hostgroups.Writer
 	disconnects = slices.DeleteFunc(slices.Concat(lists...),
 		func(s diagnostics.PinnedSessions) bool { return s.Hostgroup != writers || s.Reason == "" })

@@ -44,6 +44,7 @@ func (t *Term) recordTimeWithoutLeader(ctx context.Context) {
 			"that time.",
 			phrase.Duration(lasted), from),
 		Details: map[string]string{"since": from, "duration": lasted.String()}})
+	t.Recorder.Flush(ctx) // the next leader could not find this out
 }
 
 // Upgrade raises the format version of the fleet to the newest that all members support.

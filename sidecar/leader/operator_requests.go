@@ -15,8 +15,8 @@ import (
 func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (reply api.RecoveryReply, err error) {
 	prepared := !r.DryRun && r.Kind == failover.KindSwitchover && ctl.preparer.prepare(ctx, &r.Request)
 	if !ctl.turn.take(ctx) {
-		return reply, fmt.Errorf("the %s of cluster %s timed out waiting for another recovery or its hooks (%w); "+
-			"send the request again with the same id", r.Kind, ctl.cluster, ctx.Err())
+		return reply, fmt.Errorf("the %s of cluster %s timed out while another recovery or a hook was running "+
+			"(%w); try again", r.Kind, ctl.cluster, ctx.Err())
 	}
 	defer ctl.turn.end()
 	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]
@@ -33,7 +33,7 @@ func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (repl
 	reply = api.RecoveryReply{Decision: v.Decision, Plan: v.Plan, Findings: v.Findings}
 	if r.DryRun {
 		if r.Kind == failover.KindSwitchover && v.Decision.Intent != nil {
-			reply.Disconnects, reply.Transactions = ctl.preparer.clientsOf(ctx, v.Decision.Intent.From)
+			reply.Disconnects, reply.Transactions = ctl.preparer.clientsOf(ctx, &c.Snapshot)
 		}
 		return reply, nil
 	}

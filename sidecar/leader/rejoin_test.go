@@ -257,7 +257,7 @@ func TestACloneByCommand(t *testing.T) {
 		if under := s.leading().rejoinUnderWay(); under != "" || !s.leading().mayHandOver(&fitness{}) {
 			t.Errorf("afterwards %q is under way", under)
 		}
-		found("RejoinFailed: cloning to b:3306 from a:3306")
+		found("RejoinFailed: the clone from a:3306 to b:3306")
 		found("no space")
 
 		_, err = d.rejoiner.rejoin(context.Background(), rejoin(false, true, false))

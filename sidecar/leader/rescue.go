@@ -126,9 +126,10 @@ func (e *extraTransactions) rescueHeader(step failover.Step) string {
 	primary := e.raft.State().Clusters[e.cluster].Route.Writer
 	return fmt.Sprintf(`-- Transactions on %s (cluster %s) that primary %s does not have:
 -- %s
--- Read from the binary logs at %s by %s (Remora %s).
--- No other server has applied them. Compare each one with the primary's data, and run those that you
--- need on the primary with the mysql client. An UPDATE or DELETE skips a row that has changed since.
+-- Extracted from the binary logs at %s by %s (Remora %s).
+-- No other server has applied these transactions. Compare each one with the primary's data, and run
+-- those that you need on the primary with the mysql client. The UPDATE and DELETE statements below
+-- skip rows that no longer have their original values.
 SET NAMES utf8mb4;
 SET time_zone='+00:00', sql_mode='NO_AUTO_VALUE_ON_ZERO';
 `, step.Target, e.cluster, primary, step.Until, time.Now().UTC().Format(time.RFC3339), e.cfg.Node, e.version)
@@ -174,7 +175,7 @@ func spaceFor(dir string, used, free int64) (int, error) {
 // expireRescues commits which saved transactions their instances no longer have.
 func (ctl *Controller) expireRescues(ctx context.Context, c *failover.Case) bool {
 	files := repair.ObsoleteRescues(c)
-	return len(files) > 0 && ctl.commit(ctx, "cannot mark saved transactions as obsolete",
+	return len(files) > 0 && ctl.commit(ctx, "cannot update list of saved transactions",
 		ledger.Command{ExpireRescues: &ledger.ExpireRescues{Cluster: ctl.cluster, Files: files}})
 }
 

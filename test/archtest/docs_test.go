@@ -164,3 +164,18 @@ func read(t *testing.T, name string) string {
 	}
 	return string(text)
 }
+
+func TestTheQueryRulesOfTheTutorialKeepLocksOnThePrimary(t *testing.T) {
+	rules := regexp.MustCompile(`'app', '(\^.*)', (\d+), 1\)`).
+		FindAllStringSubmatch(read(t, "docs/tutorial/empty-servers.md"), -1)
+	for digest, hostgroup := range map[string]string{
+		"SELECT GET_LOCK(?,?)": "10", "select release_lock (?)": "10", "SELECT RELEASE_ALL_LOCKS()": "10",
+		"SELECT * FROM t FOR UPDATE SKIP LOCKED": "10", "SELECT * FROM t LOCK IN SHARE MODE": "10",
+		"SELECT LAST_INSERT_ID()": "10", "SELECT NEXT VALUE FOR s": "10", "SELECT @a": "10", "SELECT * FROM t": "20",
+	} {
+		i := slices.IndexFunc(rules, func(r []string) bool { return regexp.MustCompile("(?i)" + r[1]).MatchString(digest) })
+		if i < 0 || rules[i][2] != hostgroup {
+			t.Errorf("%s does not go to hostgroup %s", digest, hostgroup)
+		}
+	}
+}

@@ -54,7 +54,7 @@ var rules = []rule{
 	},
 
 	// Adapters and helpers. No adapter imports another.
-	{pkg: "api", imports: model + "api/diagnostics api/event internal/access"},
+	{pkg: "api", imports: model + "api/diagnostics api/event"},
 	{pkg: "internal/access", imports: "internal/async"},
 	{pkg: "internal/async"},
 	{pkg: "internal/atomicfile"},

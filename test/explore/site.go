@@ -216,7 +216,8 @@ func (s *site) configureProxy(ctx context.Context, i int, withRules bool) error 
 	var list []string
 	if withRules {
 		list = append(list, `INSERT INTO mysql_query_rules (rule_id, active, match_digest, destination_hostgroup, apply)
-			VALUES (1, 1, '^SELECT.*(FOR UPDATE|FOR SHARE|IN SHARE MODE|_LOCKS? *[(]| INTO |[^@]@[a-z_])', 10, 1),
+			VALUES (1, 1, '^SELECT.*(FOR UPDATE|FOR SHARE|IN SHARE MODE|_LOCKS? *[(]| INTO |`+
+			`[^@]@[^@]|@@(identity|warning|error))', 10, 1),
 			(2, 1, '^SELECT.*(LAST_INSERT_ID|FOUND_ROWS|ROW_COUNT|(NEXT|LAST|SET)VAL| VALUE FOR )', 10, 1),
 			(3, 1, '^SELECT', 20, 1)`,
 			"LOAD MYSQL QUERY RULES TO RUNTIME", "SAVE MYSQL QUERY RULES TO DISK")

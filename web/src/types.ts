@@ -2949,6 +2949,8 @@ export interface components {
              *     failover.
              */
             last_writable?: string;
+            /** @description WasUnsynced says that From did not sync its commits to disk before a failover. */
+            was_unsynced?: boolean;
             /**
              * Format: date-time
              * @description Deadline is when a switchover is rolled back.
@@ -4625,7 +4627,7 @@ export interface components {
             /**
              * Format: date-time
              * @description Since is the time when the writer got its role. A rollback or a change of the readers does not
-             *     change it. Use [Route.Began], because routes of older versions do not have it.
+             *     change it. If it is missing, At applies.
              */
             since?: string;
         };

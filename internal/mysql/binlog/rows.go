@@ -113,8 +113,8 @@ func newImage(t *table, values []any) image {
 		i.replayable = false
 		if i.fixed = "the columns of " + t.name + " have changed since the transaction, or some of them cannot be " +
 			"read"; len(t.columns) == 0 {
-			i.fixed = "the columns of " + t.name + " cannot be read; if the table still exists, `remora doctor` shows " +
-				"how to grant SELECT on this server"
+			i.fixed = "the columns of " + t.name + " cannot be read: either the table was dropped, or " +
+				"Remora's account lacks SELECT on it (see `remora doctor`)"
 		}
 	}
 	for k, v := range values {

@@ -22,9 +22,17 @@ var mariadbTexts = Texts{
 		" IFNULL(JSON_VALUE(Priv, '$.plugin'), '') AS plugin FROM mysql.global_priv) a" +
 		" WHERE IFNULL(locked, '0') IN ('0', 'false') AND " + hasActivePlugin,
 	PrivilegedUsers: "SELECT GRANTEE AS grantee FROM information_schema.USER_PRIVILEGES WHERE @@GLOBAL.read_only = 0" +
-		" AND (PRIVILEGE_TYPE = 'READ_ONLY ADMIN' OR PRIVILEGE_TYPE = 'SUPER' AND VERSION() REGEXP '^10[.]([5-9]|10)[.]')",
+		" AND (PRIVILEGE_TYPE = 'READ_ONLY ADMIN' OR PRIVILEGE_TYPE = 'SUPER' AND VERSION() REGEXP '^10[.]([5-9]|10)[.]')" +
+		" UNION " + privilegedByRole,
 	DisableEvent: "DISABLE ON SLAVE",
 }
+
+// privilegedByRole selects the accounts that get READ_ONLY ADMIN from a role, which USER_PRIVILEGES
+// does not show. That privilege is bit 33 of `access` (sql/privilege.h of MariaDB).
+const privilegedByRole = "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) FROM (WITH RECURSIVE holder AS (" +
+	"SELECT User, Host FROM mysql.global_priv WHERE Host = '' AND CAST(JSON_VALUE(Priv, '$.access') AS UNSIGNED)" +
+	" & (1 << 33) UNION SELECT m.User, m.Host FROM mysql.roles_mapping m JOIN holder h ON m.Role = h.User" +
+	" AND h.Host = '') SELECT * FROM holder) a WHERE Host <> '' AND @@GLOBAL.read_only = 0"
 
 func (mariadb) Texts() *Texts { return &mariadbTexts }
 
