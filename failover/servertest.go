@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -31,6 +32,8 @@ type ServerTest struct {
 	ListedAt time.Time `json:"listed_at,omitzero"`
 	// Dropped has the last time at which a test first missed a database that the test before had.
 	Dropped map[string]time.Time `json:"dropped,omitempty"`
+	// Purged is the GTID position at the start of the oldest binary log of a read-only MariaDB server.
+	Purged gtid.Set `json:"purged,omitzero"`
 	// Privileged are the sessions on a primary that read_only would not stop.
 	Privileged []PrivilegedSession `json:"privileged,omitempty"`
 }

@@ -89,6 +89,7 @@ func (g *greeter) run(ctx context.Context) {
 func (g *greeter) targets(self peer.Hello) (addrs []string) {
 	nodes := g.raft.State().NodesWith(ledger.Voter, ledger.Joining, ledger.Absent)
 	if t := g.leading(); t != nil {
+		g.setNotice("")
 		for _, n := range nodes {
 			if ns, _ := t.DescribeNode(&n); ns.Role == "silent" {
 				addrs = append(addrs, n.API)

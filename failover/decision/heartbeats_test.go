@@ -489,6 +489,41 @@ func TestADatabaseThatDisappearsFromAReplica(t *testing.T) {
 	}
 }
 
+func TestPurgedErrantTransactionsLeaveAWayForward(t *testing.T) {
+	for _, b := range []*build{
+		three().oracle(map[string]string{"a": "a:1-100", "b": "a:1-100,b:1", "c": "a:1-100"}).purge("b", "b:1"),
+		primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).with(logsStartAt("b", "0-2-101")),
+	} {
+		b.policy(func(p *policy.Policy) { p.Clone.Command = "copy {donor}" })
+		b.change("b", func(st *topology.State) { st.SuperReadOnly = true })
+		if x := Examine(&b.c).Findings[0]; x.Command != "remora rejoin main b:3306 --clone --allow-data-loss" {
+			t.Errorf("%+v", x)
+		}
+		for _, r := range []failover.RejoinRequest{{Discard: true}, {Clone: true}, {Clone: true, AllowDataLoss: true}} {
+			r.Instance = at("b")
+			if _, no := repair.PlanRejoin(&b.c, r); (no == nil) != r.AllowDataLoss {
+				t.Errorf("%+v: %v", r, no)
+			}
+		}
+	}
+}
+
+func logsStartAt(name, position string) func(*failover.Case) {
+	return func(c *failover.Case) {
+		c.ServerTests = []failover.ServerTest{{Instance: at(name), At: noon, Purged: gtid.MustParse(position)}}
+	}
+}
+
+func TestWhoCanFollowAMariaDBServerThatHasPurgedLogs(t *testing.T) {
+	for position, canFollow := range map[string]bool{"0-1-50": false, "0-1-90": true, "0-7-95": true, "0-7-80": false} {
+		b := primary("a").replica("b").replica("c", has(position, position)).with(logsStartAt("b", "0-1-90"))
+		gap := facts.LacksForever(facts.FactsOf(&b.c), b.c.Snapshot.State(at("b")), b.c.Snapshot.State(at("c")))
+		if gap.Empty() != canFollow {
+			t.Errorf("a replica at %s lacks %q", position, gap)
+		}
+	}
+}
+
 func TestAFindingHasNoCloneCommandThatWouldBeRefused(t *testing.T) {
 	for command, want := range map[string]string{"": "", "copy {donor}": "remora rejoin main b:3306 --clone"} {
 		b := three().measured("b", 0, 3).policy(func(p *policy.Policy) { p.Clone.Command = command })
@@ -517,5 +552,18 @@ func TestAMissingTableAfterAFailoverLeadsBackToTheOldPrimary(t *testing.T) {
 	}
 	if w := Examine(&b.c).Writes; w.Command != "remora switchover main --to b:3306 --force" {
 		t.Errorf("%+v", w)
+	}
+}
+
+func TestAReadOnlyPrimaryWithoutARouteIsNamedUnlessItHasLostTransactions(t *testing.T) {
+	for executed, want := range map[string]string{
+		"a:1-100,b:1": "except for errant transactions on b:3306", "a:1-101": "do not make a:3306 writable",
+	} {
+		b := three().oracle(map[string]string{"a": "a:1-100", "b": executed, "c": "a:1-100"}).
+			change("a", func(st *topology.State) { st.ReadOnly = true })
+		b.c.Snapshot.Route = topology.Route{}
+		if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, want) || (no.Command == "") != (executed == "a:1-101") {
+			t.Errorf("%s: %+v", executed, no)
+		}
 	}
 }

@@ -103,7 +103,7 @@ func FindProblems(f *facts.Facts) []failover.Finding {
 			if words := facts.DescribeHold(f, h.instance); words != "" {
 				h.sentence += "; " + words
 			}
-			found = append(found, checkClone(f, failover.Finding{
+			found = append(found, checkRejoin(f, failover.Finding{
 				Code: p.Code, Instance: h.instance, Node: h.node, Priority: p.Priority,
 				Title:   phrase.Title(p.Title, cmp.Or(string(h.instance), h.node)),
 				Command: promotion.WithNames(p.Command, f.Snapshot.Cluster, h.instance),
@@ -118,9 +118,16 @@ func FindProblems(f *facts.Facts) []failover.Finding {
 	return found
 }
 
-// checkClone removes the command from a finding if it is a clone that Remora would refuse now. The
-// remedy then says why.
-func checkClone(f *facts.Facts, x failover.Finding) failover.Finding {
+// checkRejoin replaces or removes the command of a finding if it is a rejoin that Remora would
+// refuse now. The remedy then says why.
+func checkRejoin(f *facts.Facts, x failover.Finding) failover.Finding {
+	if i := f.Snapshot.Instance(x.Instance); strings.HasPrefix(x.Command, "remora rejoin ") &&
+		!repair.PurgedExtra(f, i).Empty() {
+		do := repair.CloneWithoutSaving(f, i)
+		x.Command, x.Remedy = do.Command, "Remora cannot revert the errant transactions, because their binary logs "+
+			"were purged. "+do.Text
+		return x
+	}
 	if !strings.HasSuffix(x.Command, " --clone") {
 		return x
 	}

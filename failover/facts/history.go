@@ -34,7 +34,24 @@ func LacksForever(f *Facts, source, replica *topology.State) gtid.Set {
 	if f.Policy.GTID == policy.GTIDLastExecuted || f.Policy.GTID == policy.GTIDDeclarative {
 		return gtid.Set{}
 	}
+	if purged := Purged(f, source); purged.Flavor() == gtid.MariaDB {
+		// A replica that is beyond this position may have no entry for the server that wrote it.
+		received := replica.Received()
+		return purged.Union(received).Heads().SubtractCertain(received)
+	}
 	return failover.NotKept(source, replica)
+}
+
+// Purged returns the transactions that the binary logs of an instance no longer contain, as far as
+// that is known. `st` is the state of the instance in the snapshot.
+func Purged(f *Facts, st *topology.State) gtid.Set {
+	for n := range f.Case.ServerTests {
+		t := &f.Case.ServerTests[n]
+		if !t.Purged.Empty() && f.Snapshot.State(t.Instance) == st && st.Executed.Contains(t.Purged) {
+			return t.Purged
+		}
+	}
+	return st.Purged
 }
 
 // Covers says that the GTID sets permit a replica to follow a source: the source has everything

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -57,7 +58,7 @@ const MaxTags = 50
 
 var (
 	tagName  = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_./:-]{0,62}$`)
-	propText = regexp.MustCompile(`^[^\pC,]{0,128}$`)
+	propText = regexp.MustCompile(`^[^\pC,]*$`) // with a limit of the length it would need 5 MB
 )
 
 // ValidateTag returns an error if the name or the value of a tag is invalid.
@@ -66,7 +67,7 @@ func ValidateTag(name, value string) error {
 		return fmt.Errorf("invalid tag name %.70q; a name must start with a letter or digit, and can have up to 63 "+
 			"characters (letters, digits and _ . / : -)", name)
 	}
-	if !propText.MatchString(value) {
+	if utf8.RuneCountInString(value) > 128 || !propText.MatchString(value) {
 		return fmt.Errorf("invalid value %.70q; use up to 128 printable characters and no commas", value)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
@@ -149,6 +150,11 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 	refuse := func(rule, change, format string, args ...any) ([]failover.Step, *failover.Refusal) {
 		return nil, &failover.Refusal{Rule: rule, Subject: i.Addr, Message: fmt.Sprintf(format, args...), Remedy: change}
 	}
+	if gone := PurgedExtra(f, i); !gone.Empty() && !(r.Clone && r.AllowDataLoss) {
+		return refuse("last_copy", phrase.Clause(CloneWithoutSaving(f, i).Text),
+			"Remora cannot revert or save the errant transactions %s, because %s has purged their binary logs",
+			facts.ClipSet(gone), i.Addr)
+	}
 	var steps []failover.Step
 	if !extra.Empty() { // also if a file has these GTIDs: only a new one is certain to have this content
 		save := saveStep(f, i, extra)
@@ -186,6 +192,26 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 			phrase.Count(extra.Count(), "transaction"),
 			f.PrimaryAddr, facts.ClipSet(extra)),
 	}), nil
+}
+
+// PurgedExtra returns the transactions that only an instance has, and that its binary logs no
+// longer contain.
+func PurgedExtra(f *facts.Facts, i *topology.Instance) gtid.Set {
+	if !i.Fresh() {
+		return gtid.Set{}
+	}
+	return extraTransactions(f, i).Intersect(facts.Purged(f, i.State))
+}
+
+// CloneWithoutSaving says how to rebuild an instance whose extra transactions cannot be saved.
+func CloneWithoutSaving(f *facts.Facts, i *topology.Instance) facts.Instruction {
+	const first = "Back up %s, because it may have the only copy of some rows. Then "
+	if whyNoClone(f, i) != "" {
+		return facts.Instruct(first+"restore a backup of the primary on it.", i.Addr)
+	}
+	return facts.InstructCommand(
+		fmt.Sprintf("remora rejoin %s %s --clone --allow-data-loss", f.Snapshot.Cluster, i.Addr.ShellWord()),
+		first+"run COMMAND to replace all its data.", i.Addr)
 }
 
 // trustData returns a case in which the data of an instance are complete.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -91,15 +92,33 @@ func refuseReadOnly(f *facts.Facts) *failover.Refusal {
 		r.Remedy = fmt.Sprintf("start %s, which is unreachable and may be the primary. If you cannot, promote a replica "+
 			"manually as described in docs/how-to/emergency.md", down.Addr)
 	} else if r.Subject != "" {
-		r.Remedy = fmt.Sprintf("%s has no replication source, and has the transactions of all other instances. If it is "+
-			"the primary, run `SET GLOBAL read_only=0` on it", r.Subject)
-		r.Command = facts.Instruction{}.WithSQL(f, "SET GLOBAL read_only=0", r.Subject).Command
+		r.Remedy, r.Command = adviseReadOnlyPrimary(f, f.Snapshot.Instance(r.Subject))
 	}
 	return r
 }
 
-// readOnlyPrimary returns the instance without a source from which all others replicate, if it
-// lacks none of their GTIDs; otherwise "".
+// adviseReadOnlyPrimary advises to make the source of all replicas writable, unless it has lost
+// transactions that one of them has.
+func adviseReadOnlyPrimary(f *facts.Facts, top *topology.Instance) (remedy, command string) {
+	var errant []topology.Addr
+	for _, i := range f.Members() {
+		switch received := i.State.Received(); {
+		case i == top || top.State.HasApplied(received):
+		case top.State.HasApplied(facts.DropOrigin(received, i.State)):
+			errant = append(errant, i.Addr)
+		default:
+			return fmt.Sprintf("do not make %s writable, because it lacks transactions that its replica %s has. Promote "+
+				"the most advanced replica manually as described in docs/how-to/emergency.md", top.Addr, i.Addr), ""
+		}
+	}
+	return fmt.Sprintf("%s has no replication source, and has the transactions of all other instances%s. If %[1]s is "+
+			"the primary, run `SET GLOBAL read_only=0` on it", top.Addr,
+			phrase.When(len(errant) > 0, ", except for errant transactions on %s", topology.JoinAddrs(errant))),
+		facts.Instruction{}.WithSQL(f, "SET GLOBAL read_only=0", top.Addr).Command
+}
+
+// readOnlyPrimary returns the instance without a source from which all others replicate; "" if
+// there is none.
 func readOnlyPrimary(f *facts.Facts) topology.Addr {
 	if slices.ContainsFunc(f.Members(), func(i *topology.Instance) bool { return !i.Fresh() }) {
 		return ""
@@ -110,7 +129,7 @@ func readOnlyPrimary(f *facts.Facts) topology.Addr {
 		return ""
 	}
 	if slices.ContainsFunc(f.Members(), func(i *topology.Instance) bool {
-		return i != top && (!f.Snapshot.ReplicatesFrom(i.Addr, top.Addr) || !top.State.HasApplied(i.State.Received()))
+		return i != top && !f.Snapshot.ReplicatesFrom(i.Addr, top.Addr)
 	}) {
 		return ""
 	}

@@ -136,7 +136,7 @@ func TestUnsavedTransactionsAreReported(t *testing.T) {
 	}
 	saved, err := sv.SaveTransactions(testContext(t), addr(s), extra, &b, 1<<20)
 	must(t, err)
-	if saved.Comments != 1 || !strings.Contains(saved.Why, "grant SELECT") ||
+	if saved.Comments != 1 || !strings.Contains(saved.Why, "lacks SELECT") ||
 		!strings.Contains(b.String(), "not replayable") {
 		t.Errorf("without SELECT: %+v\n%s", saved, b.String())
 	}

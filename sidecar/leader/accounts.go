@@ -138,6 +138,7 @@ func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed 
 	before := t.last[now.Instance]
 	if !writes {
 		now.Write, now.Accounts, now.Privileged = before.Write, before.Accounts, before.Privileged
+		now.Purged = before.Purged
 	}
 	if now.Accounts == nil { // those of a dead primary show which users the new one needs
 		now.Accounts = before.Accounts

@@ -109,6 +109,9 @@ func (j *rejoiner) rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinR
 			func(res failover.StepResult) bool { return res.Step.Act != failover.SaveErrant }):
 			return reply, fmt.Errorf("%s: the rejoin of %s failed partway and may have changed the server: %s", j.cluster,
 				r.Instance, reply.Error)
+		case len(reply.Steps) > 0: // only the saving has failed
+			return reply, api.Refusef("%s: %s could not be rejoined: %s. To continue without saving the transactions, "+
+				"back up the instance, and repeat the command with --allow-data-loss", j.cluster, r.Instance, reply.Error)
 		default: // the server was not changed
 			return reply, api.Refusef("%s: %s could not be rejoined: %s", j.cluster, r.Instance, reply.Error)
 		}

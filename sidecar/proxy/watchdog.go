@@ -27,6 +27,8 @@ const (
 	watchdogFence = 4 * time.Second
 	// watchdogFenceWithCutoff replaces watchdogFence if a cutoff is configured.
 	watchdogFenceWithCutoff = 250 * time.Millisecond
+	// maxEarlyClusters is the number of clusters up to which early logins delay no confirmation.
+	maxEarlyClusters = 8
 )
 
 // Watchdog does the work of a sidecar that is dead or hangs. When the lease in the sidecar's file
@@ -58,6 +60,8 @@ type Watchdog struct {
 	clusters  map[string]*guarded
 	logged    string
 	hasActed  bool // since the last renewal
+	// endEarly ends the logins of connectEarly; nil: there are none.
+	endEarly func()
 	// failedFences counts the attempts in a row in which a running ProxySQL could not be fenced.
 	failedFences int
 }
@@ -88,6 +92,7 @@ func (w *Watchdog) Check(ctx context.Context) (isPending bool, err error) {
 	w.noteJump()
 	due, err := w.due()
 	if len(due) == 0 {
+		w.connectEarly(ctx)
 		return false, err
 	}
 	store, storeErr := w.ReadStore()
@@ -99,6 +104,25 @@ func (w *Watchdog) Check(ctx context.Context) (isPending bool, err error) {
 	w.confirm(ctx, due, store, storeErr)
 	err = errors.Join(err, w.fenceAll(ctx, xslices.Filter(due, w.isOverdue)))
 	return slices.ContainsFunc(due, func(g *guarded) bool { return g.failure != nil }), err
+}
+
+// connectEarly logs in to the servers as soon as the sidecar is silent. On a busy host, the second
+// half of a lease can be too short for a login to a distant server. It confirms nothing.
+func (w *Watchdog) connectEarly(ctx context.Context) {
+	switch isSilent := w.isSidecarSilent(); {
+	case w.Confirmer == nil || len(w.clusters) > 0:
+	case !isSilent && w.endEarly != nil:
+		w.endEarly()
+		w.endEarly = nil
+		w.Confirmer.Disconnect()
+	case isSilent && w.endEarly == nil && len(w.record.WriterHostgroups) <= maxEarlyClusters:
+		ctx, w.endEarly = context.WithTimeout(ctx, w.ttl())
+		store, _ := w.ReadStore() // a confirmation reports the error
+		for name := range w.record.WriterHostgroups {
+			route := store.Routes[name]
+			go func() { _ = w.Confirmer.Confirm(ctx, route) }()
+		}
+	}
 }
 
 // isOverdue says that a cluster has no permission any more, and its last confirmation has failed.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -257,7 +258,7 @@ func TestWatchdogCutsOffAHungProxy(t *testing.T) {
 		if err := g.after(t, 5*time.Second); err != nil || slices.Contains(g.fake.Calls, "cut main from a:3306 and b:3306") {
 			t.Errorf("what lasts is done again: %v, %v", g.fake.Calls, err)
 		}
-		if n := strings.Count(g.log.String(), "(packet filter, because"); n != 1 {
+		if n := strings.Count(g.log.String(), "fenced externally with the packet filter method"); n != 1 {
 			t.Errorf("said %d times:\n%s", n, g.log)
 		}
 		g.writeLease(t, 2*time.Second)
@@ -499,6 +500,37 @@ func TestWatchdogOpensAConfirmedRouteOnlyWithoutASidecar(t *testing.T) {
 		g.servers.isDetached.Store(false)
 		if _ = g.after(t, 2*time.Second); g.fake.Routes() != topology.Open {
 			t.Errorf("%v", g.fake.Calls)
+		}
+	})
+}
+
+// distantServer needs 1.2 s for a login. Like a real prober, it starts again after a timeout.
+type distantServer struct {
+	listedServer
+	isConnected chan bool
+}
+
+func (s distantServer) Probe(ctx context.Context) topology.View {
+	isConnected := <-s.isConnected || async.Sleep(ctx, 1200*time.Millisecond)
+	if s.isConnected <- isConnected; !isConnected {
+		return topology.View{Reach: topology.TimedOut}
+	}
+	return s.listedServer.Probe(ctx)
+}
+
+func TestALoginThatTakesMoreThanHalfALeaseCausesNoFence(t *testing.T) {
+	testWatchdog(t, func(t *testing.T, g watchdogTest) {
+		g.Confirmer = lease.NewConfirmer(func(_ string, a topology.Addr) lease.Prober {
+			s := distantServer{listedServer{g.servers, a}, make(chan bool, 1)}
+			s.isConnected <- false
+			return s
+		})
+		g.writeLease(t, 2*time.Second)
+		record, err := g.ReadLease()
+		record.HeartbeatNs = 200 * time.Millisecond
+		g.ReadLease = func() (lease.Record, error) { return record, err }
+		if _, _ = g.runFor(t, time.Minute, WatchdogConfig{}); g.fences() != 0 {
+			t.Errorf("fenced although the servers are healthy:\n%s", g.log)
 		}
 	})
 }

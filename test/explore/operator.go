@@ -285,6 +285,7 @@ var rejoinAdvice = []struct {
 }{
 	{"--discard", regexp.MustCompile(`--discard|#a-diverged-server`)},
 	{"--clone", regexp.MustCompile(`(?i)\bcloned?\b|by cloning|replace all data|#a-diverged-server`)},
+	{"--clone --allow-data-loss", regexp.MustCompile(`--clone --allow-data-loss`)},
 }
 
 // followFindings runs `remora rejoin` for each reachable replica for which a finding advises it. It
@@ -299,8 +300,9 @@ func (r *run) followFindings(ctx context.Context, s status) (didRun bool) {
 		for _, c := range targets {
 			for _, advice := range rejoinAdvice {
 				if c != nil && !done[c] && !r.has(c, unusable) && advice.words.MatchString(f.Message+" "+f.Remedy) {
+					args := append([]string{"rejoin", "main", addr(c)}, strings.Fields(advice.option)...)
 					r.note("following the advice of %s: %s. %s", f.Code, f.Message, f.Remedy)
-					done[c], didRun = r.runAdvisedCommand(ctx, []string{"rejoin", "main", addr(c), advice.option}) == nil, true
+					done[c], didRun = r.runAdvisedCommand(ctx, args) == nil, true
 				}
 			}
 		}

@@ -187,6 +187,9 @@ func (l *Lab) newProxy(ctx context.Context, opts ProxyOptions) (*Proxy, error) {
 	}
 	run := ProcessOptions{Name: opts.Name, Ready: p.ready, Host: opts.Host, dir: dir}
 	if !opts.StandIn {
+		// With the system's OpenSSL, ProxySQL parses all public CA certificates for each TLS connection
+		// to a server. No server of the lab has a public certificate.
+		run.Env = []string{"SSL_CERT_FILE=" + os.DevNull}
 		var version string
 		if run.Path, version, err = ProxySQL(ctx); err != nil {
 			return nil, err

@@ -4045,6 +4045,8 @@ export interface components {
             dropped?: {
                 [key: string]: string;
             };
+            /** @description Purged is the GTID position at the start of the oldest binary log of a read-only MariaDB server. */
+            purged?: string;
             /** @description Privileged are the sessions on a primary that read_only would not stop. */
             privileged?: components["schemas"]["PrivilegedSession"][];
         };
