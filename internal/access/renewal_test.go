@@ -32,7 +32,7 @@ func TestRenewedCertificateIsUsedAsSoonAsItIsValid(t *testing.T) {
 		if inUse() != before {
 			t.Error("a certificate that is not valid yet is in use")
 		}
-		if n := f.Notices(); len(n) != 1 || !strings.Contains(n[0], "not loaded") {
+		if n := f.Notices(); len(n) != 1 || !strings.Contains(n[0], "cannot load the new certificates") {
 			t.Errorf("%q", n)
 		}
 		<-time.After(10 * time.Minute)

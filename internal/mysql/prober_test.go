@@ -181,7 +181,8 @@ func TestAMissingPrivilegeIsNamed(t *testing.T) {
 	must(t, s.Exec(testContext(t), "REVOKE "+list+" ON *.* FROM remora@'%'"))
 	for range 2 {
 		v := probeWithin(t, p, testLimit)
-		if v.Reach != topology.Answered || !strings.Contains(v.Error, "grant "+list+" ON *.*") || !v.State.Writable() {
+		if v.Reach != topology.Answered || !strings.Contains(v.Error, "requires "+list+" ON *.*") ||
+			!v.State.Writable() {
 			t.Errorf("without the list of replicas: %s: %s", v.Reach, v.Error)
 		}
 	}

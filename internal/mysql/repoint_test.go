@@ -205,7 +205,7 @@ func TestStoppedReplicationIsStarted(t *testing.T) {
 
 	step.Source = "127.0.0.1:1"
 	if err := s.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(),
-		"someone else may be repointing the replica") {
+		"someone else may be repointing it") {
 		t.Errorf("with another source: %v", err)
 	}
 }

@@ -49,7 +49,7 @@ func TestASidecarThatIsNotHeardDoesNotHoldUpAFailover(t *testing.T) {
 			must(t, err)
 			why := promotion(t, r.Recovery).Reason
 			t.Logf("%s; %s", r, why)
-			if left := strings.Contains(why, node.Name+" stopped sending writes"); left != c.left {
+			if left := strings.Contains(why, node.Name+" has not confirmed that it stopped sending writes"); left != c.left {
 				t.Errorf("it was left behind: %t, want %t: %s", left, c.left, why)
 			}
 			_, err = f.ReturnServer(ctx, r.From)

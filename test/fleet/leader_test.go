@@ -38,7 +38,7 @@ func TestTheLeadershipMoves(t *testing.T) {
 	first, err := f.Leader(ctx)
 	must(t, err)
 	remora(t, ctx, f, "", "leader", "transfer", first.Name).want(t, 0, first.Name+" is already the leader")
-	remora(t, ctx, f, "", "leader", "transfer", "node9").want(t, 1, "(voters: node1, node2, node3)")
+	remora(t, ctx, f, "", "leader", "transfer", "node9").want(t, 1, "voters (node1, node2, node3)")
 	remora(t, ctx, f, "", "leader", "transfer").want(t, 0, " is now the leader (previously "+first.Name)
 	second := leads(t, ctx, f, first)
 	must(t, f.Converged(ctx)) // a new leader reads the ledger before it answers

@@ -1,6 +1,6 @@
 // Small components that all pages use.
 import type { ComponentChildren, JSX } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { ago, duration, isTime, sentence, time } from './format';
 import { now } from './api';
 
@@ -150,18 +150,19 @@ export interface Loaded<T> {
 
 /** Loads data when the page opens and when a key changes. Old data stay until new ones arrive. */
 export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, keys: unknown[]): Loaded<T> {
-  const [state, setState] = useState<{ data?: T; error?: Error; loading: boolean }>({ loading: true });
+  const [state, setState] = useState<{ data?: T; error?: Error; request?: object }>({});
   const [count, setCount] = useState(0);
+  // Effects run after the page is drawn. Until then, an old answer must not look current.
+  const request = useMemo(() => ({}), [...keys, count]);
   useEffect(() => {
     const control = new AbortController();
-    setState((old) => ({ ...old, loading: true }));
     load(control.signal).then(
-      (data) => !control.signal.aborted && setState({ data, loading: false }),
-      (error: Error) => !control.signal.aborted && setState((old) => ({ ...old, error, loading: false })),
+      (data) => !control.signal.aborted && setState({ data, request }),
+      (error: Error) => !control.signal.aborted && setState((old) => ({ ...old, error, request })),
     );
     return () => control.abort();
-  }, [...keys, count]);
-  return { ...state, reload: () => setCount((n) => n + 1) };
+  }, [request]);
+  return { ...state, loading: state.request !== request, reload: () => setCount((n) => n + 1) };
 }
 
 /** What stands in the place of data that are not there. */
