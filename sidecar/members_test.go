@@ -178,3 +178,24 @@ func TestTheEndOfALeaseClosesNoProxyThatHung(t *testing.T) {
 		}
 	})
 }
+
+func TestTwoVotersCanSwapTheirAddresses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFollower()
+		swapped := map[string]string{"n2": "n3", "n3": "n2"}
+		for name := range swapped {
+			f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: name,
+				ID: name + "/a", API: name + ":1", Raft: name + ":2", Role: ledger.Joining}}})
+		}
+		term := f.lead()
+		<-time.After(time.Minute)
+		for name, host := range swapped {
+			err := term.Admit(t.Context(), peer.Hello{Name: name, ID: name + "/a", API: host + ":1", Raft: host + ":2"})
+			_, noLease := f.Heartbeat(t.Context(), peer.Heartbeat{Node: name, ID: name + "/a", API: host + ":1", Seq: 1,
+				Started: time.Now()})
+			if err != nil || noLease != nil {
+				t.Errorf("%s: %v, %v", name, err, noLease)
+			}
+		}
+	})
+}

@@ -124,8 +124,13 @@ func checkRejoin(f *facts.Facts, x failover.Finding) failover.Finding {
 	if i := f.Snapshot.Instance(x.Instance); strings.HasPrefix(x.Command, "remora rejoin ") &&
 		!repair.PurgedExtra(f, i).Empty() {
 		do := repair.CloneWithoutSaving(f, i)
+		_, no := repair.PlanRejoin(f.Case, failover.RejoinRequest{Instance: i.Addr, Clone: true, AllowDataLoss: true})
+		if no != nil && no.Rule != "clone_command" {
+			do = facts.Instruct("The instance cannot be cloned right now. %s %s", phrase.Sentence(no.Message),
+				phrase.Sentence(no.Remedy))
+		}
 		x.Command, x.Remedy = do.Command, "Remora cannot revert the errant transactions, because their binary logs "+
-			"were purged. "+do.Text
+			"were purged. If Remora saved them earlier, `remora rescued list` shows the file. "+do.Text
 		return x
 	}
 	if !strings.HasSuffix(x.Command, " --clone") {

@@ -34,7 +34,7 @@ func LacksForever(f *Facts, source, replica *topology.State) gtid.Set {
 	if f.Policy.GTID == policy.GTIDLastExecuted || f.Policy.GTID == policy.GTIDDeclarative {
 		return gtid.Set{}
 	}
-	if purged := Purged(f, source); purged.Flavor() == gtid.MariaDB {
+	if purged := Purged(f, source); f.UsesGTID && purged.Flavor() == gtid.MariaDB {
 		// A replica that is beyond this position may have no entry for the server that wrote it.
 		received := replica.Received()
 		return purged.Union(received).Heads().SubtractCertain(received)

@@ -171,8 +171,8 @@ var otherRules = []Rule{
 	{
 		Name: "last_copy", Title: "SUBJECT may have the only copy of some rows",
 		Meaning: "The instance may have the only copy of some rows, and --clone or --discard would delete those rows.",
-		Remedy: "if the primary has lost transactions, promote this instance. Otherwise back up the instance, and repeat " +
-			"the command with --allow-data-loss",
+		Remedy: "if the primary has lost transactions, promote this instance. Otherwise back up the instance, and rejoin " +
+			"it with --clone --allow-data-loss",
 	},
 	{
 		Name: "privileged_session", Overridable: true, Title: "A client of the primary can bypass read_only",

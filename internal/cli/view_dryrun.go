@@ -79,8 +79,8 @@ func viewClients(p *page, r *api.RecoveryReply) {
 		p.say(2, warn, "%s will be disconnected: %s.", phrase.Count(n, "session"), strings.Join(names, ", "))
 	}
 	if len(r.Transactions) > 0 {
-		p.say(2, warn, "%s been open for at least 1 second: %s. To wait for open transactions to finish, add "+
-			"`--wait-for-transactions 1m`.", phrase.Plural(len(r.Transactions), "transaction has", "transactions have"),
+		p.say(2, warn, "The switchover may interrupt %s: %s. To wait for open transactions to finish, add "+
+			"`--wait-for-transactions 1m`.", phrase.Count(len(r.Transactions), "long transaction"),
 			strings.Join(r.Transactions[:min(len(r.Transactions), sessionsShown)], ", ")+
 				phrase.When(len(r.Transactions) > sessionsShown, ", %d more", len(r.Transactions)-sessionsShown))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
 
@@ -27,7 +28,7 @@ const (
 	keptHeartbeats, prunedHeartbeats = 600, 60
 	// whileWritable is evaluated under the lock that SET read_only waits for. So a late statement
 	// writes nothing on a read-only server, although Remora's account could.
-	whileWritable = "CONCAT(@@GLOBAL.read_only) IN ('0', 'OFF')"
+	whileWritable = dialect.WhileWritable
 	// noRowLockWait ends a heartbeat whose row somebody has locked. That is no stall of the server.
 	noRowLockWait = "innodb_lock_wait_timeout=1"
 	// earlierHeartbeatPoll is the time between two checks whether an earlier heartbeat has ended.

@@ -59,8 +59,8 @@ func (a *actor) purged(ctx context.Context) (none gtid.Set) {
 	if !strings.Contains(a.session.Version, "MariaDB") {
 		return none
 	}
-	ready, err := a.session.QueryOne(ctx, "SELECT @@GLOBAL.read_only AND @@GLOBAL.log_bin AND COUNT(*) = 0 AS ok FROM "+
-		"information_schema.PROCESSLIST WHERE INFO = 'SHOW BINARY LOGS' OR INFO LIKE 'SELECT BINLOG_GTID_POS%'")
+	ready, err := a.session.QueryOne(ctx, "SELECT NOT ("+whileWritable+") AND @@GLOBAL.log_bin AND COUNT(*) = 0 AS ok "+
+		"FROM information_schema.PROCESSLIST WHERE INFO = 'SHOW BINARY LOGS' OR INFO LIKE 'SELECT BINLOG_GTID_POS%'")
 	if err != nil || ready.First()["ok"] != "1" {
 		return none
 	}

@@ -123,7 +123,9 @@ func (t *Term) refuseAdmission(h peer.Hello, state *ledger.State) string {
 	others := slices.DeleteFunc(state.NodesWith(ledger.Voter, ledger.Joining),
 		func(n ledger.Node) bool { return n.Name == h.Name })
 	for _, n := range others {
-		if n.Raft == h.Raft || n.API == h.API {
+		// Members can swap their addresses, for example in containers.
+		mayHaveMoved := old.ID == h.ID && t.Evidence.IsSilent(n.Name, t.Ports.Clock().Boot)
+		if !mayHaveMoved && (n.Raft == h.Raft || n.API == h.API) {
 			return fmt.Sprintf("node %s already uses the same address; remove that node first, or use different "+
 				"addresses", n.Name)
 		}

@@ -21,7 +21,7 @@ var mariadbTexts = Texts{
 	UsableAccounts: "SELECT DISTINCT User AS name FROM (SELECT User, JSON_VALUE(Priv, '$.account_locked') AS locked," +
 		" IFNULL(JSON_VALUE(Priv, '$.plugin'), '') AS plugin FROM mysql.global_priv) a" +
 		" WHERE IFNULL(locked, '0') IN ('0', 'false') AND " + hasActivePlugin,
-	PrivilegedUsers: "SELECT GRANTEE AS grantee FROM information_schema.USER_PRIVILEGES WHERE @@GLOBAL.read_only = 0" +
+	PrivilegedUsers: "SELECT GRANTEE AS grantee FROM information_schema.USER_PRIVILEGES WHERE " + WhileWritable +
 		" AND (PRIVILEGE_TYPE = 'READ_ONLY ADMIN' OR PRIVILEGE_TYPE = 'SUPER' AND VERSION() REGEXP '^10[.]([5-9]|10)[.]')" +
 		" UNION " + privilegedByRole,
 	DisableEvent: "DISABLE ON SLAVE",
@@ -32,7 +32,10 @@ var mariadbTexts = Texts{
 const privilegedByRole = "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) FROM (WITH RECURSIVE holder AS (" +
 	"SELECT User, Host FROM mysql.global_priv WHERE Host = '' AND CAST(JSON_VALUE(Priv, '$.access') AS UNSIGNED)" +
 	" & (1 << 33) UNION SELECT m.User, m.Host FROM mysql.roles_mapping m JOIN holder h ON m.Role = h.User" +
-	" AND h.Host = '') SELECT * FROM holder) a WHERE Host <> '' AND @@GLOBAL.read_only = 0"
+	" AND h.Host = '') SELECT * FROM holder) a WHERE Host <> '' AND " + WhileWritable
+
+// WhileWritable is an SQL condition. Since MariaDB 12, read_only is a word instead of a number.
+const WhileWritable = "CONCAT(@@GLOBAL.read_only) IN ('0', 'OFF')"
 
 func (mariadb) Texts() *Texts { return &mariadbTexts }
 
