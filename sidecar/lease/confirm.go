@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -63,6 +65,29 @@ func (c *Confirmer) Confirm(ctx context.Context, route topology.Route) error {
 	return nil
 }
 
+// Connect starts to log in to the servers of the clusters' routes, for at most the time limit. On a
+// busy host, half a lease can be too short for both a login to a distant server and a reading. It
+// does nothing if there are connections already, or so many clusters that it would add much load.
+func (c *Confirmer) Connect(ctx context.Context, clusters []string, limit time.Duration,
+	routeOf func(cluster string) topology.Route) {
+	c.mu.Lock()
+	isConnected := len(c.probers) > 0
+	c.mu.Unlock()
+	if isConnected || len(clusters) > maxConfirmations {
+		return
+	}
+	for _, cluster := range clusters {
+		for _, link := range routeOf(cluster).Replication {
+			p := c.prober(cluster, link.Addr)
+			go func() {
+				ctx, cancel := context.WithTimeout(ctx, limit)
+				defer cancel()
+				p.Probe(ctx)
+			}()
+		}
+	}
+}
+
 func (c *Confirmer) prober(cluster string, a topology.Addr) Prober {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -119,7 +144,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	defer stop()
 	last, ended := map[string]attempt{}, make(chan attempt)
 	for {
-		for _, route := range k.due(last) {
+		for _, route := range k.due(ctx, last) {
 			last[route.Cluster] = attempt{result: last[route.Cluster].result, isRunning: true}
 			running.Go(func() {
 				select {
@@ -146,7 +171,7 @@ func (k *Keeper) Run(ctx context.Context) {
 
 // due returns the routes to confirm now. It removes the clusters from `last` that need no more
 // confirmations.
-func (k *Keeper) due(last map[string]attempt) (routes []topology.Route) {
+func (k *Keeper) due(ctx context.Context, last map[string]attempt) (routes []topology.Route) {
 	state := k.State()
 	isLed := k.Lease.LeftAt(state.Index) > k.TTL/2
 	_, granted := k.Lease.Expiry()
@@ -169,7 +194,11 @@ func (k *Keeper) due(last map[string]attempt) (routes []topology.Route) {
 			}
 		}
 	}
-	if len(last) == 0 {
+	switch {
+	case len(last)+len(routes) > 0:
+	case isLed && k.Lease.Left() < k.TTL*3/4 && k.Limit == nil: // agents renew their leases less often
+		k.Confirmer.Connect(ctx, slices.Collect(maps.Keys(k.Specs().Clusters)), k.TTL, k.Stored)
+	default:
 		k.Confirmer.Disconnect()
 	}
 	return routes

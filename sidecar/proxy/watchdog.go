@@ -27,8 +27,6 @@ const (
 	watchdogFence = 4 * time.Second
 	// watchdogFenceWithCutoff replaces watchdogFence if a cutoff is configured.
 	watchdogFenceWithCutoff = 250 * time.Millisecond
-	// maxEarlyClusters is the number of clusters up to which early logins delay no confirmation.
-	maxEarlyClusters = 8
 )
 
 // Watchdog does the work of a sidecar that is dead or hangs. When the lease in the sidecar's file
@@ -60,8 +58,6 @@ type Watchdog struct {
 	clusters  map[string]*guarded
 	logged    string
 	hasActed  bool // since the last renewal
-	// endEarly ends the logins of connectEarly; nil: there are none.
-	endEarly func()
 	// failedFences counts the attempts in a row in which a running ProxySQL could not be fenced.
 	failedFences int
 }
@@ -106,22 +102,16 @@ func (w *Watchdog) Check(ctx context.Context) (isPending bool, err error) {
 	return slices.ContainsFunc(due, func(g *guarded) bool { return g.failure != nil }), err
 }
 
-// connectEarly logs in to the servers as soon as the sidecar is silent. On a busy host, the second
-// half of a lease can be too short for a login to a distant server. It confirms nothing.
+// connectEarly logs in to the servers as soon as the sidecar is silent.
 func (w *Watchdog) connectEarly(ctx context.Context) {
-	switch isSilent := w.isSidecarSilent(); {
+	switch {
 	case w.Confirmer == nil || len(w.clusters) > 0:
-	case !isSilent && w.endEarly != nil:
-		w.endEarly()
-		w.endEarly = nil
-		w.Confirmer.Disconnect()
-	case isSilent && w.endEarly == nil && len(w.record.WriterHostgroups) <= maxEarlyClusters:
-		ctx, w.endEarly = context.WithTimeout(ctx, w.ttl())
+	case w.isSidecarSilent():
 		store, _ := w.ReadStore() // a confirmation reports the error
-		for name := range w.record.WriterHostgroups {
-			route := store.Routes[name]
-			go func() { _ = w.Confirmer.Confirm(ctx, route) }()
-		}
+		w.Confirmer.Connect(ctx, slices.Collect(maps.Keys(w.record.WriterHostgroups)), w.ttl(),
+			func(cluster string) topology.Route { return store.Routes[cluster] })
+	default:
+		w.Confirmer.Disconnect()
 	}
 }
 
