@@ -567,3 +567,19 @@ func TestAReadOnlyPrimaryWithoutARouteIsNamedUnlessItHasLostTransactions(t *test
 		}
 	}
 }
+
+func TestAForcedFailoverDoesNotRelyOnAcknowledgementsOfTheOldPrimary(t *testing.T) {
+	b := primary("a").replica("b").semiSync(1).change("a", func(st *topology.State) { st.ReadOnly = true }).
+		ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")})
+	steps := slices.Concat(Examine(&b.c).Plan...)
+	if !slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Act == failover.Promote && !s.SemiSync.Source }) {
+		t.Errorf("commits would wait: %v", steps)
+	}
+}
+
+func TestTheStatusSaysHowToGetACandidateIfNotEvenForceHelps(t *testing.T) {
+	b := primary("a").replica("b").change("b", func(st *topology.State) { st.ServerID = 1 }).kill("a")
+	if w := Examine(&b.c).Writes; !strings.Contains(w.LastResort, "SET GLOBAL server_id=") {
+		t.Errorf("%+v", w)
+	}
+}

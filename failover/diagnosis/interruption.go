@@ -26,7 +26,8 @@ func WriteInterruption(c *failover.Case) (held, opened time.Time) {
 	// The interruption has not ended while commits wait for a replica, or clients cannot log in.
 	if to := c.Snapshot.Instance(in.To); !all || facts.DescribeRefusedUsers(facts.FactsOf(c), in.To) != "" || to.Fresh() &&
 		to.State.SemiSync.WaitsWithoutLimit() &&
-		to.State.SemiSync.Clients < to.State.SemiSync.WaitCount && len(promotion.MissingReplicas(c, in.To)) > 0 {
+		to.State.SemiSync.Clients < to.State.SemiSync.WaitCount &&
+		(len(promotion.MissingReplicas(c, in.To)) > 0 || len(facts.FactsOf(c).ReplicasOf(in.To)) == 0) {
 		opened = time.Time{}
 	}
 	return held, opened

@@ -231,8 +231,15 @@ func makePromotable(f *facts.Facts, no failover.Refusal) facts.Instruction {
 	case no.Rule == "log_bin":
 		return facts.Instruct("If that is not possible, enable log_bin and log_replica_updates on %s, and restart that "+
 			"server.", no.Subject)
-	case no.Rule != "sql_error" || src == nil:
+	case !f.Snapshot.Instance(no.Subject).Fresh(), no.Remedy == "",
+		slices.Contains([]string{"clone", "forgotten", "purged", "indirect", "stopped"}, no.Rule): // these need the primary
 		return facts.Instruction{}
+	case no.Rule == "server_id":
+		r := newServerIDAction(f, f.Snapshot.Instance(no.Subject))
+		r.Text = "If that is not possible, " + phrase.Clause(r.Text) + "."
+		return r
+	case no.Rule != "sql_error" || src == nil:
+		return facts.Instruct("If that is not possible, make %s promotable: %s.", no.Subject, no.Remedy)
 	case src.SQLErrno == outOfOrder:
 		return facts.Instruct("If that is not possible, run `%s` on %s. The replica will then apply its relay log "+
 			"despite its errant transactions. Enable gtid_strict_mode again afterwards.",

@@ -30,6 +30,8 @@ func WhyCannotFollow(f *Facts, source, replica *topology.Instance) string {
 			st.Version, st.BinlogFormat, source.Addr, from.Version, from.BinlogFormat)
 	case HasSameServerID(from, st):
 		return fmt.Sprintf("%s has the same server_id as %s", replica.Addr, source.Addr)
+	case HasIDOfPrimary(f, replica): // Remora does not change a server that may be the primary
+		return fmt.Sprintf("%s has the same server_id as primary %s", replica.Addr, f.PrimaryAddr)
 	case !LacksForever(f, from, st).Empty():
 		return fmt.Sprintf("%s is missing transactions that %s has purged", replica.Addr, source.Addr)
 	case SkipsOwnTransactions(from, st):

@@ -190,7 +190,8 @@ func attachReplicas(p *Planner) bool {
 	var stops, steps []failover.Step
 	counted := 0
 	for _, step := range p.repoints(false) {
-		if step.Act == failover.SetReadOnly || step.Target == p.In.From {
+		if step.Act == failover.SetReadOnly || step.Target == p.In.From ||
+			facts.HasIDOfPrimary(p.Facts, p.Snapshot.Instance(step.Target)) {
 			continue
 		}
 		if !facts.CanAcknowledge(p.Snapshot.State(step.Target)) {

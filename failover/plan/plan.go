@@ -192,10 +192,11 @@ func relievedSemiSync(to *topology.Instance, others int) *failover.SemiSyncPlan 
 	return &failover.SemiSyncPlan{Replica: to.State.SemiSync.ReplicaEnabled}
 }
 
-// willFollow says that the recovery makes an instance a replica of its target.
+// willFollow says that the recovery makes an instance a replica of its target. A failover never
+// relies on the old primary: MySQL reports read_only even while that statement waits for a disk.
 func (p *Planner) willFollow(i, to *topology.Instance) bool {
 	attaches := i.Fresh() && i.Addr != p.target && !p.LeftAlone(i) &&
-		(i.State.IsReplica() || p.wasDetached(i) || i.Addr == p.In.From && (!p.takeOver || facts.IsFullyReadOnly(i.State)))
+		(i.State.IsReplica() || p.wasDetached(i) || i.Addr == p.In.From && !p.takeOver)
 	if attaches && to.Fresh() && p.UsesGTID {
 		return p.mayFollow(to.State, i.State) && facts.WhyCannotFollow(p.Facts, to, i) == "" && !p.isDuplicate(i)
 	}

@@ -193,7 +193,7 @@ func remedyForFollowers(s *selection, x *Candidate) string {
 		case o == x || !canBeMoved(s.Facts, o):
 		case facts.TooOld(s.Facts, o.St, x.St):
 			return fmt.Sprintf("upgrade %s first, or promote another replica", o.Addr())
-		case facts.HasSameServerID(x.St, o.St):
+		case facts.HasSameServerID(x.St, o.St), facts.HasIDOfPrimary(s.Facts, o.Inst):
 			return fmt.Sprintf("give %s a unique server_id, or promote another replica", o.Addr())
 		}
 	}

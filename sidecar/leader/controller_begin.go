@@ -3,11 +3,13 @@ package leader
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
 )
@@ -16,6 +18,12 @@ import (
 // that ran before it.
 func (ctl *Controller) begin(ctx context.Context, c *failover.Case, dec failover.Decision,
 	results []failover.HookResult) error {
+	// During a recovery, a server with a new identity would count as foreign.
+	if slices.ContainsFunc(c.Snapshot.Instances, func(i topology.Instance) bool {
+		return i.Fresh() && !i.Identity.Matches(i.State)
+	}) {
+		ctl.discovery.identify(ctx, c)
+	}
 	epoch := c.Snapshot.Route.Epoch
 	if dec.Intent.Regroups() { // a later step pauses the writes
 		epoch = ctl.preparer.withdrawReads(ctx, c, dec.Intent)

@@ -194,14 +194,19 @@ func (k *Keeper) due(ctx context.Context, last map[string]attempt) (routes []top
 			}
 		}
 	}
-	switch {
-	case len(last)+len(routes) > 0:
-	case isLed && k.Lease.Left() < k.TTL*3/4 && k.Limit == nil: // agents renew their leases less often
-		k.Confirmer.Connect(ctx, slices.Collect(maps.Keys(k.Specs().Clusters)), k.TTL, k.Stored)
-	default:
-		k.Confirmer.Disconnect()
+	if len(last)+len(routes) == 0 {
+		k.connectEarly(ctx, isLed)
 	}
 	return routes
+}
+
+// connectEarly logs in to the servers if the leader is late, and otherwise closes the connections.
+func (k *Keeper) connectEarly(ctx context.Context, isLed bool) {
+	if isLed && k.Lease.Left() < k.TTL*3/4 && k.Limit == nil { // agents renew their leases less often
+		k.Confirmer.Connect(ctx, slices.Collect(maps.Keys(k.Specs().Clusters)), k.TTL, k.Stored)
+	} else {
+		k.Confirmer.Disconnect()
+	}
 }
 
 // isConfirmed is the result of a successful attempt.
