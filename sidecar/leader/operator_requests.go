@@ -14,6 +14,20 @@ import (
 // Recover decides on an operator's request. It starts the recovery unless the request is a dry run.
 func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (reply api.RecoveryReply, err error) {
 	prepared := !r.DryRun && r.Kind == failover.KindSwitchover && ctl.preparer.prepare(ctx, &r.Request)
+	if reply, err = ctl.decideRequest(ctx, r, prepared); errors.Is(err, errUnprepared) {
+		ctl.preparer.prepareProxies(ctx)
+		return ctl.decideRequest(ctx, r, true)
+	}
+	return reply, err
+}
+
+// errUnprepared says that a switchover has become possible only after the time for its preparation.
+// Without that, sessions would keep their connections to the old primary and get errors.
+var errUnprepared = errors.New("the proxies are not prepared")
+
+// decideRequest reads the servers again, and starts or refuses the recovery.
+func (ctl *Controller) decideRequest(ctx context.Context, r api.RecoveryRequest,
+	prepared bool) (reply api.RecoveryReply, err error) {
 	if !ctl.turn.take(ctx) {
 		return reply, fmt.Errorf("the %s of cluster %s timed out while another recovery or a hook was running "+
 			"(%w); try again", r.Kind, ctl.cluster, ctx.Err())
@@ -50,9 +64,12 @@ func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (repl
 	if transfer := ctl.handoverReason(); transfer != "" {
 		return reply, fmt.Errorf("%w: %s; try again", api.ErrNotLeader, transfer)
 	}
-	if c.Intent != nil {
+	switch {
+	case c.Intent != nil:
 		err = ctl.override(ctx, v.Decision.Intent)
-	} else {
+	case r.Kind == failover.KindSwitchover && !prepared:
+		err = errUnprepared
+	default:
 		reply.Decision, err = ctl.launch(ctx, &c, v.Decision)
 	}
 	if err != nil {

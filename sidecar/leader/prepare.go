@@ -54,19 +54,25 @@ func (p *preparer) prepare(ctx context.Context, r *failover.Request) bool {
 	if cl.Intent != nil || findRecovery(cl, r.ID) != nil || decision.Examine(&c).Decision.Intent == nil {
 		return false
 	}
+	p.prepareProxies(ctx)
+	return true
+}
+
+// prepareProxies is prepare for a switchover that is known to be possible.
+func (p *preparer) prepareProxies(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
 	if p.tester != nil {
 		bounded, cancel := context.WithTimeout(ctx, askClients)
 		defer cancel()
-		if uses, err := p.tester.RemembersInsertIDs(bounded, c.Snapshot.Route.Writer); uses || err != nil {
+		primary := p.raft.State().Clusters[p.cluster].Route.Writer
+		if uses, err := p.tester.RemembersInsertIDs(bounded, primary); uses || err != nil {
 			p.log.Info("keeping sessions pinned after INSERT", "reason", "applications may rely on LAST_INSERT_ID()",
 				"uses_last_insert_id", uses, "error", err)
-			return true
+			return
 		}
 	}
 	p.askProxies(ctx, peer.PrepareRequest{Cluster: p.cluster})
-	return true
 }
 
 // withdrawReads commits a route in which the replicas that a switchover moves first get no new

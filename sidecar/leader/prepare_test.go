@@ -135,3 +135,20 @@ func TestWritesAreNotPausedDuringALongTransaction(t *testing.T) {
 		})
 	}
 }
+
+func TestASwitchoverThatHasJustBecomePossibleIsPreparedToo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, policy.Hooks{})
+		d, _ := s.lead(1)
+		s.set(fake.B, true)
+		fake.AdvanceTime(5 * time.Second)
+		preparations := 0
+		d.preparer.prepareAgents = func(context.Context, string) { preparations++ }
+		s.set(fake.B, false) // no probe has noticed this yet
+		r := switchover("r1")
+		r.To = fake.B
+		if _, err := d.Recover(t.Context(), r); err != nil || preparations != 1 {
+			t.Errorf("%d preparations, %v", preparations, err)
+		}
+	})
+}
