@@ -64,8 +64,6 @@ func byAge(children map[canceler]struct{}) (list []canceler) {
 	return list
 }
 `},
-	// Only for speed: without garbage collection, each allocation touches new memory
-	{"mem_linux.go", "if debug.disablethp != 0 {", "if madvise(v, n, _MADV_HUGEPAGE); debug.disablethp != 0 {"},
 	// Time slices
 	{"proc.go", "func retake(now int64) uint32 {\n", "func retake(now int64) uint32 {\n	return 0\n"},
 	{"proc.go", "if pp.schedtick%61 == 0 && ", "if false && "},
