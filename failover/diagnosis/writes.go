@@ -220,13 +220,17 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 		r, condition = facts.Instruction{}, "To fail over anyway"
 	case isAboutCandidate && facts.CannotCommit(f):
 		r = facts.Instruct("Check the disk of %s.", f.PrimaryAddr).Else(cmp.Or(makePromotable(f, first), r))
+	case isAboutCandidate && makePromotable(f, first) != (facts.Instruction{}):
+		r = facts.Instruct("Restore the lost transactions on %s from a backup.", f.PrimaryAddr).
+			Else(makePromotable(f, first))
 	}
 	return withRemedy(w, r.Else(forcedFailoverAdvice(f, condition)))
 }
 
 // makePromotable says how to get a candidate if not even a forced failover is possible.
 func makePromotable(f *facts.Facts, no failover.Refusal) facts.Instruction {
-	const outOfOrder, apply = 1950, "SET GLOBAL gtid_strict_mode=0; START SLAVE SQL_THREAD"
+	const relax = "SET GLOBAL gtid_strict_mode=0"
+	const apply = relax + "; START SLAVE SQL_THREAD"
 	switch src := f.Snapshot.State(no.Subject).Source(); {
 	case no.Rule == "log_bin":
 		return facts.Instruct("If that is not possible, enable log_bin and log_replica_updates on %s, and restart that "+
@@ -240,7 +244,14 @@ func makePromotable(f *facts.Facts, no failover.Refusal) facts.Instruction {
 		return r
 	case no.Rule != "sql_error" || src == nil:
 		return facts.Instruct("If that is not possible, make %s promotable: %s.", no.Subject, no.Remedy)
-	case src.SQLErrno == outOfOrder:
+	case src.SQLErrno == topology.OutOfOrderGTID && src.IO == topology.ThreadNo:
+		return facts.Instruct("If that is not possible, run `%s` on %s, so that a failover can apply its relay log. Do "+
+			"not start replication there, because MariaDB would delete the relay log. Enable gtid_strict_mode again "+
+			"after the failover.", relax, no.Subject).WithSQL(f, relax, no.Subject)
+	case src.IO == topology.ThreadNo && src.GTID && facts.ClusterFlavor(f) == "mariadb":
+		return facts.Instruct("If that is not possible, copy the relay log files of %s, because MariaDB deletes them "+
+			"when replication starts. Then fix the replication error, and start the SQL thread.", no.Subject)
+	case src.SQLErrno == topology.OutOfOrderGTID:
 		return facts.Instruct("If that is not possible, run `%s` on %s. The replica will then apply its relay log "+
 			"despite its errant transactions. Enable gtid_strict_mode again afterwards.",
 			apply, no.Subject).WithSQL(f, apply, no.Subject)

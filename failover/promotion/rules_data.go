@@ -59,7 +59,7 @@ func ChannelsOf(st *topology.State) string {
 func cannotApply(s *selection, x *Candidate) string {
 	src := x.St.Source()
 	if src == nil || src.SQL != topology.ThreadNo || src.SQLError == "" || facts.HasAppliedAll(s.Facts, x.St) ||
-		stoppedInTransaction(s.Facts, x.Inst) {
+		stoppedInTransaction(s.Facts, x.Inst) || x.St.IsPastStrictError(src) {
 		return ""
 	}
 	return fmt.Sprintf("%s cannot apply its relay log%s", x.Addr(), phrase.Colon(src.SQLError))

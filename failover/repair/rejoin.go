@@ -67,7 +67,7 @@ func wasUnsynced(f *facts.Facts, i *topology.Instance) bool {
 // hasUnexplainedRows says that replication on a former primary has found a row or a GTID that no
 // errant transaction explains. For example, a restored server has used GTIDs a second time.
 func hasUnexplainedRows(f *facts.Facts, i *topology.Instance) bool {
-	const duplicateKey, outOfOrder = 1062, 1950
+	const duplicateKey, outOfOrder = 1062, topology.OutOfOrderGTID
 	src := i.State.Source()
 	return src != nil && (src.SQLErrno == duplicateKey || src.SQLErrno == outOfOrder) && facts.WasPrimary(f, i) &&
 		extraTransactions(f, i).Empty()

@@ -351,3 +351,11 @@ func (s *State) MajorVersion() (major, minor int) {
 	minor, _ = strconv.Atoi(parts[1])
 	return major, minor
 }
+
+// OutOfOrderGTID is the error with which MariaDB stops an SQL thread because of gtid_strict_mode.
+const OutOfOrderGTID = 1950
+
+// IsPastStrictError says that strict mode has stopped an SQL thread, and has been turned off since.
+func (s *State) IsPastStrictError(src *Source) bool {
+	return src.SQLErrno == OutOfOrderGTID && !s.GTIDStrict
+}

@@ -35,7 +35,8 @@ func (a *actor) drain(ctx context.Context, _ failover.Step) error {
 	if err != nil {
 		return err
 	}
-	if c := r.DefaultChannel(); c != nil && c.SQL != topology.ThreadYes && c.SQLErrno != 0 {
+	if c := r.DefaultChannel(); c != nil && c.SQL != topology.ThreadYes && c.SQLErrno != 0 &&
+		!r.State.IsPastStrictError(&c.Source) {
 		return a.stoppedAtError(*c)
 	}
 	if err := a.disableAckWait(ctx, r); err != nil { // such a wait also prevents a stop
@@ -239,7 +240,7 @@ func (a *actor) startAppliers(ctx context.Context, r *dialect.Reading) error {
 			return a.failed("its IO thread stopped with error %d: %s", c.IOErrno, c.IOError)
 		case c.SQL == topology.ThreadYes, a.op == string(failover.Drain) && r.IsFailedSecondary(&c):
 			continue
-		case c.SQLErrno != 0:
+		case c.SQLErrno != 0 && !r.State.IsPastStrictError(&c.Source):
 			return a.stoppedAtError(c)
 		}
 		if err := a.startApplier(ctx, r, c); err != nil {
