@@ -218,13 +218,22 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 		}
 	case isAboutCandidate && forcedFailoverAdvice(f, "") != (facts.Instruction{}):
 		r, condition = facts.Instruction{}, "To fail over anyway"
-	case isAboutCandidate && facts.CannotCommit(f):
-		r = facts.Instruct("Check the disk of %s.", f.PrimaryAddr).Else(cmp.Or(makePromotable(f, first), r))
-	case isAboutCandidate && makePromotable(f, first) != (facts.Instruction{}):
-		r = facts.Instruct("Restore the lost transactions on %s from a backup.", f.PrimaryAddr).
-			Else(makePromotable(f, first))
+	case isAboutCandidate:
+		r = withoutCandidateAction(f, first, r)
 	}
 	return withRemedy(w, r.Else(forcedFailoverAdvice(f, condition)))
+}
+
+// withoutCandidateAction is the action if the primary hangs or has lost transactions, and not even
+// a forced failover is possible. `usual` is the remedy of the refusal.
+func withoutCandidateAction(f *facts.Facts, no failover.Refusal, usual facts.Instruction) facts.Instruction {
+	switch r := makePromotable(f, no); {
+	case facts.CannotCommit(f):
+		return facts.Instruct("Check the disk of %s.", f.PrimaryAddr).Else(cmp.Or(r, usual))
+	case r != (facts.Instruction{}):
+		return facts.Instruct("Restore the lost transactions on %s from a backup.", f.PrimaryAddr).Else(r)
+	}
+	return usual
 }
 
 // makePromotable says how to get a candidate if not even a forced failover is possible.
