@@ -62,6 +62,7 @@ type report struct {
 	withoutLeader      time.Duration     // according to its first heartbeat of this term
 	cleanedAt          time.Time         // when removeOldViews last ran
 	fenced             bool              // an operator confirmed this after the last heartbeat
+	hasProxy           bool
 	id, passwordDigest string
 	undefined          int
 	index              uint64 // of its ledger
@@ -255,6 +256,18 @@ func (e *Evidence) NewestEpoch(cluster string) (epoch uint64) {
 		epoch = max(epoch, r.Acked[cluster], r.Proxies[cluster].NewestEpoch)
 	}
 	return epoch
+}
+
+// IsRegistering says that a voter has just reported a proxy that the ledger does not have yet.
+func (e *Evidence) IsRegistering(state *ledger.State, now time.Time) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for name, r := range e.Nodes {
+		if r.hasProxy && !state.Nodes[name].Proxy && now.Sub(r.heard) < e.lease.TTL.D() {
+			return true
+		}
+	}
+	return false
 }
 
 // SetFenced records that an operator confirmed that a silent node's proxy routes nothing. This is

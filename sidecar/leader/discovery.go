@@ -104,7 +104,7 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 	}
 	cmd := &ledger.Discover{Cluster: s.cluster, Addrs: found}
 	if _, exists := s.raft.State().Clusters[s.cluster]; !exists && s.raft.State().Observes(s.cluster) {
-		if !s.evidence.AllReported(s.raft.State().Voters(), time.Now()) {
+		if !s.knowsAllProxies() {
 			return true, false
 		}
 		// If a sidecar or a proxy has a route, Remora controlled the cluster with a former ledger,
@@ -118,6 +118,12 @@ func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recor
 	}
 	s.log.Info("instances discovered", "instances", topology.JoinAddrs(found))
 	return true, true
+}
+
+// knowsAllProxies says that the voters have reported, and that the ledger has their proxies.
+func (s *discovery) knowsAllProxies() bool {
+	state, now := s.raft.State(), time.Now()
+	return s.evidence.AllReported(state.Voters(), now) && !s.evidence.IsRegistering(state, now)
 }
 
 // isReleased says that all registered sidecars with a proxy only observe the cluster.

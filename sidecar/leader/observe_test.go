@@ -98,8 +98,12 @@ func TestAClusterThatWasTakenOverIsNotObservedAgainWithANewLedger(t *testing.T) 
 	synctest.Test(t, func(t *testing.T) {
 		s := newObservingStage(t)
 		s.lead(1)
-		if _, err := s.Heartbeat(t.Context(), peer.Heartbeat{Node: "n1", ID: "n1", Seq: 1, Started: time.Now(), Proxy: true,
-			Acknowledged: map[string]uint64{"main": 9}}); err != nil {
+		h := peer.Heartbeat{Node: "n1", ID: "n1", Seq: 1, Started: time.Now(), Proxy: true,
+			Acknowledged: map[string]uint64{"main": 9}}
+		s.leading().Evidence.Add(h, time.Now()) // the report is stored before its registration is committed
+		fake.AdvanceTime(200 * time.Millisecond)
+		h.Seq++
+		if _, err := s.Heartbeat(t.Context(), h); err != nil {
 			t.Fatal(err)
 		}
 		fake.AdvanceTime(10 * time.Second)
