@@ -216,6 +216,9 @@ type RecoveryReply struct {
 	// Only a dry run sets these. Disconnects are the idle sessions that a switchover would
 	// disconnect. Transactions are the sessions with a transaction that is at least one second old.
 	Disconnects []diagnostics.PinnedSessions `json:"disconnects,omitempty"`
+	// DirectUsers are the users that are connected to the primary, but are not among ProxySQL's users
+	// for this cluster. A switchover ends their sessions. Only a dry run sets this field.
+	DirectUsers []string `json:"direct_users,omitempty"`
 	// Transactions are the sessions with a transaction that is at least one second old.
 	Transactions []string `json:"transactions,omitempty"`
 }

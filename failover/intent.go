@@ -71,8 +71,8 @@ type Intent struct {
 	// At is the time of the proposal. A switchover that has not passed its point of no return by
 	// Deadline is rolled back.
 	At time.Time `json:"at"`
-	// LastWritable is the last time when From was seen writable, if it was dead at the start of the
-	// failover.
+	// LastWritable is the last time when clients were seen to write, if they could not write at the
+	// start of the failover.
 	LastWritable time.Time `json:"last_writable,omitzero"`
 	// WasUnsynced says that From did not sync its commits to disk before a failover.
 	WasUnsynced bool `json:"was_unsynced,omitempty"`

@@ -68,7 +68,8 @@ type PrivilegedSession struct {
 	User string `json:"user"`
 	// Host is the host of the client.
 	Host string `json:"host"`
-	// Active says that one of the sessions has sent a statement in the last seconds.
+	// Active says that one of the sessions has sent a statement in the last seconds. Sessions of root
+	// count only if they have selected a database of an application.
 	Active bool `json:"active,omitempty"`
 }
 

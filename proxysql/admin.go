@@ -283,6 +283,9 @@ func (a *Admin) execOne(ctx context.Context, st statement) error {
 	return nil
 }
 
+// accessDenied is the error number of a refused login. ProxySQL also uses it for invalid statements.
+const accessDenied = 1045
+
 var errNoConnection = errors.New("the connection was already lost")
 
 // explain names the failed statement. Unless the admin interface returned the error, it closes the
@@ -290,7 +293,11 @@ var errNoConnection = errors.New("the connection was already lost")
 func (a *Admin) explain(name string, err error) error {
 	var refusal *mysql.MySQLError
 	if errors.As(err, &refusal) {
-		return fmt.Errorf("proxysql %s: %s: %w: %s", a.cfg.Addr, name, ErrRefused, refusal.Message)
+		kind := ErrRefused
+		if a.conn == nil && refusal.Number == accessDenied {
+			kind = ErrLoginRefused
+		}
+		return fmt.Errorf("proxysql %s: %s: %w: %s", a.cfg.Addr, name, kind, refusal.Message)
 	}
 	a.drop()
 	if slow := net.Error(nil); errors.As(err, &slow) && slow.Timeout() { // also if the system reports it

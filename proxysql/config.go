@@ -3,6 +3,7 @@ package proxysql
 import (
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
@@ -47,4 +48,6 @@ var (
 	ErrNotReadBack = errors.New("the change did not take effect")
 	// ErrRefused: the admin interface answered a statement with an error.
 	ErrRefused = errors.New("ProxySQL returned an error")
+	// ErrLoginRefused: the admin interface rejected the user or the password. It is also ErrRefused.
+	ErrLoginRefused = fmt.Errorf("%w", ErrRefused)
 )

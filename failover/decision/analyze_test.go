@@ -1,6 +1,7 @@
 package decision
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -181,6 +182,7 @@ func (b *build) stuck(name, text string) *build {
 	i.Reach = topology.Stuck
 	for n := range i.Views {
 		i.Views[n].Reach, i.Views[n].Error = topology.Denied, text
+		_, _ = fmt.Sscanf(text, "Error %d", &i.Views[n].Errno)
 	}
 	return b
 }

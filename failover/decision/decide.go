@@ -3,6 +3,7 @@ package decision
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/diagnosis"
@@ -128,19 +129,24 @@ func newIntent(f *facts.Facts, kind failover.Kind, ch *promotion.Choice, reason 
 	if req := f.Case.Request; req != nil {
 		in.Request, in.Forced, in.By, in.Chosen = req.ID, req.Force, byWhom(req), req.To != ""
 	}
-	if kind == failover.KindFailover && f.Dead(f.PrimaryAddr) && f.Primary.State.Writable() {
-		in.LastWritable = f.Primary.ReadAt
-	}
-	if st := f.Snapshot.State(f.PrimaryAddr); kind == failover.KindFailover && st != nil {
-		in.WasUnsynced = st.MayLoseCommits
-	}
-	if s := facts.StallOf(f); kind == failover.KindFailover && s != nil {
-		in.LastWritable = s.Since
+	if st := f.Snapshot.State(f.PrimaryAddr); kind == failover.KindFailover {
+		in.LastWritable, in.WasUnsynced = lastWritable(f), st != nil && st.MayLoseCommits
 	}
 	if kind == failover.KindSwitchover {
 		in.Deadline, in.Regroup = f.Snapshot.TakenAt.Add(plan.SwitchoverTimeout(f).D()), plan.Regroup(f, ch.Best.Inst)
 	}
 	return in
+}
+
+// lastWritable returns when the outage began that a failover ends; zero if clients can still write.
+func lastWritable(f *facts.Facts) time.Time {
+	switch s := facts.StallOf(f); {
+	case s != nil:
+		return s.Since
+	case f.Dead(f.PrimaryAddr) && f.Primary.State.Writable():
+		return f.Primary.ReadAt
+	}
+	return f.Case.ObservedWriter.Writes.All
 }
 
 func requestReason(f *facts.Facts, what string) string {

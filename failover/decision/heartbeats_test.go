@@ -252,17 +252,6 @@ func TestWhatSemiSyncCanProve(t *testing.T) {
 	}
 }
 
-func TestASwitchoverToTheOnlyUpgradedReplicaAsksForAnotherUpgrade(t *testing.T) {
-	b := three().semiSync(1).change("b", func(st *topology.State) { st.Version = "11.4.2-MariaDB" }).
-		ask(failover.Request{Kind: failover.KindSwitchover, To: at("b")})
-	refusals := Examine(&b.c).Decision.Refusals
-	if !slices.ContainsFunc(refusals, func(r failover.Refusal) bool {
-		return r.Rule == "durability" && strings.HasPrefix(r.Remedy, "upgrade c:3306")
-	}) {
-		t.Errorf("%+v", refusals)
-	}
-}
-
 func TestAReplicaThatCouldNeverFollowDoesNotCountAsAcknowledging(t *testing.T) {
 	for want, b := range map[string]*build{
 		"has purged":         three().oracle(map[string]string{"a": "a:1-100", "b": "a:1-100", "c": "a:1-50"}).purge("b", "a:1-90"),
@@ -324,7 +313,7 @@ func TestASwitchoverChecksAccountsAndDirectSessions(t *testing.T) {
 	}
 	all := []string{"app", "remora"}
 	for rule, cases := range map[string][]*build{
-		"":                   {tested(all), tested(nil), tested(all, failover.PrivilegedSession{User: "dba"}, failover.PrivilegedSession{User: "root", Active: true})},
+		"":                   {tested(all), tested(nil), tested(all, failover.PrivilegedSession{User: "dba"})},
 		"users":              {tested([]string{"remora"})},
 		"privileged_session": {tested(all, failover.PrivilegedSession{User: "ghost", Active: true})},
 	} {
@@ -489,25 +478,6 @@ func TestADatabaseThatDisappearsFromAReplica(t *testing.T) {
 	}
 }
 
-func TestPurgedErrantTransactionsLeaveAWayForward(t *testing.T) {
-	for _, b := range []*build{
-		three().oracle(map[string]string{"a": "a:1-100", "b": "a:1-100,b:1", "c": "a:1-100"}).purge("b", "b:1"),
-		primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).with(logsStartAt("b", "0-2-101")),
-	} {
-		b.policy(func(p *policy.Policy) { p.Clone.Command = "copy {donor}" })
-		b.change("b", func(st *topology.State) { st.SuperReadOnly = true })
-		if x := Examine(&b.c).Findings[0]; x.Command != "remora rejoin main b:3306 --clone --allow-data-loss" {
-			t.Errorf("%+v", x)
-		}
-		for _, r := range []failover.RejoinRequest{{Discard: true}, {Clone: true}, {Clone: true, AllowDataLoss: true}} {
-			r.Instance = at("b")
-			if _, no := repair.PlanRejoin(&b.c, r); (no == nil) != r.AllowDataLoss {
-				t.Errorf("%+v: %v", r, no)
-			}
-		}
-	}
-}
-
 func logsStartAt(name, position string) func(*failover.Case) {
 	return func(c *failover.Case) {
 		c.ServerTests = []failover.ServerTest{{Instance: at(name), At: noon, Purged: gtid.MustParse(position)}}
@@ -524,15 +494,6 @@ func TestWhoCanFollowAMariaDBServerThatHasPurgedLogs(t *testing.T) {
 	}
 }
 
-func TestAFindingHasNoCloneCommandThatWouldBeRefused(t *testing.T) {
-	for command, want := range map[string]string{"": "", "copy {donor}": "remora rejoin main b:3306 --clone"} {
-		b := three().measured("b", 0, 3).policy(func(p *policy.Policy) { p.Clone.Command = command })
-		if x := Examine(&b.c).Findings[0]; x.Command != want || strings.Contains(x.Remedy, "clone.command") != (want == "") {
-			t.Errorf("clone.command %q: %+v", command, x)
-		}
-	}
-}
-
 func TestOnlyOneOfTwoReplicasWithTheSameIDIsMoved(t *testing.T) {
 	b := three().replica("d")
 	b.inst("d").State.ServerID = b.inst("c").State.ServerID
@@ -543,43 +504,11 @@ func TestOnlyOneOfTwoReplicasWithTheSameIDIsMoved(t *testing.T) {
 	}
 }
 
-func TestAMissingTableAfterAFailoverLeadsBackToTheOldPrimary(t *testing.T) {
-	b := primary("a").replica("b").semiSync(1)
-	b.c.Last = &failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: at("b"), To: at("a")},
-		Outcome: failover.Succeeded, To: at("a"), EndedAt: noon.Add(-time.Minute)}
-	for n := range b.c.Snapshot.Proxies {
-		b.c.Snapshot.Proxies[n].Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Errno: 1146}}
-	}
-	if w := Examine(&b.c).Writes; w.Command != "remora switchover main --to b:3306 --force" {
-		t.Errorf("%+v", w)
-	}
-}
-
-func TestAReadOnlyPrimaryWithoutARouteIsNamedUnlessItHasLostTransactions(t *testing.T) {
-	for executed, want := range map[string]string{
-		"a:1-100,b:1": "except for errant transactions on b:3306", "a:1-101": "do not make a:3306 writable",
-	} {
-		b := three().oracle(map[string]string{"a": "a:1-100", "b": executed, "c": "a:1-100"}).
-			change("a", func(st *topology.State) { st.ReadOnly = true })
-		b.c.Snapshot.Route = topology.Route{}
-		if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, want) || (no.Command == "") != (executed == "a:1-101") {
-			t.Errorf("%s: %+v", executed, no)
-		}
-	}
-}
-
 func TestAForcedFailoverDoesNotRelyOnAcknowledgementsOfTheOldPrimary(t *testing.T) {
 	b := primary("a").replica("b").semiSync(1).change("a", func(st *topology.State) { st.ReadOnly = true }).
 		ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")})
 	steps := slices.Concat(Examine(&b.c).Plan...)
 	if !slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Act == failover.Promote && !s.SemiSync.Source }) {
 		t.Errorf("commits would wait: %v", steps)
-	}
-}
-
-func TestTheStatusSaysHowToGetACandidateIfNotEvenForceHelps(t *testing.T) {
-	b := primary("a").replica("b").change("b", func(st *topology.State) { st.ServerID = 1 }).kill("a")
-	if w := Examine(&b.c).Writes; !strings.Contains(w.LastResort, "SET GLOBAL server_id=") {
-		t.Errorf("%+v", w)
 	}
 }

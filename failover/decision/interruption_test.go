@@ -120,3 +120,13 @@ func TestADeadOldPrimaryHasItsOwnRemedy(t *testing.T) {
 		t.Errorf("remedies: %q", remedies)
 	}
 }
+
+func TestAForcedFailoverRecordsTheOutageBeforeIt(t *testing.T) {
+	b := three().change("a", func(st *topology.State) { st.ReadOnly = true }).
+		ask(failover.Request{Kind: failover.KindFailover, Force: true})
+	since := noon.Add(-time.Minute)
+	b.c.ObservedWriter.Writes = failover.Stopped{Last: failover.WritesImpossible, Some: since, All: since}
+	if in := Examine(&b.c).Decision.Intent; !in.LastWritable.Equal(since) {
+		t.Errorf("the outage began at %s", in.LastWritable)
+	}
+}

@@ -180,8 +180,7 @@ func PrivilegedSessions(f *facts.Facts) []facts.Precondition {
 	var all, active []string
 	for _, s := range t.Privileged {
 		all = append(all, s.String())
-		// An administrator's session is active whenever somebody looks at the server.
-		if s.Active && s.User != "root" {
+		if s.Active {
 			active = append(active, s.String())
 		}
 	}

@@ -2,7 +2,7 @@ package diagnosis
 
 import (
 	"fmt"
-	"strings"
+	"slices"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
@@ -267,16 +267,11 @@ func ReceiversWords(list []*topology.Instance) string {
 func isStuck(f *facts.Facts) bool { return f.Primary != nil && f.Primary.Reach == topology.Stuck }
 
 // outOfConnections says that a primary has no free connections: MySQL's errors 1040
-// (ER_CON_COUNT_ERROR) and 1203 (ER_TOO_MANY_USER_CONNECTIONS).
+// (ER_CON_COUNT_ERROR), 1203 (ER_TOO_MANY_USER_CONNECTIONS) and 1226 (ER_USER_LIMIT_REACHED).
 func outOfConnections(f *facts.Facts) bool {
-	for _, v := range f.Primary.Views {
-		for _, mark := range []string{"1040", "1203", "oo many connections", "max_user_connections"} {
-			if v.Alive() && strings.Contains(v.Error, mark) {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(f.Primary.Views, func(v topology.View) bool {
+		return v.Alive() && slices.Contains([]int{1040, 1203, 1226}, v.Errno)
+	})
 }
 
 func firstProbeError(f *facts.Facts) string {

@@ -78,13 +78,13 @@ var replicaProblems = []Problem{
 			"if the data has diverged.",
 		Remedy: "Fix the error, then start replication. See docs/how-to/replication.md#replication-that-stopped.",
 		match: func(f *facts.Facts) []hit {
-			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+			return protectRelayLogs(f, each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				src, stops := facts.StoppedChannel(i)
 				if src == nil || len(stops) == 0 {
 					return "", false
 				}
 				return fmt.Sprintf("replica %s: %s", i.Addr, describeReplicationError(f, i, src, stops)), true
-			})
+			}))
 		},
 	},
 	{
@@ -94,7 +94,7 @@ var replicaProblems = []Problem{
 		Remedy: "Start replication. With `repair.stopped: start`, Remora starts replication automatically, unless it " +
 			"was stopped with `remora replica stop`.",
 		match: func(f *facts.Facts) []hit {
-			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+			return protectRelayLogs(f, each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				src, stops := facts.StoppedChannel(i)
 				if src == nil || len(stops) > 0 || f.Case.Intent.Regroups() && slices.Contains(f.Case.Intent.Regroup, i.Addr) {
 					return "", false
@@ -107,7 +107,7 @@ var replicaProblems = []Problem{
 					words += "; " + why
 				}
 				return words, true
-			})
+			}))
 		},
 	},
 	{
@@ -186,6 +186,25 @@ var replicaProblems = []Problem{
 			})
 		},
 	},
+}
+
+// protectRelayLogs replaces the advice to start replication where that could delete the last copy
+// of a transaction. MariaDB discards the relay log of a GTID replica whose threads were both stopped.
+func protectRelayLogs(f *facts.Facts, found []hit) []hit {
+	for n, h := range found {
+		i := f.Snapshot.Instance(h.instance)
+		src, _ := facts.StoppedChannel(i)
+		if facts.ClusterFlavor(f) != "mariadb" || !src.GTID || src.IO != topology.ThreadNo ||
+			src.SQL != topology.ThreadNo || i.State.Executed.Contains(i.State.Received()) {
+			continue
+		}
+		if holder, _ := facts.LostByPrimary(f); holder != nil || !f.Primary.Fresh() ||
+			!f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) && !f.Primary.State.Executed.Contains(i.State.Received()) {
+			found[n].remedy = "Do not start replication before you have copied the relay log files. They may hold the " +
+				"only copy of some transactions, and MariaDB deletes them when replication starts."
+		}
+	}
+	return found
 }
 
 func stoppedWords(src *topology.Source) string {

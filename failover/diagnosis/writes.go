@@ -189,6 +189,11 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 		w.Cause = phrase.Sentence(DescribeStall(f, facts.StallOf(f)))
 	}
 	held := HeldBack(f)
+	if t := tallyOf(f, f.PrimaryAddr); len(held) == 0 && f.Dead(f.PrimaryAddr) && t.valid+t.stranded == 0 {
+		w.Cause += " Remora will not fail over, because it cannot reach any direct replica to confirm the failure."
+		return withRemedy(w, facts.Instruct("Check the network between the sidecars and the servers.").
+			Else(forcedFailoverAdvice(f, "If the primary is really down")))
+	}
 	if len(held) == 0 {
 		w.Cause += " Remora is failing over."
 		return w
@@ -279,11 +284,12 @@ func MainReason(held []failover.Refusal) failover.Refusal {
 
 // stuckPrimaryAction is the action for a primary that is alive and cannot be read.
 func stuckPrimaryAction(f *facts.Facts) string {
+	const hostIsBlocked = 1129
 	i := slices.IndexFunc(f.Primary.Views, func(v topology.View) bool { return v.Reach == topology.Denied })
 	switch {
 	case i < 0:
 		return fmt.Sprintf("Check the load and the error log on %s.", f.PrimaryAddr)
-	case strings.Contains(f.Primary.Views[i].Error, "Error 1129"):
+	case f.Primary.Views[i].Errno == hostIsBlocked:
 		return fmt.Sprintf("Run `mysqladmin flush-hosts` on %s, and raise max_connect_errors.", f.PrimaryAddr)
 	}
 	return fmt.Sprintf("Fix Remora's account on %s, or correct mysql.user, mysql.password and mysql.tls on the sidecars.",

@@ -78,7 +78,7 @@ func ClosedProxy(f *Facts, p topology.Proxy) (cause string, action Instruction) 
 			Instruct("See docs/reference/proxysql.md#conflicts.")
 	case p.Seen.IsZero():
 		return fmt.Sprintf("The sidecar on %s has not reported to the current leader.", p.Node), Instruction{}
-	case strings.Contains(p.Error, "Access denied"):
+	case p.LoginRefused:
 		return fmt.Sprintf("ProxySQL on %s rejects Remora's login.", p.Node),
 			Instruct("Correct proxysql.user and proxysql.password in the sidecar configuration on %s.", p.Node)
 	}

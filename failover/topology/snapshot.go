@@ -148,6 +148,8 @@ type Proxy struct {
 	// reached it. The configured address may be wrong, so the proxy may run and route writes. Hung is
 	// also set.
 	NeverReached bool `json:"never_reached,omitempty"`
+	// LoginRefused says that the admin interface rejects the sidecar's user or password.
+	LoginRefused bool `json:"login_refused,omitempty"`
 	// CutoffMethod says by which method the sidecar has disconnected a hung proxy from its servers.
 	// It is empty if this did not happen, or if the admin interface answers again.
 	CutoffMethod string `json:"cutoff_method,omitempty"`

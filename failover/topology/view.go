@@ -28,7 +28,9 @@ type View struct {
 	// Failures is the number of consecutive probes without an answer.
 	Failures int `json:"failures,omitempty"`
 	// Error says why the probe failed.
-	Error string   `json:"error,omitempty"`
+	Error string `json:"error,omitempty"`
+	// Errno is the number of the error, if the server returned one.
+	Errno int      `json:"errno,omitempty"`
 	Took  Duration `json:"took,omitempty"`
 
 	// State is the last complete reading of this observer, or nil. StateAt is its time. It can be

@@ -259,7 +259,8 @@ func possible() api.RecoveryReply {
 				{Name: "lag", OK: true, Message: "b:3306 lags 0s, at most 1s is allowed"},
 			},
 		},
-		Plan: plan(),
+		Plan:        plan(),
+		DirectUsers: []string{"backup", "monitor"},
 		Disconnects: []diagnostics.PinnedSessions{
 			{User: "shop", Client: "10.0.0.7", Hostgroup: 10, Reason: "temporary table", Count: 1},
 			{User: "jobs", Client: "10.0.0.8", Hostgroup: 10, Reason: "GET_LOCK", Count: 2},
@@ -271,6 +272,7 @@ func possible() api.RecoveryReply {
 // lagging is the answer to the dry run of a forced switchover to a replica that lags.
 func lagging() api.RecoveryReply {
 	r := possible()
+	r.DirectUsers = nil
 	r.Disconnects, r.Transactions, r.Decision.Intent.Deadline = nil, nil, noon.Add(10*time.Second)
 	r.Decision.Refusals = []failover.Refusal{{Rule: "lag", Subject: "b:3306", Overridable: true,
 		Message: "b:3306 is lagging by 40s, which is more than 1.0s", Remedy: "wait until the instance has caught up, or raise the limit"}}

@@ -31,7 +31,7 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 	} else {
 		checks := phrase.When(passed > 0, "%s passed. ", phrase.Count(passed, "check"))
 		p.row(0, cell{what + " of " + cluster + " is possible:", good}, cell{fromTo(d.Intent, d.Intent.To) + ".", bold},
-			checks+"Nothing was changed.")
+			strings.TrimSpace(checks+phrase.When(q.DryRun, "Nothing was changed.")))
 		p.label("Clients", plain, clientsNotice(d, r.Plan))
 		viewClients(p, r)
 		for _, c := range d.Checks {
@@ -77,6 +77,9 @@ func viewClients(p *page, r *api.RecoveryReply) {
 			names = append(names, fmt.Sprintf("%d more", more))
 		}
 		p.say(2, warn, "%s will be disconnected: %s.", phrase.Count(n, "session"), strings.Join(names, ", "))
+	}
+	if len(r.DirectUsers) > 0 {
+		p.say(2, plain, "Remora will close the direct connections of %s to the old primary.", phrase.List(r.DirectUsers))
 	}
 	if len(r.Transactions) > 0 {
 		p.say(2, warn, "The switchover may interrupt %s: %s. To wait for open transactions to finish, add "+

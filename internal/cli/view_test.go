@@ -48,7 +48,7 @@ func TestViews(t *testing.T) {
 		{node: "r3:3030", err: refused}})
 	split, _ := leaderless([]nodeAnswer{{node: "r1:3030", status: alone("r1")},
 		{node: "r2:3030", err: context.DeadlineExceeded}, {node: "r3:3030", err: context.DeadlineExceeded}})
-	switching, failing := api.RecoveryRequest{Request: failover.Request{Kind: failover.KindSwitchover}},
+	switching, failing := api.RecoveryRequest{DryRun: true, Request: failover.Request{Kind: failover.KindSwitchover}},
 		api.RecoveryRequest{Request: failover.Request{Kind: failover.KindFailover}}
 	possible, refusedDryRun, forced, verdict := possible(), refusedDryRun(), forced(), verdict()
 	switched, back, fail, lags := switchedOver(), rolledBack(), failedOver(), lagging()

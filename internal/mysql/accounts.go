@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
 
@@ -67,7 +68,30 @@ func (a *actor) privilegedSessions(ctx context.Context) (list []failover.Privile
 		if n < 0 {
 			n, list = len(list), append(list, s)
 		}
-		list[n].Active = list[n].Active || p.command != "Sleep" || p.age < activeFor
+		list[n].Active = list[n].Active || p.isActiveTool()
 	}
 	return list
+}
+
+// isActiveTool says that a tool seems to use a session. Root also sends statements whenever somebody
+// looks at the server, but then it has usually not selected the database of an application.
+func (p process) isActiveTool() bool {
+	isLooking := p.user == "root" &&
+		slices.Contains([]string{"", "mysql", "sys", "information_schema", "performance_schema"}, p.database)
+	return !isLooking && (p.command != "Sleep" || p.age < activeFor)
+}
+
+// SessionUsers returns the users whose sessions a switchover would end on a primary, sorted.
+func (s *Servers) SessionUsers(ctx context.Context, addr topology.Addr) (users []string, err error) {
+	err = s.as(ctx, "read sessions", addr, func(ctx context.Context, a *actor) error {
+		processes, err := a.processes(ctx, a.session)
+		for _, p := range applicationSessions(processes, a.keep()) {
+			if p.user != a.cfg.User {
+				users = append(users, p.user)
+			}
+		}
+		return err
+	})
+	slices.Sort(users)
+	return slices.Compact(users), err
 }

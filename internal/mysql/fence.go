@@ -213,6 +213,7 @@ func (a *actor) keep() []string {
 type process struct {
 	id                  uint64
 	user, host, command string
+	database            string        // its default database, if that was read
 	age                 time.Duration // in this command
 	waitsForAck         bool          // for itself and a group of commits
 	statement           string        // the first word of its statement, such as ALTER; empty without one
@@ -244,7 +245,7 @@ func applicationSessions(list sqltext.Result, keep []string) []process {
 		forAll := strings.Contains(line["State"], "semi-sync ACK")
 		sessions = append(sessions, process{
 			id: uint64(line.Integer("Id")), user: user, host: line["Host"], command: command, age: age.D(),
-			since:       elapsed(line["Since"]),
+			since: elapsed(line["Since"]), database: line["db"],
 			waitsForAck: forAll, commits: forAll || strings.Contains(strings.ToLower(line["State"]), "commit"),
 			waits: strings.HasPrefix(line["State"], "Waiting for"), statement: statementKind(line["Info"]),
 		})

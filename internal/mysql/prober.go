@@ -117,7 +117,7 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 	case v.Reach == topology.TimedOut && errors.Is(err, context.DeadlineExceeded):
 		v.Error = fmt.Sprintf("no response within %v", v.Took.D().Round(time.Millisecond))
 	default:
-		v.Error = topology.ErrorText(err)
+		v.Error, v.Errno = topology.ErrorText(err), client.ErrorNumber(err)
 	}
 	switch {
 	case v.Alive():

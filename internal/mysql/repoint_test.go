@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -253,6 +254,25 @@ func TestASessionThatARoleLetsBypassReadOnlyIsFound(t *testing.T) {
 		if strings.Contains(fmt.Sprint(found), lab.AppUser.Name+"@") != (privilege == "READ_ONLY ADMIN") {
 			t.Errorf("with %s: %v", privilege, found)
 		}
+	}
+}
+
+func TestRootCountsAsAToolInTheDatabaseOfAnApplication(t *testing.T) {
+	only(t, lab.MariaDB, "MySQL has super_read_only")
+	primary := startReplication(t, lab.Spec{Servers: 2}).Servers[0]
+	s := servers(t, testConfig())
+	for _, database := range []string{"", "mysql", "lab"} {
+		db, err := sql.Open("mysql", fmt.Sprintf("root:%s@tcp(%s)/%s", lab.RootUser.Password, primary.Addr, database))
+		must(t, err)
+		t.Cleanup(func() { db.Close() })
+		must(t, db.PingContext(testContext(t)))
+		found := s.Test(testContext(t), addr(primary), false).Privileged
+		if slices.ContainsFunc(found, func(x failover.PrivilegedSession) bool { return x.Active }) != (database == "lab") {
+			t.Errorf("in %q: %#v", database, found)
+		}
+	}
+	if users, err := s.SessionUsers(testContext(t), addr(primary)); !slices.Equal(users, []string{"root"}) {
+		t.Error(users, err)
 	}
 }
 

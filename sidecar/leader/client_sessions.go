@@ -60,3 +60,17 @@ func (p *preparer) clientsOf(ctx context.Context, s *topology.Snapshot) (disconn
 	}
 	return disconnects, transactions
 }
+
+// directUsers returns the users that have sessions on the primary, and that no proxy has for this
+// cluster. A switchover ends these sessions.
+func (p *preparer) directUsers(ctx context.Context, s *topology.Snapshot) []string {
+	if p.tester == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, askClients)
+	defer cancel()
+	users, _ := p.tester.SessionUsers(ctx, s.Route.Writer) // clientsOf reports sessions that cannot be read
+	return slices.DeleteFunc(users, func(user string) bool {
+		return slices.ContainsFunc(s.Proxies, func(x topology.Proxy) bool { return slices.Contains(x.Users, user) })
+	})
+}

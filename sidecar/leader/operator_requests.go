@@ -48,6 +48,7 @@ func (ctl *Controller) decideRequest(ctx context.Context, r api.RecoveryRequest,
 	if r.DryRun {
 		if r.Kind == failover.KindSwitchover && v.Decision.Intent != nil {
 			reply.Disconnects, reply.Transactions = ctl.preparer.clientsOf(ctx, &c.Snapshot)
+			reply.DirectUsers = ctl.preparer.directUsers(ctx, &c.Snapshot)
 		}
 		return reply, nil
 	}

@@ -38,6 +38,8 @@ type Tester interface {
 	// LongTransactions describes the application sessions whose transaction has been open for a
 	// second or more.
 	LongTransactions(ctx context.Context, addr topology.Addr) ([]string, error)
+	// SessionUsers returns the users whose sessions a switchover would end on a primary.
+	SessionUsers(ctx context.Context, addr topology.Addr) ([]string, error)
 	// AwaitShortTransactions waits until a primary has no long transactions. Other sessions would
 	// have to wait for these while writes are paused.
 	AwaitShortTransactions(ctx context.Context, addr topology.Addr) error

@@ -412,7 +412,7 @@ func (k *reconciler) failed(p topology.Proxy, err error) {
 	// A connection that breaks later does not prove that a hung ProxySQL answers again.
 	k.hung = !isRefused(err) && errors.Is(err, proxysql.ErrUnreachable) &&
 		(k.hung || errors.Is(err, context.DeadlineExceeded))
-	p.Hung = p.NeverReached || k.hung
+	p.Hung, p.LoginRefused = p.NeverReached || k.hung, errors.Is(err, proxysql.ErrLoginRefused)
 	k.setState(p)
 }
 

@@ -58,6 +58,9 @@ func (x *prober) look(ctx context.Context, light bool) topology.View {
 	if err != nil {
 		v.Error = err.Error()
 	}
+	if errors.Is(err, errTooManyConnections) {
+		v.Errno = 1040
+	}
 	if st != nil {
 		x.state, x.stateAt = st, v.At
 	}
@@ -83,6 +86,8 @@ func (x *prober) find() {
 		x.server = s
 	}
 }
+
+var errTooManyConnections = errors.New("1040: too many connections")
 
 // read gets no state if the probe was only a ping.
 func (x *prober) read(ctx context.Context, light bool) (*topology.State, topology.Reach, error) {
@@ -122,7 +127,7 @@ func (x *prober) read(ctx context.Context, light bool) (*topology.State, topolog
 	case fault == answersNonsense:
 		return nil, topology.InvalidAnswer, errors.New("what answers is not a server")
 	case fault == refusesLogins:
-		return nil, topology.Denied, errors.New("1040: too many connections")
+		return nil, topology.Denied, errTooManyConnections
 	case st == nil: // it answers, but its state cannot be read
 		return nil, topology.Denied, fmt.Errorf("the server %s", fault)
 	}

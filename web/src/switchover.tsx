@@ -151,7 +151,7 @@ function Plan({
   chosen: string;
   forced: boolean;
 }): JSX.Element {
-  const { decision, plan = [], disconnects = [], transactions = [] } = reply;
+  const { decision, plan = [], disconnects = [], transactions = [], direct_users: direct = [] } = reply;
   const limit = (Date.parse(decision.intent?.deadline ?? '') - Date.parse(decision.intent?.at ?? '')) / 1000;
   const checks = decision.checks ?? [];
   const passed = checks.filter((check) => check.ok).length;
@@ -180,6 +180,7 @@ function Plan({
                 </>
               )}
               {ended > 0 && <> Remora ends {plural(ended, 'idle session')}.</>}
+              {direct.length > 0 && <> Remora closes the direct connections of {direct.join(', ')}.</>}
               {transactions.length > 0 && <> Open transactions: {transactions.join('; ')}.</>}
             </>,
           ],

@@ -1,0 +1,135 @@
+package decision
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/routing"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+func TestPurgedErrantTransactionsLeaveAWayForward(t *testing.T) {
+	for _, b := range []*build{
+		three().oracle(map[string]string{"a": "a:1-100", "b": "a:1-100,b:1", "c": "a:1-100"}).purge("b", "b:1"),
+		primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).with(logsStartAt("b", "0-2-101")),
+	} {
+		b.policy(func(p *policy.Policy) { p.Clone.Command = "copy {donor}" })
+		b.change("b", func(st *topology.State) { st.SuperReadOnly = true })
+		if x := Examine(&b.c).Findings[0]; x.Command != "remora rejoin main b:3306 --clone --allow-data-loss" {
+			t.Errorf("%+v", x)
+		}
+		for _, r := range []failover.RejoinRequest{{Discard: true}, {Clone: true}, {Clone: true, AllowDataLoss: true}} {
+			r.Instance = at("b")
+			if _, no := repair.PlanRejoin(&b.c, r); (no == nil) != r.AllowDataLoss {
+				t.Errorf("%+v: %v", r, no)
+			}
+		}
+	}
+}
+
+func TestAFindingHasNoCloneCommandThatWouldBeRefused(t *testing.T) {
+	for command, want := range map[string]string{"": "", "copy {donor}": "remora rejoin main b:3306 --clone"} {
+		b := three().measured("b", 0, 3).policy(func(p *policy.Policy) { p.Clone.Command = command })
+		if x := Examine(&b.c).Findings[0]; x.Command != want || strings.Contains(x.Remedy, "clone.command") != (want == "") {
+			t.Errorf("clone.command %q: %+v", command, x)
+		}
+	}
+}
+
+func TestAMissingTableAfterAFailoverLeadsBackToTheOldPrimary(t *testing.T) {
+	b := primary("a").replica("b").semiSync(1)
+	b.c.Last = &failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: at("b"), To: at("a")},
+		Outcome: failover.Succeeded, To: at("a"), EndedAt: noon.Add(-time.Minute)}
+	for n := range b.c.Snapshot.Proxies {
+		b.c.Snapshot.Proxies[n].Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Errno: 1146}}
+	}
+	if w := Examine(&b.c).Writes; w.Command != "remora switchover main --to b:3306 --force" {
+		t.Errorf("%+v", w)
+	}
+}
+
+func TestAReadOnlyPrimaryWithoutARouteIsNamedUnlessItHasLostTransactions(t *testing.T) {
+	for executed, want := range map[string]string{
+		"a:1-100,b:1": "except for errant transactions on b:3306", "a:1-101": "do not make a:3306 writable",
+	} {
+		b := three().oracle(map[string]string{"a": "a:1-100", "b": executed, "c": "a:1-100"}).
+			change("a", func(st *topology.State) { st.ReadOnly = true })
+		b.c.Snapshot.Route = topology.Route{}
+		if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, want) || (no.Command == "") != (executed == "a:1-101") {
+			t.Errorf("%s: %+v", executed, no)
+		}
+	}
+}
+
+func TestTheStatusSaysHowToGetACandidateIfNotEvenForceHelps(t *testing.T) {
+	b := primary("a").replica("b").change("b", func(st *topology.State) { st.ServerID = 1 }).kill("a")
+	if w := Examine(&b.c).Writes; !strings.Contains(w.LastResort, "SET GLOBAL server_id=") {
+		t.Errorf("%+v", w)
+	}
+}
+
+func TestASwitchoverToTheOnlyUpgradedReplicaAsksForAnotherUpgrade(t *testing.T) {
+	b := three().semiSync(1).change("b", func(st *topology.State) { st.Version = "11.4.2-MariaDB" }).
+		ask(failover.Request{Kind: failover.KindSwitchover, To: at("b")})
+	refusals := Examine(&b.c).Decision.Refusals
+	if !slices.ContainsFunc(refusals, func(r failover.Refusal) bool {
+		return r.Rule == "durability" && strings.HasPrefix(r.Remedy, "upgrade c:3306")
+	}) {
+		t.Errorf("%+v", refusals)
+	}
+}
+
+func TestNoFindingAdvisesToDeleteTheLastCopyInARelayLog(t *testing.T) {
+	for _, errno := range []int{0, 1062} {
+		stopped := func(received string) *build {
+			b := primary("a").replica("b", has(received, "0-1-90"), threads(topology.ThreadNo, topology.ThreadNo))
+			source(b.inst("b")).SQLErrno = errno
+			return b
+		}
+		for b, isLastCopy := range map[*build]bool{
+			stopped("0-1-100"): false, stopped("0-1-90").kill("a"): false, stopped("0-1-100").kill("a"): true,
+			stopped("0-1-100").change("a", func(st *topology.State) {
+				st.ReadOnly, st.Uptime, st.Executed = true, topology.Duration(time.Minute), gtid.MustParse("0-1-95")
+			}): true,
+		} {
+			found := Examine(&b.c).Findings
+			if slices.ContainsFunc(found, func(x failover.Finding) bool {
+				return strings.HasPrefix(x.Remedy, "Do not start replication")
+			}) != isLastCopy {
+				t.Errorf("error %d, last copy %t: %+v", errno, isLastCopy, found)
+			}
+		}
+	}
+}
+
+// If clients cannot write, either Remora acts or the status says what to do. A forced failover that
+// the status recommends is accepted.
+func TestEveryOutageHasAWayForward(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		b := drawCase(t)
+		b.c.Request, b.inst("a").State.ReadOnly = nil, drawn(t, "read-only", false, false, true)
+		v := Examine(&b.c)
+		if v.Writes.Possible != failover.WritesImpossible || v.Decision.Intent != nil || v.Decision.Wait {
+			return
+		}
+		if v.Writes.Remedy == "" && len(v.Repairs) == 0 {
+			t.Fatalf("no remedy: %+v", v.Writes)
+		}
+		for _, command := range []string{v.Writes.Command, v.Writes.LastResort} {
+			if to, ok := strings.CutPrefix(command, "remora failover main --to "); ok {
+				b.ask(failover.Request{Kind: failover.KindFailover, Force: true, To: topology.Addr(to)})
+				if d := Examine(&b.c).Decision; d.Intent == nil {
+					t.Fatalf("%s is refused: %s", command, d.Message)
+				}
+			}
+		}
+	})
+}
