@@ -37,8 +37,8 @@ const (
 func (r IncompleteReason) String() string {
 	return map[IncompleteReason]string{
 		HistoryShortened: "the GTID history was reset",
-		OwnTransactionsSkipped: "the server lost transactions that it had written, and later skipped them " +
-			"during replication because they carried its own server_id",
+		OwnTransactionsSkipped: "locally written transactions were lost, and replication cannot restore them because a " +
+			"replica skips events that have its own server_id",
 		LogWasClosed:   "an error stopped binary logging",
 		LogWasFiltered: "the binary log excluded some databases",
 	}[r]

@@ -75,7 +75,7 @@ func (r *Recovery) lossInWords(d policy.Durability) Loss {
 	case r.Outcome == InProgress:
 		return Loss{Summary: "not known yet"}
 	case isFailover && r.Intent.Forced:
-		return Loss{Summary: "no loss is known, but the failover was forced"}
+		return Loss{Summary: "nothing known, but a forced failover can lose transactions"}
 	case isFailover || r.Intent.Kind == KindOutage:
 		return Loss{Summary: "nothing known"}
 	}
@@ -90,7 +90,7 @@ func (r *Recovery) DescribeLoss(d policy.Durability) string {
 	case details == "":
 		return loss.Summary
 	case !loss.HasLoss:
-		return fmt.Sprintf("%s. Only %s had: %s", loss.Summary, r.Intent.From, details)
+		return fmt.Sprintf("%s. Not replicated: %s", loss.Summary, details)
 	}
 	return loss.Summary + ": " + details
 }

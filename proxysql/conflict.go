@@ -13,7 +13,7 @@ func isRuntime(table string) bool { return strings.HasPrefix(table, "runtime_") 
 func conflict(claims []claim, hg Hostgroups, c clustering) string {
 	var list []string
 	for _, x := range claims {
-		sentence := fmt.Sprintf("%s has a row (writer_hostgroup %d, reader_hostgroup %d) for hostgroup %s, so "+
+		sentence := fmt.Sprintf("%s has a row (writer_hostgroup %d, reader_hostgroup %d) that uses hostgroup %s, so "+
 			"ProxySQL's monitor would move servers between hostgroups. Delete that row in memory and on disk, then run "+
 			"`LOAD MYSQL SERVERS TO RUNTIME`. Alternatively, set `hostgroups.remove_conflicts` to `true` in "+
 			"Remora's configuration", x.table, x.writer, x.reader, named(x, hg))
@@ -50,7 +50,8 @@ func removals(claims []claim, c clustering) (list []string) {
 			"longer moves servers", strings.TrimPrefix(x.table, "runtime_"), x.writer))
 	}
 	if c.syncs() {
-		list = append(list, fmt.Sprintf("set %s to 0, so that ProxySQL Cluster no longer copies servers", syncLimit))
+		list = append(list, fmt.Sprintf("set %s to 0, so that ProxySQL Cluster no longer overwrites the "+
+			"server list", syncLimit))
 	}
 	slices.Sort(list)
 	return slices.Compact(list)

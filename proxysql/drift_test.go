@@ -74,7 +74,7 @@ func TestRowsOfOthersAreReportedAndNotChanged(t *testing.T) {
 		}
 		wantText(t, "untouched and not loaded",
 			table(t, b.Proxy, "SELECT COUNT(*) FROM runtime_mysql_servers WHERE hostgroup_id=50"), "0")
-		for _, says := range []string{"other:3306 in hostgroup 50 is not managed by Remora",
+		for _, says := range []string{"other:3306 in hostgroup 50 has a pending change in memory",
 			"db1:3306 in hostgroup 10 has weight 0"} {
 			if n := strings.Count(logged.String(), says); n != 1 {
 				t.Errorf("%q was logged %d times in\n%s", says, n, logged.String())
@@ -137,7 +137,7 @@ func TestAConflictIsRefusedOrTakenOver(t *testing.T) {
 			name, says string
 			by, undo   []string
 		}{
-			{"replication hostgroups", "mysql_replication_hostgroups has a row (writer_hostgroup 10, reader_hostgroup 11) for hostgroup 10",
+			{"replication hostgroups", "mysql_replication_hostgroups has a row (writer_hostgroup 10, reader_hostgroup 11) that uses hostgroup 10",
 				[]string{"INSERT INTO mysql_replication_hostgroups (writer_hostgroup, reader_hostgroup) VALUES (10, 11)",
 					"LOAD MYSQL SERVERS TO RUNTIME"}, nil},
 			{"not yet loaded", "mysql_replication_hostgroups has a row (writer_hostgroup 7, reader_hostgroup 10)",
@@ -145,7 +145,7 @@ func TestAConflictIsRefusedOrTakenOver(t *testing.T) {
 			{"gone from memory only", "runtime_mysql_replication_hostgroups has a row",
 				[]string{"INSERT INTO mysql_replication_hostgroups (writer_hostgroup, reader_hostgroup) VALUES (10, 11)",
 					"LOAD MYSQL SERVERS TO RUNTIME", "DELETE FROM mysql_replication_hostgroups"}, nil},
-			{"galera", "mysql_galera_hostgroups has a row (writer_hostgroup 7, reader_hostgroup 9) for hostgroup 10 or 11",
+			{"galera", "mysql_galera_hostgroups has a row (writer_hostgroup 7, reader_hostgroup 9) that uses hostgroup 10 or 11",
 				[]string{
 					"INSERT INTO mysql_galera_hostgroups (writer_hostgroup, backup_writer_hostgroup, reader_hostgroup, offline_hostgroup) VALUES (7, 8, 9, 11)"}, nil},
 			{"ProxySQL Cluster", "admin-cluster_mysql_servers_diffs_before_sync is 3",

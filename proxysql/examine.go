@@ -210,7 +210,7 @@ func (a *Admin) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
 		if err := a.exec(ctx, statement{"apply the fix", text}); err != nil {
 			return err
 		}
-		a.log.Info("variable changed by a doctor fix", "statement", text)
+		a.log.Info("doctor fix statement executed", "statement", text)
 	}
 	a.checked = time.Time{} // the fix may have changed the cached settings
 	rows, err = a.query(ctx, statement{"read back",

@@ -70,7 +70,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 			{"proxy_kills", "kills the running statement", set("mysql-kill_backend_connection_when_disconnect", "true"), true},
 			{"proxy_monitor", "is 600", set("mysql-shun_recovery_time_sec", "600"), true},
 			{"proxy_query_retries", "is 3", set("mysql-query_retries_on_failure", "3"), false},
-			{"proxy_monitor_tables", "mysql_replication_hostgroups refers to Remora's hostgroups (10, 11)",
+			{"proxy_monitor_tables", "mysql_replication_hostgroups has a row for hostgroups 10, 11",
 				[]string{"INSERT INTO mysql_replication_hostgroups (writer_hostgroup, reader_hostgroup) VALUES (10, 11)",
 					"LOAD MYSQL SERVERS TO RUNTIME"}, false},
 			{"proxy_cluster_sync", "proxysql_servers has 1 row,", append(set("admin-cluster_mysql_servers_diffs_before_sync", "3"),
@@ -134,6 +134,11 @@ func TestDoctorTestsThePasswordOnANewConnection(t *testing.T) {
 		})
 		if found := ofProxy(b.examine(t), "proxy_login"); found == nil || found.Severity != diagnostics.Error {
 			t.Errorf("%+v", found)
+		}
+		another := New(b.admin.cfg, nil, nil)
+		defer another.Close()
+		if _, err := another.PinnedSessions(t.Context()); !errors.Is(err, ErrLoginRefused) {
+			t.Error(err)
 		}
 	})
 }

@@ -99,7 +99,8 @@ func (a *Admin) fenceOnce(ctx context.Context, tasks []*task) error {
 				"%s)", a.cfg.Addr, t.cluster, ErrNotReadBack,
 				open.addr(), open.Hostgroup, open.Status)
 		case voided != nil:
-			t.finish(fmt.Errorf("the primary is fenced, but a delayed admin statement could still undo the fence: %w", voided))
+			t.finish(fmt.Errorf("the primary is fenced, but a delayed admin statement could still undo the fence, "+
+				"because Remora could not update the remora_epoch table: %w", voided))
 		default:
 			t.finish(nil)
 		}

@@ -197,8 +197,8 @@ func (q reading) claimed(states []*state, p *fields) {
 
 // unpublishedRow describes rows of other hostgroups that the next LOAD would change.
 var unpublishedRow = map[string]string{
-	kindPending: "%s in hostgroup %d is not managed by Remora, but the next LOAD will activate its pending change in " +
-		"memory (%s, weight %d)",
+	kindPending: "%s in hostgroup %d has a pending change in memory (%s, weight %d). Remora does not manage this " +
+		"server, but the next LOAD will activate the change",
 	kindLost: "%s in hostgroup %d is not managed by Remora, but the next LOAD will overwrite its runtime state (%s, " +
 		"weight %d)",
 }

@@ -74,7 +74,7 @@ func (a *Admin) statusOf(t *task) topology.Proxy {
 	p := a.describe(s, route, hg, a.plan(s, route, hg).drift(s, hg))
 	if exposed(s, route, hg) {
 		p.Epoch = 0
-		p.Error = fmt.Sprintf("writer hostgroup %d allows writes, but writes must be blocked at epoch %d (current "+
+		p.Error = fmt.Sprintf("writer hostgroup %d allows writes that the route at epoch %d forbids (current "+
 			"mode: %s, writer: %s)", hg.Writer, route.Epoch, p.Mode, p.Writer)
 	}
 	return p

@@ -34,7 +34,7 @@ func TestAnEpochIsAcknowledgedOnlyWhenItIsOnDisk(t *testing.T) {
 		if f.proxy.Routes() != topology.Fenced {
 			t.Errorf("the proxy is %s: a disk that hangs held up the fence", f.proxy.Routes())
 		}
-		if told.Epoch != first || !strings.Contains(told.Error, "cannot be acknowledged") {
+		if told.Epoch != first || !strings.Contains(told.Error, "cannot acknowledge") {
 			t.Errorf("the leader is told epoch %d, want %d: %q", told.Epoch, first, told.Error)
 		}
 		hangs.Store(false)

@@ -151,7 +151,8 @@ func (a *Agent) Leave(ctx context.Context) error {
 		identity.HasLeft = true
 		return a.save(ctx, agentFile, identity)
 	case <-ctx.Done():
-		return fmt.Errorf("the agent is still registered; stop its ProxySQL, then run `remora node remove %s --force`",
+		return fmt.Errorf("the agent could not leave the fleet in time; stop its ProxySQL, then run "+
+			"`remora node remove %s --force`",
 			a.cfg.Node)
 	}
 }
@@ -245,7 +246,8 @@ func (a *Agent) take(ctx context.Context, loops *sync.WaitGroup, routes peer.Rou
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if slices.Contains(a.identity.Retired, routes.Fleet) {
-		return fmt.Errorf("fleet %s was replaced, but some of its voters are still running; stop them", routes.Fleet)
+		return fmt.Errorf("a sidecar of the old fleet %s is still running, although a recovered fleet has replaced "+
+			"that fleet; stop the old sidecars", routes.Fleet)
 	}
 	if known := a.mirror.State().Fleet; known != routes.Fleet && routes.Specs != nil {
 		if known != "" {

@@ -205,7 +205,7 @@ func (g *greeter) found(ctx context.Context, self peer.Hello, replies map[string
 		g.setNotice("this node is waiting to join, but no member responds at " + phrase.List(cfg.Join) + "; check " +
 			"`join` and the fleet secret")
 	case len(silent) > 0:
-		g.setNotice("a new fleet starts when all listed nodes are running; waiting for " + phrase.List(silent))
+		g.setNotice("the new fleet cannot start until all listed nodes respond; waiting for " + phrase.List(silent))
 	case self.Name == slices.Min(cfg.NodeNames()):
 		g.log.Info("starting a new fleet", "nodes", cfg.NodeNames())
 		if err := g.raft.Found(ctx, peers); err != nil {

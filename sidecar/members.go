@@ -101,11 +101,11 @@ func (s *Sidecar) ConfirmFenced(ctx context.Context, name string) error {
 	}
 	if !t.Evidence.SetFenced(name, s.ports.Clock().Boot) {
 		return api.Refusef("cannot mark %s as fenced: its sidecar recently sent a heartbeat. "+
-			"Stop the sidecar, and try again after its lease expires", name)
+			"Stop the sidecar and its ProxySQL, and try again after the lease expires", name)
 	}
 	s.log.Warn("operator marked a proxy as fenced", "node", name)
 	t.Recorder.Add(event.Event{Kind: event.NodeFenced, By: server.CallerOf(ctx),
-		Message: "The proxy on " + name + " was marked as fenced by an operator.",
+		Message: "An operator marked the proxy on " + name + " as fenced.",
 		Details: map[string]string{"node": name}})
 	t.Evidence.Changed.Notify()
 	return nil

@@ -169,7 +169,7 @@ func (s *Sidecar) submit(ctx context.Context, cluster string, cmd ledger.Command
 		return err
 	}
 	if _, ok := s.ports.Consensus.State().Clusters[cluster]; !ok {
-		return api.Refusef("nothing was recorded, because cluster %s has no primary yet; %s",
+		return api.Refusef("nothing was changed, because cluster %s has no primary yet; %s",
 			cluster, d.LastVerdict().Decision.Message)
 	}
 	return s.commit(ctx, "update cluster "+cluster, cmd)

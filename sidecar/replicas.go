@@ -39,7 +39,8 @@ func (s *Sidecar) Move(ctx context.Context, cluster string, r api.MoveRequest) (
 	}
 	for _, m := range r.Moves {
 		if missing := s.neededToAttach(cluster, m.Instance); m.Action == failover.MoveDetach && missing != "" {
-			return api.MoveReply{}, &api.RefusedError{Message: fmt.Sprintf("Remora would not be able to reattach %s. Run "+
+			return api.MoveReply{}, &api.RefusedError{Message: fmt.Sprintf("cannot detach %s, because "+
+				"Remora would not be able to reattach it. Run "+
 				"`remora replica stop` instead. To allow detaching, %s in each voter's configuration file and run `remora "+
 				"config reload`", m.Instance, missing)}
 		}

@@ -61,7 +61,7 @@ func CheckIdentity(ports *Ports, cluster string) func(a topology.Addr, id string
 		case id == "":
 			return nil
 		case known != "" && known != id:
-			return fmt.Errorf("the server at %s is not the one that Remora knows: its ID is %s instead of %s; "+
+			return fmt.Errorf("the server at %s is not the one that Remora expected: its ID is %s instead of %s; "+
 				"nothing was changed", a, id, known)
 		case a != cl.Route.Writer && id == primary.Identity.ID():
 			return fmt.Errorf("%s has the same ID as primary %s and may be the same server; nothing was changed", a,

@@ -57,7 +57,7 @@ func TestWhichServersAreAdmitted(t *testing.T) {
 	}{
 		{fake.A, "1", ""},
 		{fake.A, "", ""},
-		{fake.A, "2", "the server at a:3306 is not the one that Remora knows: its ID is 2 instead of 1"},
+		{fake.A, "2", "the server at a:3306 is not the one that Remora expected: its ID is 2 instead of 1"},
 		{fake.B, "2", ""}, // its identity is not recorded yet
 		{fake.B, "1", "b:3306 has the same ID as primary a:3306"},
 	}

@@ -24,7 +24,7 @@ var (
 	// file solves that.
 	ErrNoBackend = errors.New("HAProxy has no writer backend for the cluster")
 	// ErrNotSwitched: HAProxy accepted all commands, but does not show the wanted state.
-	ErrNotSwitched = errors.New("HAProxy was not switched")
+	ErrNotSwitched = errors.New("HAProxy has not moved all traffic to the new primary")
 )
 
 const (
@@ -183,7 +183,7 @@ func (s *haproxy) switchWorker(ctx context.Context, worker string) error {
 	case err != nil:
 		return err
 	case s.ip == "" && have.up, s.ip != "" && (!have.up || !s.at(have)):
-		return fmt.Errorf("%w: the backend server still points to %s and is %s; HAProxy replied: %q", ErrNotSwitched,
+		return fmt.Errorf("%w: the backend server points to %s and is %s; HAProxy replied: %q", ErrNotSwitched,
 			net.JoinHostPort(have.ip, have.port), map[bool]string{true: "up", false: "down"}[have.up],
 			phrase.Clip(strings.TrimSpace(said), quoteLimit))
 	}

@@ -44,7 +44,7 @@ func MergeSessions(list []PinnedSessions) []PinnedSessions {
 func (s PinnedSessions) String() string {
 	text := s.User + "@" + s.Client
 	if s.Count > 1 {
-		text = fmt.Sprintf("%d of %s", s.Count, text)
+		text = fmt.Sprintf("%d from %s", s.Count, text)
 	}
 	if s.Reason != "" {
 		text += " (" + s.Reason + ")"

@@ -55,23 +55,23 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 		why  string // empty: the failover starts
 	}{
 		{"nobody restarted", three().readAgo("a", minute), ""},
-		{"all restarted", three().readAgo("a", minute).restart(10*time.Second, "b", "c"), "b:3306 and c:3306 restarted around or after the time when primary a:3306 was last seen"},
-		{"one of two restarted", three().readAgo("a", minute).restart(10*time.Second, "c"), "c:3306 restarted around or after"},
+		{"all restarted", three().readAgo("a", minute).restart(10*time.Second, "b", "c"), "b:3306 and c:3306 may have restarted since primary a:3306 was last seen"},
+		{"one of two restarted", three().readAgo("a", minute).restart(10*time.Second, "c"), "c:3306 may have restarted since"},
 		{"they restarted long before", three().restart(minute, "b", "c"), ""},
-		{"they restarted just before", three().restart(time.Second, "b", "c"), "restarted around or after"},
+		{"they restarted just before", three().restart(time.Second, "b", "c"), "may have restarted since"},
 		{"they were read after their restart and before the primary was last seen", three().restart(time.Second, "b", "c").change("b", running).change("c", running), ""},
 		{"they were read after their restart, and lack what the primary had logged", three().restart(time.Second, "b", "c").change("b", running).change("c", running).
 			change("a", func(st *topology.State) {
 				st.Executed, st.Recent = gtid.MustParse("0-1-101"), gtid.MustParse("0-1-101")
-			}), "restarted around or after"},
+			}), "may have restarted since"},
 		{"one restarted that was not attached", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).change("a", attachedTo("b")), ""},
-		{"the only one restarted that was attached", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).change("a", attachedTo("c")), "restarted around or after"},
+		{"the only one restarted that was attached", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).change("a", attachedTo("c")), "may have restarted since"},
 		{"one restarted that had left before, and the newest transactions are nowhere", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).
 			change("a", attachedTo("b")).change("a", func(st *topology.State) {
 			st.Executed, st.Recent = gtid.MustParse("0-1-101"), gtid.MustParse("0-1-101")
-		}), "restarted around or after"},
+		}), "may have restarted since"},
 		{"one restarted when it received nothing any more", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart(time.Hour)), ""},
-		{"one restarted twice", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart(5*time.Second)), "restarted around or after"},
+		{"one restarted twice", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart(5*time.Second)), "may have restarted since"},
 		{"the primary was never read", three().change("a", func(st *topology.State) { *st = topology.State{} }).forgotten("a"), "was last seen (never)"},
 		{"nobody has what the primary had executed", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")), "b:3306 is missing 5 transactions that primary a:3306 (last seen 300 ms ago) had executed"},
 		{"what nobody has was not acknowledged", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")).
@@ -193,7 +193,7 @@ func TestTransactionsOfAReplicaWithoutGTIDAreNotLost(t *testing.T) {
 		want string // the refusal or the first steps
 	}{
 		{"the target has applied everything", byFile("", "0-1-100", 900), "repoint b:3306 to c:3306"},
-		{"the content of the target's relay log is unknown", byFile("", "0-1-95", 700), ", Remora cannot tell which transactions reached c:3306"},
+		{"the content of the target's relay log is unknown", byFile("", "0-1-95", 700), "the relay log on c:3306 has not been fully applied"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			b := primary("a").replica("b", has("0-1-95", "0-1-95")).replica("c", tt.c).semiSync(1)

@@ -227,7 +227,7 @@ func TestAFindingNamesTheDowntimeThatCoversIt(t *testing.T) {
 		want string
 	}{
 		{primary("a").replica("b").replica("c").kill("b").downtime("b"), "ReplicaDead: b:3306 is in downtime for another 1h0m0s, set by ann: disk"},
-		{primary("a").replica("b").kill("b").downtime("b"), "MasterSingleReplicaDead: all of its replicas are in downtime"},
+		{primary("a").replica("b").kill("b").downtime("b"), "MasterSingleReplicaDead: all replicas of a:3306 are in downtime"},
 		{primary("a").replica("b").replica("c").kill("b").downtime("c"), "ReplicaDead: last seen 300 ms ago"},
 	} {
 		code, words, _ := strings.Cut(tt.want, ": ")

@@ -99,7 +99,7 @@ func TestAReadOnlyPrimaryNamesThePauseOnlyIfNothingElseKeepsItClosed(t *testing.
 		"a foreign source on MySQL": {primary("a", restarted, feeds("x")).replica("b").onMySQL(), "it replicates from x:3306",
 			"run `STOP REPLICA; RESET REPLICA ALL` on a:3306."},
 		"a foreign source and a pause": {primary("a", restarted, feeds("x")).replica("b").paused(0),
-			"it replicates from x:3306", "Remora will make a:3306 writable when the cluster is no longer paused."},
+			"it replicates from x:3306", "Remora will then make a:3306 writable, but only after the cluster is resumed."},
 	} {
 		w := Examine(&x.b.c).Writes
 		if !strings.Contains(w.Cause, x.cause) || !strings.Contains(w.Remedy, x.action) {

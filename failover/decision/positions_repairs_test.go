@@ -41,7 +41,7 @@ func TestRepairsByPosition(t *testing.T) {
 	}
 	words := toJSON(diagnosis.Analyze(&behind.c))
 	if !strings.Contains(words,
-		"the replica is at position binlog.000007:90 in the binary log of a:3306. Without GTID, Remora can repoint it only at position binlog.000007:100") {
+		"the replica is at position binlog.000007:90 in the binary log of a:3306. Without GTID, a replica can be repointed only if it has stopped exactly at position binlog.000007:100") {
 		t.Errorf("the findings do not say so: %s", words)
 	}
 	unknown := cluster()
@@ -117,7 +117,7 @@ func TestTheOldPrimaryOfARingIsNotStartedAutomatically(t *testing.T) {
 		}
 		words := toJSON(diagnosis.Analyze(&b.c))
 		if strings.Contains(words,
-			"this old primary may have written to its binary log after position binlog.000007:100, the point at which b:3306 was promoted.") != (tt.want == "") {
+			"this former primary may have transactions after binary log position binlog.000007:100 that never reached b:3306.") != (tt.want == "") {
 			t.Errorf("the findings: %s", words)
 		}
 	}

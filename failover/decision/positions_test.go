@@ -170,7 +170,7 @@ func TestTheRefusalWithoutGTIDContainsThePositions(t *testing.T) {
 	}
 	first := plan.Remaining(&b.c)[0]
 	if first[0].Act != failover.CatchUp || !strings.Contains(first[0].Reason,
-		"b:3306: the replica is at position binlog.000007:90 in the binary log of a:3306. Without GTID, Remora can repoint it only at position binlog.000007:100") {
+		"b:3306: the replica is at position binlog.000007:90 in the binary log of a:3306. Without GTID, a replica can be repointed only if it has stopped exactly at position binlog.000007:100") {
 		t.Errorf("it goes on with %s: %s", first, first[0].Reason)
 	}
 	b.pass(time.Hour)
@@ -328,7 +328,7 @@ func TestATargetWithoutASourceDoesNotBlockTheRecovery(t *testing.T) {
 // An instance that must not be promoted has received more transactions. Without GTID it cannot be a
 // donor.
 func TestTransactionsOfAnUnfitInstanceWithoutGTIDAreLost(t *testing.T) {
-	const words = "b:3306 will be missing transactions that c:3306 received (last seen 0 ms ago): " +
+	const words = "b:3306 will be missing transactions that c:3306 (last seen 0 ms ago) received: " +
 		"positions binlog.000007:90 to binlog.000007:100 in the binary log of a:3306"
 	cluster := func() *build {
 		return primary("a").replica("b", stands(90, 90)).replica("c").replica("d", stands(90, 90)).

@@ -193,7 +193,7 @@ func TestReplicasThatWereNotMovedInTimeMoveDuringThePromotion(t *testing.T) {
 			}
 			b.pass(policy.Default().Switchover.Timeout.D() / 2)
 			if step := b.first(); step.Act != failover.HoldWrites ||
-				!strings.Contains(step.Reason, "c:3306 could not be repointed to b:3306 in time") {
+				!strings.Contains(step.Reason, "could not repoint c:3306 to b:3306 in time") {
 				t.Errorf("after half of the time the next is %s: %s", step, step.Reason)
 			}
 		})

@@ -90,7 +90,7 @@ func TestTheAdviceForADivergedServerIsPossible(t *testing.T) {
 	}
 	b.c.Policy.Clone.Command = "copy"
 	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("a")}); no == nil ||
-		no.Remedy != "revert the extra transactions with --discard. If Remora refuses that, replace all data with --clone" {
+		no.Remedy != "revert the extra transactions with --discard. If that is not possible, replace all data with --clone" {
 		t.Errorf("with clone.command: %+v", no)
 	}
 }

@@ -91,6 +91,19 @@ func TestTheServersThatConfirmARoute(t *testing.T) {
 	}
 }
 
+// The leader can fail during this failover or the next one, and its proxy is silent then.
+func TestAFailoverAvoidsANewReplicaAndListsIt(t *testing.T) {
+	b := three().kill("a")
+	b.c.Promotable = []topology.Addr{at("a"), at("c")}
+	b.c.Snapshot.Route.Replication = []topology.Link{{Addr: at("a")}, {Addr: at("c")}}
+	if to := b.begin().c.Intent.To; to != at("c") {
+		t.Errorf("the target is %s", to)
+	}
+	if listed := routing.RouteTo(&b.c, at("c")).Listed(); !slices.Contains(listed, at("b")) {
+		t.Errorf("the new route lists %v", listed)
+	}
+}
+
 func TestNamesInTheProxies(t *testing.T) {
 	b := three()
 	found := map[topology.Addr]topology.Addr{"b.example:3306": at("b"), "127.0.0.1:3306": at("c"), "other:3306": ""}

@@ -151,7 +151,7 @@ var routingProblems = []Problem{
 		}),
 	},
 	{
-		Code: "ProxyBehind", Priority: broken, Title: "ProxySQL on SUBJECT is not using the current route",
+		Code: "ProxyBehind", Priority: broken, Title: "ProxySQL on SUBJECT has not applied the current routing",
 		Meaning: "ProxySQL has not applied the current routing. ProxySQL may be hung, stopped, fenced or still " +
 			"updating, or its sidecar may have stopped reporting.",
 		Remedy: "If ProxySQL is hung or stopped, restart it. If its sidecar is not reporting, start the sidecar. " +
@@ -163,7 +163,7 @@ var routingProblems = []Problem{
 			case p.Conflict != "" || p.Epoch >= want && !p.RoutesNothing() || isApplying(f, p) || p.IsStartingAgent():
 				return ""
 			case p.Override != nil:
-				return p.Override.String() + ", and the fleet has not recorded this change yet"
+				return p.Override.String() + ". The leader has not recorded this manual override yet"
 			case p.CutoffMethod != "":
 				return fmt.Sprintf("the proxy on %s is not routing any traffic. Remora fenced it (method: %s) "+
 					"because it stopped responding%s",
@@ -172,8 +172,8 @@ var routingProblems = []Problem{
 				return fmt.Sprintf("the proxy on %s is not running", p.Node)
 			case p.NeverReached:
 				return fmt.Sprintf("the proxy on %s is not responding%s. Remora does not know where this proxy sends "+
-					"writes; %s",
-					p.Node, phrase.Colon(p.Error), describeProxyWait(f))
+					"writes. %s",
+					p.Node, phrase.Colon(p.Error), phrase.Capitalize(describeProxyWait(f)))
 			case p.Hung && f.Snapshot.TakenAt.Sub(p.Seen) > f.Policy.Detection.MaxAge.D() && !p.LeaseExpired:
 				return fmt.Sprintf("the proxy on %s was not responding when its sidecar last reported (%s), so it "+
 					"may still route writes after the sidecar's lease expires. Stop the proxy, then run `remora node "+
@@ -185,8 +185,8 @@ var routingProblems = []Problem{
 			case p.Seen.IsZero():
 				return fmt.Sprintf("the sidecar on %s has not reported to the current leader", p.Node)
 			case p.LeaseExpired:
-				return fmt.Sprintf("the sidecar on %s is not reporting (last report %s). Its proxy was then at "+
-					"routing epoch %d; the current epoch is %d", p.Node, f.Ago(p.Seen), p.Epoch, want)
+				return fmt.Sprintf("the sidecar on %s is not reporting (last report %s). At that time, its proxy had "+
+					"applied routing epoch %d; the current epoch is %d", p.Node, f.Ago(p.Seen), p.Epoch, want)
 			}
 			return fmt.Sprintf("the proxy on %s has outdated routing (epoch %d instead of %d, as reported %s)%s",
 				p.Node, p.Epoch, want, f.Ago(p.Seen), phrase.Colon(p.Error))
@@ -196,7 +196,7 @@ var routingProblems = []Problem{
 		Code: "ProxyKills", Priority: serious, Title: "ProxySQL on SUBJECT can break semi-sync",
 		Command: "remora doctor --fix",
 		Meaning: "ProxySQL kills a running statement when the client disconnects. On MariaDB, this also ends the semi-sync " +
-			"wait of other sessions, so clients may see commits that no replica has received.",
+			"wait of other sessions, so a commit may be reported as successful before any replica has received it.",
 		Remedy: "Run `remora doctor --fix`, or run these statements in the ProxySQL admin interface: `SET " +
 			"mysql-kill_backend_connection_when_disconnect='false'; LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL " +
 			"VARIABLES TO DISK`.",
@@ -205,8 +205,9 @@ var routingProblems = []Problem{
 			if !p.KillsOnDisconnect || f.Policy.Durability != policy.SemiSync || !onMariaDB {
 				return ""
 			}
-			return fmt.Sprintf("the proxy on %s kills statements when clients disconnect, which ends the semi-sync wait. "+
-				"MariaDB may then complete commits that no replica has received", p.Node)
+			return fmt.Sprintf("the proxy on %s kills statements when clients disconnect, which also ends the semi-sync "+
+				"wait of other sessions. MariaDB may then report a commit as successful before any replica has received it",
+				p.Node)
 		}),
 	},
 	{
@@ -250,8 +251,8 @@ func isApplying(f *facts.Facts, p topology.Proxy) bool {
 // describeProxyWait says what a failover does about a proxy that cannot be fenced.
 func describeProxyWait(f *facts.Facts) string {
 	if f.Policy.Durability == policy.SemiSync {
-		return "with semi-sync, a failover does not wait for this proxy, but the old primary cannot rejoin until the proxy " +
-			"is fenced"
+		return "with semi-sync, a failover usually does not wait for this proxy, but the old primary cannot rejoin " +
+			"until the proxy is fenced"
 	}
 	return "a failover will wait until the proxy responds or is stopped"
 }

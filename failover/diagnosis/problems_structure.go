@@ -78,12 +78,13 @@ var structureProblems = []Problem{
 		Code: "NoFailoverSupportStructureWarning", Priority: weak, Title: "SUBJECT {does|do} not use GTID positioning",
 		Meaning: "A replica does not use GTID positioning. If other replicas use GTID positioning, Remora does not promote " +
 			"this replica.",
-		Remedy: "Use MASTER_USE_GTID=slave_pos or SOURCE_AUTO_POSITION=1. See docs/how-to/replication.md#without-gtid.",
+		Remedy: "Configure the replica with MASTER_USE_GTID=slave_pos (MariaDB) or SOURCE_AUTO_POSITION=1 (MySQL). See " +
+			"docs/how-to/replication.md#without-gtid.",
 		match: func(f *facts.Facts) []hit {
 			words := "Remora will not promote it"
 			if !f.UsesGTID {
-				words = "you must rebuild it by cloning after a failover, unless it and the new primary stopped " +
-					"at the same position in the old primary's binary log"
+				words = "after a failover it can be repointed only if it has stopped at the same replication position as " +
+					"the new primary. Otherwise you will have to rebuild it by cloning"
 			}
 			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
 				return fmt.Sprintf("replica %s does not use GTID positioning, so %s", r.Addr, words),
@@ -108,9 +109,9 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "ReplicaFiltered", Priority: Advice, Title: "SUBJECT {has|have} replication filters",
-		Meaning: "A replica's filters exclude data that other replicas have. Remora does not route reads to it, " +
-			"and promotes it only in a forced failover. If this replica is the only one that received a transaction, " +
-			"either Remora refuses the failover or the transaction is lost.",
+		Meaning: "A replica's filters exclude data that other replicas have. Remora does not route reads to this " +
+			"replica, and promotes it only in a forced failover. If this replica is the only one that received a " +
+			"transaction, either Remora refuses the failover or the transaction is lost.",
 		Remedy: "If the filters are intentional, add a rule with `ignore: true` for the replica to policy.servers, and " +
 			"disable semi-sync on the replica. Otherwise remove the filters and rebuild the replica by cloning.",
 		match: func(f *facts.Facts) []hit {
@@ -137,7 +138,7 @@ var structureProblems = []Problem{
 		Meaning: "A persisted variable makes the server writable at startup. After a crash, an old primary would accept " +
 			"writes alongside the new one.",
 		Remedy: "On the server, run `RESET PERSIST IF EXISTS read_only; RESET PERSIST IF EXISTS super_read_only` to " +
-			"remove both persisted values.",
+			"remove both persisted values. Make sure that the option file enables read_only.",
 		match: func(f *facts.Facts) []hit {
 			return each(f.Members(), func(i *topology.Instance) (string, bool) {
 				if !i.Fresh() || len(i.State.PersistedWritable) == 0 {
@@ -298,7 +299,8 @@ func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, a
 		}
 	}
 	if want != f.Policy.WaitCount {
-		add(f.PrimaryAddr, "wait_count is %d, but MariaDB always waits for only one acknowledgement", f.Policy.WaitCount)
+		add(f.PrimaryAddr, "the policy sets wait_count to %d, but MariaDB always waits for only one acknowledgement",
+			f.Policy.WaitCount)
 	}
 }
 

@@ -22,8 +22,8 @@ var writerProblems = []Problem{
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, f.PrimaryAddr)
 				if last := f.Case.Last; last != nil && last.Intent.From == i.Addr && last.Intent.Code == "PrimaryCannotCommit" {
-					words += ". The writable server is the old primary, where commits hung before the failover. " +
-						"Attempts to set it read-only may also hang until its disk recovers"
+					words += ". The writable server is the old primary, which was replaced because its commits hung. Attempts " +
+						"to set it read-only may also hang until its disk recovers"
 				}
 				return words, i.Fresh() && i.State.Writable() && !i.State.IsReplica()
 			})
@@ -91,8 +91,8 @@ var writerProblems = []Problem{
 				case t == nil || t.Replication == "":
 					return "", false
 				case i.Addr == f.PrimaryAddr:
-					return fmt.Sprintf("replicas would not be able to connect to a new primary, because primary %s rejects "+
-						"the replication account: %s", i.Addr, t.Replication), true
+					return fmt.Sprintf("primary %s rejects the replication account, so replicas probably could not log in to "+
+						"a new primary either: %s", i.Addr, t.Replication), true
 				}
 				return fmt.Sprintf("replicas would not be able to connect if %s became the primary, because it "+
 					"rejects the replication account: %s", i.Addr, t.Replication), true
@@ -119,10 +119,10 @@ var writerProblems = []Problem{
 	{
 		Code: "OldPrimaryDiverged", Priority: broken, Repaired: true, Title: "SUBJECT {has|have} diverged from the primary",
 		Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
-		Meaning: "An instance has transactions that the primary lacks, and does not replicate from the primary. Remora " +
-			"does not use the instance. By default, Remora saves these transactions to an SQL file.",
+		Meaning: "An instance is not replicating from the primary and has transactions that the primary lacks. By " +
+			"default, Remora saves these transactions to an SQL file. The instance stays out of service.",
 		Remedy: "First review the transactions that the primary lacks. If Remora has saved them, `remora rescued list` " +
-			"shows the file. On the primary, apply the ones that you need. Then revert all of them on the " +
+			"shows the file. On the primary, apply the ones that you need. Then revert all the extra transactions on the " +
 			"diverged instance. If that is not possible, rebuild that instance by cloning. See " +
 			"docs/how-to/after-failover.md#a-diverged-server.",
 		match: func(f *facts.Facts) []hit {

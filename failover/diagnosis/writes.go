@@ -140,7 +140,7 @@ func waitingAction(f *facts.Facts) facts.Instruction {
 	}
 	r := facts.Instruction{Text: phrase.Sentence(stages[0][0].Reason)}
 	if command := stages[0][0].Command; command != "" {
-		return r.Else(facts.InstructCommand(command, "To accept the data loss, run COMMAND."))
+		return r.Else(facts.InstructCommand(command, "To stop waiting and accept the possible data loss, run COMMAND."))
 	}
 	return r
 }
@@ -263,7 +263,7 @@ func makePromotable(f *facts.Facts, no failover.Refusal) facts.Instruction {
 			"not start replication there, because MariaDB would delete the relay log. Enable gtid_strict_mode again "+
 			"after the failover.", relax, no.Subject).WithSQL(f, relax, no.Subject)
 	case src.IO == topology.ThreadNo && src.GTID && facts.ClusterFlavor(f) == "mariadb":
-		return facts.Instruct("If that is not possible, copy the relay log files of %s, because MariaDB deletes them "+
+		return facts.Instruct("If that is not possible, back up the relay log files on %s, because MariaDB deletes them "+
 			"when replication starts. Then fix the replication error, and start the SQL thread.", no.Subject)
 	case src.SQLErrno == topology.OutOfOrderGTID:
 		return facts.Instruct("If that is not possible, run `%s` on %s. The replica will then apply its relay log "+
@@ -306,7 +306,7 @@ func writesUnread(f *facts.Facts) failover.Writes {
 		w.Remedy = "Find the client that is using the most connections, or increase max_connections or " +
 			"max_user_connections."
 	case isStuck(f):
-		w.Cause = fmt.Sprintf("Primary %s responds, but Remora cannot query it%s.", f.PrimaryAddr, firstProbeError(f))
+		w.Cause = fmt.Sprintf("Primary %s is responding, but Remora cannot query it%s.", f.PrimaryAddr, firstProbeError(f))
 		w.Remedy = stuckPrimaryAction(f)
 	case f.Primary != nil && f.Primary.Reach == topology.Down:
 		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s binary log events from it.",

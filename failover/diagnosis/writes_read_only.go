@@ -33,7 +33,7 @@ func manualOpening(f *facts.Facts) facts.Instruction {
 	opens := fmt.Sprintf("Remora will then make %s writable.", f.PrimaryAddr)
 	paused := facts.RefuseInactive(f) != nil
 	if paused {
-		opens = fmt.Sprintf("Remora will make %s writable when the cluster is no longer paused.", f.PrimaryAddr)
+		opens = fmt.Sprintf("Remora will then make %s writable, but only after the cluster is resumed.", f.PrimaryAddr)
 	}
 	switch st := f.Primary.State; {
 	case f.Case.Observed:

@@ -48,7 +48,7 @@ func writesThatWait(f *facts.Facts) failover.Writes {
 func resumeToRepair(f *facts.Facts) facts.Instruction {
 	switch {
 	case f.Case.Observed:
-		return facts.Instruct("Use the tool that manages the cluster to fix the problem.")
+		return facts.Instruct("Fix the problem with the tool that manages the cluster.")
 	case facts.RefuseInactive(f) != nil:
 		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster),
 			"Run COMMAND to end the pause. Remora will then fix the problem.")

@@ -83,8 +83,9 @@ func RepointAt(f *Facts, a, source topology.Addr, at, stands topology.Coordinate
 // DescribeMissedAnchor says why a replica that is at a position in the binary log of its source
 // cannot follow another server. It would have to be at the position `required`.
 func DescribeMissedAnchor(source topology.Addr, position, required topology.Coordinates) string {
-	return fmt.Sprintf("the replica is at position %s in the binary log of %s. Without GTID, Remora can repoint it only "+
-		"at position %s. Rebuild the replica from a backup of the primary", position, source, required)
+	return fmt.Sprintf("the replica is at position %s in the binary log of %s. Without GTID, a replica can be "+
+		"repointed only if it has stopped exactly at position %s. Rebuild the replica from a backup of the primary",
+		position, source, required)
 }
 
 // Received is everything that has arrived at an instance, executed or not.

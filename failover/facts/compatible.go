@@ -33,7 +33,7 @@ func WhyCannotFollow(f *Facts, source, replica *topology.Instance) string {
 	case HasIDOfPrimary(f, replica): // Remora does not change a server that may be the primary
 		return fmt.Sprintf("%s has the same server_id as primary %s", replica.Addr, f.PrimaryAddr)
 	case !LacksForever(f, from, st).Empty():
-		return fmt.Sprintf("%s is missing transactions that %s has purged", replica.Addr, source.Addr)
+		return fmt.Sprintf("%s is missing transactions that %s has purged from its binary logs", replica.Addr, source.Addr)
 	case SkipsOwnTransactions(from, st):
 		return fmt.Sprintf("%s has lost transactions that it originally wrote. It cannot get them back through "+
 			"replication, because a replica skips events that have its own server_id", replica.Addr)

@@ -103,7 +103,7 @@ func DowntimeNote(f *Facts, source topology.Addr) string {
 			return ""
 		}
 	}
-	return phrase.When(len(replicas) > 0, "; all of its replicas are in downtime")
+	return phrase.When(len(replicas) > 0, "; all replicas of %s are in downtime", source)
 }
 
 // Ago says how long before the snapshot something happened.

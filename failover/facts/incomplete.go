@@ -113,12 +113,12 @@ func describeRowDifference(f *Facts, a topology.Addr) string {
 		return ""
 	}
 	if x.Reason == failover.OwnTransactionsSkipped && x.Instance == a {
-		return fmt.Sprintf("%s is missing transactions that primary %s has: %s", a, f.PrimaryAddr, x.Reason)
+		return fmt.Sprintf("%s is missing transactions that primary %s has. On %s, %s", a, f.PrimaryAddr, a, x.Reason)
 	}
 	where := x.Primary
 	if x.Reason == failover.OwnTransactionsSkipped {
 		where = x.Instance
 	}
 	return fmt.Sprintf("the rows on %s may differ from those on primary %s even though the GTIDs match. On %s, %s "+
-		"(%s)", a, f.PrimaryAddr, where, x.Reason, f.Ago(x.Since))
+		"(detected %s)", a, f.PrimaryAddr, where, x.Reason, f.Ago(x.Since))
 }

@@ -87,11 +87,11 @@ func ServedWords(nodes []string) string {
 // CloseProxiesAdvice returns what an operator can do so that these proxies no longer send writes to
 // it.
 func CloseProxiesAdvice(nodes []string) string {
-	words := "wait until each proxy uses the new primary or its lease expires. Stop any proxy that is not " +
-		"responding. If you stop a proxy whose sidecar is not reporting, also run"
+	words := "wait until each proxy has switched to the new primary or its sidecar's lease has expired. Stop any " +
+		"proxy that is not responding. If you stop a proxy whose sidecar is not reporting, also run"
 	if len(nodes) == 1 {
-		words = "wait until the proxy uses the new primary or its lease expires. If the proxy is not responding, stop it. " +
-			"If you stop it and its sidecar is not reporting, also run"
+		words = "wait until the proxy has switched to the new primary or its sidecar's lease has expired. If the proxy " +
+			"is not responding, stop it. If you stop the proxy while its sidecar is not reporting, also run"
 	}
 	for n, node := range nodes {
 		words += phrase.When(n > 0, " and") + fmt.Sprintf(" `remora node confirm-fenced %s`", node)

@@ -37,8 +37,8 @@ func RefuseInactive(f *Facts) *failover.Refusal {
 		change = fmt.Sprintf("when the maintenance is finished, run `%s`", resume)
 	case ofFleet:
 		command = "remora failover " + f.Snapshot.Cluster
-		change = fmt.Sprintf("run `remora failover %s` to fail over now. Alternatively, run `%s`, which also resumes "+
-			"all other clusters",
+		change = fmt.Sprintf("run `remora failover %s` to fail over now. Alternatively, end the pause with `%s`, which "+
+			"also resumes all other clusters",
 			f.Snapshot.Cluster, resume)
 	default:
 		change = fmt.Sprintf("run `%s` to end the pause, or run `remora failover %s` to fail over now", resume,

@@ -60,12 +60,11 @@ func ClosedProxy(f *Facts, p topology.Proxy) (cause string, action Instruction) 
 		return fmt.Sprintf("ProxySQL on %s is not running.", p.Node),
 			Instruct("Start ProxySQL on %s.", p.Node).withService(p, "start", "proxysql")
 	case p.CutoffMethod != "":
-		return fmt.Sprintf("ProxySQL on %s stopped responding and was cut off from the database "+
-			"servers.", p.Node), restart()
+		return fmt.Sprintf("ProxySQL on %s stopped responding, so Remora fenced it.", p.Node), restart()
 	case p.NeverReached:
 		return fmt.Sprintf("ProxySQL on %s is not responding: %s.", p.Node, strings.TrimSuffix(p.Error, ".")),
-			Instruct("If ProxySQL is not running on %s, start it. Otherwise, correct proxysql.admin in that sidecar's "+
-				"configuration.", p.Node)
+			Instruct("If ProxySQL is not running on %s, start it. Otherwise, correct proxysql.admin in the sidecar "+
+				"configuration on that host.", p.Node)
 	case p.Hung:
 		return fmt.Sprintf("ProxySQL on %s is not responding.", p.Node), restart()
 	case p.LeaseExpired:

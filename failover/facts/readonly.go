@@ -34,8 +34,8 @@ func SetReadOnlyManually(f *Facts) string {
 		return fmt.Sprintf("this server restarted %s and was writable after that, so someone must have set it "+
 			"read-only", f.Ago(restart))
 	case restart.Before(w.Since.Add(-unwatched)):
-		return fmt.Sprintf("this server restarted %s, long before the current leader was elected. Someone may have set "+
-			"the server read-only since that restart", f.Ago(restart))
+		return fmt.Sprintf("this server restarted %s, long before the current leader began monitoring it, so someone "+
+			"may have set it read-only on purpose in the meantime", f.Ago(restart))
 	}
 	return ""
 }

@@ -111,19 +111,19 @@ var ReplicationErrors = map[int]replicationError{
 
 	// The GTID sets or binary logs do not match.
 	1236: {AwaitIt, "the source cannot send the next transaction",
-		"either the source has purged binary logs that the replica needs, or their GTID histories differ (see the " +
-			"error message). In both cases, rebuild the replica by cloning"},
+		"either the source has purged binary logs that the replica needs, or the two servers have different GTID " +
+			"histories (see the error message). In either case, rebuild the replica by cloning"},
 	1590: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so " +
 		"rebuild the replica by cloning"},
-	1950: {ByHand, "a GTID is out of order", "someone wrote directly to the replica; see " +
+	1950: {ByHand, "a GTID is out of order", "someone probably wrote directly to the replica; see " +
 		"docs/how-to/after-failover.md#a-diverged-server"},
 	1951: {ByHand, "the replica's position is not in the source's binary log", "the GTID histories of the source and " +
 		"the replica differ, so rebuild the replica by cloning"},
 	1955: {AwaitIt, "the replica's position is not in the source's binary log", "the GTID histories of the source " +
 		"and the replica differ, so rebuild the replica by cloning"},
 	13114: {AwaitIt, "the source cannot send the next transaction",
-		"either the source has purged binary logs that the replica needs, or their GTID histories differ (see the " +
-			"error message). In both cases, rebuild the replica by cloning"},
+		"either the source has purged binary logs that the replica needs, or the two servers have different GTID " +
+			"histories (see the error message). In either case, rebuild the replica by cloning"},
 	13119: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so " +
 		"rebuild the replica by cloning"},
 
@@ -183,7 +183,7 @@ var Unsent = []struct {
 		"if the error recurs, check the source's disk"}},
 	{"truncated in the middle of event", replicationError{startIt, "the source's binary log ends in the middle of an " +
 		"event",
-		"free some disk space on the source; if the error persists, switch over to another server"}},
+		"check whether the source's disk is full. If the error persists, switch over to another server"}},
 	{"max_allowed_packet", replicationError{ByHand, "an event is larger than max_allowed_packet", adviseRoom}},
 	{"same server_uuid/server_id", replicationError{ByHand, "another replica has the same server ID or UUID", adviseTwin}},
 	{"GTID_MODE", replicationError{ByHand, "the source's gtid_mode is not ON",

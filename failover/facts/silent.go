@@ -36,7 +36,8 @@ func DescribeUnlisted(f *Facts, a topology.Addr) string {
 		return ""
 	}
 	return fmt.Sprintf("no sidecar is reporting from %s, and ProxySQL there may not have %s in its server list. "+
-		"If that replica is promoted, ProxySQL could keep sending writes to %s", phrase.List(nodes), a, f.PrimaryAddr)
+		"If that replica is promoted, that ProxySQL could miss the change and keep sending writes to %s",
+		phrase.List(nodes), a, f.PrimaryAddr)
 }
 
 // ConfirmFencedCommand returns the command with which an operator confirms that all proxies that

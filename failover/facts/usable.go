@@ -54,10 +54,11 @@ func ReplicationAccount(f *Facts) []Precondition {
 	}
 	return []Precondition{FailedCheck(name, failover.Refusal{
 		Rule: "replication_account", Subject: f.PrimaryAddr, Overridable: true,
-		Message: fmt.Sprintf("replicas would not be able to connect to a new primary, because primary %s rejects the "+
-			"replication account: %s",
+		Message: fmt.Sprintf("primary %s rejects the replication account, so replicas probably could not log in to a "+
+			"new primary either: %s",
 			f.PrimaryAddr, t.Replication),
-		Remedy: "correct mysql.replication_user and mysql.replication_password on the sidecars",
+		Remedy: "fix the account on the primary, or correct mysql.replication_user and mysql.replication_password on " +
+			"the sidecars",
 	})}
 }
 

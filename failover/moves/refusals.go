@@ -60,13 +60,13 @@ func refuseReplica(f *facts.Facts, m failover.Move) *failover.Refusal {
 	case i == f.Primary:
 		return refuse("target", a, "to change the primary, run `remora switchover`", "%s is the primary", a)
 	case i == f.CoPrimary || i.State.MultiSource():
-		return refuse("channels", a, "reconfigure its replication manually", "%s is a multi-source replica, or the "+
-			"primary replicates from it", a)
+		return refuse("channels", a, "reconfigure its replication manually", "%s either has several sources or is in a "+
+			"replication ring with the primary", a)
 	case i.State.Writable():
 		return refuse("writable", a, "make it read-only first", "%s accepts writes", a)
 	case src == nil && !isDetached && (m.Action != failover.MoveDetach || !f.IsMoving(a)):
 		return refuse("no_replica", a, fmt.Sprintf("run `remora rejoin %s %s`", f.Snapshot.Cluster, a.ShellWord()),
-			"%s has no replication source and was not detached by Remora", a)
+			"%s has no replication source and was not detached with `remora replica detach`", a)
 	case src == nil && (m.Action == failover.MoveStop || m.Action == failover.MoveStart):
 		return refuse("no_replica", a, fmt.Sprintf("run `remora replica attach %s`", a.ShellWord()), "%s is detached", a)
 	case src != nil && !src.GTID:
@@ -179,7 +179,7 @@ func refuseLastAcknowledger(f *facts.Facts, i *topology.Instance) *failover.Refu
 	if have > 0 {
 		left = "only " + phrase.Count(have, "replica")
 	}
-	return refuse("acknowledgements", i.Addr, "first make another replica replicate directly from the primary",
+	return refuse("acknowledgements", i.Addr, "first connect another semi-sync replica directly to the primary",
 		"each commit on %s waits for %s. Without %s, %s would be left to acknowledge commits", f.PrimaryAddr,
 		phrase.Count(want, "acknowledgement"), i.Addr, left)
 }

@@ -90,11 +90,12 @@ func (p *Planner) locate(source topology.Addr, wait policy.Duration) {
 	if p.anchored() {
 		return
 	}
-	why := fmt.Sprintf("%s must apply its relay log, so that the other replicas can be repointed at its final position",
+	why := fmt.Sprintf("%s must apply its relay log, so that Remora can record the binary log position at which the "+
+		"other replicas will start",
 		p.target)
 	if source != "" {
-		why = fmt.Sprintf("%s must apply all transactions from %s, so that the other replicas can start from the "+
-			"final position of %[1]s", p.target, source)
+		why = fmt.Sprintf("%s must apply all transactions from %s, so that Remora can record the binary log position at "+
+			"which the other replicas will start", p.target, source)
 	}
 	p.add(failover.Step{Act: failover.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "",
 		Reason: why})

@@ -74,18 +74,18 @@ func mayCommit(p *Planner) string {
 	}
 	ref, want := p.Reference(), p.WaitCount(p.Primary)
 	if ref == nil {
-		return "Remora never read its status while it was the primary"
+		return "its semi-sync settings are unknown"
 	}
 	switch s := ref.SemiSync; {
 	case !s.SourceEnabled || !s.SourceActive:
-		return "it had semi-sync turned off when it was last seen"
+		return "semi-sync was not active when Remora last checked that server"
 	case !s.Timeout.Endless():
 		return fmt.Sprintf("its semi-sync timeout is %s, after which it falls back to asynchronous "+
 			"replication", s.Timeout)
 	case !s.WaitsWithoutReplicas:
 		return "it does not wait for acknowledgements when too few replicas are connected"
 	case p.Policy.SemiSync.Manage && p.Policy.SemiSync.Blocked == policy.BlockedDegrade:
-		return "Remora may have lowered its semi-sync wait count since it was last seen"
+		return "Remora may have lowered its semi-sync wait count since the last check"
 	case s.WaitCount < want:
 		return fmt.Sprintf("its semi-sync wait count is %d, but the policy requires %d", s.WaitCount, want)
 	}

@@ -24,8 +24,8 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 	case relief != nil && settled:
 		p.target = relief.Addr()
 		p.add(failover.Step{Act: failover.Retarget, Target: p.target,
-			Reason: fmt.Sprintf("%s has received the same transactions as %s, which cannot be promoted right now", p.target,
-				p.In.To)})
+			Reason: fmt.Sprintf("%s cannot be promoted right now, and %s has received all the same transactions",
+				p.In.To, p.target)})
 		return true
 	case ch.Ok() && ch.Best.Addr() != p.In.To && settled && isBetter(ch.Best, kept):
 		p.target = ch.Best.Addr()

@@ -140,7 +140,7 @@ func gatherFollowers(p *Planner) {
 		Reason: fmt.Sprintf("enough replicas now replicate from %s, so writes to %s can be paused", p.In.To, p.In.From)}
 	if len(unmoved) > 0 && regroupOver(p) {
 		hold.Reason = fmt.Sprintf(
-			"%s could not be repointed to %s in time. Remora is pausing writes to %s anyway, and will try again "+
+			"Remora could not repoint %s to %s in time. It is pausing writes to %s anyway, and will retry the repointing "+
 				"during the promotion",
 			topology.JoinAddrs(unmoved), p.In.To, p.In.From)
 		unmoved = nil
@@ -201,8 +201,8 @@ func levelReplicas(p *Planner, r, to *topology.Instance) []failover.Step {
 	}
 	return []failover.Step{{
 		Act: failover.CatchUp, Target: behind, Until: all, Wait: policy.Duration(time.Second), Optional: true,
-		Reason: fmt.Sprintf("before %s can be repointed, both it and %s must apply all transactions that it has "+
-			"received", r.Addr, to.Addr),
+		Reason: fmt.Sprintf("before %[1]s can be repointed, the transactions that it has received must be applied on "+
+			"both %[1]s and %[2]s", r.Addr, to.Addr),
 	}}
 }
 

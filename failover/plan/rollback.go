@@ -96,18 +96,18 @@ func (p *Planner) rollBack(why string) {
 	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
 	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.State.Writable()) {
 		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.In.To,
-			Reason: fmt.Sprintf("rolled back: %s; %s must not accept writes", why, p.In.To)})
+			Reason: fmt.Sprintf("%s must not accept writes. Reason for the rollback: %s", p.In.To, why)})
 	}
 	if movedUnder(p, from, to) {
 		p.add(failover.Step{Act: failover.Detach, Target: p.In.From,
-			Reason: fmt.Sprintf("rolled back: %s; %s had already been made a replica of %s", why, p.In.From, p.In.To)})
+			Reason: fmt.Sprintf("%s must stop replicating from %s. Reason for the rollback: %s", p.In.From, p.In.To, why)})
 	}
 	plan := returningSemiSync(p, from)
 	lacking := from.Fresh() && plan.Unmet(from.State) != "" && p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience))
 	untouched := p.In.Regroups() && !from.Fresh() // it was not closed
 	if !untouched && (!from.Fresh() || !from.State.Writable() || lacking) {
 		p.add(failover.Step{Act: failover.SetWritable, Target: p.In.From, SemiSync: plan, Events: &topology.Events{},
-			Reason: fmt.Sprintf("rolled back: %s; %s must be writable again", why, p.In.From)})
+			Reason: fmt.Sprintf("%s must be writable again. Reason for the rollback: %s", p.In.From, why)})
 	}
 	again := ReceiveAgain(p)
 	few := p.Policy.Durability == policy.SemiSync && len(repair.Acknowledgers(p.Facts)) < p.WaitCount(from)
@@ -116,7 +116,7 @@ func (p *Planner) rollBack(why string) {
 		again = nil
 	}
 	steps := []failover.Step{{Act: failover.RollBack, Target: p.In.From,
-		Reason: fmt.Sprintf("rolled back: %s; %s remains the primary", why, p.In.From)}}
+		Reason: why}}
 	steps = append(steps, again...)
 	p.add(append(steps, followAgain(p, from, to)...)...)
 }

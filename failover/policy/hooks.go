@@ -119,8 +119,7 @@ func (h *Hooks) validate(bad func(key string, value any, allowed string)) {
 				bad(at+".command", `""`, "a line for /bin/sh")
 			}
 			if hook.MayFail && !p.IsBefore() {
-				bad(at+".may_fail", true, "false, because Remora checks the result only for hooks that run before a failover or "+
-					"switchover")
+				bad(at+".may_fail", true, "false, because may_fail applies only to the before_* hooks")
 			}
 		}
 	}

@@ -68,7 +68,7 @@ func ValidateTag(name, value string) error {
 			"characters (letters, digits and _ . / : -)", name)
 	}
 	if utf8.RuneCountInString(value) > 128 || !propText.MatchString(value) {
-		return fmt.Errorf("invalid value %.70q; use up to 128 printable characters and no commas", value)
+		return fmt.Errorf("invalid tag value %.70q; use up to 128 printable characters and no commas", value)
 	}
 	return nil
 }

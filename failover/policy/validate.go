@@ -85,8 +85,8 @@ func (h *Heartbeat) validate(bad func(key string, value any, allowed string)) {
 		bad("heartbeat.interval", h.Interval, "at least 100ms, or 0s to disable heartbeat writes")
 	}
 	if h.FailoverAfter != 0 && h.FailoverAfter.D() < 5*time.Second {
-		bad("heartbeat.failover_after", h.FailoverAfter, "at least 5s, or 0s to disable failover when the primary cannot "+
-			"commit")
+		bad("heartbeat.failover_after", h.FailoverAfter, "at least 5s, or 0s so that stalled commits never trigger "+
+			"a failover")
 	}
 }
 
@@ -109,7 +109,7 @@ func (s *ServerRule) validate(at string, bad func(key string, value any, allowed
 		bad(at+"tag", fmt.Sprintf("%q", s.Tag), "the name of a tag, or name=value")
 	}
 	if s.Tag != "" && s.Ignore {
-		bad(at+"ignore", true, "false in a rule with a tag, because an ignored server has no tags")
+		bad(at+"ignore", true, "false, because this rule selects servers by tag, and ignored servers have no tags")
 	}
 	oneOf(bad, at+"promotion", s.Promotion, "", Must, Prefer, Neutral, PreferNot, MustNot)
 	if s.Weight < 0 {

@@ -24,7 +24,7 @@ func mayHaveReleasedCommits(f *facts.Facts) string {
 	}
 	ended := slices.ContainsFunc(f.Primary.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
 	return phrase.When(ended, "primary %s stopped while commits were waiting for semi-sync acknowledgements. During a "+
-		"shutdown, MySQL reports such commits as successful", f.PrimaryAddr)
+		"shutdown, MySQL reports such commits as successful even if no replica has received them", f.PrimaryAddr)
 }
 
 // changeOf says what ends a refusal that another instance causes.
@@ -233,14 +233,15 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 	}
 	if len(v.unapplied) > 0 {
 		ch.Unread = v.unapplied[0]
-		refuse(fmt.Sprintf("acknowledged transactions may be lost: without GTID positioning, Remora cannot tell which "+
-			"transactions reached %s until the relay log has been applied there", topology.JoinAddrs(v.unapplied)),
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: the relay log on %s has not been fully "+
+			"applied. Without GTID positioning, Remora cannot tell which transactions the log contains",
+			topology.JoinAddrs(v.unapplied)),
 			"wait for the relay log to be applied, and start the SQL thread if it is stopped")
 	}
 	if len(v.restarted) > 0 {
 		ch.Unread = ch.PrimaryAddr
-		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s restarted around or after the time when primary "+
-			"%s was last seen (%s). A restart can discard the relay log. Not counting restarted replicas, Remora can "+
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s may have restarted since primary %s was "+
+			"last seen (%s), and a restart can discard the relay log. Not counting restarted replicas, Remora can "+
 			"reach %d of %d semi-sync replicas, but needs %d",
 			topology.JoinAddrs(v.restarted), ch.PrimaryAddr, ch.Ago(primaryReadAt(ch.Facts)), len(v.read), v.all(), need), start)
 	}
@@ -347,8 +348,8 @@ func (ch *Choice) awaitMore() {
 		ch.Wait = true
 		ch.Refusals = append(ch.Refusals, failover.Refusal{
 			Rule: "known_loss", Subject: i.Addr, Overridable: true,
-			Message: fmt.Sprintf("%s has just started and is missing %s that %s (last seen %s) has: %s. Remora "+
-				"will wait up to %s more for %s to come back",
+			Message: fmt.Sprintf("%s has just started and is missing %s that %s had when last seen (%s): %s. "+
+				"Remora will wait up to %s more for %s to come back",
 				ch.Best.Addr(), rest.Amount(), i.Addr, ch.Ago(i.ReadAt), rest, phrase.Duration(left), i.Addr),
 			Remedy: fmt.Sprintf("start %s, or wait", i.Addr),
 		})

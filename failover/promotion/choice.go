@@ -259,12 +259,19 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 			facts.FalseFirst(!a.direct, !b.direct),
 			facts.FalseFirst(a.donor != nil, b.donor != nil), // fetching transactions takes time
 			cmp.Compare(a.fetch, b.fetch),
+			facts.FalseFirst(s.isNew(a), s.isNew(b)),
 			cmp.Compare(a.lag, b.lag),
 			facts.FalseFirst(!facts.HasAppliedAll(s.Facts, a.St), !facts.HasAppliedAll(s.Facts, b.St)),
 			cmp.Compare(a.backlog, b.backlog), // writes wait until it is applied
 			cmp.Compare(a.Addr(), b.Addr()),
 		)
 	}
+}
+
+// isNew says that some proxy may not know a candidate yet. A failover to it would need an operator
+// if a sidecar failed before the end.
+func (s *selection) isNew(x *Candidate) bool {
+	return s.Request.Kind == failover.KindFailover && !slices.Contains(s.Case.Promotable, x.Addr())
 }
 
 func (s *selection) List() []failover.Candidate {

@@ -182,7 +182,7 @@ func (ch *Choice) wouldLose() {
 			rest = ch.final().Missing(writtenByPrimary(ch.Facts, x.St.Received()))
 		}
 		if !rest.Empty() {
-			ch.lost = append(ch.lost, fmt.Sprintf("%s will be missing %s that %s received (last seen %s): %s",
+			ch.lost = append(ch.lost, fmt.Sprintf("%s will be missing %s that %s (last seen %s) received: %s",
 				ch.Best.Addr(), rest.Amount(), x.Addr(), ch.Ago(x.Inst.ReadAt), rest))
 			ch.Missing = ch.Missing.Union(rest.Set)
 			if !x.Inst.Fresh() {

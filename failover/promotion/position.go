@@ -78,7 +78,7 @@ func replicasLeftOut(f *facts.Facts, in *failover.Intent) []string {
 		held := src.ReceivedPosition()
 		switch {
 		case held.Compare(an.Source) == gtid.Ahead:
-			list = append(list, fmt.Sprintf("%s is missing transactions that %s received (last seen %s): positions %s "+
+			list = append(list, fmt.Sprintf("%s is missing transactions that %s (last seen %s) received: positions %s "+
 				"to %s in the binary log of %s", an.Target, i.Addr, f.Ago(i.ReadAt), an.Source, held, in.From))
 		case src.AppliedTo != an.Source:
 			list = append(list, fmt.Sprintf("%s cannot follow %s: %s", i.Addr, an.Target,

@@ -136,12 +136,16 @@ var PromotionChecks = []PromotionCheck{
 		return fmt.Sprintf("%s logs all replicated transactions, with binlog_format %s", x.Addr(), x.St.BinlogFormat)
 	}},
 	{"version", func(_ *selection, x *Candidate) string {
-		return fmt.Sprintf("%s runs %s, and the other servers can replicate from that version", x.Addr(), x.St.Version)
+		return fmt.Sprintf("%s runs %s, and at least half of the other replicas can replicate from that version",
+			x.Addr(), x.St.Version)
 	}},
 	{"complete data", func(s *selection, x *Candidate) string {
-		return fmt.Sprintf("%s has all data from %s, or can still receive the missing data", x.Addr(), s.PrimaryAddr)
+		return fmt.Sprintf("%s has all data from %s or can still catch up", x.Addr(), s.PrimaryAddr)
 	}},
 	{"no errant transactions", func(s *selection, x *Candidate) string {
+		if !s.Errant(x.Inst).Empty() {
+			return fmt.Sprintf("%s has errant transactions, but they do not prevent its promotion", x.Addr())
+		}
 		return fmt.Sprintf("%s has no errant transactions relative to primary %s", x.Addr(), s.PrimaryAddr)
 	}},
 	{"promotion rule", func(_ *selection, x *Candidate) string {
@@ -152,11 +156,11 @@ var PromotionChecks = []PromotionCheck{
 			return fmt.Sprintf("%s is in a different data center or region than %s; the policy allows this as a last resort",
 				x.Addr(), s.PrimaryAddr)
 		}
-		return fmt.Sprintf("the policy allows a primary in the data center and region where %s is located", x.Addr())
+		return fmt.Sprintf("%s is in a data center and region where the policy allows a primary", x.Addr())
 	}},
 	{"writes", func(s *selection, x *Candidate) string {
 		if s.Tested(x.Addr()) == nil {
-			return fmt.Sprintf("Remora has not tested the login to %s, but knows of no problem that prevents writes",
+			return fmt.Sprintf("Remora has not run a login test on %s, but has seen nothing that would block writes",
 				x.Addr())
 		}
 		return fmt.Sprintf("Remora can log in to %s, and nothing is blocking writes", x.Addr())

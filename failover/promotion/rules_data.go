@@ -149,8 +149,7 @@ func outdated(s *selection, x *Candidate) string {
 		missed = max(missed, facts.MissedTime(s.Facts, src).D())
 	}
 	return phrase.When(lacks > 0 && missed > s.Policy.Lag.Max.D(),
-		"%s is missing %s from primary %s, and no other instance has the missing data. The replica is about %s behind the "+
-			"primary",
+		"%s is missing %s from primary %s and is about %s behind. No other replica can supply the missing data",
 		x.Addr(), phrase.Count(lacks, "transaction"), s.PrimaryAddr, phrase.Duration(missed))
 }
 

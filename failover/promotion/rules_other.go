@@ -17,7 +17,7 @@ var otherRules = []Rule{
 	{
 		Name: "anti_flap", Overridable: true, Title: "The last failover was too recent",
 		Command: "remora ack CLUSTER",
-		Meaning: "The last failover ended within the `anti_flap` period.",
+		Meaning: "Automatic failover is blocked for the `anti_flap` period after each failover.",
 		Remedy: "to allow the next automatic failover, run `remora ack CLUSTER`. To fail over now, run `remora " +
 			"failover CLUSTER`",
 	},
@@ -56,7 +56,7 @@ var otherRules = []Rule{
 	{
 		Name: "left_behind", Title: "A proxy may still send writes to SUBJECT",
 		Meaning: "A proxy missed the last failover and may still send writes to the instance.",
-		Remedy:  "wait until the proxy uses the new primary or its lease expires. If the proxy is not responding, stop it",
+		Remedy:  "wait until the proxy routes to the new primary or the sidecar's lease expires. If the proxy hangs, stop it",
 	},
 	{
 		Name: "manual", Overridable: true, Title: "Automatic failover is turned off",
@@ -71,9 +71,9 @@ var otherRules = []Rule{
 		Remedy:  "fix the listed problems on at least one instance",
 	},
 	{
-		Name: "observed", Title: "Another tool manages this cluster",
-		Meaning: "Another tool manages the cluster, and Remora only observes it.",
-		Remedy:  "stop that tool, then run `remora manage CLUSTER`",
+		Name: "observed", Title: "The cluster is in observe mode",
+		Meaning: "The cluster is in observe mode, so Remora does not change it.",
+		Remedy:  "stop any other failover tool, then run `remora manage CLUSTER`",
 	},
 	{
 		Name: "open_intent", Title: "A recovery is already running",
@@ -102,7 +102,7 @@ var otherRules = []Rule{
 	{
 		Name: "repeated", Title: "This request was already executed",
 		Meaning: "A request with this ID was already executed.",
-		Remedy:  "send the request with a new ID",
+		Remedy:  "to run the operation again, send the request with a new ID",
 	},
 	{
 		Name: "replaced", Title: "The server at SUBJECT has been replaced",
@@ -122,7 +122,7 @@ var otherRules = []Rule{
 	},
 	{
 		Name: "cycle", Title: "The replica would replicate from itself",
-		Meaning: "The new source is the replica itself, or one of its own replicas.",
+		Meaning: "The requested source is the replica itself, or a server that replicates from it.",
 		Remedy:  "choose another source",
 	},
 	{
@@ -133,8 +133,8 @@ var otherRules = []Rule{
 	},
 	{
 		Name: "acknowledgements", Title: "Commits depend on semi-sync acknowledgements from SUBJECT",
-		Meaning: "Without this replica, too few replicas could acknowledge commits, and all writes would wait.",
-		Remedy:  "first make another replica replicate directly from the primary",
+		Meaning: "Without this replica, the primary would have too few semi-sync replicas, so commits would block.",
+		Remedy:  "first attach another semi-sync replica directly to the primary",
 	},
 	{
 		Name: "request", Title: "The request is not valid",

@@ -14,7 +14,7 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "member", Title: "SUBJECT is a Group Replication or Galera member",
-			Meaning: "Group Replication or Galera manages the server and elects its own primary.",
+			Meaning: "The server belongs to a Group Replication or Galera cluster, which handles its own failover.",
 			Remedy:  "change the primary with the Group Replication or Galera tools",
 		},
 		Check: "candidate replicates directly", find: managedElsewhere,
@@ -55,7 +55,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "position", Title: "The binary log position of SUBJECT cannot be compared",
+			Name: "position", Title: "Remora cannot compare SUBJECT with the other replicas without GTID",
 			Meaning: "The cluster does not use GTID, and the instance's binary log position cannot be compared with those of " +
 				"the other replicas.",
 			Remedy: "make the instance replicate directly from the primary, or enable GTID positioning in the cluster",
@@ -110,7 +110,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "filters", Overridable: true, Title: "SUBJECT has replication filters",
 			Meaning: "The instance has replication filters and may be missing data.",
-			Remedy:  "remove the replication filters",
+			Remedy:  "remove the replication filters, and rebuild the instance from a backup of the primary",
 		},
 		Check: "binary log", find: filtered,
 	},
@@ -199,7 +199,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "data_center", Overridable: true, Title: "SUBJECT is in another data center",
 			Meaning: "The policy does not allow promoting a server in another data center.",
-			Remedy:  "set data_center.cross to last_resort or allow",
+			Remedy:  "set data_center.cross to `last_resort` or `allow` in the policy",
 		},
 		Check: "data center", find: inOtherDataCenter,
 	},
@@ -207,7 +207,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "region", Overridable: true, Title: "SUBJECT is in another region",
 			Meaning: "The policy does not allow promoting a server in another region.",
-			Remedy:  "set data_center.cross_region to last_resort or allow",
+			Remedy:  "set data_center.cross_region to `last_resort` or `allow` in the policy",
 		},
 		Check: "data center", find: inOtherRegion,
 	},
@@ -251,7 +251,7 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "unlisted", Title: "A sidecar is not reporting and may not know about SUBJECT",
-			Meaning: "A sidecar is not reporting, and its last route may not list this instance. That sidecar's " +
+			Meaning: "A sidecar is not reporting, and may not have added this instance to its ProxySQL. That " +
 				"ProxySQL would not notice the promotion, and could keep sending writes to the old primary.",
 			Remedy: "start that sidecar. If you cannot, stop its ProxySQL and run `remora node confirm-fenced NODE`",
 		},
@@ -269,7 +269,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "stopped", Title: "Replication is not running on SUBJECT",
 			Meaning: "A switchover requires both replication threads on the instance to be running.",
-			Remedy:  "start its replication, or fix its connection to the primary",
+			Remedy:  "start replication on the instance, or fix its connection to the primary",
 		},
 		Check: "candidate replicates directly", find: replicationStopped,
 	},

@@ -77,13 +77,15 @@ func DescribeBinlogFilters(f *facts.Facts, i *topology.Instance) string {
 func inOtherDataCenter(s *selection, x *Candidate) string {
 	from := s.Policy.Server(s.PrimaryAddr).DataCenter
 	return phrase.When(Crosses(from, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.Forbid,
-		"%s is in data center %s, but primary %s is in %s", x.Addr(), x.rule.DataCenter, s.PrimaryAddr, from)
+		"%s is in data center %s, but primary %s is in %s, and the policy forbids promotion across data centers",
+		x.Addr(), x.rule.DataCenter, s.PrimaryAddr, from)
 }
 
 func inOtherRegion(s *selection, x *Candidate) string {
 	from := s.Policy.Server(s.PrimaryAddr).Region
 	return phrase.When(Crosses(from, x.rule.Region) && s.Policy.DataCenter.CrossRegion == policy.Forbid,
-		"%s is in region %s, but primary %s is in %s", x.Addr(), x.rule.Region, s.PrimaryAddr, from)
+		"%s is in region %s, but primary %s is in %s, and the policy forbids promotion across regions",
+		x.Addr(), x.rule.Region, s.PrimaryAddr, from)
 }
 
 // Crosses says that two data centers or regions are known and differ.
@@ -91,8 +93,8 @@ func Crosses(from, to string) bool { return from != "" && to != "" && from != to
 
 func tooNew(s *selection, x *Candidate) string {
 	below, of := s.countLost(x, func(o *Candidate) bool { return facts.TooOld(s.Facts, o.St, x.St) })
-	return phrase.When(2*below > of, "%s runs version %s, and %d of %d replicas run an older version that cannot "+
-		"replicate from it", x.Addr(), x.St.Version, below, of)
+	return phrase.When(2*below > of, "%s runs version %s, but %d of %d replicas run an older version and would "+
+		"not be able to replicate from this server", x.Addr(), x.St.Version, below, of)
 }
 
 func logsRows(s *selection, x *Candidate) string {

@@ -77,7 +77,7 @@ func WrongHeartbeat(f *facts.Facts, r *topology.Instance) string {
 			src.Heartbeat, want)
 	case src.Heartbeat == 0 && r.State.Flavor == "mariadb":
 		return fmt.Sprintf(
-			"replica %s has heartbeats disabled, but the policy requires one every %s. Without heartbeats, Remora "+
+			"replica %s has heartbeats disabled, but the policy requires a heartbeat every %s. Without them, Remora "+
 				"detects a frozen primary only when the IO thread times out",
 			r.Addr, want)
 	}

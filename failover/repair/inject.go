@@ -48,9 +48,9 @@ func WhyNotInject(f *facts.Facts, i *topology.Instance) string {
 	case f.Downtime(i.Addr) != nil:
 		return promotion.DescribeDowntime(f, i.Addr)
 	case extra.Count() > injectLimit:
-		return fmt.Sprintf("there are %d errant transactions, but Remora injects at most %d", extra.Count(), injectLimit)
+		return fmt.Sprintf("there are %d errant transactions, and the limit is %d", extra.Count(), injectLimit)
 	case f.Policy.Repair.SaveErrant && !isSaved(f, i.Addr, extra):
-		return "some of the errant transactions have not been saved yet"
+		return "all errant transactions must first be saved as SQL"
 	}
 	return ""
 }

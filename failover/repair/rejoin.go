@@ -31,7 +31,7 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 	case !r.Clone || r.AllowDataLoss:
 		return nil
 	case facts.HasLostTransactions(f, i) || x != nil && x.Reason == failover.HistoryShortened:
-		why = "the primary's GTID history was reset"
+		why = "the primary lost transactions, or a GTID history was reset"
 	case facts.HasReusedGTIDs(i.State):
 		why = "it lost transactions and then reused their GTIDs for new transactions"
 	case mayBeAheadOfItsLog(f, i, x):
@@ -99,7 +99,7 @@ func PlanRejoin(c *failover.Case, r failover.RejoinRequest) ([]failover.Step, *f
 	if f.UnfinishedClone(i.Addr) != nil && !r.Clone {
 		return nil, &failover.Refusal{
 			Rule: "clone", Subject: i.Addr, Message: facts.DescribeUnfinishedClone(f, i.Addr),
-			Remedy: "clone the instance again with --clone. If you restored the data yourself, use --restored",
+			Remedy: "run the rejoin with --clone to copy the data again. If you restored the data yourself, use --restored",
 		}
 	}
 	if r.Clone && CloneWouldWait(f, i) {
@@ -115,7 +115,7 @@ func PlanRejoin(c *failover.Case, r failover.RejoinRequest) ([]failover.Step, *f
 	if words := facts.DescribeMissingData(f, i.Addr); words != "" && !r.Clone {
 		return nil, &failover.Refusal{
 			Rule: "incomplete", Subject: i.Addr, Message: words,
-			Remedy: "clone the instance with --clone. If you know that no data is missing, use --restored",
+			Remedy: "rebuild the instance with --clone. If you know that no data is missing, use --restored",
 		}
 	}
 	if !f.UsesGTID {
@@ -152,7 +152,7 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 	}
 	if gone := PurgedExtra(f, i); !gone.Empty() && !(r.Clone && r.AllowDataLoss) {
 		return refuse("last_copy", phrase.Clause(CloneWithoutSaving(f, i).Text),
-			"Remora cannot revert or save the errant transactions %s, because %s has purged their binary logs",
+			"Remora cannot revert or save the errant transactions %s, because %s has purged them from its binary logs",
 			facts.ClipSet(gone), i.Addr)
 	}
 	var steps []failover.Step
@@ -165,8 +165,8 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 	case r.Clone:
 		if why := whyClone(f, i); why == "" {
 			return refuse("contained", "rejoin it without --clone",
-				"%s does not need to be cloned: it has data, can replicate, and has no transactions that are "+
-					"missing from primary %s",
+				"%s does not need to be cloned: it is not empty, it can replicate, and primary %s has all of "+
+					"its transactions",
 				i.Addr, f.PrimaryAddr)
 		}
 		if why := whyNoClone(f, i); why != "" {
@@ -180,7 +180,7 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 	case extra.Empty():
 		return []failover.Step{repoint}, nil
 	case !r.Discard:
-		return refuse("divergent", "revert the extra transactions with --discard. If Remora refuses that, "+
+		return refuse("divergent", "revert the extra transactions with --discard. If that is not possible, "+
 			replaceAllData(f, i),
 			"%s has %s that primary %s does not have: %s; %s",
 			i.Addr, phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(extra),
@@ -188,7 +188,7 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 	}
 	return append(steps, failover.Step{
 		Act: failover.Discard, Target: i.Addr, Until: f.Whole(i, extra), Wait: policy.Duration(failover.Discard.Info().Limit),
-		Reason: fmt.Sprintf("on %s, Remora reverts %s that primary %s does not have: %s", i.Addr,
+		Reason: fmt.Sprintf("%s has %s that primary %s does not have: %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"),
 			f.PrimaryAddr, facts.ClipSet(extra)),
 	}), nil
@@ -207,7 +207,7 @@ func PurgedExtra(f *facts.Facts, i *topology.Instance) gtid.Set {
 func CloneWithoutSaving(f *facts.Facts, i *topology.Instance) facts.Instruction {
 	const first = "Back up %s, because it may have the only copy of some rows. Then "
 	if whyNoClone(f, i) != "" {
-		return facts.Instruct(first+"restore a backup of the primary on it.", i.Addr)
+		return facts.Instruct(first+"rebuild it from a backup of the primary.", i.Addr)
 	}
 	return facts.InstructCommand(
 		fmt.Sprintf("remora rejoin %s %s --clone --allow-data-loss", f.Snapshot.Cluster, i.Addr.ShellWord()),
@@ -262,10 +262,11 @@ func rejoinByPosition(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 	switch {
 	case why != "":
 		return nil, &failover.Refusal{Rule: "position", Subject: i.Addr,
-			Message: fmt.Sprintf("%s cannot follow primary %s: %s", i.Addr, f.PrimaryAddr, why), Remedy: change}
+			Message: fmt.Sprintf("%s cannot replicate from primary %s: %s", i.Addr, f.PrimaryAddr, why),
+			Remedy:  change}
 	case step.Act == "":
 		step = failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: i.State.Source().Addr,
-			SemiSync: facts.ReplicaSemiSync(f, i), Reason: fmt.Sprintf("%s can continue from its current position", i.Addr)}
+			SemiSync: facts.ReplicaSemiSync(f, i), Reason: fmt.Sprintf("%s can resume replication where it stopped", i.Addr)}
 	}
 	step.Optional = false
 	return []failover.Step{step}, nil
@@ -323,7 +324,7 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 	case !facts.IsFullyReadOnly(i.State):
 		return no("writable", "on the instance, run `SET GLOBAL read_only=1` (MariaDB) or "+
 			"`SET GLOBAL super_read_only=1` (MySQL)",
-			"%s still accepts writes from some accounts", i.Addr)
+			"%s is not fully read-only, so some accounts can still write to it", i.Addr)
 	}
 	if nodes := facts.ProxiesStillWritingTo(f, i); len(nodes) > 0 {
 		return no("left_behind", facts.CloseProxiesAdvice(nodes), "%s. As a replica, %s would commit these writes without "+

@@ -156,7 +156,7 @@ func setSuperReadOnly(f *facts.Facts, i *topology.Instance) (failover.Step, bool
 		return failover.Step{}, false
 	}
 	step, wanted := fenceRogueWriter(f, i)
-	step.Reason = fmt.Sprintf("%s is about to rejoin, and some accounts can still write to it because super_read_only "+
+	step.Reason = fmt.Sprintf("%s must be fully read-only before it can rejoin, but super_read_only "+
 		"is off", i.Addr)
 	return step, wanted
 }
@@ -207,7 +207,7 @@ func sourceFor(f *facts.Facts, i *topology.Instance) (source topology.Addr, why 
 	known := f.Snapshot.Instance(source)
 	switch src := f.Snapshot.ChannelTo(i, f.PrimaryAddr); {
 	case src != nil && src.NeverConnected && src.SQL == topology.ThreadNo && src.SQLError == "":
-		return f.PrimaryAddr, fmt.Sprintf("the repoint of %s to primary %s was interrupted before replication started",
+		return f.PrimaryAddr, fmt.Sprintf("%s was repointed to primary %s, but replication was never started",
 			i.Addr, f.PrimaryAddr)
 	case known == nil || source == f.PrimaryAddr:
 		return "", "" // an operator has configured a source outside of the cluster

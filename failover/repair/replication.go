@@ -89,7 +89,7 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 	case f.Downtime(i.Addr) != nil:
 		return promotion.DescribeDowntime(f, i.Addr)
 	case f.Manual(i.Addr).IsHold():
-		return "an operator stopped it with a Remora command"
+		return "an operator used a Remora command to stop replication"
 	case i.State.MultiSource():
 		return "the replica has several sources, and Remora does not reconfigure multi-source replicas"
 	case NeedsRepairByHand(f, i, stops):
@@ -106,7 +106,7 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 		return "the relay log must be fetched again, and Remora cannot do that without GTID"
 	case mayHaveOwnWrites(f, i):
 		return fmt.Sprintf(
-			"this old primary may have written to its binary log after position %s, the point at which %s was promoted. "+
+			"this former primary may have transactions after binary log position %s that never reached %s. "+
 				"Without GTID, Remora cannot check this",
 			lastAnchor(f).Anchor.Source, f.PrimaryAddr)
 	case f.LacksGTID(src):
@@ -120,7 +120,7 @@ func describeGrace(f *facts.Facts) string {
 	if r := facts.RefuseInactive(f); r != nil {
 		return "it was stopped manually; " + r.Message
 	}
-	return fmt.Sprintf("replication was stopped manually; Remora will restart it after a grace period of %s",
+	return fmt.Sprintf("it was stopped manually, so Remora waits for a grace period of %s before restarting it",
 		f.Policy.Repair.Grace)
 }
 
@@ -205,9 +205,9 @@ func openPrimary(f *facts.Facts) (failover.Step, bool) {
 	step := failover.Step{
 		Act: failover.SetWritable, Target: f.PrimaryAddr,
 		Reason: fmt.Sprintf(
-			"primary %s is read-only, although the current route (epoch %d) sends writes to it. "+
+			"primary %s is read-only, although writes are routed to it. "+
 				"No other instance is writable, and no replica is ahead of the primary",
-			f.PrimaryAddr, f.Snapshot.Route.Epoch),
+			f.PrimaryAddr),
 	}
 	if f.Policy.Durability == policy.SemiSync {
 		step.SemiSync = facts.SourceSemiSync(f, f.WaitCount(f.Primary))

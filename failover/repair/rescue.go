@@ -101,7 +101,7 @@ func discardHarmless(f *facts.Facts, i *topology.Instance) (failover.Step, bool)
 	}
 	return failover.Step{
 		Act: failover.Discard, Target: i.Addr, Until: f.Whole(i, extra), Wait: policy.Duration(failover.Discard.Info().Limit),
-		Reason: fmt.Sprintf("%s has %s that primary %s does not have (%s), but no user data is affected", i.Addr,
+		Reason: fmt.Sprintf("%s has %s that primary %s does not have (%s); the revert changes no user data", i.Addr,
 			phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(extra)),
 	}, true
 }

@@ -146,12 +146,12 @@ func sourceAdjustment(f *facts.Facts) (*failover.SemiSyncPlan, string) {
 		return nil, ""
 	case ready >= want && BlockedCommits(f) == "":
 		plan := facts.SourceSemiSync(f, want)
-		return plan, fmt.Sprintf("primary %s does not match the policy: %s; %s", f.PrimaryAddr, plan.Unmet(f.Primary.State),
-			readyWords(ready))
+		return plan, fmt.Sprintf("primary %s does not match the policy: %s. Currently, %s", f.PrimaryAddr,
+			plan.Unmet(f.Primary.State), readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.SourceEnabled && !wasForced(f):
 		return facts.SourceSemiSync(f, want), fmt.Sprintf(
-			"semi-sync is off on primary %s. Remora is turning it on, because `semi_sync.blocked` is set to `wait`. "+
-				"Currently, %s",
+			"semi-sync is off on primary %s. Remora is turning it on even though commits may block, because "+
+				"`semi_sync.blocked` is set to `wait`. Currently, %s",
 			f.PrimaryAddr, readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade:
 		return nil, ""
@@ -246,8 +246,7 @@ func BlockedResolution(f *facts.Facts) string {
 	case !f.Policy.SemiSync.Manage:
 		return "Remora does not manage semi-sync in this cluster. Start the replicas to unblock the commits"
 	case f.Policy.SemiSync.Blocked == policy.BlockedWait:
-		return "writes will wait until the replicas return, because `semi_sync.blocked` is set to `wait`. No " +
-			"acknowledged transactions will be lost" +
+		return "writes will wait until the replicas return, because `semi_sync.blocked` is set to `wait`" +
 			phrase.When(f.Primary.State.Flavor == "mysql",
 				". Do not shut down the primary: during a shutdown, it would report the waiting commits as successful")
 	case facts.RefuseInactive(f) != nil:

@@ -57,7 +57,8 @@ func refuse(subject topology.Addr, remedy, format string, args ...any) (topology
 func adoptWritable(f *facts.Facts, primary topology.Addr, down []topology.Addr) (topology.Route, *failover.Refusal) {
 	if f.Snapshot.State(primary).IsReplica() && !facts.ReplicatesFromOutside(f, primary) {
 		return refuse(primary,
-			"if the source is the primary, make it the only writable instance. If the source is missing from this "+
+			"if the writable instance is the primary, remove its replication configuration. "+
+				"If its source is the primary, make the source the only writable instance. If the source is missing from this "+
 				"cluster, add it to the cluster's seeds. If the source belongs to another cluster, exclude it: add a rule "+
 				"with `ignore: true` to policy.servers",
 			"%s is writable, but it replicates from %s", primary, f.Snapshot.SourceOf(primary))
@@ -111,8 +112,8 @@ func adviseReadOnlyPrimary(f *facts.Facts, top *topology.Instance) (remedy, comm
 				"the most advanced replica manually as described in docs/how-to/emergency.md", top.Addr, i.Addr), ""
 		}
 	}
-	return fmt.Sprintf("%s has no replication source, and has the transactions of all other instances%s. If %[1]s is "+
-			"the primary, run `SET GLOBAL read_only=0` on it", top.Addr,
+	return fmt.Sprintf("%s is not a replica, and it has every transaction that the other instances have%s. "+
+			"If %[1]s is the primary, run `SET GLOBAL read_only=0` on it", top.Addr,
 			phrase.When(len(errant) > 0, ", except for errant transactions on %s", topology.JoinAddrs(errant))),
 		facts.Instruction{}.WithSQL(f, "SET GLOBAL read_only=0", top.Addr).Command
 }

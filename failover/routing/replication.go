@@ -37,7 +37,7 @@ func ReplicationOf(c *failover.Case, writer topology.Addr) (list []topology.Link
 			link.Source = sourceOf(i)
 		case follows(f, i, writer) && (f.Policy.Server(i.Addr).Promotion != policy.MustNot || len(f.Under(i.Addr)) > 0):
 			link.Source = sourceOf(i)
-		case !slices.Contains(before, i.Addr):
+		case !slices.Contains(before, i.Addr) && !willBePromotable(f, i):
 			continue
 		case !isBehind && i.Reach != topology.Unclear && !isBeingMoved(f, i):
 			continue
@@ -71,4 +71,10 @@ func follows(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
 func isBeingMoved(f *facts.Facts, i *topology.Instance) bool {
 	in := f.Case.Intent
 	return in != nil && i.Fresh() && (i.Addr != in.From || in.Kind == failover.KindSwitchover)
+}
+
+// willBePromotable says that an instance is a promotable replica of the primary that the open
+// recovery replaces. It may have joined so recently that no route lists it.
+func willBePromotable(f *facts.Facts, i *topology.Instance) bool {
+	return isBeingMoved(f, i) && follows(f, i, f.Case.Intent.From) && f.Policy.Server(i.Addr).Promotion != policy.MustNot
 }

@@ -45,7 +45,7 @@ func (r Route) Contradiction(l Link, v View) string {
 	}
 	switch {
 	case l.ID != "" && v.State.ID() != l.ID:
-		return fmt.Sprintf("the identity of the server at %s has changed", l.Addr)
+		return fmt.Sprintf("the server_uuid or server_id of %s has changed", l.Addr)
 	case l.Addr == r.Writer && !v.State.Writable():
 		return fmt.Sprintf("primary %s is read-only", l.Addr)
 	case l.Addr != r.Writer && v.State.Writable():

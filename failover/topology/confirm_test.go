@@ -19,7 +19,7 @@ func TestContradiction(t *testing.T) {
 		{replica, Answered, State{ServerID: 2, ReadOnly: true, Sources: from("a:1")}, ""},
 		{primary, Answered, State{ServerID: 1, ReadOnly: true}, "primary a:1 is read-only"},
 		{primary, Answered, State{ServerID: 1, Sources: from("b:1")}, "changed from none to b:1"},
-		{primary, Answered, State{ServerID: 9}, "the identity of the server at"},
+		{primary, Answered, State{ServerID: 9}, "the server_uuid or server_id of"},
 		{replica, Answered, State{ServerID: 2, Sources: from("a:1")}, "replica b:1 is writable"},
 		{replica, Answered, State{ServerID: 2, ReadOnly: true}, "changed from a:1 to none"},
 		{replica, Answered, State{ServerID: 2, ReadOnly: true, Sources: from("c:1")}, "changed from a:1 to c:1"},

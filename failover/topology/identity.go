@@ -160,7 +160,7 @@ func otherServer(known Identity, found *State) string {
 		name, id, was = "server_uuid", cmp.Or(found.ServerUUID, "none"), cmp.Or(known.ServerUUID, "none")
 	}
 	if id == was {
-		return fmt.Sprintf("the responding server has the expected %s %s, but different data", name, id)
+		return fmt.Sprintf("the responding server has the expected %s %s, but its GTID history does not match", name, id)
 	}
 	return fmt.Sprintf("the responding server has %s %s, but Remora expected %s", name, id, was)
 }

@@ -127,7 +127,7 @@ type Override struct {
 // may be nil.
 func (o *Override) DisablesFencing() bool { return o != nil && o.Mode != Fenced }
 
-// String says what the operator did: "root blocked writes in the proxy on n1".
+// String says what the operator did: "root blocked writes through the proxy on n1".
 func (o *Override) String() string {
 	switch o.Mode {
 	case Open:
@@ -135,7 +135,7 @@ func (o *Override) String() string {
 	case Observed:
 		return fmt.Sprintf("%s released the proxy on %s", o.By, o.Node)
 	}
-	return fmt.Sprintf("%s blocked writes in the proxy on %s", o.By, o.Node)
+	return fmt.Sprintf("%s blocked writes through the proxy on %s", o.By, o.Node)
 }
 
 // OpenTo returns the route with another writer, which is open. The old and the new writer get no

@@ -103,11 +103,8 @@ const (
 
 // Describe returns the reason for a verdict, as a clause for messages.
 func (v Verdict) Describe() string {
-	return cmp.Or(map[Verdict]string{Up: "its last known status is too " +
-		"old", Stuck: "it responds only with " +
-		"errors",
-		Down: "no sidecar can reach it", Partial: "some sidecars cannot reach it"}[v], "no sidecar has read its status "+
-		"recently")
+	return cmp.Or(map[Verdict]string{Stuck: "it responds only with errors", Down: "no sidecar can reach it",
+		Partial: "some sidecars cannot reach it"}[v], "no sidecar has read its status recently")
 }
 
 // Proxy is the state of a ProxySQL for this cluster, as its sidecar last reported it.

@@ -261,7 +261,7 @@ func (s *State) Obstacle() string {
 	case s.TxReadOnly:
 		return "transaction_read_only (or tx_read_only) is on"
 	case s.HasTooManyConnections():
-		return fmt.Sprintf("%d of %d connections are in use", s.Connections, s.MaxConnections)
+		return fmt.Sprintf("%d of %d connections (max_connections) are in use", s.Connections, s.MaxConnections)
 	}
 	return ""
 }

@@ -172,7 +172,7 @@ func (f *fileSource) load() error {
 }
 
 func (f *fileSource) read() (*credentials, error) {
-	c := &credentials{what: "certificates of " + f.files.CA}
+	c := &credentials{what: "CA in " + f.files.CA}
 	raw, err := os.ReadFile(f.files.CA)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the CA certificates: %w", err)

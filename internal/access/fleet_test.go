@@ -268,7 +268,7 @@ func TestACertificateNamesItsNode(t *testing.T) {
 		"several nodes":     {ca.files("n1", "n2"), "lists several nodes (n1, n2)"},
 		"any name":          {ca.files("*"), "does not match any known node"},
 		"expired":           {ca.filesUntil(time.Now().Add(-time.Minute), "n2"), "expired"},
-		"another authority": {Files{CA: ca.files("x").CA, Cert: foreign.files("n2").Cert, Key: foreign.files("n2").Key}, "cannot be verified with the certificates of"},
+		"another authority": {Files{CA: ca.files("x").CA, Cert: foreign.files("n2").Cert, Key: foreign.files("n2").Key}, "cannot be verified with the CA in"},
 	} {
 		s := Settings{Node: "n2", Members: []Member{{Name: "n1"}, {Name: "n2"}}, Method: Method{Files: tc.files}}
 		if _, err := New(s, quietLog()); err == nil || !strings.Contains(err.Error(), tc.want) {

@@ -70,7 +70,11 @@ func (f *Fleet) Notices() []string {
 	list = append(list, f.refusals()...)
 	if r.current != nil {
 		if end := r.current.credentials().notAfter; !end.IsZero() && time.Until(end) < expiresSoon {
-			notice := fmt.Sprintf("the certificate %s expires at %s; renew it", r.Method.Files.Cert,
+			expires := "expires"
+			if time.Until(end) < 0 {
+				expires = "expired"
+			}
+			notice := fmt.Sprintf("the certificate %s %s at %s; renew it", r.Method.Files.Cert, expires,
 				end.UTC().Format(time.DateTime+" MST"))
 			list = append(list, notice)
 			f.remind(notice)
@@ -142,7 +146,7 @@ func (f *Fleet) changing(r *rules) string {
 	f.mu.Unlock()
 	use := "no node currently uses such connections"
 	if len(users) > 0 {
-		use = "still used by " + strings.Join(users, ", ")
+		use = "such connections are still used by " + strings.Join(users, ", ")
 	}
 	return fmt.Sprintf("accept_old allows %s until %s (%s)", what, until, use)
 }

@@ -87,7 +87,7 @@ func (r *rules) clientConfig(addr string, out *verified) *tls.Config {
 				return err
 			}
 			if host, _, _ := net.SplitHostPort(addr); len(r.Members) == 0 && !hasName(s.PeerCertificates[0], host) {
-				return fmt.Errorf("expected a certificate for %s, but got one for %s", host,
+				return fmt.Errorf("expected a certificate for %s, but the server's certificate lists %s", host,
 					cmp.Or(strings.Join(namesIn(s.PeerCertificates[0]), ", "), "no host name"))
 			}
 			if want := r.memberAt(addr); want != "" && want != out.node {

@@ -233,7 +233,7 @@ func takes(names ...string) cobra.PositionalArgs {
 			return nil
 		}
 		want := cmp.Or(strings.Join(names, " "), "no arguments")
-		return fmt.Errorf("wrong number of arguments (%d): %s takes %s\nusage: %s", len(args), c.CommandPath(), want,
+		return fmt.Errorf("wrong number of arguments (got %d): `%s` takes %s\nusage: %s", len(args), c.CommandPath(), want,
 			c.UseLine())
 	}
 }

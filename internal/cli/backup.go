@@ -23,7 +23,7 @@ ProxySQL is stopped, or it could keep sending writes to an old primary.
 
 The recovered data may predate the last failover, so the new fleet starts paused and queries the
 database servers to find each cluster's primary. The new fleet gets a new ID, and this node is
-its only voter. The new fleet's routes override those of the old fleet.`
+its only voter. The new fleet's ProxySQL routing replaces that of the old fleet.`
 
 func (a *app) backupCommands() []*cobra.Command {
 	backup := &cobra.Command{
@@ -101,11 +101,11 @@ func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state
 	if !yes {
 		events, _ := state.Events.After(0)
 		a.showOnStderr(func(p *page) {
-			p.say(0, plain, "The ledger contains %s. Voters: %s.",
+			p.say(0, plain, "The saved fleet data contains %s. Voters: %s.",
 				phrase.Plural(len(state.Specs.Clusters), "cluster",
 					"clusters"), phrase.List(state.Voters()))
 			if n := len(events); n > 0 {
-				p.say(0, plain, "The last event in the ledger is from %s. Later changes will be lost, and tokens revoked "+
+				p.say(0, plain, "The last saved event is dated %s. Later changes will be lost, and tokens revoked "+
 					"since then will be valid again.", p.instant(events[n-1].At))
 			}
 		})
@@ -123,7 +123,8 @@ func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state
 		p.say(0, plain, "Next:")
 		p.say(2, plain, "1. Start the sidecar on this host.")
 		p.say(2, plain, "2. For each host that is permanently lost, make sure that its ProxySQL is stopped, and run "+
-			"`remora node remove NODE --force`. On each of the other voters, run `remora node reset` and start the sidecar.")
+			"`remora node remove NODE --force`. On every surviving voter except this one, run `remora node reset` and "+
+			"start the sidecar.")
 		p.say(2, plain, "3. Check the primaries with `remora status`, then run `remora resume --all`.")
 	})
 }

@@ -41,7 +41,7 @@ func TestExitCodes(t *testing.T) {
 		"one cluster, healthy":       {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "status other", code: exitUnhealthy, text: "Cluster other"},
 		"one cluster, unknown":       {args: "status mian", code: exitError, text: `cluster "mian" does not exist; use one of these clusters: main`},
 		"the only topology":          {args: "topology", code: exitOK, text: "primary a:3306"},
-		"one topology of two":        {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "topology", code: exitError, text: "specify one of main, other"},
+		"one topology of two":        {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "topology", code: exitError, text: "specify one of them: main, other"},
 		"topology":                   {args: "topology main", code: exitOK, text: "primary a:3306"},
 		"unknown cluster":            {args: "topology other", code: exitError, text: "topology of other"},
 		"no leader for topology":     {node: func(n *fakeNode) { n.leads = false }, args: "topology main", code: exitOK, text: "this topology shows only what r1 sees."},

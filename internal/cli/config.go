@@ -68,8 +68,8 @@ func (a *app) applyCommand() *cobra.Command {
 	var r api.ConfigRequest
 	var prune, yes bool
 	c := &cobra.Command{
-		Use: "apply [FILE]", Short: "Change the clusters and policies of the fleet",
-		Long: `Applies the clusters and policies in a file to the fleet. All changes take effect together, without
+		Use: "apply [FILE]", Short: "Apply the clusters and policies in a file to all sidecars",
+		Long: `Updates the fleet's clusters and policies from a file. All changes take effect together, without
 a restart. If the fleet already matches the file, nothing changes and the exit code is 0.
 
 Clusters that are not in the file are kept unless you add --prune. This command does not apply
@@ -90,7 +90,8 @@ local settings such as passwords and the ` + "`commands`" + ` section; see ` + "
 				case prune:
 					r.Remove = append(r.Remove, d.Cluster)
 				default:
-					warnings = append(warnings, fmt.Sprintf("cluster %s is not in the file; add --prune to remove it", d.Cluster))
+					warnings = append(warnings, fmt.Sprintf("cluster %s is not in the file; add --prune to remove it "+
+						"from the fleet", d.Cluster))
 				}
 			}
 			return a.configure(ctx, f, r, yes, warnings)
@@ -144,8 +145,8 @@ func (a *app) configure(ctx context.Context, f *fleet, r api.ConfigRequest, yes 
 		if _, err := f.ask(what).Configure(ctx, check); err != nil {
 			return err
 		}
-		if err := a.confirm(what, fmt.Sprintf("Remora will remove %s from the fleet. This releases the proxies, stops "+
-			"automatic failover, and deletes the recovery history. Continue? "+
+		if err := a.confirm(what, fmt.Sprintf("Remora will remove %s from the fleet. This stops automatic failover, "+
+			"removes Remora's changes from ProxySQL, and deletes the recovery history. Continue? "+
 			"[y/N] ", phrase.List(r.Remove)), "y", "yes"); err != nil {
 			return err
 		}

@@ -38,7 +38,7 @@ func (a *app) direct(run func(context.Context, *sidecar.Direct, []string) error)
 			return err
 		}
 		if d.StoreError != nil {
-			a.warn("cannot read the last route stored on this node: %v", d.StoreError)
+			a.warn("cannot read the routing state saved on this node: %v", d.StoreError)
 		}
 		return run(c.Context(), d, clusters)
 	}

@@ -55,7 +55,8 @@ their steps, and operator actions. With --audit, it lists only operator actions.
 		}),
 	})
 	c.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new events; with --json, one event per line")
-	c.Flags().StringSliceVar(&q.Clusters, "cluster", nil, "show only matching clusters; `PATTERN` can contain * and ?")
+	c.Flags().StringSliceVar(&q.Clusters, "cluster", nil, "show only events for clusters that match `PATTERN`, which "+
+		"can contain * and ?")
 	c.Flags().StringSliceVar(&kinds, "kind", nil, "show only events of this `KIND`, such as recovery_ended; "+
 		"can be repeated")
 	c.Flags().IntVar(&q.Limit, "limit", 50, "maximum number of past events to show")

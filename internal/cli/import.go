@@ -16,7 +16,7 @@ func (a *app) importCommand() *cobra.Command {
 	o := importer.Options{ReadFile: readSmallFile}
 	c := &cobra.Command{
 		Use: "import ORCHESTRATOR.CONF.JSON", Short: "Convert an orchestrator configuration file",
-		Long: `Writes a new configuration file, and lists each orchestrator setting as converted, unnecessary
+		Long: `Writes a Remora configuration file, and lists each orchestrator setting as converted, unnecessary
 or unsupported. All clusters start in observe mode, so Remora can run alongside orchestrator.
 The output shows where to put the passwords. It also lists the hooks that will not run. See
 docs/how-to/from-orchestrator.md.`,

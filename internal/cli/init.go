@@ -204,12 +204,13 @@ func (a *app) askForSource(ctx context.Context, o *initOptions, given func(strin
 	s.Proxy, s.ProxyLogin, s.Login.User, s.CA = o.Proxy, o.ProxyLogin, o.user, o.ca
 	s.Trust = func(server topology.Addr, fingerprint string) error {
 		if o.trustServers || a.agrees(ctx, fmt.Sprintf("%s presented a certificate with the SHA-256 fingerprint\n  %s\n"+
-			"On that server, compare the fingerprint with the output of\n"+
-			"`openssl x509 -noout -fingerprint -sha256 -in server-cert.pem`.\n"+
+			"To verify the fingerprint, run this command in that server's data directory:\n"+
+			"  openssl x509 -noout -fingerprint -sha256 -in server-cert.pem\n"+
 			"Send passwords to this server?", server, fingerprint)) {
 			return nil
 		}
-		return fmt.Errorf("its SHA-256 fingerprint is %s\nset --ca or --trust-servers", fingerprint)
+		return fmt.Errorf("its SHA-256 fingerprint is %s\n"+
+			"use --ca to verify the certificate, or --trust-servers to accept it without verification", fingerprint)
 	}
 	if s.Server, err = topology.ParseAddr(o.server); err != nil {
 		return s, fmt.Errorf("--server: %w", err)

@@ -24,7 +24,8 @@ contains the fleet secret and the passwords, so always send it to a pipe or a pr
 		Example: "  ssh node1 sudo remora init export | sudo remora init join", Args: takes(),
 		RunE: func(*cobra.Command, []string) error {
 			if a.live {
-				return errors.New("the output contains secrets; pipe it to `remora init join` on the other node")
+				return errors.New("refusing to print secrets to a terminal; pipe the output to `remora init join` on the " +
+					"other node")
 			}
 			dir, err := filepath.Abs(dir)
 			if err != nil {
@@ -126,8 +127,8 @@ func (o *initOptions) findSelf(ctx context.Context, cfg *config.Config) (self co
 	case i >= 0 && cfg.Nodes[i].Name != cfg.Node:
 		return cfg.Nodes[i], nil
 	case i >= 0 || slices.Contains(cfg.NodeNames(), self.Name):
-		return self, fmt.Errorf("another node has the name %s or the address %s; choose a different name or address "+
-			"with `--address NAME=HOST`", self.Name,
+		return self, fmt.Errorf("another node already has the name %s or the address %s; choose a different name or "+
+			"address with `--address NAME=HOST`", self.Name,
 			self.API)
 	}
 	return self, nil

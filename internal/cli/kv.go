@@ -25,7 +25,7 @@ func (a *app) kvCommand() *cobra.Command {
 		Use: "submit [CLUSTER]", Short: "Write the current addresses to Consul or ZooKeeper",
 		Long: `Writes the server addresses to every configured key-value store. If you omit CLUSTER, the
 command writes the addresses of all clusters. The leader normally does this automatically, so you
-need this command only after repairing Consul or ZooKeeper. It never overwrites newer data.`,
+need this command only after repairing Consul or ZooKeeper. Remora never overwrites newer data.`,
 		Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error { return a.kv(ctx, f, args, true) }),
 	}

@@ -12,8 +12,8 @@ import (
 func (a *app) leaderCommand() *cobra.Command {
 	transfer := &cobra.Command{
 		Use: "transfer [NODE]", Short: "Make another sidecar the leader",
-		Long: `Transfers leadership to NODE, or to the most suitable sidecar if you omit NODE. Use it before
-maintenance on the leader's host. Clients are not affected.
+		Long: `Transfers leadership to NODE, or to the most suitable sidecar if you omit NODE. Run this command
+before maintenance on the leader's host. Clients are not affected.
 
 Remora refuses the transfer during a recovery. It also refuses if NODE is not reporting, if
 NODE's disk is not responding, or if NODE cannot reach an instance that other sidecars can

@@ -208,11 +208,12 @@ func whyLeaderless(nodes []api.NodeStatus, empty []string, newest string) (cause
 	default:
 		return fmt.Sprintf("%s found no leader, and %s did not respond.", phrase.List(runs),
 				phrase.List(slices.Concat(silent, stopped))),
-			"Repeat this command on " + choice(1, silent) + ", and check the network between the sidecars."
+			"Check the network between the sidecars, and run `remora status` on " + choice(1, silent) + "."
 	}
 }
 
-// choice formats the nodes of which a number is needed: "b or c", "b and c", "2 of b, c and d".
+// choice formats the nodes of which a number is needed: "b or c", "b and c", "at least 2 of the
+// nodes b, c and d".
 func choice(need int, names []string) string {
 	switch n := len(names); {
 	case need >= n:
@@ -220,7 +221,7 @@ func choice(need int, names []string) string {
 	case need == 1:
 		return strings.Join(names[:n-1], ", ") + " or " + names[n-1]
 	}
-	return fmt.Sprintf("%d of %s", need, phrase.List(names))
+	return fmt.Sprintf("at least %d of the nodes %s", need, phrase.List(names))
 }
 
 // writesWithout says whether clients can write without a leader. The state of a ProxySQL is not

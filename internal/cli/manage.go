@@ -15,8 +15,9 @@ func (a *app) manageCommand() *cobra.Command {
 	r := api.ManageRequest{}
 	c := &cobra.Command{
 		Use: "manage CLUSTER", Short: "Let Remora manage a cluster that is in observe mode",
-		Long: `Takes a cluster out of observe mode. Before you run this command, stop the tool that currently
-manages the cluster. Remora takes over only if every proxy already sends writes to the primary.
+		Long: `Switches a cluster from observe mode to manage mode, in which Remora handles routing and failover.
+Before you run this command, stop the tool that currently manages the cluster. Remora takes over
+only if every proxy already sends writes to the primary.
 
 With --dry-run, the command shows what Remora would change in each proxy and on each instance.`,
 		Example: `  remora manage main --dry-run

@@ -152,7 +152,8 @@ func (a *app) removeNodeCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "remove NODE", Short: "Drain a node and remove it from the fleet",
 		Long: `Drains NODE, transfers leadership if NODE is the leader, and removes NODE from the fleet. Stop its
-sidecar afterwards. Remora refuses if the remaining healthy voters would not form a majority.
+sidecar afterwards. Remora refuses to remove the node if the remaining healthy voters would not
+form a majority.
 
 If the node is permanently lost, stop its ProxySQL or power off its host, and add --force.
 Warning: if that ProxySQL is still running, its clients may write to an old primary after
@@ -224,13 +225,13 @@ func (a *app) resetCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "reset", Short: "Reset a stopped node so that it can join the fleet again",
 		Long: `Moves this host's Raft log to a subdirectory of data_dir. At its next start, the sidecar joins
-the fleet as a new member. Use this command after the node was removed, after you ran
+the fleet as a new member. Use this command if the node was removed from the fleet, if you ran
 ` + "`remora fleet recover`" + ` on another node, or if this node's Raft log is damaged. The rest of the
 fleet must be running and have a leader.`, Args: takes(),
 		RunE: func(*cobra.Command, []string) error {
 			return a.onStoppedNode(func(cfg *config.Config, node *sidecar.StoppedNode) error {
 				if !yes {
-					if err := a.confirm("reset "+cfg.Node, fmt.Sprintf("%s will lose its vote and its copy of the ledger "+
+					if err := a.confirm("reset "+cfg.Node, fmt.Sprintf("%s will lose its vote and its copy of the fleet's data "+
 						"until it joins the fleet again. Continue? [y/N] ", cfg.Node), "y", "yes"); err != nil {
 						return err
 					}

@@ -45,7 +45,7 @@ func (a *app) ackCommand() *cobra.Command {
 		Use: "ack CLUSTER [ID]", Short: "Acknowledge past failovers to allow automatic failover again",
 		Long: `After a failover, Remora blocks further automatic failovers for the period set by
 policy.anti_flap (default: 10m). Acknowledging the failover lifts this block and clears any
-warning about transactions that were lost in it. Specify an ID to acknowledge a single failover,
+related warning about lost transactions. Specify an ID to acknowledge a single failover,
 or omit it to acknowledge all of the cluster's past failovers.
 
 Warning: if the current primary is dead, this command starts a failover immediately.`, Args: takes("CLUSTER", "[ID]"),

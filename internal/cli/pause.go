@@ -56,8 +56,8 @@ func viewPaused(p *page, cluster string, period time.Duration, reply *api.PauseR
 	if now := time.Now(); period > 0 {
 		until = "until " + p.moment(now.Add(period), now)
 	}
-	p.say(0, plain, "Paused %s %s. Remora will not start failovers, rejoins or repairs.", phrase.ClusterOrAll(cluster),
-		until)
+	p.say(0, plain, "Paused %s %s. Remora will not start automatic failovers, rejoins or repairs.",
+		phrase.ClusterOrAll(cluster), until)
 	if reply.Replaced != nil {
 		p.say(0, warn, "This pause replaces an earlier one (%s).", reply.Replaced)
 	}

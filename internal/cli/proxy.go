@@ -50,8 +50,9 @@ func (a *app) proxyCommand() *cobra.Command {
 		Use: "open CLUSTER --primary HOST:PORT", Short: "Allow writes through this host's ProxySQL while there is no " +
 			"leader",
 		Long: `Makes this host's ProxySQL send writes to the server given by --primary while there is no leader.
-The command refuses to run if another server is writable. The sidecar and the watchdog will not
-fence this proxy, so you must make sure that no other server accepts writes.
+The command refuses to run if another server is writable. While this override is in effect, neither
+the sidecar nor the watchdog fences this proxy, so you must make sure that no other server accepts
+writes.
 
 When the sidecar reconnects to a leader, Remora records this manual override in its history and
 manages the proxy again. If you promoted another server manually, Remora accepts it as the
@@ -102,8 +103,8 @@ func (a *app) override(ctx context.Context, d *sidecar.Direct, cluster string, o
 	}
 	notStored, err := d.Override(ctx, &c, plan.Override)
 	if notStored != nil {
-		a.warn("could not save the manual override: %v. A running sidecar or watchdog will revert the change, and "+
-			"it will not appear in the history. Stop the sidecar and the watchdog, and repeat the command", notStored)
+		a.warn("could not save the manual override: %v. The change will not appear in the history, and a running "+
+			"sidecar or watchdog will revert it. Stop the sidecar and the watchdog, and repeat the command", notStored)
 	}
 	if err != nil {
 		return exitWith(exitUnknown, fmt.Errorf("%w\ncheck the result with `remora status --without-leader`", err))
@@ -134,8 +135,8 @@ func (a *app) planOverride(ctx context.Context, d *sidecar.Direct, c *failover.C
 	switch o.mode {
 	case topology.Open:
 		plan.Changes = []string{fmt.Sprintf("send writes to %s", plan.Override.Primary)}
-		plan.Warnings = append(plan.Warnings, "Nothing will fence this proxy. Sidecars that this host cannot reach may "+
-			"promote another server. If they do, two servers will accept writes and their data will diverge.")
+		plan.Warnings = append(plan.Warnings, "Remora will not fence this proxy. Sidecars that this host cannot reach "+
+			"may promote another server. If they do, two servers will accept writes and their data will diverge.")
 	case topology.Fenced:
 		plan.Changes = []string{"block writes, and disconnect the sessions that are using the primary"}
 		plan.Warnings = append(plan.Warnings, "The clients of this proxy cannot write until you run `remora proxy "+
@@ -201,7 +202,7 @@ func (a *app) askFleet(ctx context.Context, plan *overridePlan) (refusal string)
 func leadersObjection(s *api.Status, o *topology.Override) string {
 	switch c := &s.Clusters[0]; {
 	case c.Observed && o.Mode != topology.Observed:
-		return fmt.Sprintf("cluster %s is in observe mode, so another tool controls this proxy", c.Name)
+		return fmt.Sprintf("cluster %s is in observe mode, so Remora does not change its ProxySQL settings", c.Name)
 	case o.Mode == topology.Open && c.Primary != o.Primary && c.Writes.Possible == failover.WritesImpossible &&
 		c.Recovery == nil:
 		return "" // the operator has promoted a server, and the leader will adopt it

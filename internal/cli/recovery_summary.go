@@ -43,7 +43,7 @@ func nowWords(r *failover.Recovery, c *api.ClusterStatus) (list []string) {
 	}
 	for _, h := range c.FailoverBlockers {
 		if h.Rule == "anti_flap" {
-			list = append(list, phrase.Sentence(h.Message)+" To allow a failover now, run `remora ack "+c.Name+"`.")
+			list = append(list, phrase.Sentence(h.Message)+" To lift this block, run `remora ack "+c.Name+"`.")
 		}
 	}
 	return list

@@ -31,9 +31,9 @@ func (a *app) renderCommand() *cobra.Command {
 		Use: "render --template FILE --destination FILE", Short: "Generate a proxy configuration with the " +
 			"server addresses from Consul",
 		Long: `Generates a proxy configuration file from a template and the server addresses in Consul.
-It keeps the file up to date until it receives SIGINT or SIGTERM.
-It validates each new file before replacing the old one. After an error, it keeps the old file
-and retries.
+The command keeps the file up to date until it receives SIGINT or SIGTERM.
+With --check, it validates each new file before replacing the old one. If it cannot generate or
+validate the new file, it keeps the old one and retries.
 
 There are two built-in templates: "` + templates.HAProxy + `" and
 "` + templates.ProxySQL + `".
@@ -73,7 +73,8 @@ The --check and --reload commands run in /bin/sh, with the file's path in $REMOR
 	fl.StringVar(&f.cfg.Consul.TLS.CertFile, "consul-cert", "", "read the client certificate from `FILE`")
 	fl.StringVar(&f.cfg.Consul.TLS.KeyFile, "consul-key", "", "read the client certificate's private key from `FILE`")
 	fl.BoolVar(&f.once, "once", false, "render the file once and exit")
-	fl.BoolVar(&f.dryRun, "dry-run", false, "validate the file and print it to stdout, without replacing anything")
+	fl.BoolVar(&f.dryRun, "dry-run", false, "print the generated file to stdout without replacing the old one; "+
+		"--check still runs")
 	fl.DurationVar(&f.wait, "wait", 10*time.Second, "with --once or --dry-run: how long to wait for Consul")
 	return c
 }

@@ -101,8 +101,8 @@ func (a *app) relocateCommand() *cobra.Command {
 The command requires GTID replication. It never changes the primary, and does not pause writes.
 
 Remora refuses a move that would create a replication loop or leave too few replicas to
-acknowledge commits. It also refuses if the new source lacks transactions that the replica
-needs, has purged them from its binary logs, or runs an incompatible version. A refused move
+acknowledge commits. It also refuses if either server has errant transactions, or if the new source
+runs an incompatible version or has purged binary logs that the replica needs. A refused move
 changes nothing. See docs/how-to/replicas.md.`,
 		Example: "  remora relocate db3:3306 --below db2:3306 --dry-run\n" +
 			"  remora relocate --replicas-of db2:3306 --below db1:3306",
@@ -150,7 +150,7 @@ func (a *app) replicaCommand() *cobra.Command {
 	}
 	return group("replica", "Start, stop, detach or attach a replica", nil,
 		member(failover.MoveStart, "Start replication"),
-		member(failover.MoveStop, "Stop replication; automatic repairs do not restart it"),
+		member(failover.MoveStop, "Stop replication; Remora will not restart it automatically"),
 		member(failover.MoveDetach, "Detach a replica from its source; the replica stays read-only"),
 		member(failover.MoveAttach, "Reattach a detached replica to its old source or, failing that, the primary"))
 }
@@ -189,7 +189,8 @@ func awaitMoves(ctx context.Context, f *fleet, what, cluster string, r api.MoveR
 	f.timeout = wait
 	for giveUp := time.Now().Add(electionTime); ; {
 		began := time.Now()
-		reply, err := f.askOnce(what, "check `remora topology "+cluster+"` and `remora events`").Move(ctx, cluster, r)
+		reply, err := f.askOnce(what, "the change may have been applied anyway; "+
+			"check `remora topology "+cluster+"` and `remora events`").Move(ctx, cluster, r)
 		var unanswered *unansweredError
 		if !errors.As(err, &unanswered) {
 			return reply, err
@@ -205,7 +206,7 @@ func viewMoves(p *page, cluster string, plan api.MoveReply, isDryRun bool) {
 	what := xslices.Join(plan.Moves, ", ", failover.Move.String)
 	switch {
 	case len(plan.Plan) == 0:
-		p.row(0, cell{cluster + ":", bold}, "nothing to do, because the change is already in effect:", what)
+		p.row(0, cell{cluster + ":", bold}, "nothing to do; the requested change ("+what+") is already in effect")
 	case isDryRun:
 		p.row(0, cell{cluster + ":", bold}, "it is possible to", what+". Nothing was changed.")
 	default:

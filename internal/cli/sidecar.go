@@ -28,8 +28,8 @@ func (a *app) runCommand() *cobra.Command {
 		Long: `Runs the sidecar in the foreground until it receives SIGINT or SIGTERM. It logs to stderr.
 
 If the configuration file is invalid, the sidecar starts with the last valid configuration and
-reports the problem. It keeps a copy of the last valid configuration in
-the first usable one of these directories: $STATE_DIRECTORY, /var/lib/remora, ~/.local/state/remora.`,
+reports the problem. It keeps a copy of that configuration in $STATE_DIRECTORY. If this variable is
+not set, the sidecar tries /var/lib/remora and then ~/.local/state/remora.`,
 		DisableFlagsInUseLine: true, Args: takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := host.Supported(); err != nil {
@@ -53,9 +53,9 @@ func (a *app) superviseCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "supervise --config FILE -- PROXYSQL [ARGUMENT...]", Short: "Run an agent and its ProxySQL in one container",
 		Long: `Runs ProxySQL, an agent and the watchdog together. If one of them exits, the command stops the
-others. ProxySQL thus stops with its agent, so the fleet can safely remove an agent that has
-stopped sending heartbeats. ProxySQL must run in the foreground, and the configuration file must
-set lease.file.
+others. Because ProxySQL stops when its agent does, the fleet can safely remove an agent that has
+stopped sending heartbeats. ProxySQL must run in the foreground, and the agent's configuration file
+must set lease.file.
 
 On SIGTERM, the agent first drains the proxy and leaves the fleet. Then ProxySQL stops.`,
 		Example:               "  remora supervise --config /etc/remora/agent.yaml -- proxysql -f -c /etc/proxysql.cnf",

@@ -85,7 +85,7 @@ func clusterOf(ctx context.Context, f *fleet, args []string) (string, error) {
 		return "", errNoClusters
 	}
 	if names := clusterNames(&s); len(names) != 1 {
-		return "", fmt.Errorf("there are %d clusters; specify one of %s", len(names), strings.Join(names, ", "))
+		return "", fmt.Errorf("there are %d clusters; specify one of them: %s", len(names), strings.Join(names, ", "))
 	}
 	return s.Clusters[0].Name, nil
 }

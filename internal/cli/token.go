@@ -40,7 +40,7 @@ func (a *app) createTokenCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "create NAME --role ROLE", Short: "Create an API token and print it",
 		Long: `Creates a token for the HTTP API and prints it to stdout. Save the token, because Remora
-stores only its hash. Pass it with --token-file or REMORA_TOKEN. The roles are:
+stores only its hash. To use the token, pass it with --token-file or REMORA_TOKEN. The roles are:
 
   read      view the state of all clusters
   operate   also start switchovers, failovers, rejoins and downtimes

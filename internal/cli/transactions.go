@@ -28,7 +28,8 @@ func (a *app) awaitTransactions(ctx context.Context, f *fleet, cluster string, r
 			return exitWith(exitRefused, fmt.Errorf(
 				"did not start the switchover of %s, because %s still open after %s: %s\n"+
 					"to wait longer, increase --wait-for-transactions\n"+
-					"to let Remora kill open transactions after switchover.drain, omit --wait-for-transactions",
+					"to switch over now, omit --wait-for-transactions; Remora then kills transactions that do not "+
+					"finish within switchover.drain",
 				cluster, phrase.Plural(len(reply.Transactions), "transaction is", "transactions are"), limit,
 				strings.Join(reply.Transactions, ", ")))
 		}

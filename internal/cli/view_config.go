@@ -53,8 +53,8 @@ func viewConfig(p *page, c *config.Config) {
 		p.heading("Agent %s", c.Node)
 		fact(p, "voters", "%s, %s", strings.Join(c.Join, ", "), secretPlace(c.Agent.Token, "agent.token", "no agent.token"))
 		fact(p, "clusters", "%s", cmp.Or(strings.Join(c.Agent.Clusters, ", "), "all"))
-		fact(p, "MySQL", "logs in as %s; if no leader is reachable, the agent verifies its routes against the "+
-			"database servers for up to %s", c.MySQL.User, c.Agent.ConfirmFor)
+		fact(p, "MySQL", "logs in as %s; if no leader is reachable, the agent allows writes for up to %s, as long "+
+			"as the database servers show that the primary has not changed", c.MySQL.User, c.Agent.ConfirmFor)
 		fact(p, "ProxySQL", "logs in to the admin interface at %s as %s", c.ProxySQL.Admin, c.ProxySQL.User)
 		return
 	}
@@ -131,7 +131,7 @@ func viewLogIns(p *page, logIns []sidecar.LoginCheck) {
 		p.say(2, plain, "Remora sends its password only to instances whose identity it can verify. Before you upgrade or "+
 			"restart the instances,")
 		p.say(2, plain, "set `mysql.tls.mode: verify` and mysql.tls.ca, or add the instances' public keys to "+
-			"mysql.public_keys.")
+			"the mysql.public_keys file.")
 		p.say(2, plain, "See docs/reference/privileges.md.")
 	}
 }
@@ -209,7 +209,7 @@ func secretPlace(s config.Secret, what, without string) string {
 // publicKeys says to which instances Remora sends its password.
 func publicKeys(c *config.MySQL) string {
 	switch {
-	case c.PublicKeys != "":
+	case c.PublicKeys != "" && c.TLS.Mode != "verify":
 		return "sends the password only to instances whose public key is in " + c.PublicKeys
 	case c.TLS.Mode == "verify":
 		return "sends the password only to instances with a valid certificate"

@@ -79,7 +79,8 @@ func viewClients(p *page, r *api.RecoveryReply) {
 		p.say(2, warn, "%s will be disconnected: %s.", phrase.Count(n, "session"), strings.Join(names, ", "))
 	}
 	if len(r.DirectUsers) > 0 {
-		p.say(2, plain, "Remora will close the direct connections of %s to the old primary.", phrase.List(r.DirectUsers))
+		p.say(2, plain, "Remora will disconnect these users, who are connected directly to the current primary: %s.",
+			phrase.List(r.DirectUsers))
 	}
 	if len(r.Transactions) > 0 {
 		p.say(2, warn, "The switchover may interrupt %s: %s. To wait for open transactions to finish, add "+
@@ -112,7 +113,7 @@ func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
 	}
 	words := "The proxies pause writes"
 	if !slices.ContainsFunc(slices.Concat(plan...), func(s failover.Step) bool { return s.Act == failover.CloseProxies }) {
-		words = "Writes are not paused, so they fail"
+		words = "Remora will not pause writes, so they will fail"
 	}
 	if !in.Deadline.IsZero() {
 		words += fmt.Sprintf(" for up to %s", phrase.Duration(in.Deadline.Sub(in.At)))

@@ -69,7 +69,7 @@ func viewRefusals(p *page, in int, list []failover.Refusal) {
 	}
 	if len(list) > 0 && !slices.ContainsFunc(list, func(r failover.Refusal) bool { return !r.Overridable }) {
 		p.say(in, dim, "To override these checks, run `remora switchover CLUSTER --force`. If the primary has failed, "+
-			"run `remora failover CLUSTER`, which can lose transactions.")
+			"run `remora failover CLUSTER` instead. A forced failover can lose transactions.")
 	}
 }
 

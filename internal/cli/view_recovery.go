@@ -162,6 +162,9 @@ func viewEnd(p *page, r *failover.Recovery) {
 	switch r.Outcome {
 	case failover.Aborted:
 		text, t = fmt.Sprintf("%s was cancelled before it started; %s is still the primary", in.Kind, orNobody(in.From)), bad
+		if in.Epoch > 0 { // it was running when the fleet's data was saved
+			text = fmt.Sprintf("%s from %s has an unknown result", in.Kind, orNobody(in.From))
+		}
 	case failover.RolledBack:
 		text, t = fmt.Sprintf("%s to %s was rolled back; %s is still the primary", in.Kind, orNobody(in.To),
 			orNobody(in.From)), bad

@@ -115,6 +115,9 @@ func (n *Node) TransferLeadership(ctx context.Context, to string) error {
 // continue after ctx; there are at most maxAsking.
 func ask[F raft.Future](ctx context.Context, n *Node, request func() F) (F, error) {
 	var none F
+	if err := ctx.Err(); err != nil {
+		return none, err
+	}
 	select {
 	case n.asking <- struct{}{}:
 	case <-ctx.Done():

@@ -178,15 +178,15 @@ func claim(dir string, fresh identity) (id string, err error) {
 	var stored identity
 	if err := json.Unmarshal(data, &stored); err != nil || stored.ID == "" {
 		return "", fmt.Errorf("cannot read %s: either the file is damaged or %w. Check that data_dir is the right "+
-			"directory. If data_dir is correct, empty the directory so that this node can join the fleet again", path,
-			ErrForeignDir)
+			"directory. If it is, move its contents elsewhere so that this node can join the fleet again. Keep the "+
+			"`rescued` subdirectory, if there is one: it contains saved transactions", path, ErrForeignDir)
 	}
 	if stored.Version != 1 {
 		return "", fmt.Errorf("cannot open %s: the directory uses data format %d, which this version of Remora "+
 			"cannot read; upgrade Remora on this node", dir, stored.Version)
 	}
 	if stored.Node != fresh.Node {
-		return "", fmt.Errorf("cannot open %s: %w (%q) but to node %q; correct data_dir or the node name",
+		return "", fmt.Errorf("cannot open %s: %w (%q); it belongs to node %q. Correct data_dir or the node name",
 			dir, ErrForeignDir, fresh.Node, stored.Node)
 	}
 	if _, err := os.Stat(filepath.Join(dir, logFile)); errors.Is(err, fs.ErrNotExist) {

@@ -170,7 +170,7 @@ func TestUnusableDirectory(t *testing.T) {
 		err   error
 		want  string
 	}{
-		"another node's":       {map[string]string{identityFile: `{"version":1,"node":"n7","id":"n7"}`}, ErrForeignDir, `this node ("n1") but to node "n7"`},
+		"another node's":       {map[string]string{identityFile: `{"version":1,"node":"n7","id":"n7"}`}, ErrForeignDir, `this node ("n1"); it belongs to node "n7"`},
 		"a newer format":       {map[string]string{identityFile: `{"version":2,"node":"n1","id":"n1"}`}, nil, "uses data format 2, which this version of Remora cannot read"},
 		"a torn identity":      {map[string]string{identityFile: `{"ver`}, ErrForeignDir, "the file is damaged"},
 		"a log without a name": {map[string]string{logFile: "log"}, ErrForeignDir, "has no node.json file but already contains raft.db"},

@@ -16,7 +16,7 @@ const spareConnections = 4
 
 // verifyAdvice is the advice for a server to which Remora does not send its password.
 const verifyAdvice = "On every node, set `mysql.tls.mode` to `verify` and set mysql.tls.ca. Alternatively, add the " +
-	"server's public key to mysql.public_keys on every node. See docs/reference/privileges.md."
+	"server's public key to the mysql.public_keys file on every node. See docs/reference/privileges.md."
 
 // accountChecks are the checks of logins, privileges and encryption.
 var accountChecks = []Check{
@@ -95,8 +95,8 @@ var accountChecks = []Check{
 			if s.SessionsRefused != "" {
 				add(diagnostics.Error, verifyAdvice,
 					"Remora will not be able to log in after this server restarts. A restart clears the "+
-						"caching_sha2_password cache, and Remora sends its password only to verified servers. "+
-						"Cause: %s",
+						"caching_sha2_password cache, so the server will ask for the password. Remora will not send it, "+
+						"because %s",
 					s.SessionsRefused)
 			}
 			if s.WithholdPasswords && c.clonesItself() && !s.mariadb() {
@@ -118,7 +118,7 @@ var accountChecks = []Check{
 					found.at(c.Name, string(a))(diagnostics.Hint,
 						"If the address belongs to one of your servers, add it to discovery.allow. Otherwise stop the client "+
 							"that registers as a replica with this address.",
-						"Remora does not contact this address: a server in the cluster reports it, but it does not "+
+						"Remora discovered this address but does not connect to it, because it does not "+
 							"match discovery.allow")
 				}
 			}
@@ -127,8 +127,8 @@ var accountChecks = []Check{
 	{
 		Name:    "tls",
 		Meaning: "TLS is off, a certificate expires soon, or replication TLS options differ.",
-		Why: "Without TLS, passwords and data are sent unencrypted. If a certificate expires, replication stops on all " +
-			"replicas.",
+		Why: "Without TLS, passwords and data are sent unencrypted. After a certificate expires, replicas that " +
+			"verify it cannot reconnect.",
 		Remedy: "If a server does not offer TLS, set ssl_cert and ssl_key in its option file. If a certificate expires " +
 			"soon, replace it. If the replication TLS options differ, correct mysql.replication_tls or the replica's " +
 			"options.",
@@ -142,7 +142,7 @@ var accountChecks = []Check{
 					replicationTLS(c, s, ch, add)
 				}
 				if end := s.CertificateUntil; !end.IsZero() && s.Cipher != "" && end.Sub(f.TakenAt) < certificateSoon {
-					add(diagnostics.Warning, "Replace the certificate files first. The statement only reloads "+
+					add(diagnostics.Warning, "Replace the certificate files before you run this statement, which only reloads "+
 						"them.", "the server's TLS certificate is valid only until %s",
 						end.UTC().Format(time.DateOnly)).run(diagnostics.ReloadTLS, diagnostics.OnServer, s.reloadTLS())
 				}
@@ -232,7 +232,7 @@ func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 			of(ch.Name))
 	}
 	if len(ch.OtherTLS) > 0 {
-		add(diagnostics.Hint, "After a failover, set these options manually on the old primary.",
+		add(diagnostics.Hint, "When an old primary rejoins as a replica, set these options on it manually.",
 			"%sthis server replicates with TLS options that Remora would not set when an old primary rejoins: "+
 				"%s", of(ch.Name), strings.Join(ch.OtherTLS, ", "))
 	}

@@ -36,7 +36,7 @@ var nodeChecks = []Check{
 	},
 	{
 		Name: "leader", Meaning: "The sidecars have no leader, or disagree about the leader.",
-		Why:    "Without a leader, Remora cannot fail over. Clients can write only while all servers stay healthy.",
+		Why:    "Without a leader, Remora cannot fail over, and clients can write only while all servers stay healthy.",
 		Remedy: "Start a majority of the sidecars, and check the network between them.",
 		look: func(f *Facts, found *hits) {
 			if f.Leader == "" {
@@ -47,7 +47,7 @@ var nodeChecks = []Check{
 				if n.Error == "" && f.Leader != "" && n.Raft.Leader != f.Leader {
 					found.at("", n.Name)(diagnostics.Warning,
 						"Run `remora doctor` again. If the problem persists, check this sidecar's network.",
-						"this sidecar reports the leader as %s, but %s reports the leader as "+
+						"this sidecar reports that the leader is %s, but %s reports that the leader is "+
 							"%s", orWord(n.Raft.Leader), f.Node, f.Leader)
 				}
 			}
@@ -58,8 +58,8 @@ var nodeChecks = []Check{
 		Why:    "Each sidecar reads passwords from its own files. A leader with the wrong password cannot run a failover.",
 		Remedy: "Correct the file that holds the rejected password, and run `remora config reload`.",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
-			const advice = "Correct the password in the file that %s refers to on node %s, and run `remora config reload` " +
-				"there. See docs/how-to/security.md#change-a-password."
+			const advice = "Correct the password in the %s file on node %s, and run `remora config reload` " +
+				"on that node. See docs/how-to/security.md#change-a-password."
 			if n.LoginFailures == nil {
 				return
 			}
@@ -124,8 +124,8 @@ var nodeChecks = []Check{
 	},
 	{
 		Name: "raft_disk", Meaning: "data_dir is slow, not writable, or not set.",
-		Why: "A majority of the sidecars must write each decision to disk before it takes effect, so slow disks delay " +
-			"failovers.",
+		Why: "A decision takes effect only after a majority of the sidecars have written it to disk, so slow disks " +
+			"delay failovers.",
 		Remedy: "Use a fast disk for data_dir.",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			switch d := n.Disk; {
@@ -133,19 +133,19 @@ var nodeChecks = []Check{
 				add(diagnostics.Hint, "Set data_dir. Until then, restart only one sidecar at a time.",
 					"this sidecar has no data_dir, so it loses its state when it restarts")
 			case d.Error != "":
-				add(diagnostics.Error, "Check that the disk that holds data_dir is healthy and has free space. Also check "+
+				add(diagnostics.Error, "Check that the data_dir disk is healthy and has free space. Also check "+
 					"that Remora's user can write to the directory.", "this sidecar cannot write to data_dir: %s", d.Error)
 			case d.Median > syncMost:
 				add(diagnostics.Warning, "Move data_dir to a faster disk.",
-					"a write with fsync to data_dir typically takes %s, and the slowest write took %s",
+					"the median fsync latency in data_dir is %s (maximum: %s)",
 					d.Median.D().Round(time.Millisecond), d.Worst.D().Round(time.Millisecond))
 			}
 		}),
 	},
 	{
 		Name: "raft_log", Meaning: "The Raft log is larger than 256 MiB.",
-		Why: "The Raft log contains only Remora's decisions, so it is normally small. A large log means that Remora is " +
-			"making changes repeatedly.",
+		Why: "The Raft log contains only Remora's decisions, so it is normally small. A large log suggests that " +
+			"Remora keeps repeating an action.",
 		Remedy: "Look for repeated messages in the sidecar's log.",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			if n.Raft.Bytes > logMost {
@@ -169,8 +169,7 @@ var nodeChecks = []Check{
 	},
 	{
 		Name: "node_settings", Meaning: "The sidecars have different configurations.",
-		Why: "Remora uses the leader's configuration, so its behavior can change when another sidecar becomes " +
-			"the leader.",
+		Why:    "Remora uses the leader's configuration, so Remora may behave differently after a leader change.",
 		Remedy: alignSettings,
 		look: nodes(func(f *Facts, n *Node, add adder) {
 			first := f.answered()
@@ -212,8 +211,8 @@ var nodeChecks = []Check{
 var storeChecks = []Check{
 	{
 		Name: "consul_access", Meaning: "A sidecar cannot read or write the cluster's keys in Consul.",
-		Why: "HAProxy and other tools look up the primary in Consul. Any sidecar can become the leader and must be " +
-			"able to update these keys.",
+		Why: "HAProxy and other tools look up the primary in Consul. Any sidecar can become the leader, so every " +
+			"sidecar needs write access to the cluster's keys.",
 		Remedy: "If Consul denies access, correct the token or its ACL policy. Otherwise check the Consul agent and " +
 			"the network. See docs/how-to/consul.md.",
 		look: stores(func(_ *Facts, s *Store, add adder) {
@@ -229,7 +228,7 @@ var storeChecks = []Check{
 		}),
 	},
 	{
-		Name: "consul_epoch", Meaning: "Consul has a newer epoch than the sidecars.",
+		Name: "consul_epoch", Meaning: "Consul has a newer epoch (routing version) than the sidecars.",
 		Why:    "Remora never overwrites keys that have a newer epoch, so Consul may point to the wrong primary.",
 		Remedy: "See docs/how-to/consul.md#every-update-is-refused-as-older.",
 		look: stores(func(f *Facts, s *Store, add adder) {

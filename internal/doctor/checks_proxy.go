@@ -63,7 +63,7 @@ var proxyChecks = []Check{
 	{
 		Name: "proxy_login", Meaning: "ProxySQL rejects Remora's password on new connections.",
 		Why: "Remora's existing connection keeps working. However, after the sidecar or ProxySQL restarts, Remora " +
-			"cannot configure this proxy, and the proxy's clients cannot write.",
+			"will be unable to configure this proxy, and the proxy's clients will be unable to write.",
 		Remedy: "Correct proxysql.password, and run `remora config reload`.",
 		look: func(f *Facts, found *hits) {
 			for _, n := range f.Nodes {
@@ -87,7 +87,8 @@ var proxyChecks = []Check{
 						where := fmt.Sprintf("%s WHERE writer_hostgroup = %d", claim.Table, claim.Groups[0])
 						add(diagnostics.Error, c.Name, "Alternatively, set `hostgroups.remove_conflicts` to `true` in Remora's "+
 							"configuration.",
-							"%s refers to Remora's hostgroups (%s)", claim.Table, xslices.Join(claim.Groups, ", ", strconv.Itoa)).
+							"%s has a row for hostgroups %s, which conflicts with Remora's "+
+								"routing", claim.Table, xslices.Join(claim.Groups, ", ", strconv.Itoa)).
 							run(diagnostics.ReleaseHostgroups, diagnostics.OnProxy, "DELETE FROM "+where, "DELETE FROM disk."+where,
 								"LOAD MYSQL SERVERS TO RUNTIME")
 					}
@@ -102,7 +103,8 @@ var proxyChecks = []Check{
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			isManaged := slices.ContainsFunc(f.Clusters, func(c Cluster) bool { return !c.Observed })
 			if isManaged && p.Peers > 0 && number(p.Runtime[varSync]) > 0 {
-				add(diagnostics.Error, "", "", "ProxySQL Cluster syncs mysql_servers: proxysql_servers has %s, and "+
+				add(diagnostics.Error, "", "", "ProxySQL Cluster syncs mysql_servers, because proxysql_servers "+
+					"has %s, and "+
 					"%s is %s", phrase.Count(p.Peers, "row"), varSync, p.Runtime[varSync]).
 					onProxy(n.Name, diagnostics.Setting{Name: varSync, Value: "0"})
 			}
@@ -110,7 +112,8 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_kills", Fixable: true,
-		Meaning: "ProxySQL kills a client's statement on disconnect, which is unsafe with MariaDB semi-sync.",
+		Meaning: "ProxySQL kills the running statement when a client disconnects, which " +
+			"is unsafe with MariaDB semi-sync.",
 		Why: "On MariaDB, killing a session that is waiting for a semi-sync acknowledgement also ends the wait for other " +
 			"sessions. Their commits can then succeed before any replica has received them.",
 		Remedy: "Set mysql-kill_backend_connection_when_disconnect = false.",
@@ -158,7 +161,8 @@ var proxyChecks = []Check{
 		Name: "proxy_query_retries", Meaning: "mysql-query_retries_on_failure is above 0.",
 		Why: "If a connection breaks during a write, ProxySQL retries the write. If the write was already committed, it is " +
 			"applied twice.",
-		Remedy: "Set the variable to 0. To keep retries for reads, set the `retries` column in the query rules for reads.",
+		Remedy: "Set the variable to 0. To keep retrying reads, set the `retries` column in the query rules that " +
+			"match reads.",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varQueryRetries]; ok && number(have) > 0 {
 				add(diagnostics.Warning, "",
@@ -229,9 +233,11 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name:    "proxy_one_writer",
-		Meaning: "max_num_online_servers is not 1, or this ProxySQL version does not support it.",
-		Why:     "With `max_num_online_servers = 1`, ProxySQL never sends writes to two servers.",
+		Name: "proxy_one_writer",
+		Meaning: "The writer hostgroup's max_num_online_servers is not 1, or this ProxySQL version does not support " +
+			"the setting.",
+		Why: "`max_num_online_servers = 1` is a safeguard that stops ProxySQL from sending writes to two servers " +
+			"at once.",
 		Remedy: "If your ProxySQL version does not support the setting, install ProxySQL 3.0.11 or newer. Remora sets " +
 			"the value automatically when it next updates the hostgroups.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
@@ -242,7 +248,8 @@ var proxyChecks = []Check{
 					add(diagnostics.Warning, c.Name, "Install ProxySQL 3.0.11 or newer.",
 						"ProxySQL %s ignores max_num_online_servers", p.Version)
 				case !c.Observed && p.Online[c.WriterGroup] != 1:
-					add(diagnostics.Error, c.Name, "Remora sets the value when it next updates the hostgroups. If the "+
+					add(diagnostics.Error, c.Name, "Remora will set the value to 1 when it "+
+						"next updates the hostgroups. If the "+
 						"problem persists, check the sidecar's log.",
 						"the runtime value of max_num_online_servers for hostgroup %d is not 1", c.WriterGroup)
 				}
@@ -297,7 +304,8 @@ var proxyChecks = []Check{
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if c.Epoch > 0 && !c.Observed && p.Groups[c.WriterGroup] == 0 {
-					add(diagnostics.Error, c.Name, "Remora adds the servers when it next updates the hostgroups. If the "+
+					add(diagnostics.Error, c.Name, "Remora will add the servers "+
+						"when it next updates the hostgroups. If the "+
 						"hostgroup stays empty, check the sidecar's log.", "hostgroup %d has no servers", c.WriterGroup)
 				}
 			}
@@ -351,8 +359,8 @@ var proxyChecks = []Check{
 				if w := c.writer(); w != nil {
 					for _, group := range p.Servers[w.Addr] {
 						if group != c.WriterGroup && group != c.ReaderGroup {
-							add(diagnostics.Warning, c.Name, fmt.Sprintf("Route this hostgroup's clients to hostgroup "+
-								"%d.", c.WriterGroup),
+							add(diagnostics.Warning, c.Name, fmt.Sprintf("Route this hostgroup's clients to the "+
+								"writer hostgroup %d.", c.WriterGroup),
 								"hostgroup %d contains the primary %s, but Remora does not update this hostgroup during a failover", group, w.Addr)
 						}
 					}

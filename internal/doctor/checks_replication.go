@@ -40,33 +40,35 @@ var replicationChecks = []Check{
 	{
 		Name: "channel_password", Meaning: "A replica still uses an old replication password.",
 		Why: "The replica cannot reconnect to its source once the old password is no longer valid.",
-		Remedy: "Remora updates one replica at a time. If a replica keeps the old password, set the new password with " +
+		Remedy: "Wait for Remora to update the replicas one at a time. If a replica " +
+			"keeps the old password, set the new password with " +
 			"`CHANGE REPLICATION SOURCE`, or with `CHANGE MASTER` on MariaDB.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			src := s.State.Source()
 			switch {
 			case src == nil:
 			case src.IOErrno == topology.AccessDenied:
-				add(diagnostics.Error, "If mysql.replication_password is wrong, correct it. Otherwise change the password "+
-					"of this replica's replication channel.",
+				add(diagnostics.Error, "If mysql.replication_password is wrong, correct it. Otherwise set that "+
+					"password on this replica with `CHANGE REPLICATION SOURCE` (`CHANGE MASTER` on MariaDB).",
 					"the source rejects this replica's replication password")
 			case slices.Contains(c.OldPassword, s.Addr):
-				add(diagnostics.Warning, "Wait for Remora to update the replica. If the warning persists, change the "+
-					"password of its replication channel.",
+				add(diagnostics.Warning, "Wait for Remora to update the replica. If the warning persists, set the new "+
+					"password with `CHANGE REPLICATION SOURCE` (`CHANGE MASTER` on MariaDB).",
 					"this replica does not use the new replication password yet")
 			}
 		}),
 	},
 	{
 		Name: "channel_account", Meaning: "A replica uses an account other than mysql.replication_user.",
-		Why: "Remora tests only its own replication account, and configures that account on every replica that it " +
-			"repoints.",
+		Why: "Remora tests only the account in mysql.replication_user. When Remora repoints a replica, the replica " +
+			"switches to that account.",
 		Remedy: "Set mysql.replication_user to the account that the replicas use, or change the account on the replica.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			for _, ch := range s.Channels {
 				if want := c.Want.ReplicationUser; ch.Name == "" && ch.User != "" && want != "" && ch.User != want {
 					add(diagnostics.Warning, "Switch the replica to the account "+want+" with `CHANGE REPLICATION "+
-						"SOURCE`, or change mysql.replication_user. Until then, do not drop the account "+ch.User+".",
+						"SOURCE` (`CHANGE MASTER` on MariaDB), or change "+
+						"mysql.replication_user. Until then, do not drop the account "+ch.User+".",
 						"this replica uses the replication account %s instead of %s", ch.User, want)
 				}
 			}
@@ -99,7 +101,8 @@ var replicationChecks = []Check{
 						change(s, "CONNECT_RETRY", strconv.Itoa(int(max(want.D(), time.Second)/time.Second)), ch.Name)
 				}
 				if ch.Retries != nil && *ch.Retries > 0 && *ch.Retries < leastRetries {
-					add(diagnostics.Error, "", "%sthe replica stops reconnecting after %d failed attempts", of(ch.Name), *ch.Retries).
+					add(diagnostics.Error, "", "%sthe replica will stop trying to reconnect "+
+						"after %d failed attempts", of(ch.Name), *ch.Retries).
 						change(s, "RETRY_COUNT", strconv.Itoa(leastRetries), ch.Name)
 				}
 			}
@@ -141,8 +144,8 @@ var replicationChecks = []Check{
 					add(diagnostics.Error, "", "%sreplication heartbeats are disabled", of(src.Channel)).
 						change(s, "HEARTBEAT_PERIOD", want, src.Channel)
 				case timeout > 0 && src.Heartbeat.D() >= timeout:
-					add(diagnostics.Error, "", "%sthe heartbeat period of %s is too long: the replica reconnects after %s "+
-						"without a heartbeat", of(src.Channel), src.Heartbeat, timeout).
+					add(diagnostics.Error, "", "%sthe heartbeat period of %s is too long, because the replica drops "+
+						"its connection after %s without a heartbeat", of(src.Channel), src.Heartbeat, timeout).
 						change(s, "HEARTBEAT_PERIOD", want, src.Channel)
 				}
 			}
@@ -186,7 +189,8 @@ var replicationChecks = []Check{
 			"semi_sync`, or the variable is OFF on a replica that does not use GTIDs.",
 		Why: "A replica acknowledges a transaction after writing it to the relay log. If the replica discards that log " +
 			"during a restart, it loses acknowledged transactions.",
-		Remedy: "Change the setting in the option file. See docs/how-to/doctor.md#relay_log_recovery-under-semi-sync.",
+		Remedy: "In the option file, set relay_log_recovery to OFF if the cluster uses semi-sync, or to ON " +
+			"otherwise. See docs/how-to/doctor.md#relay_log_recovery-under-semi-sync.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			recovers, known := s.Variables["relay_log_recovery"]
 			switch {

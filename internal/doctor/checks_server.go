@@ -33,7 +33,8 @@ var serverChecks = []Check{
 	},
 	{
 		Name: "binary_log", Meaning: "log_bin or log_slave_updates (log_replica_updates) is off.",
-		Why:    "A replica must log all replicated transactions to be eligible for promotion.",
+		Why: "Remora can promote a replica only if the replica writes all replicated transactions to its binary " +
+			"log.",
 		Remedy: "Enable log_bin and log_replica_updates in the option file, and restart the server.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if !s.State.LogBin {
@@ -82,7 +83,7 @@ var serverChecks = []Check{
 	{
 		Name:    "report_host",
 		Meaning: "report_host is not set, or differs from the address Remora uses.",
-		Why:     "Remora discovers new replicas through the address that they report.",
+		Why:     "Remora discovers a new replica by the address that the replica reports to its source.",
 		Remedy:  "Set report_host in the option file and restart the server.",
 		look:    reportHost,
 	},
@@ -108,7 +109,7 @@ var serverChecks = []Check{
 	{
 		Name:    "server_id",
 		Meaning: "Two servers have the same server_id or server_uuid.",
-		Why:     "A replica silently skips transactions from any server that has the same server_id.",
+		Why:     "A replica silently skips transactions that carry its own server_id.",
 		Remedy: "If the server_id is duplicated, change it on one server. If the server_uuid is duplicated, stop one " +
 			"server, delete its auto.cnf, and start the server again.",
 		look: duplicates,
@@ -121,7 +122,7 @@ var serverChecks = []Check{
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			switch st := s.State; {
 			case s.mariadb() && !st.GTIDStrict:
-				add(diagnostics.Warning, "Also set this variable in the server's option file.",
+				add(diagnostics.Warning, "Also set `gtid_strict_mode = ON` in the server's option file.",
 					"gtid_strict_mode is off, so a diverged replica may go unnoticed").
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL gtid_strict_mode = ON")
 			case !s.mariadb() && st.GTIDMode != "ON":
@@ -136,14 +137,16 @@ var serverChecks = []Check{
 	{
 		Name: "durability", Fixable: true,
 		Meaning: "sync_binlog or innodb_flush_log_at_trx_commit is not 1, although the cluster uses semi-sync.",
-		Why:     "With semi-sync, transactions that a server has acknowledged must survive a crash.",
-		Remedy:  "Set both to 1.",
-		look:    servers(durability),
+		Why: "Unless sync_binlog and innodb_flush_log_at_trx_commit are both 1, a server can lose committed " +
+			"transactions in a crash, even with semi-sync.",
+		Remedy: "Set both to 1.",
+		look:   servers(durability),
 	},
 	{
 		Name:    "event_scheduler",
-		Meaning: "Events run on a replica, or a replica's event_scheduler is off.",
-		Why:     "Scheduled events must run only on the primary. If they run on a replica, the replica's data diverges.",
+		Meaning: "Scheduled events run on a replica, or event_scheduler is ON on the primary but not on a replica.",
+		Why: "Scheduled events must run only on the primary. Otherwise a replica's data diverges. Replicas still " +
+			"need the event scheduler, so that the events run after a promotion.",
 		Remedy: "Make sure that each event is marked `DISABLE ON SLAVE` on the replicas. Then set `event_scheduler = " +
 			"ON` on every server, so that the events can run after a promotion.",
 		look: servers(eventScheduler),
@@ -175,7 +178,7 @@ var serverChecks = []Check{
 	},
 	{
 		Name: "clone", Meaning: "`rejoin: clone` is set, but a server is not ready for cloning.",
-		Why:    "With this policy, Remora rebuilds a diverged server by cloning another server.",
+		Why:    "With `rejoin: clone`, Remora rebuilds a diverged server by cloning another server.",
 		Remedy: "On MariaDB, set clone.command. On MySQL, install the clone plugin.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			switch {
@@ -275,7 +278,8 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 				name).run(diagnostics.SetVariables, diagnostics.OnServer, reset)
 		case c.primary(s):
 			add(diagnostics.Hint, "Set `"+name+" = ON` in the option file before you run this statement.",
-				"`%s = ON` is persisted; set it in the option file instead", name).run(diagnostics.SetVariables,
+				"`%s = ON` is persisted with SET PERSIST, but belongs in the option "+
+					"file", name).run(diagnostics.SetVariables,
 				diagnostics.OnServer, reset)
 		}
 	}
@@ -352,7 +356,8 @@ func eventScheduler(c *Cluster, s *Server, add adder) {
 	case s.Events != nil:
 		h.run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL event_scheduler = ON")
 	default:
-		h.advice.Text = "Disable all events on this server first, then set `event_scheduler = ON`."
+		h.advice.Text = "First disable each event on this server, in a session with `sql_log_bin = 0`. Use `ALTER " +
+			"EVENT ... DISABLE ON SLAVE` (`ON REPLICA` since MySQL 8.2). Then set `event_scheduler = ON`."
 	}
 }
 

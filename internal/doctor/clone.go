@@ -21,7 +21,8 @@ func WhyNoClone(target, donor *Server) string {
 			return fmt.Sprintf("%s runs %s, but CLONE requires MySQL 8.0.17 or newer", s.Addr, s.State.Version)
 		case s.WithholdPasswords:
 			return fmt.Sprintf(
-				"Remora does not send the clone password to %s, because that server's certificate is not verified. Set "+
+				"Remora will not send the clone password to %s, because it has not verified that server's "+
+					"certificate. Set "+
 					"`mysql.tls.mode` to `verify`, or add the server's address to `seeds` or `discovery.allow`",
 				s.Addr)
 		case len(missing) > 0:

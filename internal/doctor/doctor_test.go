@@ -32,7 +32,7 @@ var sicknesses = []sick{
 	{"proxy_login", diagnostics.Error, "n2's proxy", "cannot open a new connection to this proxy: denied", "", func(f *Facts) { f.Nodes[1].Proxy.LoginError = "denied" }},
 	{"server_unreadable", diagnostics.Unknown, "b:3306", "cannot read the status", "", main(1, func(s *Server) { s.ReadErrors = []string{"cannot read the status"} })},
 	{"server_unreadable", diagnostics.Unknown, "cluster shop", "Remora has not discovered any servers in this cluster", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
-	{"password_protection", diagnostics.Error, "x:3306", "only to verified servers. Cause: no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
+	{"password_protection", diagnostics.Error, "x:3306", "will not send it, because no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
 	{"password_protection", diagnostics.Warning, "y:3306", "cannot be cloned", "", all(func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone },
 		shop(0, func(s *Server) { s.Plugins["clone"] = true }), shop(1, func(s *Server) {
 			s.WithholdPasswords, s.Plugins["clone"] = true, true
@@ -50,7 +50,7 @@ var sicknesses = []sick{
 	{"report_host", diagnostics.Warning, "b:3306", "specify other:3306", "", main(1, func(s *Server) { s.State.ReportedAs = "other:3306" })},
 	{"read_only_at_boot", diagnostics.Warning, "b:3306", "is writable at startup, because read_only is OFF (variable source: compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},
 	{"read_only_at_boot", diagnostics.Error, "x:3306", "because `read_only = OFF` is persisted", "RESET PERSIST IF EXISTS read_only", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "OFF"} })},
-	{"read_only_at_boot", diagnostics.Hint, "x:3306", "is persisted; set it in the option file instead", "", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} })},
+	{"read_only_at_boot", diagnostics.Hint, "x:3306", "but belongs in the option file", "", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} })},
 	{"read_only_at_boot", diagnostics.Warning, "x:3306", "is set to `never`", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyNever }),
 		shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} }))},
 	{"super_read_only", diagnostics.Warning, "y:3306", "but super_read_only is OFF", "SET GLOBAL super_read_only = ON", shop(1, func(s *Server) { s.State.SuperReadOnly = false })},
@@ -141,7 +141,7 @@ var sicknesses = []sick{
 	{"tls", diagnostics.Warning, "a:3306", "valid only until 2027-01-20", "", main(0, func(s *Server) { s.Cipher, s.CertificateUntil = "AES", noon.AddDate(0, 0, 12) })},
 
 	{"proxy_unreachable", diagnostics.Unknown, "n2's proxy", "connection refused", "", func(f *Facts) { f.Nodes[1].Proxy = &Proxy{Error: "connection refused"} }},
-	{"proxy_monitor_tables", diagnostics.Error, "n2's proxy", "mysql_galera_hostgroups refers to", "", func(f *Facts) {
+	{"proxy_monitor_tables", diagnostics.Error, "n2's proxy", "mysql_galera_hostgroups has a row for", "", func(f *Facts) {
 		f.Nodes[1].Proxy.HostgroupRules = []HostgroupRule{{"mysql_galera_hostgroups", []int{10, 11, 12, 13}}}
 	}},
 	{"proxy_cluster_sync", diagnostics.Error, "n2's proxy", "proxysql_servers has 2 rows",
@@ -182,7 +182,7 @@ var sicknesses = []sick{
 
 	{"node_unreachable", diagnostics.Unknown, "n2", "no route", "", func(f *Facts) { f.Nodes[1] = Node{Name: "n2", Error: "no route"} }},
 	{"leader", diagnostics.Error, "fleet", "n1 does not know of any leader", "", func(f *Facts) { f.Leader = "" }},
-	{"leader", diagnostics.Warning, "n2", "this sidecar reports the leader as n3, but n1 reports the leader as n1", "", func(f *Facts) { f.Nodes[1].Raft.Leader = "n3" }},
+	{"leader", diagnostics.Warning, "n2", "this sidecar reports that the leader is n3, but n1 reports that the leader is n1", "", func(f *Facts) { f.Nodes[1].Raft.Leader = "n3" }},
 	{"raft_members", diagnostics.Error, "n2", "n9 was removed, but it is still a Raft voter", "", func(f *Facts) { f.Nodes[1].Raft.Members = append(f.Nodes[1].Raft.Members, RaftMember{Name: "n9"}) }},
 	{"raft_members", diagnostics.Error, "n2", "n3 has no vote", "", func(f *Facts) { f.Nodes[1].Raft.Members = f.Nodes[1].Raft.Members[:2] }},
 	{"channel_account", diagnostics.Warning, "b:3306", "the replication account old instead of repl", "", func(f *Facts) { f.Clusters[0].Servers[1].Channels[0].User = "old" }},
@@ -196,7 +196,7 @@ var sicknesses = []sick{
 	}},
 	{"raft_peers", diagnostics.Warning, "n2", "cannot connect to n3 at n3:3031: refused", "", func(f *Facts) { f.Nodes[1].Peers[1].Error = "refused" }},
 	{"raft_disk", diagnostics.Error, "n2", "cannot write to data_dir: full", "", func(f *Facts) { f.Nodes[1].Disk.Error = "full" }},
-	{"raft_disk", diagnostics.Warning, "n2", "takes 300ms", "", func(f *Facts) { f.Nodes[1].Disk.Median = 300 * second / 1000 }},
+	{"raft_disk", diagnostics.Warning, "n2", "data_dir is 300ms", "", func(f *Facts) { f.Nodes[1].Disk.Median = 300 * second / 1000 }},
 	{"raft_disk", diagnostics.Hint, "n2", "no data_dir", "", func(f *Facts) { f.Nodes[1].Disk = nil }},
 	{"raft_log", diagnostics.Warning, "n2", "is 1024 MiB", "", func(f *Facts) { f.Nodes[1].Raft.Bytes = 1 << 30 }},
 	{"node_versions", diagnostics.Warning, "n2", "runs version 0.9, but n1 runs 1.0", "", func(f *Facts) { f.Nodes[1].Version = "0.9" }},

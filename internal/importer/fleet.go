@@ -48,7 +48,8 @@ func (c *conversion) clusterNamed(name string) int {
 // readClusters reads the clusters from the options.
 func (c *conversion) readClusters() error {
 	if len(c.list("DiscoverySeeds")) > 0 {
-		c.note(Unsupported, "the seeds do not specify which cluster they belong to; use --seed", "DiscoverySeeds")
+		c.note(Unsupported, "Remora needs a cluster name for each seed; run the import again with --seed "+
+			"CLUSTER=HOST:PORT", "DiscoverySeeds")
 	}
 	for _, text := range c.options.Seeds {
 		name, value := splitName(text)
@@ -180,14 +181,15 @@ func (c *conversion) mysql() {
 			user = string(found[1])
 			c.note(Converted, "mysql.user; copy the password from the credentials file to "+variable, fileKey)
 		} else {
-			c.note(Unsupported, "the credentials file cannot be read on this host, or does not specify a user; set "+
+			c.note(Unsupported, "the credentials file is unreadable, or has no user in its [client] section; set "+
 				"mysql.user", fileKey)
 		}
 	}
 	c.set("mysql.user", cmp.Or(user, "remora"), "MySQLTopologyUser")
 	c.set("mysql.password", c.secret(variable), passwordKey)
 	c.Steps = append(c.Steps,
-		"Grant the privileges in docs/reference/privileges.md to the account in mysql.user. Remora needs different "+
+		"Grant Remora's account (mysql.user) the privileges listed in "+
+			"docs/reference/privileges.md. Remora needs different "+
 			"privileges than orchestrator.")
 	if c.flag("MySQLTopologyUseMutualTLS") {
 		c.set("mysql.tls.mode", map[bool]string{true: "required", false: "verify"}[c.flag("MySQLTopologySSLSkipVerify")],
@@ -224,7 +226,7 @@ func (c *conversion) stores() {
 		c.note(Unsupported, "the key prefix cannot be empty; Remora uses mysql/master instead", prefixKey)
 	}
 	if addr := c.text("ConsulAddress"); strings.Contains(addr, "@") {
-		c.note(Unsupported, "the address contains credentials; add an entry to `consul` that uses a token "+
+		c.note(Unsupported, "the address must not contain credentials; add a `consul` entry with an ACL token "+
 			"instead", "ConsulAddress")
 	} else if addr != "" {
 		if c.text("ConsulScheme") == "https" && !strings.Contains(addr, "://") {

@@ -73,7 +73,8 @@ func Convert(file string, raw []byte, o Options) (Result, error) {
 	}
 	c.Settings = append([]Setting{}, xslices.Map(c.entries, c.describe)...)
 	c.Steps = append(c.Steps,
-		"Set mysql.replication_user and mysql.replication_password, so that an old primary can become a replica.",
+		"Set mysql.replication_user and mysql.replication_password, so that Remora can make the old primary a replica "+
+			"after a failover or switchover.",
 		"List the host names or networks of your servers in discovery.allow. This allows Remora to send the "+
 			"replication password to those servers, as well as to the seeds.",
 		"Create the file `secrets` with mode 0600 next to the configuration file. Add a NAME=VALUE line for each of "+

@@ -20,7 +20,8 @@ var others = []struct {
 		"Remora logs to stderr; see log.level and `remora events --audit`"},
 	{"InstancePollSeconds ReasonableInstanceCheckSeconds MySQL*Seconds *MaxAllowedPacket Discovery[MQC]* " +
 		"DeadInstance* InstanceBulk* TLSCacheTTLFactor MaxConcurrentReplicaOperations ReduceReplicationAnalysisCount",
-		Unnecessary, "Remora's defaults are faster than orchestrator's; to change them, see `policy.detection` and " +
+		Unnecessary, "by default, Remora detects failures faster than orchestrator; to tune detection, " +
+			"see `policy.detection` and " +
 			"`sharding`"},
 	{"*HostnameResolve* SkipBinlogServerUnresolveCheck", Unnecessary,
 		"Remora identifies a server by its server ID or UUID, not by its host name. The host names that Remora shows " +
@@ -59,9 +60,9 @@ var others = []struct {
 	{"UseSSL UseMutualTLS SSL* StatusOUVerify", Unsupported, "the API uses HTTPS if `secret` or `tls` is set"},
 	{"OAuth* PowerAuthGroups", Unsupported, "use API tokens, or a reverse proxy with api.proxy_login"},
 	{"ConsulCrossDataCenterDistribution", Unsupported, "add one entry to `consul` for each data center"},
-	{"StatusEndpoint", Unsupported, "the status endpoint requires authentication; point load balancer checks to " +
-		"/api/health"},
-	{"PostTakeMasterProcesses", Unsupported, "use a webhook for the event replica_changed"},
+	{"StatusEndpoint", Unsupported, "the status endpoint requires authentication; use /api/health for load balancer " +
+		"health checks"},
+	{"PostTakeMasterProcesses", Unsupported, "use a webhook for the replica_changed event"},
 	{"ListenSocket URLPrefix WebMessage RemoveTextFromHostnameDisplay LowerReplicaVersionAllowed " +
 		"FailRecoveryOnFailedPostFailoverProcesses", Unsupported, "Remora has no such setting"},
 }

@@ -149,7 +149,7 @@ func (c *conversion) hooks() {
 	if len(lists) > 0 {
 		c.Steps = append(c.Steps, "Review the hooks. They run with the limited permissions of Remora's service. Remora "+
 			"kills a hook after 10 s unless you change policy.hooks.timeout. API users can read the hook commands, so "+
-			"move passwords into files. See docs/how-to/hooks.md.")
+			"move any passwords from the commands into files. See docs/how-to/hooks.md.")
 	}
 }
 
@@ -191,7 +191,7 @@ func (c *conversion) defineHook(key, name, line string) bool {
 		c.warn("Hook %s appears to reconfigure ProxySQL, and Remora would revert such changes. The hook is listed in "+
 			"`commands`, but Remora does not run it. If the hook also does other work, add that part to policy.hooks.", name)
 	case isForProxy:
-		c.warn("Hook %s appears to reconfigure ProxySQL. If the hook is delayed, it can overwrite a newer ProxySQL "+
+		c.warn("Hook %s appears to reconfigure ProxySQL. If the hook runs late, it can overwrite a newer ProxySQL "+
 			"configuration. To let Remora manage ProxySQL instead, run the import again with --hostgroups.", name)
 	}
 	return !isForProxy || !c.usesProxy()

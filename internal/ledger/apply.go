@@ -107,7 +107,8 @@ func (c Cluster) refuseRouted() Result {
 }
 
 func (c Cluster) refuseStale(expect uint64) Result {
-	return refuse(RuleStale, "the decision was based on epoch %d, but cluster %s is now at epoch %d with primary %s",
+	return refuse(RuleStale, "the decision is out of date; it was based on epoch %d, "+
+		"but cluster %s is now at epoch %d with primary %s",
 		expect, c.Name, c.Route.Epoch, orNone(c.Route.Writer))
 }
 

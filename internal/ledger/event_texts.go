@@ -64,7 +64,7 @@ func startedEvent(in *failover.Intent) event.Event {
 	return event.Event{
 		At: in.At, Kind: event.RecoveryStarted, Cluster: in.Cluster, Instance: in.From, Code: in.Code, Recovery: in.ID,
 		By: in.By, Title: fmt.Sprintf("Started a %s from %s to %s", what, orNone(in.From), orNone(in.To)),
-		Message: fmt.Sprintf("Started the %s of %s from %s to %s. Reason: %s.",
+		Message: fmt.Sprintf("Started the %s of cluster %s from %s to %s. Reason: %s.",
 			what, in.Cluster, orNone(in.From), orNone(in.To),
 			strings.TrimSuffix(in.Reason, ".")),
 		Details: map[string]string{"kind": string(in.Kind), "from": string(in.From), "to": string(in.To)},
@@ -122,7 +122,7 @@ func endedEvent(r *failover.Recovery) event.Event {
 		x.Title = fmt.Sprintf("Completed the %s from %s to %s", in.Kind, in.From, r.To)
 		x.Message = fmt.Sprintf("The %s of cluster %s succeeded. %s is now the primary.", in.Kind, in.Cluster, r.To)
 	case r.Outcome == failover.RolledBack:
-		x.Title = fmt.Sprintf("Rolled back the %s to %s", in.Kind, in.To)
+		x.Title = fmt.Sprintf("The %s to %s was rolled back", in.Kind, in.To)
 		x.Message = fmt.Sprintf("The %s of cluster %s was rolled back, and %s is still the primary. Reason: %s.", in.Kind,
 			in.Cluster, r.To, strings.TrimSuffix(cmp.Or(r.Error, "no reason was recorded"), "."))
 	default:
@@ -172,10 +172,10 @@ var titles = map[event.Kind]string{
 	event.DowntimeStarted: "Started a downtime for SUBJECT", event.DowntimeEnded: "The downtime for SUBJECT ended",
 	event.InstanceDiscovered: "Discovered SUBJECT", event.InstanceForgotten: "Removed SUBJECT from the cluster",
 	event.Rejoin: "Rejoin of SUBJECT", event.NodeRegistered: "A sidecar registered",
-	event.NoLeader: "The fleet had no leader", event.ProxyOverridden: "An operator changed a proxy while there was " +
-		"no leader",
+	event.NoLeader: "The fleet had no leader", event.ProxyOverridden: "An operator overrode a proxy's routing while " +
+		"there was no leader",
 	event.FleetUpgraded:  "Upgraded the fleet's format version",
-	event.FleetRecovered: "Recovered the fleet from an older ledger",
+	event.FleetRecovered: "Recovered the fleet from an older copy of its state",
 	event.NodeFenced:     "Marked a node as fenced",
 	event.LeaderChanged:  "The leader changed", event.TokenCreated: "Created an API token",
 	event.TokenRevoked: "Revoked an API token", event.SettingFixed: "Applied a doctor fix",

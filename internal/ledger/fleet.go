@@ -70,8 +70,8 @@ func (s *State) Recovered(r Recovery) *State {
 	for name, c := range maps.All(s.Clusters) {
 		if c.Recovery != nil {
 			rec := *c.Recovery
-			rec.Outcome, rec.EndedAt, rec.Error = failover.Aborted, r.At, "the result is unknown, because the fleet was "+
-				"recovered from an older ledger in which this recovery was still running"
+			rec.Outcome, rec.EndedAt, rec.Error = failover.Aborted, r.At, "the result is unknown, because the fleet's "+
+				"state was restored from a copy made before this operation finished"
 			c.Recoveries = withRecovery(c.Recoveries, rec)
 		}
 		c.Route, c.Promotable, c.Intent, c.Recovery = topology.Route{}, nil, nil, nil
@@ -79,7 +79,7 @@ func (s *State) Recovered(r Recovery) *State {
 	}
 	next.Paused = &failover.Paused{By: r.By, At: r.At, Fleet: true, Reason: "the fleet was recovered from " + r.Source}
 	next.note(entry{epoch: next.Base + next.Index, at: r.At, by: r.By}, event.Event{Kind: event.FleetRecovered,
-		Message: fmt.Sprintf("Recovered the fleet on %s from %s. All clusters are paused.", self.Name, r.Source),
+		Message: fmt.Sprintf("Recovered the fleet on node %s from %s. All clusters are paused.", self.Name, r.Source),
 		Details: map[string]string{"fleet": r.Fleet, "replaces": s.Fleet}})
 	return next
 }

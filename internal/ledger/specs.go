@@ -110,7 +110,7 @@ func (s *State) SavedFilesOf(cluster string) (list []string) {
 	for _, r := range s.Clusters[cluster].Rescued {
 		if !r.IsHarmless() {
 			list = append(list, fmt.Sprintf("the transactions saved from %s remain in the file %s on node %s, but "+
-				"Remora does not list them once the cluster is removed",
+				"`remora rescued list` does not show the files of removed clusters",
 				r.Instance, r.File, r.Node))
 		}
 	}
@@ -164,7 +164,7 @@ func configuredEvent(version uint64, changes []policy.Difference) event.Event {
 		case policy.Remove:
 			words = append(words, "removed cluster "+d.Cluster)
 		case policy.Change:
-			words = append(words, fmt.Sprintf("changed %s of %s from %s to %s", d.Key, d.Cluster, d.From, d.To))
+			words = append(words, fmt.Sprintf("changed %s for cluster %s from %s to %s", d.Key, d.Cluster, d.From, d.To))
 		}
 	}
 	x.Message = fmt.Sprintf("Applied version %d of the configuration: %s.", version, strings.Join(words, "; "))
@@ -186,8 +186,8 @@ func (r *RecordPassword) change(s *State, c *Cluster, e entry) Result {
 	if c.PasswordDigest != "" && c.PasswordDigest != r.Digest {
 		c.OldPassword = filtered(c.Instances, func(a topology.Addr) bool { return a == c.Route.Writer && c.Intent == nil })
 		s.note(e, event.Event{Kind: event.ConfigChanged, Cluster: c.Name, Title: "The replication password changed",
-			Message: "The replication password for cluster " + c.Name + " has changed. Remora updates the replicas one " +
-				"at a time."})
+			Message: "The replication password for cluster " + c.Name + " has changed. Remora will update the replicas " +
+				"one at a time."})
 	}
 	c.PasswordDigest = r.Digest
 	c.OldPassword = filtered(c.OldPassword, func(a topology.Addr) bool { return a == r.Updated || !c.knows(a) })

@@ -67,10 +67,10 @@ const (
 
 var (
 	// ErrNoTLS is returned if TLS is required and the server does not offer it.
-	ErrNoTLS = errors.New("the server does not support TLS, but mysql.tls.mode requires it")
+	ErrNoTLS = errors.New("the server does not support TLS, but tls.mode in Remora's configuration requires it")
 
 	// ErrPlugin is returned if the account authenticates in clear text or with an unknown method.
-	ErrPlugin = errors.New("the account's authentication plugin is not supported")
+	ErrPlugin = errors.New("the account uses an authentication plugin that Remora does not support")
 	// ErrProtocol is returned if the peer does not speak the MySQL protocol.
 	ErrProtocol = errors.New("the server sent an unexpected packet during login")
 )

@@ -19,7 +19,7 @@ import (
 func (a *actor) endAckWait(ctx context.Context, s *session) error {
 	r, err := s.read(ctx)
 	if err != nil {
-		return a.fail(sqltext.Plain("the state"), err)
+		return a.fail(sqltext.Plain("status query"), err)
 	}
 	off, on, ok := s.dialect.SwitchAckWait(r)
 	if !ok || r.State.SemiSync.Waiting == 0 {

@@ -78,14 +78,14 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 	begun, err := a.undo(ctx, p.undo)
 	switch {
 	case err != nil && begun:
-		return p.done, fmt.Errorf("you must clone the server, because the row changes may have been reverted but the "+
-			"GTID position was not reset: %w", err)
+		return p.done, fmt.Errorf("%w. Remora may have reverted the row changes but did not reset the GTID position, "+
+			"so you must clone the server", err)
 	case err != nil:
 		return Discarded{}, a.restartReplication(ctx, stood, err)
 	}
 	if err := a.do(ctx, a.session.dialect.ResetBinlogs(p.done.From)); err != nil {
-		return p.done, fmt.Errorf("you must clone the server, because the row changes were reverted but the GTID "+
-			"position was not reset: %w", err)
+		return p.done, fmt.Errorf("%w. Remora reverted the row changes but could not reset the GTID position, "+
+			"so you must clone the server", err)
 	}
 	return p.done, nil
 }
@@ -102,7 +102,7 @@ func (a *actor) mayDiscard(ctx context.Context, state *topology.State) error {
 		return a.fail(sqltext.Plain(query), err)
 	}
 	if held.First()["n"] != "5" {
-		return a.failed("Remora's account is missing privileges that are needed to revert transactions; %s",
+		return a.failed("Remora's account lacks the privileges to revert transactions; %s",
 			a.grantHere(ctx, state, "SELECT, "+strings.Join(discardPrivileges, ", ")))
 	}
 	return nil
@@ -154,7 +154,7 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 		return p, a.failed("transactions %s cannot be reverted, because the binary logs were purged; clone the server "+
 			"instead", purged)
 	case p.done.Transactions == 0:
-		return p, a.failed("its binary logs do not contain the transactions %s", extra)
+		return p, a.failed("its binary logs do not contain the transactions %s; clone the server instead", extra)
 	}
 	if lost := missingFrom(r.State.Flavor, extra, found); !lost.Empty() {
 		return p, a.failed("transactions %s cannot be reverted, because they are not in the binary logs; clone the server "+
@@ -182,7 +182,7 @@ func (a *actor) mayUseTags(ctx context.Context, state *topology.State, position 
 		return a.fail(sqltext.Plain(query), err)
 	}
 	if held.First()["n"] == "0" {
-		return a.failed("its GTID set has tagged GTIDs, and Remora's account lacks the privilege to set them; %s",
+		return a.failed("the server has tagged GTIDs, and Remora's account lacks the privilege to set them; %s",
 			a.grantHere(ctx, state, mysqlTag))
 	}
 	return nil

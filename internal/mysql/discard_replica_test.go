@@ -52,7 +52,7 @@ func TestARefusedDiscardLeavesReplicationRunning(t *testing.T) {
 	_, replica, extra := errantReplica(t, "CREATE TABLE lab.own (a INT)")
 	_, err := servers(t, testConfig()).Discard(testContext(t), addr(replica), extra, false)
 	if err == nil || !strings.Contains(err.Error(), "it was logged as a statement") ||
-		!strings.Contains(err.Error(), "was stopped for this operation and then restarted") {
+		!strings.Contains(err.Error(), "for this operation and then restarted") {
 		t.Errorf("it says %v", err)
 	}
 	eventually(t, "its threads to run", func() (bool, string) {

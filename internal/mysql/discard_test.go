@@ -115,7 +115,7 @@ func TestDiscardRefusesWhatItCannotRevert(t *testing.T) {
 			[]string{"CREATE TRIGGER lab.tr BEFORE DELETE ON lab.writes FOR EACH ROW SET @x=1"}, "has triggers",
 			[]string{"DROP TRIGGER lab.tr"}},
 		{"without the privilege to see triggers", []string{"INSERT INTO lab.writes VALUES (1, 2)"},
-			[]string{"REVOKE TRIGGER ON *.* FROM remora@`%`"}, "Remora's account is missing privileges",
+			[]string{"REVOKE TRIGGER ON *.* FROM remora@`%`"}, "Remora's account lacks the privileges",
 			[]string{"GRANT TRIGGER ON *.* TO remora@`%`"}},
 		{"a row that was changed since", []string{"INSERT INTO lab.writes VALUES (1, 2), (1, 3)"},
 			[]string{"UPDATE lab.writes SET seq=7 WHERE seq=2"}, "has changed since the transaction", nil},
@@ -181,8 +181,8 @@ func TestThePositionBeforeRevertedTransactions(t *testing.T) {
 		{"other domains go on", "0-1-90,1-7-4", "", []string{"+0-1-(91)", "1-7-(5)"}, "0-1-90,1-7-5", ""},
 		{"not in between", "0-1-90", "", []string{"+0-1-(91)", "0-2-(92)"}, "", "0-2-92 follows"},
 		{"received before the logs", "", "0-1-90,1-7-4", []string{"+0-2-(91)"}, "0-1-90,1-7-4", ""},
-		{"no transactions before", "", "", []string{"+0-2-(91)"}, "", "cannot find a GTID position"},
-		{"received itself", "", "0-1-91", []string{"+0-1-(91)"}, "", "cannot find a GTID position"},
+		{"no transactions before", "", "", []string{"+0-2-(91)"}, "", "do not show the GTID position"},
+		{"received itself", "", "0-1-91", []string{"+0-1-(91)"}, "", "do not show the GTID position"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			extra := gtid.Set{}

@@ -227,7 +227,8 @@ func (a *actor) unapplied(r *dialect.Reading, what, obstacle string, err error) 
 		state += "; " + obstacle
 	}
 	return &Error{Op: a.op, Addr: a.addr, ServerAnswered: false,
-		Err: fmt.Errorf("it did not %s in time (executed GTIDs: %s; %s): %w", what, r.State.Executed.Heads(), state,
+		Err: fmt.Errorf("the replica did not %s in time "+
+			"(executed GTIDs: %s; %s): %w", what, r.State.Executed.Heads(), state,
 			err)}
 }
 
@@ -255,7 +256,7 @@ func (a *actor) startApplier(ctx context.Context, r *dialect.Reading, c dialect.
 	if c.IO == topology.ThreadNo {
 		var err error
 		if before, after, err = a.session.dialect.KeepRelayLog(r, c); err != nil {
-			return a.failed("its relay log cannot be applied: %w", err)
+			return a.failed("its relay log cannot be applied safely: %w", err)
 		}
 		if a.op == string(failover.CatchUp) && len(before) > 0 {
 			return a.failed("the replica cannot catch up, because both replication threads are stopped and starting them " +

@@ -19,14 +19,14 @@ type Error struct {
 
 // Error implements error.
 func (e *Error) Error() string {
-	what := "got no response from"
-	if e.ServerAnswered {
-		what = "failed on"
-	}
 	if e.Statement == "" {
 		return fmt.Sprintf("operation %q failed on %s: %v", e.Op, e.Addr, e.Err)
 	}
-	return fmt.Sprintf("the statement [%s] %s %s during operation %q: %v", e.Statement, what, e.Addr, e.Op, e.Err)
+	what := "did not respond to"
+	if e.ServerAnswered {
+		what = "rejected"
+	}
+	return fmt.Sprintf("operation %q failed, because %s %s [%s]: %v", e.Op, e.Addr, what, e.Statement, e.Err)
 }
 
 // Unwrap returns the error of the server or the network.

@@ -70,7 +70,8 @@ func (a *actor) endAll(ctx context.Context, set sqltext.Statement) error {
 		return a.fail(ask, err)
 	}
 	if len(answers) != 1 || !answers[0].First().On("closed") {
-		return a.failed("the server executed %q but is not read-only; someone else must have made it writable", set.Redacted)
+		return a.failed("the server is not read-only, although %q succeeded; someone else must have made it "+
+			"writable again", set.Redacted)
 	}
 	limit := answersMost
 	if a.planned {

@@ -246,7 +246,7 @@ func classifyHeartbeatError(err error) error {
 	case slices.Contains(storageErrors, n):
 		return fmt.Errorf("%w: error %d", ErrCannotCommit, n)
 	case client.LacksPrivilege(err):
-		return fmt.Errorf("%w: a privilege is missing (error %d)", ErrNoHeartbeatTable, n)
+		return fmt.Errorf("%w: Remora's account lacks a required privilege (error %d)", ErrNoHeartbeatTable, n)
 	case n == client.NoSuchColumn, n == client.WrongValueCount:
 		return fmt.Errorf("%w: it has unexpected columns", ErrNoHeartbeatTable)
 	}

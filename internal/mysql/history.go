@@ -80,7 +80,7 @@ func (h *history) position(r *dialect.Reading, extra gtid.Set) (gtid.Set, error)
 	}
 	position, err := gtid.ParseMariaDB(strings.Join(slices.Collect(maps.Values(h.heads)), ","))
 	if err == nil && (position.Empty() && !replicates || !position.Intersect(extra.Ends()).Empty()) {
-		err = errors.New("cannot find a GTID position before the errant transactions in its binary logs")
+		err = errors.New("its binary logs do not show the GTID position that preceded the errant transactions")
 	}
 	return position, err
 }

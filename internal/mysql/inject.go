@@ -21,7 +21,7 @@ func (a *actor) inject(ctx context.Context, step failover.Step) error {
 	case r.State.Flavor != string(gtid.MySQL):
 		return a.failed("%s does not support injecting empty transactions with older GTIDs", r.State.Flavor)
 	case !r.State.Writable():
-		return a.failed("it is read-only, and empty transactions require a writable primary")
+		return a.failed("the server is read-only, and Remora can inject empty transactions only on a writable primary")
 	}
 	for _, id := range eachID(step.Until.Subtract(r.State.Executed)) {
 		if err := a.do(ctx, sqltext.Plain("SET SESSION gtid_next=%s", sqltext.Quote(id)),
@@ -36,7 +36,7 @@ func (a *actor) inject(ctx context.Context, step failover.Step) error {
 		return err
 	}
 	if !r.State.Executed.Contains(step.Until) {
-		return a.failed("it committed the empty transactions, but its GTID set is still missing "+
+		return a.failed("Remora injected the empty transactions, but the server's GTID set is still missing "+
 			"%s", step.Until.Subtract(r.State.Executed))
 	}
 	return nil

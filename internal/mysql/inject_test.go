@@ -45,7 +45,7 @@ func TestErrantTransactionsAreInjectedOnThePrimary(t *testing.T) {
 		t.Errorf("the other replica has %s and not %s", st.Executed, extra)
 	}
 	must(t, primary.SetWritable(testContext(t), false))
-	if err := sv.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "it is read-only") {
+	if err := sv.Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "the server is read-only") {
 		t.Errorf("of a closed server: %v", err)
 	}
 }

@@ -145,8 +145,8 @@ func (a *actor) endLostStatements(ctx context.Context) error {
 }
 
 func (a *actor) stillRunning(s lostStatement) error {
-	return a.failed("Remora did not send any statements, because the statement %q of a cancelled operation is still "+
-		"running in session %d. That statement could take effect later. Remora has killed the session and will "+
+	return a.failed("the statement %q from a cancelled operation is still running in session %d and could take "+
+		"effect later, so Remora did not start this operation. Remora has sent KILL to the session and will "+
 		"retry", s.shown, s.id)
 }
 

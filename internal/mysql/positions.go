@@ -79,7 +79,8 @@ func (s *Servers) remainderOfSource(ctx context.Context, step failover.Step, at 
 		case err != nil:
 			return err
 		case !a.session.dialect.IsReadOnly(r.State):
-			return a.failed("it is still writable, so Remora cannot verify that a replica has received its entire binary log")
+			return a.failed("the source is still writable, so Remora cannot verify that the replica has received the " +
+				"entire binary log")
 		}
 		if missing, err = a.logAfter(ctx, at); err != nil || missing != "" {
 			return err
@@ -127,7 +128,7 @@ func (a *actor) findPosition(ctx context.Context, rest remainder) (topology.Coor
 		if missing, _, err := rest(c.AppliedTo); err != nil {
 			return none, err
 		} else if missing != "" {
-			return none, a.unsettled(c, missing, errors.New("the source wrote this event during the operation"))
+			return none, a.unsettled(c, missing, errors.New("the source wrote the missing event during the operation"))
 		}
 	}
 	return c.AppliedTo, nil
@@ -188,8 +189,8 @@ func (a *actor) unsettled(c *dialect.Channel, missing string, err error) error {
 	if missing != "" {
 		what = "apply the event " + missing + " from the binary log of " + string(c.Addr)
 	}
-	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it did not %s in time. It has received events up to %s "+
-		"and applied them up to %s (SQL thread state: \"%s\"). Remora stopped waiting: "+
+	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("the replica did not %s in time. It has received "+
+		"events up to %s and applied them up to %s (SQL thread state: \"%s\"). Remora stopped waiting: "+
 		"%w", what, c.ReadTo, c.AppliedTo, c.ApplierState, err)}
 }
 
@@ -202,11 +203,11 @@ func (a *actor) readPosition(ctx context.Context) (*dialect.Reading, *dialect.Ch
 	}
 	switch c := r.DefaultChannel(); {
 	case c == nil:
-		return nil, nil, a.failed("it has no source, so its binary log position is unknown")
+		return nil, nil, a.failed("the server has no source, so it has no replication position")
 	case c.GTID:
 		return nil, nil, a.failed("it now uses auto-positioning")
 	case c.AppliedTo.IsZero():
-		return nil, nil, a.failed("it does not report its position in the binary log of %s", c.Addr)
+		return nil, nil, a.failed("the replica does not report its position in the binary log of %s", c.Addr)
 	default:
 		return r, c, nil
 	}
@@ -252,7 +253,8 @@ func (a *actor) awaitPosition(ctx context.Context, at topology.Coordinates) erro
 }
 
 func (a *actor) notAt(c *dialect.Channel, at topology.Coordinates, err error) error {
-	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("it is not at the required position. It has received events "+
+	return &Error{Op: a.op, Addr: a.addr, Err: fmt.Errorf("the replica is not at the required position. It has "+
+		"received events "+
 		"up to %s in the binary log of %s and applied them up to %s, but must be at %s. Remora stopped waiting: "+
 		"%w", c.ReadTo, c.Addr, c.AppliedTo, at, err)}
 }
@@ -268,15 +270,15 @@ func (a *actor) repointByPosition(ctx context.Context, r *dialect.Reading, step 
 			return err
 		}
 		if rest != "" {
-			return a.failed("it cannot be repointed by binlog position, because its binary log contains an event "+
-				"after %s that is missing on %s (%s)", step.CurrentPosition, step.Source, rest)
+			return a.failed("the server cannot be repointed by binlog position, because it logged an event (%s) "+
+				"after position %s, and %s does not have that event", rest, step.CurrentPosition, step.Source)
 		}
 	} else {
 		stood, err := a.stopReplication(ctx, r)
 		if err == nil {
 			if _, c, err = a.readPosition(ctx); err == nil && c.AppliedTo != step.CurrentPosition {
-				err = a.failed("it is at %s in the binary log of %s, but must be at %s to be repointed to %s by binlog "+
-					"position", c.AppliedTo, c.Addr, step.CurrentPosition, step.Source)
+				err = a.failed("the replica is at %s in the binary log of %s, but must be at %s to be repointed to %s "+
+					"by binlog position", c.AppliedTo, c.Addr, step.CurrentPosition, step.Source)
 			}
 		}
 		if err != nil {

@@ -109,7 +109,7 @@ func TestASwitchoverByPosition(t *testing.T) {
 
 	// While the old primary is writable, no server can have its complete log.
 	_, err := s.Locate(testContext(t), failover.Step{Act: failover.Locate, Target: addr(b), Source: addr(a)})
-	if err == nil || !strings.Contains(err.Error(), "it is still writable") {
+	if err == nil || !strings.Contains(err.Error(), "the source is still writable") {
 		t.Errorf("the old primary is open: %v", err)
 	}
 	must(t, s.Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(a)}))
@@ -169,7 +169,7 @@ func TestAFailoverByPosition(t *testing.T) {
 
 	// A replica that is behind is refused with both positions, and stays unchanged.
 	follow.Target = addr(behind)
-	refused(t, follow, "it is at "+standsAt(t, behind).String(), "but must be at "+an.Source.String())
+	refused(t, follow, "the replica is at "+standsAt(t, behind).String(), "but must be at "+an.Source.String())
 	wait := failover.Step{Act: failover.CatchUp, Target: addr(behind), Position: an.Source,
 		Wait: policy.Duration(time.Second)}
 	refused(t, wait, "applied them up to "+standsAt(t, behind).String(), "but must be at "+an.Source.String())
@@ -197,10 +197,10 @@ func TestAFailoverByPosition(t *testing.T) {
 		}
 	}
 	earlier := standsAt(t, behind)
-	elsewhere(earlier, "an event after "+earlier.String(), "cannot be repointed by binlog position")
+	elsewhere(earlier, "after position "+earlier.String(), "cannot be repointed by binlog position")
 	elsewhere(topology.Coordinates{File: an.Source.File, Pos: an.Source.Pos + 1<<20}, "the server has lost transactions")
 	elsewhere(topology.Coordinates{File: "binlog.000099", Pos: 4}, "binlog.000099 is no longer on the server")
-	refused(t, failover.Step{Act: failover.CatchUp, Target: addr(a), Position: an.Source}, "it has no source")
+	refused(t, failover.Step{Act: failover.CatchUp, Target: addr(a), Position: an.Source}, "the server has no source")
 	twice(t, s, follow)
 	hasWritten(t, a, 100)
 }

@@ -54,7 +54,7 @@ func (a *actor) continueNumbers(ctx context.Context, r *dialect.Reading) error {
 	}
 	set, err := a.session.dialect.ReplicateFromExecuted(r)
 	if err != nil {
-		return a.failed("cannot set the replication position to its last executed transaction: %w", err)
+		return a.failed("cannot set the replication position to the server's last executed transaction: %w", err)
 	}
 	if err := a.do(ctx, set...); err != nil {
 		return err
@@ -145,7 +145,8 @@ func (a *actor) makeWritable(ctx context.Context, r *dialect.Reading, plan *fail
 		return err
 	}
 	if !r.State.Writable() {
-		return a.failed("the server executed %q but is not writable; someone else must have set it read-only", set.Redacted)
+		return a.failed("the server is not writable, although %q succeeded; someone else must have set it "+
+			"read-only again", set.Redacted)
 	}
 	return a.checkSemiSync(r, plan)
 }

@@ -35,7 +35,7 @@ func (a *actor) repoint(ctx context.Context, step failover.Step) error {
 		if undoErr := a.follow(ctx, step); undoErr != nil {
 			return fmt.Errorf("%w; repointing the replica back to %s also failed: %w", err, step.Source, undoErr)
 		}
-		return fmt.Errorf("%w; the replica was repointed back to %s", err, step.Source)
+		return fmt.Errorf("%w; Remora repointed the replica back to %s", err, step.Source)
 	}
 	return err
 }
@@ -64,9 +64,9 @@ func (a *actor) fetchRelayLogAgain(ctx context.Context, step failover.Step) erro
 	}
 	c := cmp.Or(r.DefaultChannel(), &dialect.Channel{})
 	if c.Delay > 0 {
-		return a.finalError("run `RESET REPLICA` manually, set the delay again, and start replication",
-			"it cannot open its relay log. Remora did not run `RESET REPLICA`, because that would remove the configured "+
-				"replication delay of %s", c.Delay)
+		return a.finalError("run `RESET REPLICA` for this channel, set the delay again, and start replication",
+			"the replica cannot open its relay log. Remora did not run `RESET REPLICA`, because that would remove the "+
+				"configured replication delay of %s", c.Delay)
 	}
 	if err := a.do(ctx, a.session.dialect.ResetRelayLog(c.Channel)); err != nil {
 		return err
@@ -119,12 +119,12 @@ func (a *actor) follow(ctx context.Context, step failover.Step) error {
 func (a *actor) mayRepoint(r *dialect.Reading, source topology.Addr) error {
 	switch {
 	case r.State.MultiSource():
-		return a.finalError(fmt.Sprintf("manually repoint its replication channel to %s", source),
+		return a.finalError(fmt.Sprintf("manually repoint the channel for this cluster to %s", source),
 			"the replica has several sources, and Remora does not reconfigure multi-source replicas")
 	case r.State.ManagedBy != "":
 		return a.finalError(fmt.Sprintf("use the tool that manages this server to repoint the replication channel to "+
 			"%s", source),
-			"it is managed by %s, so Remora does not change it", r.State.ManagedBy)
+			"the server is managed by %s, so Remora does not change it", r.State.ManagedBy)
 	}
 	return nil
 }
@@ -211,7 +211,7 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover
 		}
 		adopt, err := d.ReplicateFromExecuted(r)
 		if err != nil {
-			return a.finalError("clone the server", "it cannot become a replica: %w", err)
+			return a.finalError("clone the server", "the server cannot become a replica: %w", err)
 		}
 		if err := a.do(ctx, adopt...); err != nil {
 			return err
@@ -261,11 +261,11 @@ func (a *actor) sourceAccount(c *dialect.Channel) (user, password string, err er
 	switch {
 	case a.cfg.ReplicationUser == "" && !keeps:
 		return "", "", a.finalError("set mysql.replication_user",
-			"it has no replication user, and mysql.replication_user is not configured in Remora")
+			"no replication user is configured on the server or in Remora")
 	case a.mayReceivePasswords():
 		return a.cfg.ReplicationUser, a.cfg.ReplicationPassword, nil
 	case !keeps:
-		return "", "", a.failed("it has no replication user, and Remora cannot set one: %w", errPasswordNeeded)
+		return "", "", a.failed("the server has no replication user, and Remora cannot set one: %w", errPasswordNeeded)
 	}
 	return "", "", nil
 }
@@ -324,7 +324,7 @@ func (a *actor) receives(ctx context.Context, step failover.Step) error {
 		c := r.ChannelFrom(step.Source)
 		switch {
 		case c == nil:
-			return a.failed("its source was set to %s but has changed again; someone else may be repointing the "+
+			return a.failed("the replica's source is no longer %s; someone else may be repointing the "+
 				"replica", step.Source)
 		case c.SQLErrno != 0:
 			return a.stoppedAtError(*c)

@@ -88,7 +88,7 @@ func TestAnOldPrimaryNeedsAnAccount(t *testing.T) {
 	cfg.ReplicationUser = ""
 	step := failover.Step{Act: failover.Repoint, Target: addr(top.Servers[0]), Source: addr(top.Servers[1])}
 	if err := servers(t, cfg).Do(testContext(t), step); err == nil || !strings.Contains(err.Error(),
-		"replication_user is not configured") {
+		"no replication user is configured") {
 		t.Errorf("%v", err)
 	}
 }
@@ -232,7 +232,7 @@ func TestARepointThatBreaksAReplicaIsUndone(t *testing.T) {
 	primary, replica := top.Servers[0], top.Servers[1]
 	err := servers(t, testConfig()).Do(testContext(t),
 		failover.Step{Act: failover.Repoint, Target: addr(replica), Source: "127.0.0.1:1", Undo: addr(primary)})
-	if err == nil || !strings.Contains(err.Error(), "was repointed back") {
+	if err == nil || !strings.Contains(err.Error(), "repointed the replica back") {
 		t.Fatal(err)
 	}
 	write(t, primary, 1)

@@ -251,13 +251,14 @@ func (a *actor) mayReceivePasswords() bool {
 }
 
 // errPasswordNeeded is returned if an act needs a password that the server must not receive.
-var errPasswordNeeded = errors.New("a password must be sent, but the server's certificate is not verified; set " +
+var errPasswordNeeded = errors.New("this operation sends a password to the server, but the server's " +
+	"certificate is not verified; set " +
 	"`mysql.tls.mode` to `verify`, or add the server to `seeds` or `discovery.allow` in each voter's configuration file")
 
 // read returns the state of the server.
 func (a *actor) read(ctx context.Context) (*dialect.Reading, error) {
 	r, err := a.session.read(ctx)
-	return r, a.fail(sqltext.Plain("the state"), err)
+	return r, a.fail(sqltext.Plain("status query"), err)
 }
 
 // fail converts err to an Error. It returns nil for nil.

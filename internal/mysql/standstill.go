@@ -37,15 +37,16 @@ func (a *actor) restartReplication(ctx context.Context, stood []dialect.Channel,
 	for _, c := range stood {
 		if c.IO == topology.ThreadNo || c.SQL == topology.ThreadNo {
 			words = append(words, fmt.Sprintf(
-				"replication from %s was stopped for this operation and was not restarted, because only one of its "+
+				"Remora stopped replication from %s for this operation and did not restart it, because only one of its "+
 					"threads had been running; start the threads that you need", c.Addr))
 			continue
 		}
 		starts = append(starts, a.session.dialect.Start(c.Channel))
-		words = append(words, fmt.Sprintf("replication from %s was stopped for this operation and then restarted", c.Addr))
+		words = append(words, fmt.Sprintf("Remora stopped replication from %s for this operation and then "+
+			"restarted it", c.Addr))
 	}
 	if err := a.doSeparately(ctx, starts...); err != nil {
-		return fmt.Errorf("%w; replication was stopped for this operation and could not be restarted: %w", why, err)
+		return fmt.Errorf("%w; Remora stopped replication for this operation and could not restart it: %w", why, err)
 	}
 	return fmt.Errorf("%w; %s", why, strings.Join(words, "; "))
 }

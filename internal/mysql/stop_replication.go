@@ -71,7 +71,7 @@ func (a *actor) withoutReceiver(ctx context.Context, c dialect.Channel) (*dialec
 	if now := r.ChannelNamed(c.Channel); now != nil {
 		return r, *now, nil
 	}
-	return nil, c, a.failed("it no longer has a source, because someone else removed the replication channel for %s",
+	return nil, c, a.failed("the server no longer replicates from %s, because someone else removed the channel",
 		c.Addr)
 }
 
@@ -93,7 +93,8 @@ func (a *actor) killApplier(ctx context.Context, c dialect.Channel) {
 	}
 	if err := a.do(ctx, a.session.dialect.Kill(uint64(appliers[0]))); err != nil {
 		a.log.Warn("cannot kill SQL thread", "error", err,
-			"effect", "the SQL thread can wait up to a minute for the rest of a transaction", "solution", "grant SYSTEM_USER")
+			"effect", "stopping replication may take up to a minute, because the SQL thread is waiting for the "+
+				"rest of a transaction", "solution", "grant SYSTEM_USER")
 		return
 	}
 	a.log.Info("SQL thread killed during incomplete transaction", "channel", c.Channel)

@@ -40,7 +40,7 @@ func (a *actor) setTimes(ctx context.Context, name string) error {
 	case c.SQL != topology.ThreadNo:
 		err = a.emptyRelayLog(ctx, r, c)
 	case !c.GTID:
-		err = a.failed("it does not use GTIDs, so `CHANGE MASTER` would discard its relay log")
+		err = a.failed("the replica does not use GTIDs, so `CHANGE MASTER` would discard its relay log")
 	}
 	if err != nil {
 		return err
@@ -75,8 +75,8 @@ func (a *actor) emptyRelayLog(ctx context.Context, r *dialect.Reading, c *dialec
 			return a.failed("it is a delayed replica, and `CHANGE MASTER` would discard its relay log")
 		}
 		if time.Now().After(until) || !async.Sleep(ctx, delay) {
-			return a.failed("it did not apply its relay log in time, and `CHANGE MASTER` would discard the unapplied "+
-				"transactions; SQL thread state: %s", c.ApplierState)
+			return a.failed("the replica did not apply its relay log in time, and `CHANGE MASTER` would discard the "+
+				"unapplied transactions; SQL thread state: %s", c.ApplierState)
 		}
 		var err error
 		if r, err = a.read(ctx); err != nil {

@@ -94,10 +94,10 @@ var refusals = table(map[string]string{
 	"delay-replication": "Remora does not change the replication delay. Call stop-replica, set MASTER_DELAY or " +
 		"SOURCE_DELAY, then call start-replica",
 	"flush-binary-logs purge-binary-logs": "Remora does not manage binary logs. Run the statement on the server",
-	"last-pseudo-gtid": "Remora uses GTIDs instead of Pseudo-GTID. To see the GTID set, use the " +
-		"`instance` command",
-	"enable-gtid disable-gtid": "Remora does not change GTID positioning. Run `remora doctor` to see the required " +
-		"statements",
+	"last-pseudo-gtid": "Remora uses GTIDs instead of Pseudo-GTID. To see the GTID set, call " +
+		"instance/HOST/PORT",
+	"enable-gtid disable-gtid": "Remora does not turn GTID auto-positioning on or off. Set SOURCE_AUTO_POSITION " +
+		"or MASTER_USE_GTID on the replica; see docs/how-to/replication.md#without-gtid",
 	"regroup-replicas regroup-replicas-gtid regroup-replicas-pgtid regroup-replicas-bls": "Remora regroups replicas " +
 		"only during a recovery. Use take-siblings instead",
 	"set-cluster-alias": "Remora cannot rename a cluster. Remove it with `remora cluster remove`, then " +

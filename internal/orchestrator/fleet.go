@@ -154,7 +154,7 @@ func (c *call) awaitSeed(name string, seed topology.Addr) (i *Instance, err erro
 		}
 		source := cl.Snapshot.SourceOf(cl.find(seed).addr)
 		if other := c.ClusterOf(source); other != "" && other != name {
-			return nil, fmt.Errorf("%s replicates from %s in cluster %s, but is not listed in that cluster; set "+
+			return nil, fmt.Errorf("%s replicates from %s in cluster %s, but Remora has not discovered it there; set "+
 				"report_host on %[1]s, and check discovery.allow", seed, source, other)
 		}
 		if i = cl.find(seed); cl.PrimaryAddr != "" {

@@ -158,7 +158,7 @@ func messageOf(err error) string {
 	}
 	switch {
 	case errors.Is(err, api.ErrUnauthorized):
-		text = "Unauthorized: send an API token as the password of Basic authentication"
+		text = "Unauthorized: use Basic authentication with an API token as the password"
 	case errors.Is(err, api.ErrForbidden):
 		text = "Unauthorized: " + text
 	}

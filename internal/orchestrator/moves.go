@@ -157,7 +157,7 @@ func (c *call) moveReplicas() (any, error) {
 	for n := range moved {
 		moved[n] = cl.find(moved[n].addr)
 	}
-	return ok(moved, "Moved %s of %s below %s", phrase.Count(len(moved), "replica"), from.addr, to.addr), nil
+	return ok(moved, "Moved %s from %s to %s", phrase.Count(len(moved), "replica"), from.addr, to.addr), nil
 }
 
 // confirmAccess succeeds if an instance already is writable or read-only as its role requires.
@@ -170,7 +170,8 @@ func (c *call) confirmAccess() (any, error) {
 	case wantsWrites && !isPrimary:
 		return nil, fmt.Errorf("only the primary can be writable; to promote %s, use graceful-master-takeover", i.addr)
 	case !wantsWrites && isPrimary:
-		return nil, fmt.Errorf("%s is the primary; to replace it, use graceful-master-takeover", i.addr)
+		return nil, fmt.Errorf("%s is the primary and must stay writable; "+
+			"to replace it, use graceful-master-takeover", i.addr)
 	case !i.IsLastCheckValid || i.ReadOnly == wantsWrites:
 		return nil, fmt.Errorf("cannot confirm that %s has the requested read_only value. Remora manages read_only "+
 			"itself and does not change it on request; run `remora status %s` to check the instance",

@@ -92,7 +92,7 @@ func (c *call) recover() (any, error) {
 		return successor(c.await(in.ID))
 	}
 	if i.addr != cl.PrimaryAddr || !cl.Dead(i.addr) {
-		return nil, fmt.Errorf("nothing to recover: %s is not a dead primary", i.addr)
+		return nil, fmt.Errorf("nothing to recover: %s is not the primary, or Remora does not consider it dead", i.addr)
 	}
 	r := failover.Request{Kind: failover.KindFailover}
 	if len(c.args) > 2 {

@@ -104,7 +104,7 @@ func (in *Incident) summary() []string {
 		strings.TrimSuffix(i.Reason, "."))}
 	switch {
 	case i.Kind == failover.KindOutage, i.Kind == failover.KindSuppressed:
-		list = []string{fmt.Sprintf("At %s UTC, primary %s in cluster %s failed. There was no failover. Reason: "+
+		list = []string{fmt.Sprintf("At %s UTC, primary %s in cluster %s failed. Reason for not failing over: "+
 			"%s.", clock(i.At),
 			i.From, i.Cluster, strings.TrimSuffix(r.Error, "."))}
 	case r.Outcome == failover.Succeeded:
@@ -116,7 +116,7 @@ func (in *Incident) summary() []string {
 			strings.TrimSuffix(r.Error, ".")))
 	}
 	if w := in.writes(); w != "" {
-		list = append(list, "Clients could not write for "+w+".")
+		list = append(list, "Writes were unavailable for "+w+".")
 	}
 	if lost := in.Recovery.DescribeLoss(in.Durability); lost != "" {
 		list = append(list, "Lost: "+lost+".")

@@ -127,7 +127,7 @@ func (s *server) authorize(w http.ResponseWriter, r *http.Request, need access.R
 			"the API token is missing, invalid or expired; pass a token with --token-file or REMORA_TOKEN")
 	case need == access.Sidecar && !c.role.Includes(need):
 		s.deny(w, http.StatusForbidden,
-			fmt.Sprintf("%s %s is only for sidecars, but %s has the %s role", r.Method, r.URL.Path, c.name, c.role))
+			fmt.Sprintf("only sidecars can call %s %s, but %s has the %s role", r.Method, r.URL.Path, c.name, c.role))
 	case !c.role.Includes(need):
 		s.deny(w, http.StatusForbidden, fmt.Sprintf("%s has the %s role, but %s %s requires the %s role", c.name, c.role,
 			r.Method, r.URL.Path, need))

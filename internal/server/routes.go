@@ -241,7 +241,7 @@ func (s *server) clusterRoutes() []route {
 		{"POST /v1/clusters/{cluster}/downtime", access.Operate,
 			onLeader(s, func(r *http.Request, q api.DowntimeRequest) (any, error) {
 				if q.Instance == "" {
-					return nil, fmt.Errorf("%w: a downtime requires an instance (host:port)", api.ErrBadInput)
+					return nil, fmt.Errorf("%w: specify the instance (host:port) for the downtime", api.ErrBadInput)
 				}
 				return nil, node.Downtime(r.Context(), r.PathValue("cluster"), q)
 			})},
@@ -252,7 +252,7 @@ func (s *server) clusterRoutes() []route {
 		{"POST /v1/clusters/{cluster}/rejoin", access.Operate,
 			onLeader(s, func(r *http.Request, q api.RejoinRequest) (any, error) {
 				if q.Instance == "" {
-					return nil, fmt.Errorf("%w: a rejoin requires an instance (host:port)", api.ErrBadInput)
+					return nil, fmt.Errorf("%w: specify the instance (host:port) to rejoin", api.ErrBadInput)
 				}
 				return node.Rejoin(r.Context(), r.PathValue("cluster"), q)
 			})},

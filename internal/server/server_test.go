@@ -221,7 +221,7 @@ func TestTheAnswerToABadRequestContainsTheReason(t *testing.T) {
 		"too long after the value":     {"POST", switchover, `{}` + strings.Repeat(" ", maxBody), 413, "bad request: the body is longer than 1024 KiB"},
 		"a long reason":                {"POST", "/v1/pause", `{"reason": "` + strings.Repeat("x", 1001) + `"}`, 400, "bad request: the reason, comment or id is longer than 1000 bytes"},
 		"a long id":                    {"POST", switchover, `{"id": "` + strings.Repeat("x", 1001) + `"}`, 400, "bad request: the reason, comment or id is longer than 1000 bytes"},
-		"downtime without an instance": {"POST", "/v1/clusters/main/downtime", `{"for": "1h"}`, 400, "bad request: a downtime requires an instance (host:port)"},
+		"downtime without an instance": {"POST", "/v1/clusters/main/downtime", `{"for": "1h"}`, 400, "bad request: specify the instance (host:port) for the downtime"},
 		"forget a bad address":         {"DELETE", "/v1/clusters/main/instances/db1:x", "", 400, `bad request: address "db1:x": port "x" is not a number from 1 to 65535`},
 		"unknown cluster":              {"GET", "/v1/clusters/none/topology", "", 404, `cluster "none": not found; configured are main`},
 		"unknown recovery":             {"GET", "/v1/recoveries/none", "", 404, "recovery \"none\": not found; run `remora recoveries` for a list"},

@@ -50,8 +50,8 @@ func (s *server) createToken(r *http.Request, q api.TokenRequest) (any, error) {
 		return nil, fmt.Errorf("%w: the expiry time %s is in the past (it is now %s)", api.ErrBadInput,
 			q.Expires.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	case callerOf(r).name == "" && role != access.Admin:
-		return nil, api.Refusef("cannot create token %s: the first token must have the %s role, because all later requests "+
-			"need a token",
+		return nil, api.Refusef("cannot create token %s: the first token must have the %s role, because you will need it "+
+			"to create other tokens",
 			q.Name, access.Admin)
 	}
 	secret := access.NewToken()

@@ -181,9 +181,10 @@ func (c *Cluster) chain(ctx context.Context, addr topology.Addr) (list []*Server
 		s, err := c.read(ctx, addr)
 		switch {
 		case err != nil && len(list) > 0:
-			return nil, fmt.Errorf("cannot check the source of %s: %w\n%s", list[len(list)-1].Addr, err, oldSource)
+			return nil, fmt.Errorf("cannot check the source of %s: %w\ncheck the network and the account first; %s",
+				list[len(list)-1].Addr, err, oldSource)
 		case err != nil:
-			return nil, fmt.Errorf("%w\nthe account must be able to log in over TCP from this host", err)
+			return nil, fmt.Errorf("%w\ncheck that the MySQL account can log in over TCP from this host", err)
 		case slices.Contains(list, s):
 			return nil, fmt.Errorf("%s and its sources form a replication loop\n"+
 				"%s", addr, oldSource)

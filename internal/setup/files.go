@@ -138,8 +138,8 @@ func checkAddresses(c *Cluster, nodes []config.Node) error {
 	all := slices.Concat(xslices.Map(c.Servers, func(s *Server) string { return string(s.Addr) }),
 		xslices.Map(nodes, func(n config.Node) string { return n.API }))
 	if local := xslices.Filter(all, IsLoopback); len(local) > 0 && len(local) < len(all) {
-		return fmt.Errorf("other hosts cannot reach %s; nothing was changed\n"+
-			"use addresses that every node can reach in --server, --address and ProxySQL's mysql_servers", local[0])
+		return fmt.Errorf("other hosts cannot reach the loopback address %s; nothing was changed\n"+
+			"in --server, --address and ProxySQL's mysql_servers, use addresses that every node can reach", local[0])
 	}
 	return nil
 }

@@ -41,8 +41,8 @@ func (c *Config) validateAccess(report reportFunc) {
 	}
 	switch {
 	case !c.authenticated():
-		report("accept_old", "this setting applies only while you change the authentication method; also set the "+
-			"top-level `secret` or `tls`")
+		report("accept_old", "this setting applies only while you change the authentication method; set the new method "+
+			"in the top-level `secret` or `tls`, or remove this setting")
 	case given != 1:
 		report("accept_old", "set exactly one previous authentication method: `plain: true`, `secret` or `tls`")
 	case old.Until.IsZero():

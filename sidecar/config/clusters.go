@@ -60,7 +60,7 @@ func (c *Config) CheckClusters(clusters, before map[string]Cluster) error {
 		}
 		for _, seed := range clusters[name].Seeds {
 			if !c.Discovery.Allows(seed) && !c.HasSeed(name, seed) && !slices.Contains(before[name].Seeds, seed) {
-				report("clusters."+name+".seeds", "discovery.allow on %s does not allow %s; add the address there and run "+
+				report("clusters."+name+".seeds", "discovery.allow on %s does not cover %s; add the address there and run "+
 					"`remora config reload`", c.Node, seed)
 			}
 		}

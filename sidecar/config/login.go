@@ -56,7 +56,8 @@ func (c *Config) validateLogin(report reportFunc) {
 	switch l := &c.API.ProxyLogin; {
 	case l.Header == "" && len(l.From)+len(l.Admin)+len(l.Operate)+len(l.Read) == 0:
 	case !headerName.MatchString(l.Header) || strings.HasPrefix(strings.ToLower(l.Header), "x-remora-"):
-		report("api.proxy_login.header", "expected the name of the header that the proxy sets, such as X-Forwarded-User")
+		report("api.proxy_login.header", "expected the name of the header in which the reverse proxy passes "+
+			"the user name, such as X-Forwarded-User")
 	case len(l.From) == 0 || len(l.Networks()) != len(l.From):
 		report("api.proxy_login.from", "expected the IP addresses or networks of the reverse proxies; a network that "+
 			"matches every address is not allowed")

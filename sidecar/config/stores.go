@@ -163,7 +163,7 @@ func (c *Config) validateTemplate(i int, destinations map[string]string, report 
 	case len(store.Addresses) == 0:
 		return // validateStores has reported this
 	case store.Datacenter != "" || store.Partition != "":
-		report(at+".consul", "%q sets a datacenter or partition, which templates do not support; use a Consul entry "+
+		report(at+".consul", "Consul entry %q sets a datacenter or partition, which templates do not support; use one "+
 			"without these settings", store.Name)
 		return
 	}

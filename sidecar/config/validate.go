@@ -158,10 +158,10 @@ func (c *Config) validateTimes(report reportFunc) {
 		}
 	}
 	if r.Lease > r.Heartbeat {
-		report("raft.lease", "%s must not be longer than raft.heartbeat (%s)", r.Lease, r.Heartbeat)
+		report("raft.lease", "%s is too long; it must not exceed raft.heartbeat (%s)", r.Lease, r.Heartbeat)
 	}
 	if r.Election < r.Heartbeat {
-		report("raft.election", "%s must not be shorter than raft.heartbeat (%s)", r.Election, r.Heartbeat)
+		report("raft.election", "%s is too short; it must be at least raft.heartbeat (%s)", r.Election, r.Heartbeat)
 	}
 	positive(report, "lease.heartbeat", l.Heartbeat)
 	positive(report, "lease.fence_time", l.FenceTime)
@@ -306,7 +306,7 @@ func (r *Cutoff) validate(at string, report reportFunc) {
 		{"user", r.User != "", []string{Filter}},
 	} {
 		if key.given && !slices.Contains(key.methods, r.Method) {
-			report(at+"."+key.name, "this key requires the method %s, but the method is "+
+			report(at+"."+key.name, "this key applies only to the method %s, not to "+
 				"`%s`", "`"+strings.Join(key.methods, "` or `")+"`", r.Method)
 		}
 	}

@@ -148,7 +148,7 @@ func checkSecret(name, secret string, state *ledger.State) error {
 
 func (r *Receiver) deregister(ctx context.Context, h peer.Heartbeat) error {
 	if !h.IsDrained {
-		return api.Refusef("%s cannot leave, because it has not fenced its proxy", h.Node)
+		return api.Refusef("%s cannot leave the fleet, because it has not fenced its proxy", h.Node)
 	}
 	res, err := r.Proposer.Commit(ctx, ledger.Command{ForgetNode: &ledger.ForgetNode{Name: h.Node, IsFenced: true}})
 	if res.Rule == ledger.RuleUnknown {

@@ -30,7 +30,7 @@ func (p *preparer) clientsOf(ctx context.Context, s *topology.Snapshot) (disconn
 			var err error
 			if transactions, err = p.tester.LongTransactions(ctx, primary); err != nil {
 				p.log.Warn("open transactions not read", "instance", primary, "error", err)
-				transactions = []string{fmt.Sprintf("possibly one on %s (its sessions could not be read)", primary)}
+				transactions = []string{fmt.Sprintf("a possible transaction on %s (Remora could not check)", primary)}
 			}
 		})
 	}
@@ -46,7 +46,7 @@ func (p *preparer) clientsOf(ctx context.Context, s *topology.Snapshot) (disconn
 		if errs[i] != nil {
 			p.log.Warn("proxy sessions not read", "node", x.Node, "error", errs[i])
 			transactions = append(transactions,
-				fmt.Sprintf("possibly an advisory lock on proxy %s (its sessions could not be read)", x.Node))
+				fmt.Sprintf("a possible advisory lock held through ProxySQL on %s (Remora could not check)", x.Node))
 		}
 	}
 	writers := p.raft.State().Spec(p.cluster).Hostgroups.Writer

@@ -36,7 +36,7 @@ func (t *Term) Configure(ctx context.Context, r api.ConfigRequest) (api.ConfigRe
 		return reply, nil
 	}
 	if r.Version != state.Specs.Version {
-		return reply, api.Refusef("the configuration has changed in the meantime: the fleet has version %d, not %d; "+
+		return reply, api.Refusef("the configuration has changed in the meantime: it is now at version %d instead of %d; "+
 			"review the differences again",
 			state.Specs.Version, r.Version)
 	}
@@ -87,8 +87,8 @@ func (t *Term) manageAgain(ctx context.Context, before *ledger.State, clusters [
 			continue
 		}
 		if _, err := ctl.Manage(ctx, api.ManageRequest{By: by}); err != nil && t.Ports.Consensus.State().Observes(name) {
-			failed = errors.Join(failed, fmt.Errorf("cluster %s is now in observe mode, so it has no automatic "+
-				"failovers; try to remove the cluster again, or run `remora manage %[1]s`", name))
+			failed = errors.Join(failed, fmt.Errorf("the failed removal left cluster %s in observe mode, without "+
+				"automatic failover; try to remove the cluster again, or run `remora manage %[1]s`", name))
 		}
 	}
 	return failed
@@ -145,8 +145,8 @@ func (t *Term) checkDefinitions(ctx context.Context, state *ledger.State,
 			warnings = append(warnings, n.Name+" did not respond; make sure that its configuration file defines all "+
 				"commands and accounts that the clusters use")
 		} else if missing := config.Undefined(clusters, keys[i]); len(missing) > 0 {
-			return nil, api.Refusef("cannot change the configuration: %s does not define %s; update its "+
-				"configuration file, and run `remora config reload` there", n.Name, phrase.List(missing))
+			return nil, api.Refusef("cannot change the configuration: the configuration file on %s does not define "+
+				"%s; update that file, and run `remora config reload` there", n.Name, phrase.List(missing))
 		}
 	}
 	return warnings, nil

@@ -82,7 +82,7 @@ func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failove
 	if v.Decision.Intent == nil {
 		r := failover.Refusal{
 			Rule: "hook", Subject: dec.Intent.From,
-			Message: "the recovery was cancelled after the hooks ran: " + v.Decision.Message,
+			Message: "the situation changed while the hooks were running: " + v.Decision.Message,
 			Remedy:  "check `remora status`; repeat the request if it is still needed",
 		}
 		return v.Decision, ctl.decline(ctx, &now, dec.Intent, results, r)
@@ -108,7 +108,7 @@ func (ctl *Controller) decline(ctx context.Context, c *failover.Case, in *failov
 		ctl.Log.Warn("declined recovery not recorded", "recovery", in.ID, "error", err)
 		async.Sleep(ctx, recordPause) // otherwise the hooks would run again at once
 	}
-	sentence := fmt.Sprintf("%s: the %s from %s was stopped: %s", ctl.cluster, in.Kind, in.From, r)
+	sentence := fmt.Sprintf("%s: Remora did not start the %s from %s: %s", ctl.cluster, in.Kind, in.From, r)
 	ctl.setSentence(sentence)
 	return &api.RefusedError{Message: sentence, Refusals: []failover.Refusal{r}}
 }

@@ -221,8 +221,8 @@ func (t *Term) mayHandOver(self *fitness) bool {
 // handOver transfers the leadership to another node because of the problems of this one. Meanwhile
 // this node starts no recovery.
 func (t *Term) handOver(ctx context.Context, self fitness, to string) {
-	why := fmt.Sprintf("%s has a problem and is transferring leadership to %s: %s", t.Config.Node, to,
-		self.reason())
+	why := fmt.Sprintf("%s has a problem (%s) and is transferring leadership to %s", t.Config.Node,
+		self.reason(), to)
 	t.Log.Warn("transferring the leadership", "to", to, "reason", self.reason())
 	*t.NextHandover = time.Now().Add(handoverPause)
 	if self.refused() {

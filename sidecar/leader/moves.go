@@ -61,8 +61,8 @@ func (ctl *Controller) Move(ctx context.Context, r api.MoveRequest) (reply api.M
 			return reply, fmt.Errorf("%s: a newer request has replaced this one; see `remora events` for the "+
 				"result", ctl.cluster)
 		case list.Error != "":
-			return reply, fmt.Errorf("%s: could not %s: %s (%d of %d done)", ctl.cluster, list.Moves[list.Done], list.Error,
-				list.Done, len(list.Moves))
+			return reply, fmt.Errorf("%s: could not %s: %s (%d of %d changes completed)", ctl.cluster,
+				list.Moves[list.Done], list.Error, list.Done, len(list.Moves))
 		case list.Current() == nil:
 			reply.Moves = list.Moves
 			return reply, nil

@@ -100,7 +100,8 @@ func (ctl *Controller) Release(ctx context.Context, r api.ManageRequest) (reply 
 	ctl.Log.Warn("cluster released", "by", r.By, "epoch", res.Epoch)
 	if behind := ctl.awaitProxies(ctx,
 		func(p topology.Proxy) bool { return p.StoredEpoch >= res.Epoch }); len(behind) > 0 {
-		return reply, fmt.Errorf("cluster %s is now in observe mode, but ProxySQL on %s was not released within %s. "+
+		return reply, fmt.Errorf("cluster %s is now in observe mode, but Remora could not restore the ProxySQL "+
+			"configuration on %s within %s. "+
 			"Remora keeps trying, so do not stop any sidecar yet; see `remora status`", ctl.cluster,
 			strings.Join(behind, ", "), manageTimeout)
 	}

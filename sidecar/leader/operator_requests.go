@@ -29,7 +29,7 @@ var errUnprepared = errors.New("the proxies are not prepared")
 func (ctl *Controller) decideRequest(ctx context.Context, r api.RecoveryRequest,
 	prepared bool) (reply api.RecoveryReply, err error) {
 	if !ctl.turn.take(ctx) {
-		return reply, fmt.Errorf("the %s of cluster %s timed out while another recovery or a hook was running "+
+		return reply, fmt.Errorf("the %s of cluster %s timed out waiting for another recovery or a hook to finish "+
 			"(%w); try again", r.Kind, ctl.cluster, ctx.Err())
 	}
 	defer ctl.turn.end()

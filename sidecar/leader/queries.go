@@ -96,7 +96,7 @@ func (q *propertyQueries) read(ctx context.Context, a topology.Addr, queries pol
 			err = errors.New("the query no longer returns a value") // an unknown location would permit every promotion
 		}
 		if err == nil && key == "promotion" && text != "" && !slices.Contains(policy.Promotions, policy.Promotion(text)) {
-			err = fmt.Errorf("%q is not a promotion rule", text)
+			err = fmt.Errorf("the query returned %q, which is not a valid promotion rule", text)
 		}
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("queries.%s: %w", key, err))

@@ -127,7 +127,7 @@ func (e *extraTransactions) rescueHeader(step failover.Step) string {
 	return fmt.Sprintf(`-- Transactions on %s (cluster %s) that primary %s does not have:
 -- %s
 -- Extracted from the binary logs at %s by %s (Remora %s).
--- No other server has applied these transactions. Compare each one with the primary's data, and run
+-- Compare each transaction with the primary's data, and run
 -- those that you need on the primary with the mysql client. The UPDATE and DELETE statements below
 -- skip rows that no longer have their original values.
 SET NAMES utf8mb4;
@@ -175,7 +175,7 @@ func spaceFor(dir string, used, free int64) (int, error) {
 // expireRescues commits which saved transactions their instances no longer have.
 func (ctl *Controller) expireRescues(ctx context.Context, c *failover.Case) bool {
 	files := repair.ObsoleteRescues(c)
-	return len(files) > 0 && ctl.commit(ctx, "cannot update list of saved transactions",
+	return len(files) > 0 && ctl.commit(ctx, "cannot update saved transaction list",
 		ledger.Command{ExpireRescues: &ledger.ExpireRescues{Cluster: ctl.cluster, Files: files}})
 }
 

@@ -44,7 +44,7 @@ func NewConfirmer(newProber func(cluster string, addr topology.Addr) Prober) *Co
 // route before ctx ends. The caller may then keep the route for one TTL from before the call.
 func (c *Confirmer) Confirm(ctx context.Context, route topology.Route) error {
 	if !route.IsConfirmable() {
-		return errors.New("there is no stored route that allows writes without a leader")
+		return errors.New("this node has no stored route that the database servers can confirm")
 	}
 	end, ok := c.limit.Take(ctx)
 	if !ok {

@@ -67,7 +67,7 @@ func NewCutoff(methods []config.Cutoff, admin string, log *slog.Logger) (Cutoff,
 		case c.Method == config.Filter:
 			uid, err := lookUpUser(c.User)
 			if err != nil {
-				return nil, fmt.Errorf("proxysql.fencing: %w; set `user` of the filter method to the OS user that "+
+				return nil, fmt.Errorf("proxysql.fencing: %w; set the filter method's `user` to the OS user that "+
 					"ProxySQL runs as", err)
 			}
 			if uid == os.Getuid() {

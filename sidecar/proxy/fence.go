@@ -138,9 +138,9 @@ func (k *reconciler) cutOff(cause error) error {
 	// Each cutoff method has its own timeout. The rest of ctx could be too short for it.
 	cut, err := k.Cutoff.Disconnect(context.Background(), k.cluster, k.Servers(k.cluster))
 	if k.cut = cut; err != nil {
-		return fmt.Errorf("%w; external fencing also failed: %w", cause, err)
+		return fmt.Errorf("%w; the methods in proxysql.fencing also failed: %w", cause, err)
 	}
-	return fmt.Errorf("%w; ProxySQL was fenced externally (%s)", cause, cut.Method)
+	return fmt.Errorf("%w; Remora fenced ProxySQL with the %s method instead", cause, cut.Method)
 }
 
 // release reverts all cutoffs after the admin interface has applied a route or fenced the writer.
@@ -176,7 +176,8 @@ func (k *reconciler) notPermitted(ctx context.Context, index uint64, want topolo
 	}
 	if stored := k.Acknowledged.Route(k.cluster).Epoch; want.Epoch < stored {
 		return k.withoutLeader(ctx, want, k.Config.Lease.FenceTime.D(),
-			fmt.Sprintf("this node's ledger is at epoch %d, behind its acknowledged epoch %d", want.Epoch, stored)), true
+			fmt.Sprintf("this node has already acknowledged epoch %d, but its ledger is only at epoch %d",
+				stored, want.Epoch)), true
 	}
 	return 0, false
 }

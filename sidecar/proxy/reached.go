@@ -83,6 +83,6 @@ func (r *Reached) WasReached() bool {
 
 // errNeverReached explains a refused connection if ProxySQL was never reached.
 func (r *Reached) errNeverReached(err error) error {
-	return fmt.Errorf("nothing is listening on %s, and this node has never reached ProxySQL at that address. "+
-		"Connection error: %w. Check proxysql.admin", r.Admin, err)
+	return fmt.Errorf("nothing is listening on %s, and this node has never reached ProxySQL at that address "+
+		"(%w); check proxysql.admin", r.Admin, err)
 }

@@ -294,8 +294,8 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 		return k.notApplied(ctx, p, want, err)
 	}
 	if err := k.Acknowledged.wait(ctx, k.cluster, want.Epoch); err != nil {
-		k.failed(p, fmt.Errorf("epoch %d is applied, but cannot be acknowledged until it is saved to disk: %w", want.Epoch,
-			err))
+		k.failed(p, fmt.Errorf("ProxySQL has applied epoch %d, but the sidecar cannot acknowledge the route "+
+			"without saving it to disk: %w", want.Epoch, err))
 		k.logOnce("epoch applied but not acknowledged", "epoch", want.Epoch, "error", err)
 		return retryProxy
 	}

@@ -141,7 +141,7 @@ func (w *Watchdog) fenceAll(ctx context.Context, overdue []*guarded) error {
 		}
 		switch {
 		case err != nil:
-			failed = append(failed, fmt.Errorf("this node has no valid lease for %s (%w), but the watchdog could "+
+			failed = append(failed, fmt.Errorf("this node has no valid lease for %s (%w), and the watchdog could "+
 				"not block writes: %w", g.name,
 				why, err))
 		case how != "":
@@ -381,9 +381,9 @@ func (w *Watchdog) fence(ctx context.Context, g *guarded) (how string, err error
 	}
 	cut, cutErr := w.Cutoff.Disconnect(context.Background(), g.name, w.record.Servers[g.name])
 	if g.cut = cut; cutErr != nil {
-		return "", fmt.Errorf("%w; external fencing also failed: %w", err, cutErr)
+		return "", fmt.Errorf("%w; the methods in proxysql.fencing also failed: %w", err, cutErr)
 	}
-	return fmt.Sprintf("hostgroup %d (fenced externally with the %s method, because the admin interface failed)",
+	return fmt.Sprintf("hostgroup %d (fenced with the %s method, because the admin interface failed)",
 		g.writer, cut.Method), nil
 }
 

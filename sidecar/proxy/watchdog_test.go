@@ -258,7 +258,7 @@ func TestWatchdogCutsOffAHungProxy(t *testing.T) {
 		if err := g.after(t, 5*time.Second); err != nil || slices.Contains(g.fake.Calls, "cut main from a:3306 and b:3306") {
 			t.Errorf("what lasts is done again: %v, %v", g.fake.Calls, err)
 		}
-		if n := strings.Count(g.log.String(), "fenced externally with the packet filter method"); n != 1 {
+		if n := strings.Count(g.log.String(), "fenced with the packet filter method"); n != 1 {
 			t.Errorf("said %d times:\n%s", n, g.log)
 		}
 		g.writeLease(t, 2*time.Second)

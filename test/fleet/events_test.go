@@ -68,7 +68,7 @@ func TestEveryNodeHasTheEventsOfAFailover(t *testing.T) {
 		}
 	}
 	out := remora(t, ctx, f, "", "events", "--limit", "200")
-	out.want(t, 0, "recovery_started", "Started the failover of main", "Writes were unavailable for")
+	out.want(t, 0, "recovery_started", "Started the failover of cluster main", "Writes were unavailable for")
 	t.Log("\n" + out.stdout)
 }
 

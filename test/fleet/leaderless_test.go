@@ -230,7 +230,7 @@ func TestAnOperatorFailsOverWithoutTheFleet(t *testing.T) {
 	closes(t, ctx, f.Proxies[0], time.Now().Add(time.Second))
 	run("", "status --without-leader").want(t, 2, "remora proxy open main --primary "+old.Addr)
 	run("", "proxy open main --yes --primary "+other.Addr).want(t, 3, "is read-only")
-	run("", "proxy open main --yes --primary "+old.Addr).want(t, 0, "Nothing will fence this proxy")
+	run("", "proxy open main --yes --primary "+old.Addr).want(t, 0, "Remora will not fence this proxy")
 	opens(t, ctx, f.Proxies[0], old.Addr)
 
 	load.Stop()

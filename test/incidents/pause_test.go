@@ -36,7 +36,7 @@ func TestWritesThatWaitForTheEndOfAPause(t *testing.T) {
 	must(t, f.DB.Servers[1].Exec(ctx, "SET GLOBAL rpl_semi_sync_slave_enabled=0", "STOP SLAVE IO_THREAD",
 		"START SLAVE IO_THREAD"))
 	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "Skipped",
-		"Run `remora resume main`. Remora will then fix the problem.")
+		"Run `remora resume main` to end the pause. Remora will then fix the problem.")
 	does(t, ctx, f, "resume", fleet.Cluster)
 	clientsWrite(t, ctx, f)
 }

@@ -180,7 +180,7 @@ function Plan({
                 </>
               )}
               {ended > 0 && <> Remora ends {plural(ended, 'idle session')}.</>}
-              {direct.length > 0 && <> Remora closes the direct connections of {direct.join(', ')}.</>}
+              {direct.length > 0 && <> Remora disconnects users that bypass ProxySQL: {direct.join(', ')}.</>}
               {transactions.length > 0 && <> Open transactions: {transactions.join('; ')}.</>}
             </>,
           ],

@@ -25,7 +25,7 @@ func (p *Publisher) Check(ctx context.Context, clusters []string) doctor.Store {
 	for _, cluster := range clusters {
 		epoch, err := p.checkCluster(ctx, kv.KeysOf(p.cfg.prefix(), cluster))
 		if err != nil {
-			err = p.explain("cannot check the keys of "+cluster, err)
+			err = p.explain("cannot check the keys of cluster "+cluster, err)
 			s.Error, s.Denied = topology.ErrorText(err), errors.Is(err, ErrDenied)
 			return s
 		}

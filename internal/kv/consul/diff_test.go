@@ -64,12 +64,12 @@ func TestInvalidDocumentsAreNotPublished(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, spoil := range map[string]func(*topology.Document){
-		"has no cluster name":                func(d *topology.Document) { d.Cluster = "" },
-		"cannot be used in a":                func(d *topology.Document) { d.Cluster = "a/b" },
-		"has no epoch":                       func(d *topology.Document) { d.Epoch = 0 },
-		"a writable server, but its mode is": func(d *topology.Document) { d.Mode = topology.Fenced },
-		"that server is not the primary":     func(d *topology.Document) { d.Primary = &topology.Endpoint{Address: "db9:3306"} },
-		"lists db1:3306 as writable":         func(d *topology.Document) { d.Primary = nil },
+		"has no cluster name": func(d *topology.Document) { d.Cluster = "" },
+		"cannot be used in a": func(d *topology.Document) { d.Cluster = "a/b" },
+		"has no epoch":        func(d *topology.Document) { d.Epoch = 0 },
+		"a writable server, but the cluster's routing mode is": func(d *topology.Document) { d.Mode = topology.Fenced },
+		"that server is not the primary":                       func(d *topology.Document) { d.Primary = &topology.Endpoint{Address: "db9:3306"} },
+		"lists db1:3306 as writable":                           func(d *topology.Document) { d.Primary = nil },
 	} {
 		d := good()
 		spoil(&d)

@@ -75,7 +75,7 @@ func TestALowerEpochIsRefused(t *testing.T) {
 		_, err := deposed.Publish(within(t), open(6, "db1:3306"))
 		if !errors.Is(err, kv.ErrStale) ||
 			!strings.Contains(err.Error(),
-				"cannot publish cluster main (epoch 6): the key-value store already has a newer epoch (7)") {
+				"cannot publish the topology of cluster main (epoch 6): the key-value store already has a newer epoch (7)") {
 			t.Errorf("%s: %v", when, err)
 		}
 		if !cmp.Equal(before, dump(t, c), cmp.AllowUnexported(kv.Entry{})) {

@@ -54,7 +54,7 @@ func (p *Publisher) Close() {
 //
 // Errors: ErrStale, ErrDenied, ErrConflict (all: nothing was changed), ErrUnreachable, ErrRefused.
 func (p *Publisher) Publish(ctx context.Context, d topology.Document) (kv.Result, error) {
-	what := fmt.Sprintf("cannot publish cluster %s (epoch %d)", d.Cluster, d.Epoch)
+	what := fmt.Sprintf("cannot publish the topology of cluster %s (epoch %d)", d.Cluster, d.Epoch)
 	if err := kv.Check(d); err != nil {
 		return kv.Result{}, fmt.Errorf("%s: %s: %w", p.cfg.where(), what, err)
 	}
@@ -148,8 +148,8 @@ func (p *Publisher) confirm(ctx context.Context, k kv.Keys, have map[string]kv.E
 // missing.
 func visible(pairs api.KVPairs, meta *api.QueryMeta) (map[string]kv.Entry, error) {
 	if meta.ResultsFilteredByACLs {
-		return nil, &answerError{code: http.StatusForbidden, text: "some keys were omitted, because the token is not " +
-			"allowed to read them"}
+		return nil, &answerError{code: http.StatusForbidden, text: "Consul omitted some keys, because the ACL token " +
+			"is not allowed to read them"}
 	}
 	have := make(map[string]kv.Entry, len(pairs))
 	for _, pair := range pairs {

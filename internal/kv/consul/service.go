@@ -48,7 +48,7 @@ const (
 //
 // Errors: ErrDenied, ErrUnreachable, ErrRefused. Changes before an error remain.
 func (p *Publisher) Register(ctx context.Context, group string, services []Service) error {
-	what := "cannot register the services of " + group
+	what := "cannot register the services of cluster " + group
 	want := map[string]Service{}
 	for _, s := range services {
 		if s.Name == "" || s.Addr == "" || group == "" {

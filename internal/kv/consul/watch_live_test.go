@@ -132,7 +132,7 @@ func TestARestartWithAnEmptyStore(t *testing.T) {
 		t.Errorf("watch: %v", err)
 	}
 	if _, err := p.Publish(within(t), d); !errors.Is(err, ErrUnreachable) ||
-		!strings.HasPrefix(err.Error(), "consul "+c.Addr+": cannot publish cluster main (epoch 7): ") {
+		!strings.HasPrefix(err.Error(), "consul "+c.Addr+": cannot publish the topology of cluster main (epoch 7): ") {
 		t.Errorf("publish: %v", err)
 	}
 	if _, err := p.Show(within(t), d); !errors.Is(err, ErrUnreachable) {
@@ -165,7 +165,7 @@ func TestFrozenConsulDelaysNoCaller(t *testing.T) {
 	if took := time.Since(begin); !errors.Is(err, ErrUnreachable) || took > 5*time.Second {
 		t.Errorf("after %v: %v", took, err)
 	}
-	want := fmt.Sprintf("consul east (%s): cannot publish cluster main (epoch 7): consul did not respond: ", list[0].Addr)
+	want := fmt.Sprintf("consul east (%s): cannot publish the topology of cluster main (epoch 7): consul did not respond: ", list[0].Addr)
 	if err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("want %q, got %v", want, err)
 	}

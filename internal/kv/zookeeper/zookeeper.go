@@ -98,7 +98,7 @@ func (p *Publisher) Publish(ctx context.Context, d topology.Document) (res kv.Re
 	if err = kv.Check(d); err == nil {
 		res, err = p.writer.Publish(ctx, d)
 	}
-	return res, p.explain(fmt.Sprintf("cannot publish cluster %s (epoch %d)", d.Cluster, d.Epoch), err)
+	return res, p.explain(fmt.Sprintf("cannot publish the topology of cluster %s (epoch %d)", d.Cluster, d.Epoch), err)
 }
 
 // Forget is [kv.Writer.Forget].

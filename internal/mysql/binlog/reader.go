@@ -233,7 +233,7 @@ var unsaved = map[replication.EventType]string{
 	replication.USER_VAR_EVENT: "the next statement uses RAND() or a user variable, and that value was not saved",
 	replication.INCIDENT_EVENT: "the binary log contains an incident event, so changes may be missing",
 	replication.PARTIAL_UPDATE_ROWS_EVENT: "binlog_row_value_options is set, so the binary log has only partial JSON " +
-		"updates for these rows",
+		"updates instead of complete values",
 }
 
 // append adds a change to the transaction.

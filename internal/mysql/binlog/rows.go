@@ -77,8 +77,8 @@ func changeOf(kind replication.EnumRowsEventType, t *table, rows []image) Change
 			c.note = "a row of " + t.name + " was updated, but no value changed"
 		}
 	default:
-		c = Change{note: "a row event of an unknown type changed " + t.name, Fixed: "it contains a row event of an unknown " +
-			"type"}
+		c = Change{note: "a row event of an unknown type changed " + t.name,
+			Fixed: "the transaction contains a row event of an unknown type"}
 	}
 	if !before.replayable || !after.replayable {
 		c.note, c.do = "not replayable: "+c.Fixed+": "+c.do, ""

@@ -67,12 +67,12 @@ func (r *transactionReader) table(ctx context.Context, db, name string) (*table,
 	case len(t.columns) == 0:
 		t.fixed = fmt.Sprintf("Remora cannot read the columns of table %s", key)
 	case results[1].First()["n"] != "0":
-		t.fixed = fmt.Sprintf("table %s has triggers that reverting the rows would fire", key)
+		t.fixed = fmt.Sprintf("table %s has triggers that would fire if Remora reverted the rows", key)
 	case results[2].First()["n"] != "0":
 		t.fixed = fmt.Sprintf("a cascading foreign key references table %s, and cascaded changes are not in the binary "+
 			"log", key)
 	case !strings.EqualFold(t.engine, "InnoDB"):
-		t.fixed = fmt.Sprintf("table %s does not use InnoDB, so its changes cannot be rolled back", key)
+		t.fixed = fmt.Sprintf("table %s does not use InnoDB, so Remora cannot revert its rows atomically", key)
 	}
 	if len(r.tables) == keptDefinitions {
 		clear(r.tables)

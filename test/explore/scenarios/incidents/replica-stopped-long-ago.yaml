@@ -6,7 +6,7 @@ steps:
   - and stop-applier db1
   - wait 2s
   - kill primary
-  - expect-status and no other instance has the missing data
+  - expect-status No other replica can supply the missing data
   - expect-no-recovery
   - repair db0
   - expect-writes
