@@ -283,7 +283,7 @@ func (a *Admin) execOne(ctx context.Context, st statement) error {
 	return nil
 }
 
-// accessDenied is the error number of a refused login. ProxySQL also uses it for invalid statements.
+// accessDenied is the error of a refused login. ProxySQL also uses it for invalid statements.
 const accessDenied = 1045
 
 var errNoConnection = errors.New("the connection was already lost")

@@ -37,7 +37,7 @@ var (
 	ErrStaleEpoch = errors.New("the proxy already has a route with a newer epoch")
 	// ErrConflict: something else would move servers between the hostgroups, and
 	// Hostgroups.RemoveConflicts is not set. Nothing was changed.
-	ErrConflict = errors.New("another tool manages the hostgroups")
+	ErrConflict = errors.New("a ProxySQL setting conflicts with Remora")
 	// ErrUnreachable: the admin interface refused or closed the connection, or did not answer in
 	// time. It may have executed a running statement.
 	ErrUnreachable = errors.New("the admin interface did not respond")

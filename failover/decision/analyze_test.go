@@ -214,7 +214,7 @@ func TestAFindingContainsTheViewsOfTheSidecars(t *testing.T) {
 		}
 	}
 	unreachable := diagnosis.Analyze(&primary("a").replica("b", silent(0)).freeze("a", 400*time.Millisecond).c)[0]
-	want := "b:3306 last received data 400 ms ago. Remora will consider the primary dead if no data arrives for another " +
+	want := "b:3306 last received data 400 ms ago and will count as disconnected if no data arrives for another " +
 		"600 ms"
 	if !strings.Contains(unreachable.Message, want) {
 		t.Errorf("%q does not say %q", unreachable.Message, want)

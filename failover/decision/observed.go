@@ -33,7 +33,8 @@ func NewPrimary(c *failover.Case) topology.Addr {
 func PlanManage(c *failover.Case) failover.ManagePlan {
 	f := facts.FactsOf(c)
 	t := failover.ManagePlan{Changes: []failover.ManageChange{}, Refusals: []failover.Refusal{}, Warnings: []string{
-		"Stop the tool that currently manages the cluster. Otherwise both tools may start conflicting failovers.",
+		"Stop the tool that currently manages the cluster. Otherwise that tool and Remora may start conflicting " +
+			"failovers.",
 	}}
 	refuse := func(rule, change, format string, args ...any) {
 		t.Refusals = append(t.Refusals, failover.Refusal{Rule: rule, Subject: f.PrimaryAddr, Remedy: change,
@@ -112,7 +113,7 @@ func PlanRelease(c *failover.Case) failover.ManagePlan {
 	for _, p := range f.Snapshot.Proxies {
 		if fault := p.Fault(); fault != "" && p.Conflict == "" {
 			refuse("proxy", fmt.Sprintf("make sure that the sidecar and ProxySQL on %s are running and responding. To "+
-				"release the cluster while the fleet is unavailable, see "+
+				"release the cluster while the sidecars are unavailable, see "+
 				"docs/how-to/emergency.md", p.Node), "the proxy on %s cannot be released while its status is "+
 				"\"%s\"", p.Node, fault)
 		}
@@ -132,8 +133,8 @@ func Leftovers(f *facts.Facts) []string {
 			"replica acknowledges them.", f.PrimaryAddr))
 	}
 	if len(f.Snapshot.Publications) > 0 {
-		list = append(list, "Remora no longer updates this cluster's keys in KV stores such as Consul. The existing "+
-			"keys and the generated files are not deleted.")
+		list = append(list, "Remora will stop updating this cluster's keys in KV stores such as Consul. It will not "+
+			"delete the existing keys or the generated files.")
 	}
 	return list
 }

@@ -310,7 +310,7 @@ func TestATargetWithoutASourceDoesNotBlockTheRecovery(t *testing.T) {
 	behind.kill("b")
 	behind.perform(plan.Remaining(&behind.c)[0]) // stops the IO thread of c
 	first := plan.Remaining(&behind.c)[0][0]
-	if !first.OnlyWaits || !strings.Contains(first.Reason, "transactions that b:3306 received") {
+	if !first.OnlyWaits || !strings.Contains(first.Reason, "missing transactions that b:3306") {
 		t.Errorf("it goes on without what the dead target had: %s: %s", first, first.Reason)
 	}
 

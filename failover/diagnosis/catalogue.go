@@ -93,8 +93,8 @@ func FindProblems(f *facts.Facts) []failover.Finding {
 	var found []failover.Finding
 	for _, p := range catalogue {
 		if f.Case.Observed && (p.Repaired || p.Recovery != "") {
-			p.Remedy = "In observe mode, Remora changes nothing. The following applies after you run `remora manage`: " +
-				p.Remedy
+			p.Remedy = "In observe mode, Remora changes nothing. Any automatic action described here happens only " +
+				"after you run `remora manage`. " + p.Remedy
 		}
 		for _, h := range p.match(f) {
 			if words := promotion.DescribeDowntime(f, h.instance); words != "" {

@@ -186,7 +186,7 @@ func PrivilegedSessions(f *facts.Facts) []facts.Precondition {
 	}
 	if len(active) == 0 {
 		return []facts.Precondition{facts.MetCheck(name, "sessions opened by %s can bypass read_only on %s; the "+
-			"switchover will disconnect them, so make sure that they do not reconnect and write",
+			"switchover will close these sessions, but you must make sure that the clients do not reconnect and write",
 			phrase.List(all), f.PrimaryAddr)}
 	}
 	return []facts.Precondition{facts.FailedCheck(name, failover.Refusal{

@@ -54,7 +54,7 @@ func DirectWrites(c *failover.Case) (topology.Addr, failover.Writes) {
 		w.Cause = fmt.Sprintf("%s accepts writes, but ProxySQL on %s does not send writes to that "+
 			"server.", primary, p.Node)
 		if why := contradiction(s); why != "" && p.Override == nil {
-			w.Cause += " The current topology does not match the last known route: " + why + "."
+			w.Cause += " Remora cannot confirm that the last known topology is still valid, because " + why + "."
 		}
 		w = withRemedy(w, facts.InstructCommand(fmt.Sprintf("remora proxy open %s --primary %s", s.Cluster,
 			primary.ShellWord()), "Start the sidecars. If that is not possible, run COMMAND."))
@@ -113,9 +113,8 @@ func CheckPrimary(c *failover.Case, primary topology.Addr) (refusal string, warn
 			"them except %s",
 			topology.JoinAddrs(writable), primary), nil
 	case s.Instance(s.SourceOf(primary)) != nil && !s.ReplicatesFrom(s.SourceOf(primary), primary):
-		return fmt.Sprintf("%s still replicates from %s; first run `STOP REPLICA; RESET REPLICA ALL` on the new "+
-			"primary", primary,
-			s.SourceOf(primary)), nil
+		return fmt.Sprintf("%s still replicates from %s; first run `STOP REPLICA; RESET REPLICA ALL` on %s",
+			primary, s.SourceOf(primary), primary), nil
 	}
 	if last := s.Route.Writer; last != "" && last != primary {
 		warnings = append(warnings, fmt.Sprintf("The last primary known to this node is %s.", last))

@@ -110,10 +110,10 @@ func intermediate(dead bool, count func(tally) bool) func(*facts.Facts) []hit {
 				continue
 			}
 			words := fmt.Sprintf("intermediate primary %s is up, but no reachable replica is replicating from "+
-				"it (%s, %d reachable, %d replicating)",
-				i.Addr, phrase.Count(t.all, "replica"), t.valid, t.running)
+				"it (%d of %s reachable)",
+				i.Addr, t.valid, phrase.Count(t.all, "replica"))
 			if dead {
-				words = fmt.Sprintf("intermediate primary %s is dead, leaving %s without a source (%d reachable)",
+				words = fmt.Sprintf("intermediate primary %s is dead, leaving %s without a source (reachable replicas: %d)",
 					i.Addr, phrase.Count(t.all, "replica"), t.valid)
 			}
 			words += facts.DowntimeNote(f, i.Addr)

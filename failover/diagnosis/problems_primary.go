@@ -45,7 +45,7 @@ var primaryProblems = []Problem{
 		Title: "Primary SUBJECT and all of its replicas are down",
 		Meaning: "The primary and all of its replicas are unreachable, so no instance can be promoted. The data center or " +
 			"its network may have failed.",
-		Remedy: "Check the network and the data center.",
+		Remedy: "Check whether the servers are running, and look for a network or data center outage.",
 		match: deadPrimary(false, func(t tally) bool { return t.all > 0 && t.valid+t.stranded == 0 },
 			"and all of its replicas are unavailable, so no instance can be promoted"),
 	},
@@ -100,7 +100,8 @@ var primaryProblems = []Problem{
 		Meaning: "The primary closed its binary log after an error and still accepts writes. Replicas do not receive " +
 			"these writes, and a failover would lose them.",
 		Remedy: "Find the error in the primary's error log and fix its cause, such as a full disk or too many open " +
-			"files. Restart the primary, and then clone each replica from the primary. See " +
+			"files. Use `remora pause` to prevent a failover, and restart the primary. Then resume the cluster, and " +
+			"clone each replica from the primary. See " +
 			"docs/how-to/after-failover.md#replicas-that-lack-rows.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.Primary.Fresh() && f.Primary.State.LogClosed, func() hit {
@@ -242,13 +243,13 @@ func stillReceives(f *facts.Facts) string {
 		limit := facts.SilenceLimit(f, src)
 		switch {
 		case limit == 0:
-			sentence += fmt.Sprintf("; %s does not report replication heartbeats, so Remora waits until the IO thread on %s "+
-				"disconnects", r.Addr, r.Addr)
+			sentence += fmt.Sprintf("; %s does not report replication heartbeats, so Remora will not consider the "+
+				"primary dead until the IO thread on %s disconnects", r.Addr, r.Addr)
 		case src.Silence == nil:
-			sentence += fmt.Sprintf("; Remora will consider the primary dead if %s receives no events for %s", r.Addr,
+			sentence += fmt.Sprintf("; Remora will consider %s disconnected if it receives no events for %s", r.Addr,
 				phrase.Duration(limit))
 		default:
-			sentence += fmt.Sprintf("; %s last received data %s ago. Remora will consider the primary dead if no data arrives "+
+			sentence += fmt.Sprintf("; %s last received data %s ago and will count as disconnected if no data arrives "+
 				"for another %s", r.Addr, phrase.Duration(src.Silence.D()), phrase.Duration(limit-src.Silence.D()))
 		}
 	}

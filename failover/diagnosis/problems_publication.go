@@ -20,14 +20,14 @@ var publicationProblems = []Problem{
 		Code: "KVBehind", Priority: broken, Title: "A KV store may list an outdated primary",
 		Meaning: "Remora could not update a KV store such as Consul. Applications that look up the primary in that store " +
 			"may get the address of the old primary.",
-		Remedy: "Fix the cause of the error. To compare the keys with the current route, run `remora kv show`. See " +
-			"docs/how-to/consul.md.",
+		Remedy: "Fix the cause of the error. To check whether the keys list the current primary, run " +
+			"`remora kv show`. See docs/how-to/consul.md.",
 		match: publications(func(f *facts.Facts, p topology.Publication) string {
 			if p.Error == "" {
 				return ""
 			}
 			return fmt.Sprintf("Remora cannot update KV store %s: %s%s", p.Store, p.Error, phrase.When(
-				p.Epoch != expectedEpoch(f), ". The store is at epoch %d, but the current epoch is %d", p.Epoch,
+				p.Epoch != expectedEpoch(f), ". The store has outdated routing (epoch %d instead of %d)", p.Epoch,
 				expectedEpoch(f)))
 		}),
 	},

@@ -57,7 +57,8 @@ var rejoinProblems = []Problem{
 			var found []hit
 			for _, x := range f.Case.Clonings {
 				if facts.ActiveRejoin(f, x.Instance) == nil && f.Snapshot.Instance(x.Instance) != nil {
-					found = append(found, hitf(x.Instance, "%s; run `remora rejoin` with --clone or --restored%s",
+					found = append(found, hitf(x.Instance, "%s. Run `remora rejoin` with --clone to clone again, or "+
+						"with --restored if you have restored the data yourself%s",
 						facts.DescribeUnfinishedClone(f, x.Instance), rejoinFailure(f, x.Instance)))
 				}
 			}

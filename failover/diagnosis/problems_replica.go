@@ -41,7 +41,7 @@ var replicaProblems = []Problem{
 			}))
 			for n, h := range found {
 				if last := f.Case.Last; last != nil && last.Intent.Kind == failover.KindFailover && last.Intent.From == h.instance {
-					found[n].remedy = "Start the old primary with `read_only=ON`. Remora will not route clients to " +
+					found[n].remedy = "Start the old primary with `read_only=ON`. Remora will not route writes to " +
 						"it, and will report any transactions that exist only there. Run `remora forget` only if the " +
 						"server's data is permanently lost."
 				}
@@ -91,8 +91,8 @@ var replicaProblems = []Problem{
 		Code: "ReplicationStopped", Priority: weak, Repaired: true, Title: "Replication is stopped on SUBJECT",
 		Meaning: "Replication is stopped on a replica, but no error is reported. This usually means that someone stopped " +
 			"replication manually.",
-		Remedy: "Start replication. With `repair.stopped: start`, Remora starts replication automatically, unless it " +
-			"was stopped with `remora replica stop`.",
+		Remedy: "Start replication. With `repair.stopped: start`, Remora does this automatically, unless someone " +
+			"stopped replication with `remora replica stop`.",
 		match: func(f *facts.Facts) []hit {
 			return protectRelayLogs(f, each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				src, stops := facts.StoppedChannel(i)
@@ -189,7 +189,7 @@ var replicaProblems = []Problem{
 }
 
 // protectRelayLogs replaces the advice to start replication where that could delete the last copy
-// of a transaction. MariaDB discards the relay log of a GTID replica whose threads were both stopped.
+// of a transaction. MariaDB discards the relay log of a GTID replica if both threads were stopped.
 func protectRelayLogs(f *facts.Facts, found []hit) []hit {
 	for n, h := range found {
 		i := f.Snapshot.Instance(h.instance)
@@ -200,7 +200,7 @@ func protectRelayLogs(f *facts.Facts, found []hit) []hit {
 		}
 		if holder, _ := facts.LostByPrimary(f); holder != nil || !f.Primary.Fresh() ||
 			!f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) && !f.Primary.State.Executed.Contains(i.State.Received()) {
-			found[n].remedy = "Do not start replication before you have copied the relay log files. They may hold the " +
+			found[n].remedy = "Do not start replication until you have copied the relay log files. They may hold the " +
 				"only copy of some transactions, and MariaDB deletes them when replication starts."
 		}
 	}
@@ -223,7 +223,7 @@ func describeReplicationError(f *facts.Facts, i *topology.Instance, src *topolog
 	words := fmt.Sprintf("%s by %s", stoppedWords(src), stops[0])
 	if !repair.NeedsRepairByHand(f, i, stops) && f.Case.Intent == nil {
 		if why := repair.WhyNotRestart(f, i, src); why != "" {
-			words += "; Remora will not restart replication: " + why
+			words += "; Remora is not restarting replication: " + why
 		} else {
 			words += "; Remora is restarting replication"
 		}

@@ -16,8 +16,8 @@ var replicationProblems = []Problem{
 		Code: "MasterSingleReplicaNotReplicating", Priority: broken,
 		Title:   "The only replica of SUBJECT is not replicating",
 		Meaning: "The primary's only replica is not replicating.",
-		Remedy: "Run `SHOW REPLICA STATUS` on the replica to find the cause. A failover is not possible without this " +
-			"replica.",
+		Remedy: "Run `SHOW REPLICA STATUS` on the replica to find the cause. This replica is the only failover " +
+			"candidate.",
 		match: following(func(t tally) bool { return t.all == 1 && t.valid == 1 && t.running == 0 },
 			"its only replica is not replicating"),
 	},
@@ -75,12 +75,12 @@ var semiSyncProblems = []Problem{
 	},
 	{
 		Code: "LockedSemiSyncMasterHypothesis", Priority: weak, Title: "Too few semi-sync replicas: the next commit on SUBJECT will block",
-		Meaning: "Too few semi-sync replicas are connected. The next commit will wait.",
+		Meaning: "Too few semi-sync replicas are connected. The next commit will block, waiting for an acknowledgement.",
 		Remedy:  "Start the missing replicas.",
 		match: semiSync(func(s topology.SemiSync) bool { return s.Clients < s.WaitCount && s.Waiting == 0 },
 			func(a topology.Addr, s topology.SemiSync) string {
 				return fmt.Sprintf("the next commit on primary %s will wait for a semi-sync replica (acknowledgements "+
-					"required: %d, replicas connected: %d)", a, s.WaitCount, s.Clients)
+					"required: %d, semi-sync replicas connected: %d)", a, s.WaitCount, s.Clients)
 			}),
 	},
 	{
@@ -169,8 +169,8 @@ func notEnoughSemiSync(f *facts.Facts) []hit {
 			phrase.Plural(ready, "semi-sync replica is", "semi-sync replicas are"), f.PrimaryAddr, want)}
 	case f.Policy.Durability != policy.SemiSync && s.SourceEnabled && !s.SourceActive:
 		return []hit{hitf(f.PrimaryAddr, "semi-sync is enabled but inactive on primary %s, so replication is "+
-			"asynchronous (%s connected; required: %d)",
-			f.PrimaryAddr, phrase.Plural(s.Clients, "semi-sync replica is", "semi-sync replicas are"), s.WaitCount)}
+			"asynchronous (acknowledgements required: %d, semi-sync replicas connected: %d)",
+			f.PrimaryAddr, s.WaitCount, s.Clients)}
 	}
 	return nil
 }

@@ -102,7 +102,7 @@ var routingProblems = []Problem{
 			var found []hit
 			for _, s := range f.Snapshot.Sidecars {
 				if words := describeRefusedLogIn(f, s.LoginFailures); len(words) > 0 {
-					found = append(found, hit{node: s.Node, sentence: fmt.Sprintf("sidecar %s cannot log in: %s",
+					found = append(found, hit{node: s.Node, sentence: fmt.Sprintf("sidecar %s cannot log in, because %s",
 						s.Node, strings.Join(words, "; "))})
 				}
 			}
@@ -121,7 +121,7 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "SidecarSilent", Priority: weak, Title: "{Sidecar|Sidecars} SUBJECT {is|are} not reporting",
-		Meaning: "A sidecar is not reporting. With fewer sidecars, Remora may not reach the majority that a failover " +
+		Meaning: "A sidecar is not reporting. With fewer sidecars, Remora may lose the majority that a failover " +
 			"requires.",
 		Remedy: "Check that the sidecar is running.",
 		match: func(f *facts.Facts) []hit {
@@ -139,10 +139,11 @@ var routingProblems = []Problem{
 		},
 	},
 	{
-		Code: "ProxyConflict", Priority: serious, Title: "Another tool manages ProxySQL on SUBJECT",
-		Meaning: "Another tool manages the hostgroups in this ProxySQL, so Remora does not update them. During a failover, " +
+		Code: "ProxyConflict", Priority: serious, Title: "The ProxySQL configuration on SUBJECT conflicts with Remora",
+		Meaning: "Remora does not update its hostgroups in this ProxySQL because of a conflicting setting, such as a row " +
+			"in mysql_replication_hostgroups or ProxySQL Cluster synchronization. During a failover, " +
 			"Remora fences this proxy but does not point it to the new primary. Clients of this proxy then cannot write.",
-		Remedy: "Stop the other tool, or let Remora manage these hostgroups. See docs/reference/proxysql.md#conflicts.",
+		Remedy: "Remove the conflicting setting from ProxySQL. See docs/reference/proxysql.md#conflicts.",
 		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
 			if p.Conflict == "" || f.Case.Observed {
 				return ""

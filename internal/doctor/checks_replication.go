@@ -49,11 +49,11 @@ var replicationChecks = []Check{
 			case src == nil:
 			case src.IOErrno == topology.AccessDenied:
 				add(diagnostics.Error, "If mysql.replication_password is wrong, correct it. Otherwise set that "+
-					"password on this replica with `CHANGE REPLICATION SOURCE` (`CHANGE MASTER` on MariaDB).",
+					"password on this replica with SOURCE_PASSWORD (MASTER_PASSWORD on MariaDB).",
 					"the source rejects this replica's replication password")
 			case slices.Contains(c.OldPassword, s.Addr):
 				add(diagnostics.Warning, "Wait for Remora to update the replica. If the warning persists, set the new "+
-					"password with `CHANGE REPLICATION SOURCE` (`CHANGE MASTER` on MariaDB).",
+					"password on the replica with SOURCE_PASSWORD (MASTER_PASSWORD on MariaDB).",
 					"this replica does not use the new replication password yet")
 			}
 		}),
@@ -67,7 +67,7 @@ var replicationChecks = []Check{
 			for _, ch := range s.Channels {
 				if want := c.Want.ReplicationUser; ch.Name == "" && ch.User != "" && want != "" && ch.User != want {
 					add(diagnostics.Warning, "Switch the replica to the account "+want+" with `CHANGE REPLICATION "+
-						"SOURCE` (`CHANGE MASTER` on MariaDB), or change "+
+						"SOURCE` or its MariaDB equivalent, or change "+
 						"mysql.replication_user. Until then, do not drop the account "+ch.User+".",
 						"this replica uses the replication account %s instead of %s", ch.User, want)
 				}

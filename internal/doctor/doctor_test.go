@@ -156,7 +156,7 @@ var sicknesses = []sick{
 	{"proxy_insert_ids", diagnostics.Error, "n1's proxy", "INSERT INTO lines", "", all(proxy(0, varInsertDelay, "0"), func(f *Facts) {
 		f.Nodes[0].Proxy.InsertIDs = []string{"INSERT INTO lines VALUES (LAST_INSERT_ID(),?)"}
 	})},
-	{"proxy_kept_sessions", diagnostics.Hint, "n1's proxy", "2 of shop@10.0.0.7 (temporary table)", "", func(f *Facts) {
+	{"proxy_kept_sessions", diagnostics.Hint, "n1's proxy", "2 from shop@10.0.0.7 (temporary table)", "", func(f *Facts) {
 		f.Nodes[0].Proxy.PinnedSessions = []diagnostics.PinnedSessions{{User: "shop", Client: "10.0.0.7", Hostgroup: 10,
 			Reason: "temporary table",
 			Count:  2}, {User: "x", Hostgroup: 10}}

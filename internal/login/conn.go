@@ -70,7 +70,7 @@ var (
 	ErrNoTLS = errors.New("the server does not support TLS, but tls.mode in Remora's configuration requires it")
 
 	// ErrPlugin is returned if the account authenticates in clear text or with an unknown method.
-	ErrPlugin = errors.New("the account uses an authentication plugin that Remora does not support")
+	ErrPlugin = errors.New("the account's authentication plugin is not supported by Remora")
 	// ErrProtocol is returned if the peer does not speak the MySQL protocol.
 	ErrProtocol = errors.New("the server sent an unexpected packet during login")
 )

@@ -73,7 +73,7 @@ func (a *actor) privilegedSessions(ctx context.Context) (list []failover.Privile
 	return list
 }
 
-// isActiveTool says that a tool seems to use a session. Root also sends statements whenever somebody
+// isActiveTool says that a tool seems to use a session. Root also sends statements when somebody
 // looks at the server, but then it has usually not selected the database of an application.
 func (p process) isActiveTool() bool {
 	isLooking := p.user == "root" &&

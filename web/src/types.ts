@@ -2945,8 +2945,8 @@ export interface components {
             at: string;
             /**
              * Format: date-time
-             * @description LastWritable is the last time when From was seen writable, if it was dead at the start of the
-             *     failover.
+             * @description LastWritable is the last time when clients were seen to write, if they could not write at the
+             *     start of the failover.
              */
             last_writable?: string;
             /** @description WasUnsynced says that From did not sync its commits to disk before a failover. */
@@ -3563,7 +3563,10 @@ export interface components {
             user: string;
             /** @description Host is the host of the client. */
             host: string;
-            /** @description Active says that one of the sessions has sent a statement in the last seconds. */
+            /**
+             * @description Active says that one of the sessions has sent a statement in the last seconds. Sessions of root
+             *     count only if they have selected a database of an application.
+             */
             active?: boolean;
         };
         /** @description PropertiesRequest changes the tags or the promotion rule of an instance. */
@@ -3711,6 +3714,11 @@ export interface components {
              *     disconnect. Transactions are the sessions with a transaction that is at least one second old.
              */
             disconnects?: components["schemas"]["DoctorPinnedSessions"][];
+            /**
+             * @description DirectUsers are the users that are connected to the primary, but are not among ProxySQL's users
+             *     for this cluster. A switchover ends their sessions. Only a dry run sets this field.
+             */
+            direct_users?: string[];
             /** @description Transactions are the sessions with a transaction that is at least one second old. */
             transactions?: string[];
         };
@@ -4488,6 +4496,8 @@ export interface components {
              *     also set.
              */
             never_reached?: boolean;
+            /** @description LoginRefused says that the admin interface rejects the sidecar's user or password. */
+            login_refused?: boolean;
             /**
              * @description CutoffMethod says by which method the sidecar has disconnected a hung proxy from its servers.
              *     It is empty if this did not happen, or if the admin interface answers again.
@@ -4974,6 +4984,8 @@ export interface components {
             failures?: number;
             /** @description Error says why the probe failed. */
             error?: string;
+            /** @description Errno is the number of the error, if the server returned one. */
+            errno?: number;
             /** @description Took is how long it ran. */
             took?: string;
             /**
