@@ -115,7 +115,7 @@ func signsOfLife(f *facts.Facts) string {
 	case len(receivers) > 0:
 		return diagnosis.ReceiversWords(receivers) + " events from it"
 	default:
-		return fmt.Sprintf("its status is %q", f.Primary.Reach)
+		return fmt.Sprintf("the sidecars have not confirmed that it is down (%s)", f.Primary.Reach.Describe())
 	}
 }
 

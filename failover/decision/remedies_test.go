@@ -99,6 +99,7 @@ func TestNoFindingAdvisesToDeleteTheLastCopyInARelayLog(t *testing.T) {
 			stopped("0-1-100").change("a", func(st *topology.State) {
 				st.ReadOnly, st.Uptime, st.Executed = true, topology.Duration(time.Minute), gtid.MustParse("0-1-95")
 			}): true,
+			stopped("0-1-105"): true, stopped("").kill("a"): true,
 		} {
 			found := Examine(&b.c).Findings
 			if slices.ContainsFunc(found, func(x failover.Finding) bool {

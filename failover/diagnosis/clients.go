@@ -180,7 +180,9 @@ func PrivilegedSessions(f *facts.Facts) []facts.Precondition {
 	var all, active []string
 	for _, s := range t.Privileged {
 		all = append(all, s.String())
-		if s.Active {
+		// Applications that use root through ProxySQL follow the route.
+		if s.Active && (s.User != "root" || !slices.ContainsFunc(f.Snapshot.Proxies,
+			func(p topology.Proxy) bool { return slices.Contains(p.Users, s.User) })) {
 			active = append(active, s.String())
 		}
 	}

@@ -108,7 +108,8 @@ var heartbeatProblems = []Problem{
 		Title: "Primary SUBJECT cannot commit",
 		Meaning: "The primary responds, but it has not committed anything for longer than heartbeat.failover_after. The " +
 			"cause is not a lock, a semi-sync wait or a large transaction.",
-		Remedy: "Remora fails over automatically unless `remora status` asks you to act. Check the disk afterwards.",
+		Remedy: "Remora fails over automatically if it can. Otherwise, `remora status` shows what to do. " +
+			"Check the disk afterwards.",
 		match: func(f *facts.Facts) []hit {
 			return hits(facts.CannotCommit(f), func() hit { return hitAt(f.PrimaryAddr, DescribeStall(f, facts.StallOf(f))) })
 		},

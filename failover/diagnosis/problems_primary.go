@@ -25,7 +25,7 @@ var primaryProblems = []Problem{
 		Title: "Primary SUBJECT is down",
 		Meaning: "A majority of the sidecars cannot reach the primary, and no replica is receiving events from it. All " +
 			"replicas are reachable.",
-		Remedy: "Remora fails over automatically unless `remora status` asks you to act.",
+		Remedy: "Remora normally fails over automatically. If it does not, run `remora status` to see what to do.",
 		match: deadPrimary(false, func(t tally) bool { return t.all > 0 && t.valid == t.all },
 			"and no replica is receiving events from it, although all replicas are reachable"),
 	},
@@ -115,8 +115,9 @@ var primaryProblems = []Problem{
 		Title: "Primary SUBJECT lost transactions when it restarted",
 		Meaning: "The primary lost its most recent transactions when it restarted, but a replica still has them. Remora " +
 			"keeps the primary read-only.",
-		Remedy: "Do not make the primary writable. Remora fails over automatically unless `remora status` asks you to act.",
-		match:  primaryLostTransactions,
+		Remedy: "Do not make the primary writable. Remora normally fails over automatically. If it does not, " +
+			"run `remora status` to see what to do.",
+		match: primaryLostTransactions,
 	},
 	{
 		Code: "PrimaryHistoryShortened", Priority: serious, Title: "The GTID history of primary SUBJECT was reset",

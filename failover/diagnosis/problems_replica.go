@@ -188,23 +188,27 @@ var replicaProblems = []Problem{
 	},
 }
 
-// protectRelayLogs replaces the advice to start replication where that could delete the last copy
-// of a transaction. MariaDB discards the relay log of a GTID replica if both threads were stopped.
+// protectRelayLogs replaces the advice to start replication where that could lose transactions.
 func protectRelayLogs(f *facts.Facts, found []hit) []hit {
 	for n, h := range found {
-		i := f.Snapshot.Instance(h.instance)
-		src, _ := facts.StoppedChannel(i)
-		if facts.ClusterFlavor(f) != "mariadb" || !src.GTID || src.IO != topology.ThreadNo ||
-			src.SQL != topology.ThreadNo || i.State.Executed.Contains(i.State.Received()) {
-			continue
-		}
-		if holder, _ := facts.LostByPrimary(f); holder != nil || !f.Primary.Fresh() ||
-			!f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) && !f.Primary.State.Executed.Contains(i.State.Received()) {
+		if startMayDeleteLastCopy(f, f.Snapshot.Instance(h.instance)) {
 			found[n].remedy = "Do not start replication until you have copied the relay log files. They may hold the " +
 				"only copy of some transactions, and MariaDB deletes them when replication starts."
 		}
 	}
 	return found
+}
+
+// startMayDeleteLastCopy says that the primary may be unable to send a stopped replica's relay log
+// again. MariaDB discards the relay log of a GTID replica if both threads were stopped.
+func startMayDeleteLastCopy(f *facts.Facts, i *topology.Instance) bool {
+	src, _ := facts.StoppedChannel(i)
+	isApplied := !src.Received.Empty() && i.State.Executed.Contains(src.Received) // empty after a restart
+	if facts.ClusterFlavor(f) != "mariadb" || !src.GTID || src.IO != topology.ThreadNo || src.SQL != topology.ThreadNo ||
+		isApplied {
+		return false
+	}
+	return !f.Primary.Fresh() || !f.Primary.State.Executed.Contains(src.Received) || !f.Primary.State.Lost.Empty()
 }
 
 func stoppedWords(src *topology.Source) string {
@@ -228,7 +232,7 @@ func describeReplicationError(f *facts.Facts, i *topology.Instance, src *topolog
 			words += "; Remora is restarting replication"
 		}
 	}
-	if worst := stops[0]; worst.Advice != "" {
+	if worst := stops[0]; worst.Advice != "" && !startMayDeleteLastCopy(f, i) {
 		words += "; " + worst.Advice
 	} else if worst.Means == "" {
 		words += "; Remora will not restart replication"

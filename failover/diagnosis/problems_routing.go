@@ -140,8 +140,8 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "ProxyConflict", Priority: serious, Title: "The ProxySQL configuration on SUBJECT conflicts with Remora",
-		Meaning: "Remora does not update its hostgroups in this ProxySQL because of a conflicting setting, such as a row " +
-			"in mysql_replication_hostgroups or ProxySQL Cluster synchronization. During a failover, " +
+		Meaning: "Remora is not updating the hostgroups in this ProxySQL because of a conflicting setting, such as " +
+			"ProxySQL Cluster synchronization or a row in mysql_replication_hostgroups. During a failover, " +
 			"Remora fences this proxy but does not point it to the new primary. Clients of this proxy then cannot write.",
 		Remedy: "Remove the conflicting setting from ProxySQL. See docs/reference/proxysql.md#conflicts.",
 		match: proxies(func(f *facts.Facts, p topology.Proxy) string {

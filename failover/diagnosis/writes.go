@@ -189,14 +189,8 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 		w.Cause = phrase.Sentence(DescribeStall(f, facts.StallOf(f)))
 	}
 	held := HeldBack(f)
-	if t := tallyOf(f, f.PrimaryAddr); len(held) == 0 && f.Dead(f.PrimaryAddr) && t.valid+t.stranded == 0 {
-		w.Cause += " Remora will not fail over, because it cannot reach any direct replica to confirm the failure."
-		return withRemedy(w, facts.Instruct("Check the network between the sidecars and the servers.").
-			Else(forcedFailoverAdvice(f, "If the primary is really down")))
-	}
 	if len(held) == 0 {
-		w.Cause += " Remora is failing over."
-		return w
+		return withUsableCandidate(f, w)
 	}
 	first := MainReason(held)
 	w.Cause += " Remora will not fail over: " + first.Message + "."
@@ -227,6 +221,17 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 		r = withoutCandidateAction(f, first, r)
 	}
 	return withRemedy(w, r.Else(forcedFailoverAdvice(f, condition)))
+}
+
+// withUsableCandidate completes the answer if no rule refuses the failover.
+func withUsableCandidate(f *facts.Facts, w failover.Writes) failover.Writes {
+	if t := tallyOf(f, f.PrimaryAddr); f.Dead(f.PrimaryAddr) && t.valid+t.stranded == 0 {
+		w.Cause += " Remora will not fail over, because it cannot reach any direct replica to confirm the failure."
+		return withRemedy(w, facts.Instruct("Check the network between the sidecars and the servers.").
+			Else(forcedFailoverAdvice(f, "If the primary is really down")))
+	}
+	w.Cause += " Remora is failing over."
+	return w
 }
 
 // withoutCandidateAction is the action if the primary hangs or has lost transactions, and not even

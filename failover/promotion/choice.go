@@ -259,8 +259,8 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 			facts.FalseFirst(!a.direct, !b.direct),
 			facts.FalseFirst(a.donor != nil, b.donor != nil), // fetching transactions takes time
 			cmp.Compare(a.fetch, b.fetch),
-			facts.FalseFirst(s.isNew(a), s.isNew(b)),
 			cmp.Compare(a.lag, b.lag),
+			facts.FalseFirst(s.isNew(a), s.isNew(b)),
 			facts.FalseFirst(!facts.HasAppliedAll(s.Facts, a.St), !facts.HasAppliedAll(s.Facts, b.St)),
 			cmp.Compare(a.backlog, b.backlog), // writes wait until it is applied
 			cmp.Compare(a.Addr(), b.Addr()),

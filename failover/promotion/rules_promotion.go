@@ -55,7 +55,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "position", Title: "Remora cannot compare SUBJECT with the other replicas without GTID",
+			Name: "position", Title: "Without GTIDs, Remora cannot compare SUBJECT with the other replicas",
 			Meaning: "The cluster does not use GTID, and the instance's binary log position cannot be compared with those of " +
 				"the other replicas.",
 			Remedy: "make the instance replicate directly from the primary, or enable GTID positioning in the cluster",

@@ -19,7 +19,7 @@ const injectLimit = 1000
 func injectExtra(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	extra, why := f.Errant(i), "the policy sets `errant: inject`"
 	if s := savingsOf(f, i.Addr, extra); IsHarmless(f, i.Addr, extra) && !s.hasHeartbeats() {
-		why = "no data was changed"
+		why = "the replica's binary log shows that no user data was affected"
 	} else if f.Policy.Errant != policy.ErrantInject {
 		return failover.Step{}, false
 	}
@@ -28,7 +28,7 @@ func injectExtra(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	}
 	return failover.Step{
 		Act: failover.Inject, Target: f.PrimaryAddr, Until: extra,
-		Reason: fmt.Sprintf("replica %s has %s (%s) that primary %s did not write, and %s", i.Addr,
+		Reason: fmt.Sprintf("replica %s has %s (%s) that primary %s did not write; %s", i.Addr,
 			phrase.Count(extra.Count(), "transaction"), facts.ClipSet(extra), f.PrimaryAddr, why),
 	}, !extra.Empty()
 }

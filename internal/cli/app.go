@@ -153,7 +153,7 @@ func (a *app) root() *cobra.Command {
 		Use: "remora", Short: "High availability for MySQL and MariaDB behind ProxySQL",
 		Long: `Remora provides automatic failover for MySQL and MariaDB clusters behind ProxySQL.
 A sidecar (` + "`remora run`" + `) runs next to each ProxySQL. Most other commands connect to
-any sidecar, which forwards the request to the leader.
+one of the sidecars, which forwards the request to the leader.
 
 To begin, run ` + "`remora init`" + `. The documentation is at ` + documentation + `README.md`,
 		SilenceUsage: true, SilenceErrors: true,
@@ -169,7 +169,8 @@ To begin, run ` + "`remora init`" + `. The documentation is at ` + documentation
 	f.StringVar(&a.flags.config, "config", "", "read the configuration from `FILE` (default: $REMORA_CONFIG if set, "+
 		"otherwise /etc/remora/config.yaml)")
 	f.StringVar(&a.flags.tokenFile, "token-file", "",
-		"read the API token from `FILE`; without this flag, the token comes from $REMORA_TOKEN or api.token")
+		"read the API token from `FILE`; without this flag, the token comes from $REMORA_TOKEN or from "+
+			"api.token in the configuration")
 	f.DurationVar(&a.flags.timeout, "timeout", defaultTimeout, "how long to wait for a response from each sidecar")
 	f.BoolVar(&a.flags.json, "json", false, "print JSON")
 	for _, g := range []struct {

@@ -23,7 +23,7 @@ ProxySQL is stopped, or it could keep sending writes to an old primary.
 
 The recovered data may predate the last failover, so the new fleet starts paused and queries the
 database servers to find each cluster's primary. The new fleet gets a new ID, and this node is
-its only voter. The new fleet's ProxySQL routing replaces that of the old fleet.`
+its only voter. The new fleet overwrites the routes that the old fleet set in ProxySQL.`
 
 func (a *app) backupCommands() []*cobra.Command {
 	backup := &cobra.Command{

@@ -84,7 +84,7 @@ func (a *app) catalogueTopic(name, short string, entries func() []entry) *cobra.
 
 func (a *app) explainCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "explain CODE", Short: "Explain a finding, a doctor check or a refusal",
+		Use: "explain CODE", Short: "Explain a finding, a doctor check or why a request was refused",
 		Example: "  remora explain DeadMaster\n  remora explain proxy_login", Args: takes("CODE"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			list := slices.DeleteFunc(slices.Concat(findingEntries(), checkEntries(), refusalEntries()),

@@ -189,7 +189,7 @@ passwords and the log level, as well as the mysql, commands and discovery sectio
 lists any changes that require a restart. If the file is invalid, nothing changes.
 
 The command affects only the sidecar that it connects to, so run it on each voter. To reload an
-agent, send it SIGHUP instead.`, Args: takes(),
+agent (a sidecar that does not vote), send it SIGHUP instead.`, Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
 			f.nodes = f.nodes[:1] // another node has another file
 			reply, err := f.ask("reload the configuration").Reload(ctx)
@@ -282,9 +282,9 @@ custom policy, define the cluster in a file and run ` + "`remora config apply`" 
 	}
 	fl := c.Flags()
 	fl.StringSliceVar(&seeds, "seed", nil, "discover the cluster from the server at `HOST:PORT`; can be repeated")
-	fl.IntVar(&spec.Hostgroups.Writer, "writer-hostgroup", 0, "send writes to ProxySQL hostgroup `ID`")
-	fl.IntVar(&spec.Hostgroups.Reader, "reader-hostgroup", 0, "send reads to ProxySQL hostgroup `ID`")
-	fl.StringVar(&spec.Account, "account", "", "log in with the account defined as `NAME` in mysql.accounts")
+	fl.IntVar(&spec.Hostgroups.Writer, "writer-hostgroup", 0, "`ID` of the ProxySQL writer hostgroup")
+	fl.IntVar(&spec.Hostgroups.Reader, "reader-hostgroup", 0, "`ID` of the ProxySQL reader hostgroup")
+	fl.StringVar(&spec.Account, "account", "", "`NAME` of the account to use, from mysql.accounts in the configuration")
 	fl.StringVar(&like, "like", "", "use the same policy and account as `CLUSTER`")
 	fl.BoolVar(&observe, "observe", false, "only monitor the cluster until you run 'remora manage'")
 	fl.BoolVar(&r.DryRun, "dry-run", false, "check whether the cluster can be added, without adding it")

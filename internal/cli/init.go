@@ -69,13 +69,14 @@ one ProxySQL host; it prints the commands to run on the other hosts.`,
 		"store this user's password")
 	fl.StringVar(&o.passwordFile, "password-file", "", "read the password of the database admin account from `FILE`")
 	fl.StringVar(&o.ca, "ca", "", "verify the database servers with the CA certificate in `FILE` (PEM format)")
-	fl.BoolVar(&o.trustServers, "trust-servers", false, "accept the MySQL servers' certificates without asking")
+	fl.BoolVar(&o.trustServers, "trust-servers", false, "accept the MySQL servers' TLS certificates without "+
+		"verifying them")
 	fl.BoolVar(&o.createAccounts, "create-accounts", false, "create Remora's accounts on the primary without asking")
-	fl.StringVar(&o.account, "account", "remora", "use `NAME` as the user name of Remora's account; the replication "+
+	fl.StringVar(&o.account, "account", "remora", "`NAME` of Remora's database account; the replication "+
 		"account is named NAME_repl")
 	fl.StringVar(&o.accountHost, "account-host", "%", "allow Remora's two accounts to log in from hosts that match "+
 		"`PATTERN`")
-	fl.StringVar(&o.cluster, "cluster", "main", "use `NAME` as the cluster name in Remora")
+	fl.StringVar(&o.cluster, "cluster", "main", "`NAME` of the cluster in Remora")
 	fl.StringSliceVar(&o.peers, "peer", nil, "address of another node, as `[NAME=]HOST[:PORT]`; can be repeated")
 	fl.IntVar(&o.hostgroups.Writer, "writer-hostgroup", 0, "use `ID` as the writer hostgroup; needed if Remora cannot "+
 		"detect it")

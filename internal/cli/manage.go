@@ -58,12 +58,12 @@ func (a *app) releaseCommand() *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use: "release CLUSTER", Short: "Stop managing a cluster, and remove Remora's changes from every ProxySQL",
-		Long: `Returns a cluster to observe mode, so Remora no longer fails it over. Clients are not affected.
+		Long: `Returns a cluster to observe mode, in which Remora performs no failovers. Clients are not affected.
 
 Remora removes the rows and the query rule that it added to each ProxySQL, both in memory and on
-disk. It restores any ProxySQL settings that ` + "`remora manage`" + ` removed, and leaves the current
-primary in the writer hostgroup. From then on, ProxySQL accepts writes immediately after a
-restart, instead of waiting for its sidecar to allow them.
+disk. It restores any ProxySQL settings that ` + "`remora manage`" + ` removed, such as rows in
+mysql_replication_hostgroups. The current primary stays in the writer hostgroup. From then on,
+ProxySQL accepts writes immediately after a restart, without waiting for its sidecar.
 
 To manage the cluster again, run ` + "`remora manage`" + `.`,
 		Example: `  remora release main --dry-run
@@ -147,7 +147,7 @@ func (a *app) fleetCommand() *cobra.Command {
 		Use: "upgrade", Short: "Upgrade the fleet's data format after upgrading Remora on all nodes",
 		Long: `Upgrades the fleet's shared data to the newest format that all sidecars support. Until you run this
 command, you can roll any node back to the previous Remora release. Once the format has been
-upgraded, you can no longer do so.`, Args: takes(),
+upgraded, you can no longer downgrade Remora.`, Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
 			r.By = a.user()
 			reply, err := f.askOnce("upgrade the fleet", "run the command again").Upgrade(ctx, r)

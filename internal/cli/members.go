@@ -42,8 +42,8 @@ func (a *app) nodeCommand() *cobra.Command {
 	fenced := &cobra.Command{
 		Use: "confirm-fenced NODE", Short: "Confirm that ProxySQL is stopped on a node that is not reporting",
 		Long: `Tells Remora that ProxySQL on NODE is stopped, so that a failover no longer has to wait for that
-node. A failover waits if a sidecar becomes unreachable after reporting that its ProxySQL is not
-responding. Your confirmation remains valid until the sidecar reports again or the leader changes.
+node. Use this command if NODE's sidecar reported an unresponsive ProxySQL and then became
+unreachable. Your confirmation remains valid until the sidecar reports again or the leader changes.
 
 Warning: stop ProxySQL on NODE, or power off the host, before you run this command. Remora cannot
 verify that you have done so. If ProxySQL is still running, clients may write to both the old and
@@ -80,7 +80,8 @@ func (a *app) drainCommand() *cobra.Command {
 	var r api.DrainRequest
 	c := &cobra.Command{
 		Use: "drain NODE", Short: "Take a node's ProxySQL out of service",
-		Long: `Makes /health/ready fail on NODE, so that load balancers move clients to other nodes. After
+		Long: `Takes NODE's ProxySQL out of service. First, the node's health check (/health/ready) starts to
+fail, so that load balancers move clients to other nodes. After the period set by
 proxysql.drain_time, the sidecar blocks writes through its ProxySQL. From then on, failovers and
 switchovers do not wait for this node, even if it is powered off. A drained voter keeps its vote.`, Args: takes("NODE"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
@@ -182,7 +183,7 @@ a failover.`, Args: takes("NODE"),
 			return a.done("Removed %s from the fleet. If the sidecar on that node is still running, stop it.", name)
 		}),
 	}
-	c.Flags().BoolVar(&r.Force, "force", false, "remove a node that is not reporting; use only if its ProxySQL is "+
+	c.Flags().BoolVar(&r.Force, "force", false, "remove a node that sends no heartbeats; use only if its ProxySQL is "+
 		"stopped")
 	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "check whether the node can be removed, without changing anything")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")

@@ -48,7 +48,8 @@ policy.anti_flap (default: 10m). Acknowledging the failover lifts this block and
 related warning about lost transactions. Specify an ID to acknowledge a single failover,
 or omit it to acknowledge all of the cluster's past failovers.
 
-Warning: if the current primary is dead, this command starts a failover immediately.`, Args: takes("CLUSTER", "[ID]"),
+Warning: if the current primary is dead, this command can trigger a failover immediately.`,
+		Args: takes("CLUSTER", "[ID]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r, which := api.AcknowledgeRequest{By: a.user(), Comment: comment}, "all recoveries"
 			if len(args) == 2 {

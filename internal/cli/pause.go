@@ -74,7 +74,7 @@ func (a *app) resumeCommand() *cobra.Command {
 		Long: `Ends the pause for one cluster. With --all, it ends the pause that was started with
 ` + "`remora pause --all`" + `; clusters that were paused individually stay paused.
 
-Warning: if a primary is dead, a failover starts immediately.`, Args: takes("[CLUSTER]"),
+Warning: if a primary is dead, this command can trigger a failover immediately.`, Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			cluster, err := pausable(ctx, f, args, all)
 			if err != nil {

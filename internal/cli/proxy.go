@@ -49,10 +49,10 @@ func (a *app) proxyCommand() *cobra.Command {
 	open := command(topology.Open, &cobra.Command{
 		Use: "open CLUSTER --primary HOST:PORT", Short: "Allow writes through this host's ProxySQL while there is no " +
 			"leader",
-		Long: `Makes this host's ProxySQL send writes to the server given by --primary while there is no leader.
-The command refuses to run if another server is writable. While this override is in effect, neither
-the sidecar nor the watchdog fences this proxy, so you must make sure that no other server accepts
-writes.
+		Long: `Makes this host's ProxySQL send writes to the server given by --primary. Use this command when
+there is no leader. It refuses to run if another server is writable. While this override is in
+effect, neither the sidecar nor the watchdog fences this proxy, so you must make sure that no other
+server accepts writes.
 
 When the sidecar reconnects to a leader, Remora records this manual override in its history and
 manages the proxy again. If you promoted another server manually, Remora accepts it as the
@@ -62,14 +62,16 @@ primary. See docs/how-to/emergency.md.`,
 	_ = open.MarkFlagRequired("primary") // the flag exists
 	return group("proxy", "Control this host's ProxySQL manually while there is no leader", nil, open,
 		command(topology.Fenced, &cobra.Command{
-			Use: "close CLUSTER", Short: "Block writes in this host's ProxySQL",
-			Long: `Blocks writes in this host's ProxySQL while there is no leader, and disconnects the sessions
-that are using the primary. Reads from replicas continue. Writes stay blocked until you run
+			Use: "close CLUSTER", Short: "Block writes through this host's ProxySQL",
+			Long: `Blocks writes through this host's ProxySQL, and disconnects the sessions that are using the
+primary. Reads from replicas continue.
+
+Use this command when there is no leader. Writes stay blocked until you run
 ` + "`remora proxy open`" + ` or until the sidecar reconnects to a leader.`,
 		}),
 		command(topology.Observed, &cobra.Command{
 			Use: "release CLUSTER", Short: "Remove Remora's changes from this host's ProxySQL",
-			Long: `Works like ` + "`remora release`" + `, but only on this host and without involving the fleet. ProxySQL
+			Long: `Works like ` + "`remora release`" + `, but affects only this host and does not need a leader. ProxySQL
 then sends writes to the writable server, so exactly one server must be writable.
 
 Afterwards, disable the sidecar and the watchdog. Otherwise, Remora manages this proxy again as

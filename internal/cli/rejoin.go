@@ -35,7 +35,7 @@ In both cases, Remora first saves the transactions as SQL. To list the saved fil
 be saved.
 
 If Remora reports that the instance's data may be incomplete, restore it from a backup or check
-that nothing is missing. Then use --restored to clear the finding.
+that nothing is missing. Then run this command with --restored to confirm that the data is complete.
 
 Before it changes data, the command shows the steps and asks for confirmation. In scripts, add
 --yes. For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: "  remora rejoin main db1:3306 --discard --dry-run",

@@ -49,7 +49,7 @@ The --check and --reload commands run in /bin/sh, with the file's path in $REMOR
 		RunE:                  func(c *cobra.Command, _ []string) error { return a.render(c, &f) },
 	}
 	fl := c.Flags()
-	fl.StringVar(&f.cfg.Source, "template", "", "template `FILE`, or the name of a built-in template")
+	fl.StringVar(&f.cfg.Source, "template", "", "path to a template `FILE`, or the name of a built-in template")
 	fl.StringVar(&f.cfg.Destination, "destination", "", "write the generated configuration to `FILE`")
 	fl.StringVar(&f.permissions, "permissions", "",
 		"set the file permissions to `MODE`, in octal (default: unchanged for an existing file, 0600 for a "+

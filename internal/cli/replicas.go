@@ -96,8 +96,8 @@ func (a *app) relocateCommand() *cobra.Command {
 	var flags moveFlags
 	var below, replicasOf string
 	c := &cobra.Command{
-		Use: "relocate [REPLICA] --below SOURCE", Short: "Make a replica replicate from another server",
-		Long: `Makes a replica, or all replicas of a server, replicate from another server in the same cluster.
+		Use: "relocate [REPLICA] --below SOURCE", Short: "Point a replica to a different source",
+		Long: `Points a replica, or all replicas of a server, to a different source in the same cluster.
 The command requires GTID replication. It never changes the primary, and does not pause writes.
 
 Remora refuses a move that would create a replication loop or leave too few replicas to
@@ -152,7 +152,7 @@ func (a *app) replicaCommand() *cobra.Command {
 		member(failover.MoveStart, "Start replication"),
 		member(failover.MoveStop, "Stop replication; Remora will not restart it automatically"),
 		member(failover.MoveDetach, "Detach a replica from its source; the replica stays read-only"),
-		member(failover.MoveAttach, "Reattach a detached replica to its old source or, failing that, the primary"))
+		member(failover.MoveAttach, "Reattach a replica to its old source if possible, otherwise to the primary"))
 }
 
 // move shows the plan for a list of moves, and executes it.
@@ -236,7 +236,7 @@ func (a *app) setProperties(ctx context.Context, f *fleet, name string, r api.Pr
 
 func (a *app) serverCommand() *cobra.Command {
 	list := &cobra.Command{
-		Use: "list [NAME[=VALUE]]", Short: "List servers with their tags and promotion rules",
+		Use: "list [NAME[=VALUE]]", Short: "List servers with their tags and promotion rules, optionally filtered by tag",
 		Args: takes("[NAME[=VALUE]]"), RunE: a.online(a.listServers),
 	}
 	tag := &cobra.Command{

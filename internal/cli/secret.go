@@ -40,8 +40,8 @@ this certificate to verify the API. Such clients include monitoring systems, bro
 the remora command on other hosts (set REMORA_CA). The certificate is not secret.
 
 This CA is restricted to the hosts in the configuration file, so it is safe to trust in a browser.
-If agents will use the certificate, add --any-host. Otherwise, they will reject voters that you
-add later.`,
+If agents will use the certificate, add --any-host to remove this restriction. Without that flag,
+the agents cannot connect to voters that you add later.`,
 		Example: `  remora secret ca --config /etc/remora/config.yaml > remora-ca.pem
   curl --cacert remora-ca.pem -H "Authorization: Bearer $TOKEN" https://node1:3030/v1/status`,
 		DisableFlagsInUseLine: true, Args: takes(),

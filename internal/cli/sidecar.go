@@ -29,7 +29,7 @@ func (a *app) runCommand() *cobra.Command {
 
 If the configuration file is invalid, the sidecar starts with the last valid configuration and
 reports the problem. It keeps a copy of that configuration in $STATE_DIRECTORY. If this variable is
-not set, the sidecar tries /var/lib/remora and then ~/.local/state/remora.`,
+not set, it uses /var/lib/remora if that directory is writable, or ~/.local/state/remora otherwise.`,
 		DisableFlagsInUseLine: true, Args: takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := host.Supported(); err != nil {

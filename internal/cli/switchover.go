@@ -60,7 +60,7 @@ For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora
 		"wait up to `TIME` for long transactions and advisory locks to end; if they do not, cancel the "+
 			"switchover")
 	c.Flags().BoolVar(&force, "force", false,
-		"override failed checks where possible, after asking for confirmation (see 'remora help refusals')")
+		"override some safety checks after asking for confirmation; 'remora help refusals' shows which ones")
 	c.Flags().BoolVar(&yes, "yes", false, "with --force: do not ask for confirmation")
 	c.Flags().BoolVar(&dry, "dry-run", false, "show the steps and any blockers, without changing anything")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "with --dry-run: show all checks, candidates and steps")
@@ -75,8 +75,8 @@ func (a *app) failoverCommand() *cobra.Command {
 		Long: `Fences the primary and promotes another instance, even if the primary is still running. If the
 primary is healthy, use ` + "`remora switchover`" + ` instead, which does not lose transactions.
 
-The command first lists the transactions that may be lost and the failed safety checks that
-it will ignore. It then asks you to confirm by typing the cluster name. In scripts, add --yes.
+The command first lists the transactions that may be lost and any safety checks that it will
+override. It then asks you to confirm by typing the cluster name. In scripts, add --yes.
 
 With --json, the command changes nothing unless you also add --yes.
 For the exit codes, see ` + "`remora help exit-codes`" + `.`, Args: takes("CLUSTER"),

@@ -39,17 +39,18 @@ func (a *app) createTokenCommand() *cobra.Command {
 	var role, expires string
 	c := &cobra.Command{
 		Use: "create NAME --role ROLE", Short: "Create an API token and print it",
-		Long: `Creates a token for the HTTP API and prints it to stdout. Save the token, because Remora
-stores only its hash. To use the token, pass it with --token-file or REMORA_TOKEN. The roles are:
+		Long: `Creates a token for the HTTP API and prints it to stdout. Save the token now: Remora stores only
+its hash and cannot show the token again. To use it, pass it with --token-file or REMORA_TOKEN.
+The roles are:
 
   read      view the state of all clusters
   operate   also start switchovers, failovers, rejoins and downtimes
   admin     also manage tokens, nodes and the configuration
   agent     for agents only: register with the fleet and fetch the routes
 
-Create the first token on a host that runs a sidecar. There, this command works without a token if
+Create the first token on a host that runs a sidecar. On such a host, you do not need a token if
 you can read the configuration file. If API authentication is not enabled yet, the first token
-must have the admin role.`,
+must have the admin role, because you will need it to create other tokens.`,
 		Example: `  remora token create oncall --role operate --expires 30d > token
   remora token create grafana --role read --expires 2027-12-31`, DisableFlagsInUseLine: true, Args: takes("NAME"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {

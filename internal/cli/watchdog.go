@@ -67,12 +67,12 @@ func (a *app) watchdogCommand() *cobra.Command {
 		Long: `Monitors the sidecar's lease file (lease.file in its configuration). The lease is the sidecar's
 permission to route writes. If the sidecar stops renewing it, the watchdog queries the database
 servers. Writes continue as long as the servers show that the primary has not changed.
-Otherwise, the watchdog blocks writes in ProxySQL (fencing) until it can verify the primary
-again.
+If the primary has changed or cannot be verified, the watchdog blocks writes in ProxySQL (fencing)
+until it can verify the primary again.
 
 Flags default to the values in the sidecar's configuration. To verify the primary, the watchdog
-needs the MySQL password and read access to data_dir. Without them, or if you omit --config, it
-blocks writes as soon as the lease has expired.
+needs the MySQL password and read access to data_dir. If either is missing, or if you omit --config,
+the watchdog blocks writes as soon as the lease has expired.
 
 The watchdog runs until it receives SIGINT or SIGTERM. With --once, it checks the lease, fences
 ProxySQL if necessary, and exits, so you can run it from ProxySQL's scheduler. The exit code is 1

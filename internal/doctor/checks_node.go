@@ -137,7 +137,7 @@ var nodeChecks = []Check{
 					"that Remora's user can write to the directory.", "this sidecar cannot write to data_dir: %s", d.Error)
 			case d.Median > syncMost:
 				add(diagnostics.Warning, "Move data_dir to a faster disk.",
-					"the median fsync latency in data_dir is %s (maximum: %s)",
+					"the median fsync latency in data_dir is %s (the slowest fsync took %s)",
 					d.Median.D().Round(time.Millisecond), d.Worst.D().Round(time.Millisecond))
 			}
 		}),

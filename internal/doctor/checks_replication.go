@@ -185,8 +185,8 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "relay_log", Meaning: "On MySQL, relay_log_recovery is ON although the cluster uses `durability: " +
-			"semi_sync`, or the variable is OFF on a replica that does not use GTIDs.",
+		Name: "relay_log", Meaning: "A MySQL server has an unsafe relay_log_recovery setting. With `durability: " +
+			"semi_sync`, it should be OFF. With `async`, it should be ON for replicas that do not use GTIDs.",
 		Why: "A replica acknowledges a transaction after writing it to the relay log. If the replica discards that log " +
 			"during a restart, it loses acknowledged transactions.",
 		Remedy: "In the option file, set relay_log_recovery to OFF if the cluster uses semi-sync, or to ON " +

@@ -21,8 +21,8 @@ func Check(d topology.Document) error {
 	case d.Epoch == 0:
 		return fmt.Errorf("the topology of %s has no epoch", d.Cluster)
 	case d.Writer != nil && d.Mode != topology.Open:
-		return fmt.Errorf("the topology of %s has a writable server, but the cluster's routing mode is "+
-			"%s", d.Cluster, d.Mode)
+		return fmt.Errorf("the topology of %s is inconsistent: it lists a writable server, but the cluster's "+
+			"routing mode is %q instead of %q", d.Cluster, d.Mode, topology.Open)
 	case d.Writer != nil && (d.Primary == nil || d.Writer.Address != d.Primary.Address):
 		return fmt.Errorf("the topology of %s lists %s as writable, but that server is not the primary", d.Cluster,
 			d.Writer.Address)

@@ -97,7 +97,7 @@ var refusals = table(map[string]string{
 	"last-pseudo-gtid": "Remora uses GTIDs instead of Pseudo-GTID. To see the GTID set, call " +
 		"instance/HOST/PORT",
 	"enable-gtid disable-gtid": "Remora does not turn GTID auto-positioning on or off. Set SOURCE_AUTO_POSITION " +
-		"or MASTER_USE_GTID on the replica; see docs/how-to/replication.md#without-gtid",
+		"or MASTER_USE_GTID on the replica",
 	"regroup-replicas regroup-replicas-gtid regroup-replicas-pgtid regroup-replicas-bls": "Remora regroups replicas " +
 		"only during a recovery. Use take-siblings instead",
 	"set-cluster-alias": "Remora cannot rename a cluster. Remove it with `remora cluster remove`, then " +

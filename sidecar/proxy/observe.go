@@ -64,7 +64,8 @@ func (k *reconciler) observe(ctx context.Context, want topology.Route) time.Dura
 		return CheckInterval
 	}
 	if want.Writer != "" {
-		p.Drift = append(p.Drift, "set the writer OFFLINE_HARD on disk, so that a restarted ProxySQL waits for its sidecar")
+		p.Drift = append(p.Drift, "set the primary to OFFLINE_HARD on disk only, so that a restarted ProxySQL "+
+			"blocks writes until its sidecar restores the route")
 	}
 	k.logged = ""
 	k.report(p)

@@ -135,7 +135,7 @@ export function AcknowledgeDialog({ cluster, close }: Props): JSX.Element {
       <div>
         <h3>What changes</h3>
         <p>This acknowledges the past recoveries. Remora no longer waits before the next automatic failover.</p>
-        {dead && <p class="act">The primary is down. A failover starts immediately.</p>}
+        {dead && <p class="act">The primary is down. A failover may start immediately.</p>}
         <Field label="Cause" hint="that you found, for the history" value={comment} set={setComment} />
       </div>
     </Dialog>

@@ -97,7 +97,7 @@ function headline(recovery: Recovery): string {
     return `${intent.kind === 'switchover' ? 'Switching' : 'Failing'} over to ${intent.to}`;
   if (intent.kind === 'suppressed') return 'No failover, because the cluster was paused';
   if (intent.kind === 'outage') return `Writes stopped${time && ` for ${time}`}, without a failover.`;
-  if (outcome === 'aborted') return 'Stopped before it changed anything';
+  if (outcome === 'aborted') return intent.epoch ? 'The result is unknown' : 'Stopped before it changed anything';
   const writes = time ? `Writes stopped for ${time}.` : `${kindOf(recovery)} ${outcome}.`;
   return `${writes} Lost: ${lostWords(recovery)}.`;
 }

@@ -165,8 +165,8 @@ func TestFrozenConsulDelaysNoCaller(t *testing.T) {
 	if took := time.Since(begin); !errors.Is(err, ErrUnreachable) || took > 5*time.Second {
 		t.Errorf("after %v: %v", took, err)
 	}
-	want := fmt.Sprintf("consul east (%s): cannot publish the topology of cluster main (epoch 7): consul did not respond: ",
-		list[0].Addr)
+	want := fmt.Sprintf("consul east (%s): cannot publish the topology of cluster main (epoch 7): "+
+		"consul did not respond: ", list[0].Addr)
 	if err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("want %q, got %v", want, err)
 	}
