@@ -189,8 +189,9 @@ func (a *Admin) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
 		return err
 	}
 	if a.cluster.copies(strings.ToLower(fix.Class()) + "_variables") {
-		return fmt.Errorf("proxysql %s: nothing was changed, because ProxySQL Cluster would copy all variables of this "+
-			"proxy to the other proxies. Run the statements manually on a proxy whose variables are correct", a.cfg.Addr)
+		return fmt.Errorf("proxysql %s: nothing was changed, because ProxySQL Cluster would copy all of this proxy's "+
+			"variables to the other proxies, not just the changed ones. "+
+			"Run the statements manually on a proxy whose variables are correct", a.cfg.Addr)
 	}
 	names := xslices.Map(fix.Settings, func(s diagnostics.Setting) string { return s.Name })
 	rows, err := a.query(ctx, statement{"compare memory and runtime", fmt.Sprintf(

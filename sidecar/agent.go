@@ -116,8 +116,9 @@ func (a *Agent) Run(ctx context.Context) {
 			h := a.describe()
 			h.Version, h.Notices = a.version, a.reloader.notices()
 			if !slices.Equal(a.identity.Clusters, a.cfg.Agent.Clusters) {
-				h.Notices = append(h.Notices, "the change to agent.clusters has not taken effect; make sure that the agent "+
-					"is running with `agent.leave_on_stop: true`, then restart it")
+				h.Notices = append(h.Notices, "the change to agent.clusters takes effect only after the agent leaves "+
+					"the fleet and joins again; make sure that the agent is running with "+
+					"`agent.leave_on_stop: true`, then restart it")
 			}
 			return h
 		},

@@ -21,8 +21,8 @@ var (
 	nodeAble  = metric.Gauge("node_can_lead",
 		"1 if this node can vote and become the leader. 0 if a disk or ledger failure prevents this.")
 	configValid = metric.Gauge("config_valid",
-		"0 if the configuration file was invalid at startup and this node is still using the last valid "+
-			"configuration. Otherwise, the value is 1.")
+		"Normally 1. The value is 0 while this node uses the last valid configuration because its configuration "+
+			"file was invalid at startup.")
 	dataDirFree = metric.Gauge("data_dir_free_bytes", "Free space on the file system that holds data_dir.")
 )
 

@@ -194,7 +194,7 @@ func (s *Sidecar) KV(ctx context.Context, cluster string, submit bool) ([]topolo
 			d, ok := p.Document(cluster)
 			if !ok {
 				list[i] = topology.Stored{Store: p.Store.Name,
-					Error: "nothing is published: the cluster has no primary yet or is in observe mode"}
+					Error: "Remora is not publishing keys for this cluster, which is in observe mode or has no primary yet"}
 				return
 			}
 			var err error

@@ -25,7 +25,7 @@ func (s *Sidecar) Move(ctx context.Context, cluster string, r api.MoveRequest) (
 	case len(r.Moves) == 0 || len(r.Moves) > failover.MaxMoves:
 		invalid = fmt.Errorf("expected 1 to %d moves", failover.MaxMoves)
 	case r.ID == "" && !r.DryRun:
-		invalid = errors.New("a request to move replicas requires an id, so that it runs only once if it is retried")
+		invalid = errors.New("a request to move replicas requires an id, so that a retry does not repeat the moves")
 	}
 	for _, m := range r.Moves {
 		invalid = cmp.Or(invalid, m.Validate())

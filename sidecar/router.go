@@ -178,7 +178,7 @@ func (r *router) storeSpecs(ctx context.Context) {
 			r.setStored(next)
 			r.agreed.Notify()
 		} else if !hasFailed && ctx.Err() == nil {
-			r.logger.Warn("new cluster configuration not saved", "effect", "the proxy keeps the previous "+
+			r.logger.Warn("new cluster configuration not saved", "effect", "the proxy still uses the previous "+
 				"configuration", "error", err)
 		}
 		if hasFailed = err != nil; hasFailed {

@@ -134,7 +134,7 @@ func (s *Sidecar) applyFile(next *config.Config, passwords *logins) error {
 		return err
 	}
 	if settings.Method == (access.Method{}) && s.ports.Fleet.Encrypted() {
-		return errors.New("the secret and tls settings were removed; restart the sidecar to run without encryption")
+		return errors.New("neither `secret` nor `tls` is set anymore; restart the sidecar to run without encryption")
 	}
 	listed := slices.DeleteFunc(settings.Members, func(m access.Member) bool { return m.Name == s.cfg.Node })
 	settings.Node, settings.Members = s.cfg.Node, s.greeter.members()

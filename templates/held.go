@@ -64,7 +64,7 @@ func checkAssignments(file, inPlace []Assignment, committed map[string]Assignmen
 		has := floor[a.Cluster]
 		switch {
 		case ok && (a.Epoch < want.Epoch || a.Epoch == want.Epoch && a.Writer != want.Writer):
-			return fmt.Sprintf("for cluster %s, Consul lists %s, but Remora's current route has %s",
+			return fmt.Sprintf("for cluster %s, Consul lists %s, but Remora expects %s",
 				a.Cluster, a, want), false
 		case ok && a.Epoch > want.Epoch && why == "":
 			why = fmt.Sprintf("for cluster %s, Consul lists %s, but this node still has the older route to %s", a.Cluster, a,
@@ -94,7 +94,7 @@ func (r *Runner) behind() string {
 	var list []string
 	for _, a := range r.inPlace() {
 		if want, ok := committed[a.Cluster]; ok && want.Epoch > a.Epoch {
-			list = append(list, fmt.Sprintf("for cluster %s, Remora's current route has %s, but the generated file lists "+
+			list = append(list, fmt.Sprintf("for cluster %s, Remora expects %s, but the generated file lists "+
 				"%s", a.Cluster, want, a))
 		}
 	}

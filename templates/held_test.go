@@ -151,7 +151,7 @@ func TestFrozenConsul(t *testing.T) {
 	b.until("the frozen Consul to be noticed", func() (bool, string) {
 		s := b.runner.Status()
 		return s.State == templates.NoConsul && strings.Contains(s.Message, "has not responded") &&
-			strings.Contains(s.Message, "current route has 10.0.0.2:3306 at epoch 43"), s.Message
+			strings.Contains(s.Message, "Remora expects 10.0.0.2:3306 at epoch 43"), s.Message
 	})
 	b.kv.change(func(m map[string]string) {
 		b.kv.frozen = false

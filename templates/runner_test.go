@@ -244,7 +244,7 @@ func TestHoldsBackWhatIsOlder(t *testing.T) {
 	b.contains(one)
 	must(t, b.runner.Switch(b.ctx, templates.Assignment{Cluster: "main", Epoch: 43, Writer: "10.0.0.2:3306"}))
 	b.kv.set("mysql/master/main/remora", document("main", 42, "open", "10.0.0.9:3306"))
-	if s := b.awaits(templates.RouteMismatch); !strings.Contains(s.Message, "route has 10.0.0.2:3306 at epoch 43") {
+	if s := b.awaits(templates.RouteMismatch); !strings.Contains(s.Message, "expects 10.0.0.2:3306 at epoch 43") {
 		t.Errorf("it says %s", s.Message)
 	}
 	b.kv.set("mysql/master/main/remora", "garbage")

@@ -19,7 +19,7 @@ import (
 // The errors of Switch; test with errors.Is.
 var (
 	// ErrSocket: the socket refused or closed the connection, or did not answer in time.
-	ErrSocket = errors.New("HAProxy's socket did not respond")
+	ErrSocket = errors.New("no valid reply from HAProxy's socket")
 	// ErrNoBackend: HAProxy runs without the writer backend of the cluster. A reload with a newer
 	// file solves that.
 	ErrNoBackend = errors.New("HAProxy has no writer backend for the cluster")
@@ -153,7 +153,7 @@ func (s *haproxy) generation(ctx context.Context) (string, error) {
 			return strings.TrimSpace(pid), nil
 		}
 	}
-	return "", fmt.Errorf("%w with a process ID; its reply was %q", ErrSocket,
+	return "", fmt.Errorf("%w: expected a process ID from `show info`, but got %q", ErrSocket,
 		phrase.Clip(strings.TrimSpace(answer), quoteLimit))
 }
 
@@ -269,7 +269,7 @@ func (s *haproxy) state(ctx context.Context, worker string) (serverState, error)
 		}
 		admin, err := strconv.ParseUint(row["srv_admin_state"], 10, 16)
 		if err != nil {
-			return serverState{}, fmt.Errorf("%w: state %q", ErrSocket, row["srv_admin_state"])
+			return serverState{}, fmt.Errorf("%w: unexpected srv_admin_state %q", ErrSocket, row["srv_admin_state"])
 		}
 		return serverState{ip: row["srv_addr"], port: row["srv_port"], up: admin&maintenance == 0}, nil
 	}

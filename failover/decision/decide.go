@@ -109,7 +109,7 @@ func decideRequestedFailover(f *facts.Facts) failover.Decision {
 func signsOfLife(f *facts.Facts) string {
 	switch receivers := f.Receivers(f.PrimaryAddr); {
 	case f.Primary == nil:
-		return "Remora has no information about it"
+		return "Remora does not know its status and cannot confirm a failure"
 	case f.Primary.Reach == topology.Up:
 		return "it is responding"
 	case len(receivers) > 0:

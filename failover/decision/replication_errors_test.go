@@ -80,7 +80,7 @@ func TestReplicationErrorsAreExplained(t *testing.T) {
 		{primary("a").replica("b", failedBy(0, 1213)), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); Remora is restarting replication. Last_SQL_Error: what the SQL thread said"},
 		{primary("a").replica("b", failedBy(0, 1213)).downtime("b"), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); Remora is not restarting replication: b:3306 is in downtime"},
 		{primary("a").replica("b", failedBy(4711, 0)), "replica b:3306: its IO thread is stopped by error 4711; Remora will not restart replication. Last_IO_Error: what the IO thread said"},
-		{primary("a").replica("b", failedBy(-1, -1)), "replica b:3306: replication is stopped; it was stopped manually, and `repair.stopped` is set to `leave`"},
+		{primary("a").replica("b", failedBy(-1, -1)), "replica b:3306: replication is stopped; it was stopped manually and will stay stopped, because `repair.stopped` is set to `leave`"},
 	} {
 		var got string
 		for _, x := range diagnosis.Analyze(&tt.b.c) {

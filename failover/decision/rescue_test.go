@@ -71,7 +71,7 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 		{"of a diverged primary", "save errant transactions of a:3306", diverged(), "these transactions are not saved yet"},
 		{"saved transactions are not saved again", "", diverged().rescued("a", "0-1-(101..105)", ""), "these transactions are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
 		{"an incomplete file is reported", "", diverged().rescued("a", "0-1-105", "TRUNCATED"), "these transactions are not all saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes); TRUNCATED"},
-		{"later transactions are saved separately", "save errant transactions of a:3306 until 0-1-(104..105)", diverged().rescued("a", "0-1-(101..103)", ""), "0-1-(104..105) are not saved yet; the others are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
+		{"later transactions are saved separately", "save errant transactions of a:3306 until 0-1-(104..105)", diverged().rescued("a", "0-1-(101..103)", ""), "0-1-(104..105) are not saved yet; the other transactions are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
 		{"transactions saved in two files", "", diverged().rescued("a", "0-1-(101..103)", "").rescued("a", "0-1-(104..105)", ""),
 			"these transactions are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes) and saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
 		{"one of two files is incomplete", "", diverged().rescued("a", "0-1-(101..103)", "").rescued("a", "0-1-(101..105)", "TRUNCATED"),

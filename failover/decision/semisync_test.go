@@ -115,9 +115,9 @@ func TestSemiSyncSettingsThatDifferFromThePolicyAreFound(t *testing.T) {
 			text.WriteString(x.Message + "\n")
 		}
 	}
-	want := "primary a:3306 does not match the policy: the semi-sync timeout is 10s instead of infinite, " +
+	want := "settings on primary a:3306 do not match the policy: the semi-sync timeout is 10s instead of infinite, " +
 		"the semi-sync wait point " +
-		"is AFTER_COMMIT instead of AFTER_SYNC, commits do not wait for acknowledgements when too few replicas are connected\nreplica b:3306 does not match the policy: replica-side semi-sync is off\n"
+		"is AFTER_COMMIT instead of AFTER_SYNC, commits do not wait for acknowledgements when too few replicas are connected\nsettings on replica b:3306 do not match the policy: replica-side semi-sync is off\n"
 	if text.String() != want {
 		t.Errorf("found\n%swant\n%s", text.String(), want)
 	}

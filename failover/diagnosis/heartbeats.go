@@ -109,7 +109,7 @@ var heartbeatProblems = []Problem{
 		Meaning: "The primary responds, but it has not committed anything for longer than heartbeat.failover_after. The " +
 			"cause is not a lock, a semi-sync wait or a large transaction.",
 		Remedy: "Remora fails over automatically if it can. Otherwise, `remora status` shows what to do. " +
-			"Check the disk afterwards.",
+			"After the failover, check the old primary's disk.",
 		match: func(f *facts.Facts) []hit {
 			return hits(facts.CannotCommit(f), func() hit { return hitAt(f.PrimaryAddr, DescribeStall(f, facts.StallOf(f))) })
 		},

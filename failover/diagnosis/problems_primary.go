@@ -100,7 +100,7 @@ var primaryProblems = []Problem{
 		Meaning: "The primary closed its binary log after an error and still accepts writes. Replicas do not receive " +
 			"these writes, and a failover would lose them.",
 		Remedy: "Find the error in the primary's error log and fix its cause, such as a full disk or too many open " +
-			"files. Use `remora pause` to prevent a failover, and restart the primary. Then resume the cluster, and " +
+			"files. Run `remora pause` to prevent a failover. Then restart the primary, run `remora resume`, and " +
 			"clone each replica from the primary. See " +
 			"docs/how-to/after-failover.md#replicas-that-lack-rows.",
 		match: func(f *facts.Facts) []hit {

@@ -47,7 +47,7 @@ var publicationProblems = []Problem{
 		Code: "RenderFailed", Priority: broken, Title: "A template failed on SUBJECT",
 		Meaning: "A sidecar could not update a generated file, such as the HAProxy configuration. The previous version " +
 			"of the file remains in use.",
-		Remedy: "Fix the template or its configured command. `remora status --verbose` shows the " +
+		Remedy: "Fix the template, or its `check` or `reload` command. `remora status --verbose` shows the " +
 			"command's output.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit

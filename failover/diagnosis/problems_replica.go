@@ -139,7 +139,7 @@ var replicaProblems = []Problem{
 					return "", false
 				}
 				return fmt.Sprintf("replica %s cannot connect to its source %s, although the sidecars can reach "+
-					"it%s", i.Addr, source.Addr,
+					"the source%s", i.Addr, source.Addr,
 					phrase.Colon(src.IOError)), true
 			})
 		},

@@ -53,7 +53,8 @@ var replicationProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
 				src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
-				return fmt.Sprintf("replica %s cannot connect to primary %s, although the sidecars can reach it%s",
+				return fmt.Sprintf("replica %s cannot connect to primary %s, although the sidecars can reach "+
+						"the primary%s",
 						r.Addr, f.PrimaryAddr, phrase.Colon(src.IOError)),
 					f.Primary.Fresh() && r.Fresh() && src.IO == topology.ThreadConnecting
 			})

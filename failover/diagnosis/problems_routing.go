@@ -95,8 +95,8 @@ var routingProblems = []Problem{
 	{
 		Code: "SidecarLogInRefused", Priority: serious, Repaired: true, Title: "The {sidecar|sidecars} on SUBJECT " +
 			"{has|have} an incorrect password",
-		Meaning: "A sidecar cannot run a failover because its configuration has an incorrect password. If it " +
-			"is the leader, it transfers leadership.",
+		Meaning: "A sidecar cannot run a failover because its configuration has an incorrect database or ProxySQL " +
+			"password. If this sidecar is the leader, it transfers leadership.",
 		Remedy: "Correct the password in the configuration of the affected sidecar, and run `remora config reload`.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit

@@ -157,7 +157,7 @@ var structureProblems = []Problem{
 			"`repair.ring: break`.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.CoPrimary != nil && f.Primary.Fresh() && f.Case.Intent == nil, func() hit {
-				return hitf(f.PrimaryAddr, "primary %s and %s replicate from each other, and repair.ring is set to `%s`",
+				return hitf(f.PrimaryAddr, "primary %s and co-primary %s replicate from each other (repair.ring is `%s`)",
 					f.PrimaryAddr, f.CoPrimary.Addr, f.Policy.Repair.Ring)
 			})
 		},
@@ -277,7 +277,7 @@ func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, a
 			f.PrimaryAddr)
 	default:
 		if unmet := facts.SourceSemiSync(f, want).Unmet(f.Primary.State); unmet != "" {
-			add(f.PrimaryAddr, "primary %s does not match the policy: %s", f.PrimaryAddr, unmet)
+			add(f.PrimaryAddr, "settings on primary %s do not match the policy: %s", f.PrimaryAddr, unmet)
 		}
 	}
 	acknowledge := 0

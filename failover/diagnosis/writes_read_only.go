@@ -37,7 +37,7 @@ func manualOpening(f *facts.Facts) facts.Instruction {
 	}
 	switch st := f.Primary.State; {
 	case f.Case.Observed:
-		return facts.Instruct("Make %s writable with the tool that manages the cluster.", f.PrimaryAddr)
+		return facts.Instruct("Use your current failover tool to make %s writable.", f.PrimaryAddr)
 	case paused && repair.WhyLeftReadOnly(f) == "":
 		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster),
 			"Run `SET GLOBAL read_only=0` on %s, or end the pause with COMMAND.", f.PrimaryAddr)

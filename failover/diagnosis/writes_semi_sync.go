@@ -48,7 +48,7 @@ func writesThatWait(f *facts.Facts) failover.Writes {
 func resumeToRepair(f *facts.Facts) facts.Instruction {
 	switch {
 	case f.Case.Observed:
-		return facts.Instruct("Fix the problem with the tool that manages the cluster.")
+		return facts.Instruct("This cluster is in observe mode. Use your current failover tool to restore writes.")
 	case facts.RefuseInactive(f) != nil:
 		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster),
 			"Run COMMAND to end the pause. Remora will then fix the problem.")

@@ -35,8 +35,8 @@ func DescribeUnlisted(f *Facts, a topology.Addr) string {
 	if len(nodes) == 0 || slices.Contains(f.Case.Promotable, a) {
 		return ""
 	}
-	return fmt.Sprintf("no sidecar is reporting from %s, and ProxySQL there may not have %s in its server list. "+
-		"If that replica is promoted, that ProxySQL could miss the change and keep sending writes to %s",
+	return fmt.Sprintf("no sidecar is reporting from %s, so %s may be missing from ProxySQL's server list there. "+
+		"If this replica is promoted, ProxySQL could keep sending writes to %s",
 		phrase.List(nodes), a, f.PrimaryAddr)
 }
 

@@ -71,9 +71,9 @@ func ForeignSources(f *Facts) []Precondition {
 	}
 	return []Precondition{FailedCheck("sources of the primary", failover.Refusal{
 		Rule: "sources", Subject: f.PrimaryAddr, Overridable: true,
-		Message: fmt.Sprintf("primary %s replicates from outside cluster %s (from %s). A switchover would stop that "+
+		Message: fmt.Sprintf("primary %s replicates from %s, outside cluster %s. A switchover would stop that "+
 			"replication",
-			f.PrimaryAddr, f.Snapshot.Cluster, topology.JoinAddrs(foreign)),
+			f.PrimaryAddr, topology.JoinAddrs(foreign), f.Snapshot.Cluster),
 		Remedy: "remove the external replication from the primary first. Alternatively, use --force, and then set up " +
 			"that replication on the new primary",
 	})}

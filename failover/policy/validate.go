@@ -109,7 +109,7 @@ func (s *ServerRule) validate(at string, bad func(key string, value any, allowed
 		bad(at+"tag", fmt.Sprintf("%q", s.Tag), "the name of a tag, or name=value")
 	}
 	if s.Tag != "" && s.Ignore {
-		bad(at+"ignore", true, "false, because this rule selects servers by tag, and ignored servers have no tags")
+		bad(at+"ignore", true, "false, because `ignore` cannot be combined with `tag`")
 	}
 	oneOf(bad, at+"promotion", s.Promotion, "", Must, Prefer, Neutral, PreferNot, MustNot)
 	if s.Weight < 0 {

@@ -133,7 +133,8 @@ var PromotionChecks = []PromotionCheck{
 		return fmt.Sprintf("%s received all transactions up to %s", x.Addr(), x.received)
 	}},
 	{"binary log", func(_ *selection, x *Candidate) string {
-		return fmt.Sprintf("%s logs all replicated transactions, with binlog_format %s", x.Addr(), x.St.BinlogFormat)
+		return fmt.Sprintf("%s writes all replicated transactions to its binary log (binlog_format=%s)",
+			x.Addr(), x.St.BinlogFormat)
 	}},
 	{"version", func(_ *selection, x *Candidate) string {
 		return fmt.Sprintf("%s runs %s, and at least half of the other replicas can replicate from that version",

@@ -50,7 +50,7 @@ func WhyNotInject(f *facts.Facts, i *topology.Instance) string {
 	case extra.Count() > injectLimit:
 		return fmt.Sprintf("there are %d errant transactions, and the limit is %d", extra.Count(), injectLimit)
 	case f.Policy.Repair.SaveErrant && !isSaved(f, i.Addr, extra):
-		return "all errant transactions must first be saved as SQL"
+		return "it has not yet saved all errant transactions as SQL"
 	}
 	return ""
 }

@@ -97,7 +97,7 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 	case facts.StoppedManually(src) && (stoppedByRecovery(f, i) || f.Manual(i.Addr).Action == failover.MoveStart):
 		return whyNotFollow(f, i, source)
 	case facts.StoppedManually(src) && f.Policy.Repair.Stopped != policy.StoppedStart:
-		return "it was stopped manually, and `repair.stopped` is set to `leave`"
+		return "it was stopped manually and will stay stopped, because `repair.stopped` is set to `leave`"
 	case facts.StoppedManually(src) && stoppedFor(f, i) < f.Policy.Repair.Grace.D():
 		return describeGrace(f)
 	case len(stops) > 0 && !f.Policy.Repair.BrokenReplication:

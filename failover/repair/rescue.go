@@ -129,7 +129,8 @@ func DescribeSavedTransactions(f *facts.Facts, i *topology.Instance, set gtid.Se
 	case s.untried.Empty():
 		return subject + s.String()
 	case len(s.files) > 0:
-		return fmt.Sprintf("transactions %s are %s; the others are %s", facts.ClipSet(s.untried), whyUnsaved(f, i), s)
+		return fmt.Sprintf("transactions %s are %s; the other transactions are %s", facts.ClipSet(s.untried),
+			whyUnsaved(f, i), s)
 	default:
 		return subject + whyUnsaved(f, i)
 	}

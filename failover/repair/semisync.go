@@ -146,7 +146,7 @@ func sourceAdjustment(f *facts.Facts) (*failover.SemiSyncPlan, string) {
 		return nil, ""
 	case ready >= want && BlockedCommits(f) == "":
 		plan := facts.SourceSemiSync(f, want)
-		return plan, fmt.Sprintf("primary %s does not match the policy: %s. Currently, %s", f.PrimaryAddr,
+		return plan, fmt.Sprintf("settings on primary %s do not match the policy: %s. Currently, %s", f.PrimaryAddr,
 			plan.Unmet(f.Primary.State), readyWords(ready))
 	case f.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.SourceEnabled && !wasForced(f):
 		return facts.SourceSemiSync(f, want), fmt.Sprintf(
@@ -270,11 +270,11 @@ func WhyNoAcknowledgements(f *facts.Facts, r *topology.Instance) string {
 	plan := facts.ReplicaSemiSync(f, r)
 	if unmet := plan.Unmet(r.State); unmet != "" && facts.Delayed(r.State) {
 		return fmt.Sprintf(
-			"replica %s does not match the policy: %s. If this delayed replica is the only one to acknowledge a "+
-				"transaction, a failover must wait until the replication delay has passed",
+			"settings on replica %s do not match the policy: %s. If this delayed replica is the only one to "+
+				"acknowledge a transaction, a failover must wait until the replication delay has passed",
 			r.Addr, unmet)
 	} else if unmet != "" {
-		return fmt.Sprintf("replica %s does not match the policy: %s", r.Addr, unmet)
+		return fmt.Sprintf("settings on replica %s do not match the policy: %s", r.Addr, unmet)
 	}
 	if plan != nil && plan.Replica && SilentAcknowledger(f, r) {
 		return fmt.Sprintf("replica %s is not acknowledging transactions, because it connected before semi-sync was "+

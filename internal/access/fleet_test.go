@@ -264,7 +264,7 @@ func TestACertificateNamesItsNode(t *testing.T) {
 		want  string
 	}{
 		"another node":      {ca.files("n1"), "the certificate is for n1, but this node is n2"},
-		"no node":           {ca.files("web.example.org"), `does not match any known node; it lists web.example.org`},
+		"no node":           {ca.files("web.example.org"), `does not match any known node; the certificate lists web.example.org`},
 		"several nodes":     {ca.files("n1", "n2"), "lists several nodes (n1, n2)"},
 		"any name":          {ca.files("*"), "does not match any known node"},
 		"expired":           {ca.filesUntil(time.Now().Add(-time.Minute), "n2"), "expired"},

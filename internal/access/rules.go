@@ -200,7 +200,7 @@ func (r *rules) nodeOf(cert *x509.Certificate) (string, error) {
 	}
 	names := cmp.Or(strings.Join(namesIn(cert), ", "),
 		"no host name. Add the name of its node as a subject alternative name")
-	return "", fmt.Errorf("the certificate for %q does not match any known node; it lists %s",
+	return "", fmt.Errorf("the certificate for %q does not match any known node; the certificate lists %s",
 		cert.Subject.CommonName, names)
 }
 

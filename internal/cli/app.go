@@ -234,7 +234,8 @@ func takes(names ...string) cobra.PositionalArgs {
 			return nil
 		}
 		want := cmp.Or(strings.Join(names, " "), "no arguments")
-		return fmt.Errorf("wrong number of arguments (got %d): `%s` takes %s\nusage: %s", len(args), c.CommandPath(), want,
+		return fmt.Errorf("wrong number of arguments for `%s`: got %d, expected %s\nusage: %s",
+			c.CommandPath(), len(args), want,
 			c.UseLine())
 	}
 }

@@ -61,7 +61,7 @@ must not already exist. The backup contains no passwords, and tokens are stored 
 		},
 	}
 	restore := &cobra.Command{
-		Use: "restore FILE", Short: "Rebuild a fleet on this node from a backup",
+		Use: "restore FILE", Short: "Restore a fleet from a backup, starting with this node",
 		Long: "Starts a new fleet on this host from a file created by `remora fleet backup`.\n" +
 			recoveryHelp, Args: takes("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {

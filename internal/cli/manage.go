@@ -92,7 +92,7 @@ To manage the cluster again, run ` + "`remora manage`" + `.`,
 				return err
 			}
 			return a.give(reply, func(p *page) {
-				p.say(0, good, "Released cluster %s. Remora now only observes it.", cluster)
+				p.say(0, good, "Released cluster %s. It is now in observe mode.", cluster)
 			})
 		}),
 	}

@@ -150,11 +150,11 @@ func (a *app) setDowntime(ctx context.Context, f *fleet, args []string, period t
 	case period == 0:
 		return a.done("%s: ended the downtime for %s", args[0], instance)
 	}
-	reads := "and will route no new reads to it unless it is the primary"
+	reads := "Unless it is the primary, it receives no new reads"
 	if !awaitNoReads(ctx, f, args[0], instance) {
-		reads = "but some proxies may still send reads to it"
+		reads = "Some proxies may still send reads to it"
 	}
-	return a.done("%s: %s is in downtime until %s. Remora will not promote or repair it, %s", args[0], instance,
+	return a.done("%s: %s is in downtime until %s. Remora will not promote or repair it. %s", args[0], instance,
 		a.page().instant(time.Now().Add(period.D())), reads)
 }
 

@@ -29,7 +29,8 @@ func (a *app) runCommand() *cobra.Command {
 
 If the configuration file is invalid, the sidecar starts with the last valid configuration and
 reports the problem. It keeps a copy of that configuration in $STATE_DIRECTORY. If this variable is
-not set, it uses /var/lib/remora if that directory is writable, or ~/.local/state/remora otherwise.`,
+not set, the sidecar uses /var/lib/remora. If that directory is missing or not writable, the sidecar
+uses ~/.local/state/remora.`,
 		DisableFlagsInUseLine: true, Args: takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := host.Supported(); err != nil {

@@ -169,7 +169,8 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 		po.Lag.IfAllLagging, phrase.When(po.Lag.IfAllLagging == policy.WhenAllWait, " for %s", po.Lag.Wait), po.Errant)
 	fact(p, "crossing", "data center: %s, region: %s", po.DataCenter.Cross, po.DataCenter.CrossRegion)
 	fact(p, "rejoin", "%s", po.Rejoin)
-	fact(p, "switchover", "pauses writes for up to %s; maximum candidate lag %s; kills open transactions after %s",
+	fact(p, "switchover", "pauses writes for up to %s; allows the candidate to lag by up to %s; "+
+		"kills open transactions after %s",
 		po.Switchover.Timeout, po.Switchover.MaxLag, po.Switchover.Drain)
 	fact(p, "readers", "maximum lag %s; reads on the primary: %s", po.Readers.MaxLag, po.Readers.Writer)
 	fact(p, "hooks", "%s", hookCounts(&po.Hooks))

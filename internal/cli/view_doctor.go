@@ -140,7 +140,7 @@ func whereToRun(place diagnostics.Place, on []string) string {
 	case place == diagnostics.OnPrimary:
 		return "Run once on the primary " + names + ", never on a replica:"
 	case place == diagnostics.OnProxy:
-		return "On the admin interface of " + names + ":"
+		return "In the ProxySQL admin interface on " + names + ":"
 	case len(on) > 1:
 		return "On each of " + names + ", run these statements in a single session:"
 	}

@@ -223,7 +223,7 @@ func viewPause(p *page, c *api.ClusterStatus, now time.Time) {
 		p.label("Paused", warn, fmt.Sprintf("%s. To end it: %s", strings.Join(pauses, "; "), c.Paused.Resume(c.Name)))
 	}
 	if c.Observed {
-		p.label("Observed", warn, "Remora only observes this cluster. To let Remora manage it, run: remora manage "+c.Name)
+		p.label("Observed", warn, "This cluster is in observe mode. To let Remora manage it, run: remora manage "+c.Name)
 	}
 	p.label("Skipped", warn, strings.Join(c.Suppressed, "; "))
 }

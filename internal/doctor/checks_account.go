@@ -233,8 +233,8 @@ func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 	}
 	if len(ch.OtherTLS) > 0 {
 		add(diagnostics.Hint, "When an old primary rejoins as a replica, set these options on it manually.",
-			"%sthis server replicates with TLS options that Remora would not set when an old primary rejoins: "+
-				"%s", of(ch.Name), strings.Join(ch.OtherTLS, ", "))
+			"%sthis server replicates with additional TLS options (%s), but an old primary would rejoin without them",
+			of(ch.Name), strings.Join(ch.OtherTLS, ", "))
 	}
 }
 

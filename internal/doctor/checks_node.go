@@ -36,7 +36,7 @@ var nodeChecks = []Check{
 	},
 	{
 		Name: "leader", Meaning: "The sidecars have no leader, or disagree about the leader.",
-		Why:    "Without a leader, Remora cannot fail over, and clients can write only while all servers stay healthy.",
+		Why:    "Without a leader, Remora cannot fail over, and even a replica failure can block writes.",
 		Remedy: "Start a majority of the sidecars, and check the network between them.",
 		look: func(f *Facts, found *hits) {
 			if f.Leader == "" {

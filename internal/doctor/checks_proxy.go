@@ -351,9 +351,9 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_other_hostgroup", Meaning: "The primary is also in a hostgroup that Remora does not manage.",
-		Why: "After a failover or switchover, clients of that hostgroup would still use the old primary.",
-		Remedy: "Route the clients of the unmanaged hostgroup to the writer hostgroup, or use a hook to update the " +
-			"unmanaged hostgroup.",
+		Why: "After a failover or switchover, that hostgroup would still point to the old primary.",
+		Remedy: "Change your users and query rules to use the writer hostgroup instead, or add a hook that " +
+			"updates the unmanaged hostgroup.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if w := c.writer(); w != nil {

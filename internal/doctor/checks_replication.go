@@ -109,7 +109,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "channel_failover", Meaning: "MySQL can change a replica's source automatically.",
+		Name: "channel_failover", Meaning: "Asynchronous connection failover is enabled on a replica.",
 		Why: "MySQL may connect this replica to a different source than the one Remora chose. The replica could then " +
 			"receive transactions that the new primary does not have.",
 		Remedy: "Set SOURCE_CONNECTION_AUTO_FAILOVER = 0 on the replica.",

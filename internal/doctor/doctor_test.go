@@ -135,7 +135,7 @@ var sicknesses = []sick{
 	{"tls", diagnostics.Warning, "y:3306", "would rejoin without verification", "", all(tlsWanted, shop(1, func(s *Server) {
 		s.Channels[0].TLS, s.Channels[0].Files.CA, s.Channels[0].Verifies = true, "/other.pem", true
 	}))},
-	{"tls", diagnostics.Hint, "y:3306", "when an old primary rejoins: Source_SSL_Crl", "", all(tlsWanted, shop(1, func(s *Server) {
+	{"tls", diagnostics.Hint, "y:3306", "additional TLS options (Source_SSL_Crl)", "", all(tlsWanted, shop(1, func(s *Server) {
 		s.Channels[0].TLS, s.Channels[0].Files.CA, s.Channels[0].OtherTLS = true, "/other.pem", []string{"Source_SSL_Crl"}
 	}))},
 	{"tls", diagnostics.Warning, "a:3306", "valid only until 2027-01-20", "", main(0, func(s *Server) { s.Cipher, s.CertificateUntil = "AES", noon.AddDate(0, 0, 12) })},

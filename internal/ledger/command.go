@@ -302,8 +302,8 @@ func (c Command) Encode() ([]byte, error) {
 		limit = maxSpecs
 	}
 	if len(data) > limit {
-		return nil, fmt.Errorf("cannot encode command %s: it is %d bytes long, but the limit is %d bytes; "+
-			"shorten the text that you entered", c.ID, len(data), limit)
+		return nil, fmt.Errorf("the request is too large: it is %d bytes, but the limit is %d bytes; "+
+			"shorten the text that you entered", len(data), limit)
 	}
 	if _, err := DecodeCommand(data); err != nil {
 		return nil, err

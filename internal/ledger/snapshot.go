@@ -30,22 +30,23 @@ func Decode(r io.Reader) (*State, error) {
 		Version int `json:"version"`
 	}
 	if err := json.Unmarshal(data, &head); err != nil {
-		return nil, fmt.Errorf("cannot decode the state: %w", err)
+		return nil, fmt.Errorf("cannot decode the ledger: %w", err)
 	}
 	switch {
 	case head.Version > Version:
-		return nil, errNewer("the state", head.Version)
+		return nil, errNewer("the ledger", head.Version)
 	case head.Version < 1:
-		return nil, fmt.Errorf("cannot decode the state: invalid version %d", head.Version)
+		return nil, fmt.Errorf("cannot decode the ledger: invalid version %d", head.Version)
 	}
 	s := NewState()
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()
 	if err := d.Decode(s); err != nil {
-		return nil, fmt.Errorf("cannot decode the state: %w", err)
+		return nil, fmt.Errorf("cannot decode the ledger: %w", err)
 	}
 	if s.Nodes == nil || s.Clusters == nil || s.Events == nil || s.Specs == nil {
-		return nil, errors.New("cannot decode the state: the nodes, specs, clusters and events fields must not be null")
+		return nil, errors.New("cannot decode the ledger: the nodes, specs, clusters and events fields " +
+			"must not be null")
 	}
 	for name, c := range s.Clusters {
 		if err := c.check(name); err != nil {

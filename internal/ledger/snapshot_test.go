@@ -64,11 +64,11 @@ func TestASnapshotOfNodesWithoutSettingsIsRead(t *testing.T) {
 
 func TestDecodeRefuses(t *testing.T) {
 	for name, tc := range map[string]struct{ document, want string }{
-		"a newer version":        {`{"version":2,"index":7,"galaxies":{}}`, "the state has format version 2, but this binary supports versions up to 1; the data was written by a newer version of Remora"},
-		"no version":             {`{"nodes":{},"clusters":{}}`, "cannot decode the state: invalid version 0"},
-		"an unknown field":       {`{"version":1,"index":7,"nodes":{},"clusters":{},"galaxies":{}}`, `cannot decode the state: json: unknown field "galaxies"`},
-		"an incomplete document": {`{"version":1,"ind`, "cannot decode the state: unexpected end of JSON input"},
-		"no clusters":            {`{"version":1,"index":7,"nodes":{},"clusters":null}`, "cannot decode the state: the nodes, specs, clusters and events fields must not be null"},
+		"a newer version":        {`{"version":2,"index":7,"galaxies":{}}`, "the ledger has format version 2, but this binary supports versions up to 1; the data was written by a newer version of Remora"},
+		"no version":             {`{"nodes":{},"clusters":{}}`, "cannot decode the ledger: invalid version 0"},
+		"an unknown field":       {`{"version":1,"index":7,"nodes":{},"clusters":{},"galaxies":{}}`, `cannot decode the ledger: json: unknown field "galaxies"`},
+		"an incomplete document": {`{"version":1,"ind`, "cannot decode the ledger: unexpected end of JSON input"},
+		"no clusters":            {`{"version":1,"index":7,"nodes":{},"clusters":null}`, "cannot decode the ledger: the nodes, specs, clusters and events fields must not be null"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, err := Decode(strings.NewReader(tc.document))

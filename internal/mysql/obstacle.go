@@ -56,18 +56,18 @@ func (w *applierWatch) check(ctx context.Context, r *dialect.Reading) {
 	case wait == "":
 		w.locked, w.obstacle = 0, ""
 		if now := forgotten(r); !now.Intersect(w.forgotten).Empty() {
-			w.obstacle = "its GTID set is missing transactions that it already applied; either its GTID history was reset or " +
-				"its data was deleted"
+			w.obstacle = "the replica's GTID set is missing transactions that it already applied; either its GTID " +
+				"history was reset or its data was deleted"
 		}
 		w.forgotten = forgotten(r)
 	case strings.Contains(wait, "semi-sync ACK"):
-		w.obstacle = "its SQL thread is waiting for a semi-sync acknowledgement, because this replica is also " +
+		w.obstacle = "the SQL thread is waiting for a semi-sync acknowledgement, because this replica is also " +
 			"configured as a semi-sync source"
 		err = w.a.disableAckWait(ctx, r)
 	default:
 		w.locked++
 		holders := lockHolders(list, open, w.a.cfg.User, w.a.cfg.ReplicationUser)
-		w.obstacle = fmt.Sprintf("its SQL thread is waiting (%s); %s", wait, holderWords(holders, open))
+		w.obstacle = fmt.Sprintf("the SQL thread is blocked (%s); %s", wait, holderWords(holders, open))
 		if w.a.becomesPrimary && w.locked > 1 {
 			err = w.endHolders(ctx, holders)
 		}

@@ -61,7 +61,7 @@ func TestSessionsThatBlockTheNextPrimaryAreEnded(t *testing.T) {
 			wait := failover.Step{Act: failover.CatchUp, Target: addr(replica), Until: written,
 				Wait: topology.Duration(500 * time.Millisecond)}
 			if err := s.Do(testContext(t), wait); err == nil || !strings.Contains(err.Error(),
-				"its SQL thread is waiting (Waiting for ") || !strings.Contains(err.Error(), " from root@") {
+				"the SQL thread is blocked (Waiting for ") || !strings.Contains(err.Error(), " from root@") {
 				t.Errorf("a planned change says %v", err)
 			}
 			step := failover.Step{Act: failover.Drain, Target: addr(replica), BlocksWrites: true}

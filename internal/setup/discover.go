@@ -106,8 +106,8 @@ func ReadProxy(ctx context.Context, addr string, a Account) (proxysql.Layout, er
 	return layout, nil
 }
 
-const oldSource = "if the server that receives the writes still has an old replication source, run `STOP REPLICA; " +
-	"RESET REPLICA ALL` on it. If the primary needs that source, write the Remora configuration manually; see " +
+const oldSource = "if the primary is still configured to replicate from an old source, run `STOP REPLICA; " +
+	"RESET REPLICA ALL` on the primary. If you need that source, write the Remora configuration manually; see " +
 	"docs/how-to/replication.md#a-source-outside-of-the-cluster"
 
 func (c *Cluster) discover(ctx context.Context) error {
@@ -181,7 +181,8 @@ func (c *Cluster) chain(ctx context.Context, addr topology.Addr) (list []*Server
 		s, err := c.read(ctx, addr)
 		switch {
 		case err != nil && len(list) > 0:
-			return nil, fmt.Errorf("cannot check the source of %s: %w\ncheck the network and the account first; %s",
+			return nil, fmt.Errorf("cannot query the replication source of %s: %w\n"+
+				"first check that the MySQL account can log in to that source from this host\n%s",
 				list[len(list)-1].Addr, err, oldSource)
 		case err != nil:
 			return nil, fmt.Errorf("%w\ncheck that the MySQL account can log in over TCP from this host", err)

@@ -85,8 +85,8 @@ func NewFleet(c *Cluster, f Fleet, p Place) (Files, error) {
 			strings.Join(f.Accounts.Statements(), ";\n")),
 	}}
 	secret := func(name string) *yaml.Node { return inline(map[string]string{"file": filepath.Join(p.Dir, name)}) }
-	doc := &yaml.Node{Kind: yaml.MappingNode, HeadComment: "Written by `remora init`. docs/reference/configuration.md " +
-		"describes all keys."}
+	doc := &yaml.Node{Kind: yaml.MappingNode, HeadComment: "Written by `remora init`. For all settings, see " +
+		"docs/reference/configuration.md."}
 	set(doc, "node", f.Nodes[0].Name)
 	set(doc, "nodes", xslices.Map(f.Nodes, nodeEntry))
 	set(doc, "secret", secret("secret"))
@@ -139,7 +139,7 @@ func checkAddresses(c *Cluster, nodes []config.Node) error {
 		xslices.Map(nodes, func(n config.Node) string { return n.API }))
 	if local := xslices.Filter(all, IsLoopback); len(local) > 0 && len(local) < len(all) {
 		return fmt.Errorf("other hosts cannot reach the loopback address %s; nothing was changed\n"+
-			"in --server, --address and ProxySQL's mysql_servers, use addresses that every node can reach", local[0])
+			"use addresses that every node can reach; check --server, --address and ProxySQL's mysql_servers", local[0])
 	}
 	return nil
 }

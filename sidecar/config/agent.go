@@ -69,8 +69,8 @@ func (a *Agent) validate(c *Config, report reportFunc) {
 	}
 	for _, addr := range c.Join {
 		if host, _ := splitAddr(addr); a.CA == "" && !isLoopback(host) {
-			report("agent.ca", "set the path to a file that contains the output of `remora secret ca`, so that the agent "+
-				"can verify %s", addr)
+			report("agent.ca", "the agent needs a CA certificate to verify %s; save the output of "+
+				"`remora secret ca` to a file, and set agent.ca to that file's path", addr)
 			break
 		}
 	}

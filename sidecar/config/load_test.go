@@ -74,7 +74,7 @@ var invalid = map[string]struct{ old, new, want string }{
 	"secret's variable empty":    {"", "api: {token: {env: TEST_EMPTY}}", "r.yaml:13: api.token: environment variable TEST_EMPTY is empty"},
 	"secret in two places":       {"admin:", "password: {env: TEST_EMPTY, file: /dev/null}\n  admin:", "r.yaml:8: proxysql.password: both `file` and `env` are set; use only one of them"},
 	"secret in the file":         {"", "mysql:\n  password: hunter2", "r.yaml:14: mysql.password: do not put secrets in this file; expected {file: PATH} or {env: NAME}"},
-	"no MySQL user":              {"", "mysql: {user: \"\"}", "r.yaml:13: mysql.user: set the account that Remora logs in with"},
+	"no MySQL user":              {"", "mysql: {user: \"\"}", "r.yaml:13: mysql.user: a value is required; specify the database user that Remora connects as"},
 	"bad TLS mode":               {"", "mysql:\n  tls:\n    mode: on", `r.yaml:15: mysql.tls.mode: invalid value "on"; use one of: off, preferred, required, verify`},
 	"bad TLS file":               {"", "mysql:\n  tls: {mode: verify, ca: /does/not/exist}", "r.yaml:14: mysql.tls: cannot read the CA file: open /does/not/exist: no such file or directory"},
 	"bad replication TLS":        {"", "mysql: {replication_tls: maybe}", `r.yaml:13: mysql.replication_tls: invalid value "maybe"; use one of: off, on, verify`},
@@ -137,7 +137,7 @@ func TestAFileWithoutAConfigurationIsAnError(t *testing.T) {
 		"{":            "r.yaml:2: not YAML: did not find expected node content",
 		"- a\n":        "r.yaml:1: the file: found a list, expected a map with the keys " + topKeys,
 		"# x\n\n{a: 1": "r.yaml:3: not YAML: did not find expected ',' or '}'",
-		"lease: {ttl: 1s}\n": `r.yaml:1: data_dir: set the directory in which this node stores its data, such as /var/lib/remora
+		"lease: {ttl: 1s}\n": `r.yaml:1: data_dir: a value is required; specify a directory for this node's data, such as /var/lib/remora
 r.yaml:1: nodes: list this node with its name, Raft address and API address; for a new fleet, list all voters
 r.yaml:1: proxysql.admin: invalid address "": expected host:port with a port from 1 to 65535; set the address of this node's ProxySQL admin interface, or make the node a witness`,
 	} {

@@ -33,7 +33,7 @@ const minRaftTime = topology.Duration(5 * time.Millisecond)
 func (c *Config) validate(report reportFunc) {
 	switch c.DataDir {
 	case "":
-		report("data_dir", "set the directory in which this node stores its data, such as /var/lib/remora")
+		report("data_dir", "a value is required; specify a directory for this node's data, such as /var/lib/remora")
 	case InMemory:
 		c.DataDir = ""
 	}
@@ -212,7 +212,7 @@ func (c *Config) validateSecrets(report reportFunc) {
 
 func (c *Config) validateAdapters(report reportFunc) {
 	if c.MySQL.User == "" {
-		report("mysql.user", "set the account that Remora logs in with")
+		report("mysql.user", "a value is required; specify the database user that Remora connects as")
 	}
 	if oneOf(report, "mysql.replication_tls", c.MySQL.ReplicationTLS, mysql.TLSOff, "on", mysql.TLSVerify) {
 		if err := mysql.CheckReplicationTLS(c.MySQL.ReplicationTLS, c.MySQL.ReplicationTLSFiles); err != nil {

@@ -178,8 +178,8 @@ func (r *Receiver) leaseRefusal(h peer.Heartbeat) string {
 		return fmt.Sprintf("%s is waiting for the proxy on %s, but that node has a problem: %s", waits, h.Node,
 			strings.Join(h.Problems, "; "))
 	case late:
-		return fmt.Sprintf("%s is waiting for the proxy on %s, but that node's ledger has been behind for "+
-			"%s", waits, h.Node,
+		return fmt.Sprintf("%s is waiting for the proxy on %s, but that node's ledger has been behind "+
+			"the leader's for %s", waits, h.Node,
 			behind.Round(100*time.Millisecond))
 	}
 	return ""
@@ -195,7 +195,7 @@ func (r *Receiver) waitingOldPrimary(node string, state *ledger.State) string {
 			continue
 		}
 		if report.Proxies[cluster].Epoch < last.Intent.Epoch {
-			return fmt.Sprintf("%s (the primary of cluster %s before %s %s)", last.Intent.From, cluster,
+			return fmt.Sprintf("the rejoin of %s (the primary of cluster %s before %s %s)", last.Intent.From, cluster,
 				last.Intent.Kind, last.Intent.ID)
 		}
 	}

@@ -87,8 +87,8 @@ func (t *Term) manageAgain(ctx context.Context, before *ledger.State, clusters [
 			continue
 		}
 		if _, err := ctl.Manage(ctx, api.ManageRequest{By: by}); err != nil && t.Ports.Consensus.State().Observes(name) {
-			failed = errors.Join(failed, fmt.Errorf("the failed removal left cluster %s in observe mode, without "+
-				"automatic failover; try to remove the cluster again, or run `remora manage %[1]s`", name))
+			failed = errors.Join(failed, fmt.Errorf("cluster %s could not be removed and is now in observe mode, "+
+				"without automatic failover; retry the removal, or run `remora manage %[1]s`", name))
 		}
 	}
 	return failed
@@ -143,7 +143,7 @@ func (t *Term) checkDefinitions(ctx context.Context, state *ledger.State,
 	for i, n := range nodes {
 		if errs[i] != nil {
 			warnings = append(warnings, n.Name+" did not respond; make sure that its configuration file defines all "+
-				"commands and accounts that the clusters use")
+				"the `commands` and `mysql.accounts` entries that the clusters use")
 		} else if missing := config.Undefined(clusters, keys[i]); len(missing) > 0 {
 			return nil, api.Refusef("cannot change the configuration: the configuration file on %s does not define "+
 				"%s; update that file, and run `remora config reload` there", n.Name, phrase.List(missing))

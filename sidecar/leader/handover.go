@@ -72,7 +72,7 @@ func (f *fitness) reason() string {
 	case len(f.trouble) > 0:
 		return f.trouble[0]
 	case f.undefined > 0:
-		return "its configuration file is missing a command or an account that the fleet uses"
+		return "its configuration file is missing a required entry in `commands` or `mysql.accounts`"
 	case f.logIns != nil && f.logIns.Servers.Count > 0:
 		return "its mysql.password is rejected by " + f.logIns.Servers.String()
 	case len(f.unreachable) > 0:

@@ -86,7 +86,7 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, want := range []string{"b:3306 (cluster main) that primary a:3306 does not have", "-- 0-1-(101..105)",
-			"INSERT INTO t", "-- Total: 5 transactions, 6 changes. transactions 0-1-(101) are missing, because their binary logs were purged"} {
+			"INSERT INTO t", "-- Total: 5 transactions, 6 changes. transactions 0-1-(101) were not saved, because their binary logs were purged"} {
 			if !strings.Contains(string(text), want) {
 				t.Errorf("the file lacks %q:\n%s", want, text)
 			}
@@ -185,7 +185,7 @@ func TestARejoinWithIncompletelySavedTransactions(t *testing.T) {
 		fake.AdvanceTime(5 * time.Second)
 		_, err := d.rejoiner.rejoin(context.Background(), rejoin(true, false, false))
 		if err == nil || !strings.Contains(err.Error(), "not all saved as SQL") ||
-			!strings.Contains(err.Error(), "0-1-(101) are missing") {
+			!strings.Contains(err.Error(), "0-1-(101) were not saved") {
 			t.Errorf("it says %v", err)
 		}
 		const read = "read 0-1-(101..105) of b:3306"

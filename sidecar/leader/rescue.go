@@ -88,11 +88,12 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 				fmt.Sprintf("TRUNCATED: the limit of %d MiB was reached, so all later transactions are missing", limit>>20))
 		}
 		if !saved.Purged.Empty() {
-			notes = append(notes, fmt.Sprintf("transactions %s are missing, because their binary logs were purged",
+			notes = append(notes, fmt.Sprintf("transactions %s were not saved, because their binary logs were purged",
 				saved.Purged))
 		}
 		if !saved.NotFound.Empty() {
-			notes = append(notes, fmt.Sprintf("transactions %s are missing, because they are not in the server's binary logs",
+			notes = append(notes, fmt.Sprintf("transactions %s were not saved, because they are not in the "+
+				"server's binary logs",
 				saved.NotFound))
 		}
 		if saved.Comments > 0 {

@@ -228,7 +228,7 @@ func (k *Keeper) report(ctx context.Context, before string, now attempt) {
 	switch {
 	case ctx.Err() != nil, before != "" && (before == isConfirmed) == (now.result == isConfirmed):
 	case now.result == isConfirmed:
-		k.Log.Info("servers confirmed route without a leader", "cluster", now.cluster)
+		k.Log.Info("no leader, database servers confirmed route", "cluster", now.cluster)
 	default:
 		k.Log.Warn("no leader, route not confirmed", "cluster", now.cluster, "reason", now.result)
 	}

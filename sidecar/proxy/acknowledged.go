@@ -57,8 +57,8 @@ func OpenAcknowledged(dir string) (*Acknowledged, error) {
 		err = a.parse(raw)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the acknowledged routes from %s: %w; if this node's ledger is intact, "+
-			"delete this file",
+		return nil, fmt.Errorf("cannot read the last applied routes from %s: %w; delete this file, "+
+			"unless this node's Raft log is also damaged or missing",
 			path, err)
 	}
 	return a, nil

@@ -150,7 +150,7 @@ func (w *Watchdog) fenceAll(ctx context.Context, overdue []*guarded) error {
 	}
 	if len(closed) > 0 {
 		w.logged, w.hasActed = "", true
-		w.Log.Warn("no valid lease, writer hostgroups fenced", "fenced", strings.Join(closed, ", "))
+		w.Log.Warn("writer hostgroups fenced: no valid lease", "fenced", strings.Join(closed, ", "))
 	}
 	return errors.Join(failed...)
 }

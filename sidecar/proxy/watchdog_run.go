@@ -141,7 +141,8 @@ func inBackground(save func(lease.Record) error, log *slog.Logger) func(lease.Re
 			defer saving.Unlock()
 			if err := save(record); err != nil {
 				warning.Do(func() {
-					log.Warn("confirmations not saved", "effect", "writes will pause briefly when the sidecar starts",
+					log.Warn("watchdog cannot save its state",
+						"effect", "writes will pause briefly the next time the sidecar starts",
 						"error", err)
 				})
 			}

@@ -14,7 +14,7 @@ export const toneOf = (answer: Answer): Tone => tones[answer.possible] ?? 'unkno
 
 /** What to say below the headline while the clients of a cluster can write. */
 export function adviceFor({ paused, observed, failover_blockers: held }: Cluster): string {
-  if (observed) return 'Remora only observes this cluster.';
+  if (observed) return 'This cluster is in observe mode.';
   if (paused) return 'Automatic failover is paused.';
   return held?.length ? 'If the primary fails now, Remora will not fail over.' : 'Nothing to do now.';
 }

@@ -109,7 +109,7 @@ function whereToRun(list: Finding[]): string {
     case 'primary':
       return `Once on the primary ${names}, never on a replica`;
     case 'proxy':
-      return `On the admin interface of ${names}`;
+      return `In the ProxySQL admin interface on ${names}`;
   }
   return `On ${places.length > 1 ? 'each of ' : ''}${names}, in one session`;
 }
