@@ -134,3 +134,13 @@ func TestEveryOutageHasAWayForward(t *testing.T) {
 		}
 	})
 }
+
+func TestADivergedServerIsNotSimplyMadeAReplica(t *testing.T) {
+	b := three().orphan("d").change("d", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-100,0-4-101") }).
+		ask(failover.Request{Kind: failover.KindSwitchover, To: at("d")})
+	if list := Examine(&b.c).Decision.Refusals; !slices.ContainsFunc(list, func(r failover.Refusal) bool {
+		return r.Rule == "no_replica" && strings.Contains(r.Remedy, "remora rejoin main d:3306 --discard --dry-run")
+	}) {
+		t.Error(list)
+	}
+}

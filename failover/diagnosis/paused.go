@@ -29,7 +29,7 @@ var pauseProblems = []Problem{{
 	Command: "remora manage CLUSTER --dry-run",
 	Meaning: "Another tool manages the cluster. Remora monitors the cluster and reports the actions it would take, but " +
 		"does not change servers, proxies or KV stores.",
-	Remedy: "To let Remora manage the cluster, stop the other tool first.",
+	Remedy: "To let Remora manage the cluster, stop the other tool while the cluster is healthy.",
 	match: func(f *facts.Facts) []hit {
 		return hits(f.Case.Observed, func() hit { return hitAt("", facts.RefuseObserved(f).Message) })
 	},

@@ -121,10 +121,8 @@ var writerProblems = []Problem{
 		Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
 		Meaning: "An instance is not replicating from the primary and has transactions that the primary lacks. By " +
 			"default, Remora saves these transactions to an SQL file. The instance stays out of service.",
-		Remedy: "First review the transactions that the primary lacks. If Remora has saved them, `remora rescued list` " +
-			"shows the file. On the primary, apply the ones that you need. Then revert all the extra transactions on the " +
-			"diverged instance. If that is not possible, rebuild that instance by cloning. See " +
-			"docs/how-to/after-failover.md#a-diverged-server.",
+		Remedy: "Review these transactions (`remora rescued list`), and apply the ones that you need on the primary. " +
+			"Then rejoin the instance with --discard or --clone. See docs/how-to/after-failover.md#a-diverged-server.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !f.Primary.Fresh() || !i.Fresh() || f.Promoting(i.Addr) || i.State.MultiSource() ||

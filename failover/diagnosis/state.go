@@ -92,8 +92,12 @@ func Warnings(f *facts.Facts, v *failover.Verdict) (list []string) {
 	}
 	isIntended := f.Policy.Failover != policy.Automatic || facts.RefuseInactive(f) != nil
 	if len(v.Blockers) > 0 && !isIntended && !NeedsFailover(f) {
+		why := MainReason(v.Blockers).Message
+		if MainReason(v.Blockers).Rule == "anti_flap" { // this follows every failover; the refusal has the details
+			why = "the last failover was too recent"
+		}
 		list = append(list, fmt.Sprintf("%s cannot fail over right now: %s.", f.Snapshot.Cluster,
-			MainReason(v.Blockers).Message))
+			why))
 	}
 	return list
 }

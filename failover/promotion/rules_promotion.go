@@ -7,7 +7,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "stale", Title: "Remora cannot read SUBJECT",
 			Meaning: "Remora cannot read the current status of the instance.",
-			Remedy:  "if the server is down, start it. Otherwise, make sure that the sidecars can connect to it",
+			Remedy:  "if the server is down, start it read-only. Otherwise, make sure that the sidecars can connect to it",
 		},
 		Check: "candidate reachable", find: unread,
 	},
@@ -42,7 +42,7 @@ var PromotionRules = []promotionRule{
 			Meaning: "The instance does not replicate from the primary.",
 			Remedy:  "configure the instance as a replica of the primary, even if the primary is dead",
 		},
-		Check: "candidate replicates directly", find: notReplicating,
+		Check: "candidate replicates directly", find: notReplicating, remedy: rejoinFirst,
 	},
 	{
 		Rule: Rule{

@@ -210,3 +210,10 @@ func unlisted(s *selection, x *Candidate) string {
 	}
 	return facts.DescribeUnlisted(s.Facts, x.Addr())
 }
+
+// rejoinFirst is the remedy for a diverged server, which must not simply be made a replica.
+func rejoinFirst(s *selection, x *Candidate) string {
+	return phrase.When(s.Primary.Fresh() && !s.Errant(x.Inst).Empty(),
+		"run `remora rejoin %s %s --discard --dry-run` to see whether its errant transactions can be reverted",
+		s.Snapshot.Cluster, x.Addr().ShellWord())
+}

@@ -95,6 +95,20 @@ func edit(t *testing.T, sidecar *lab.Process, old, replacement string) {
 	must(t, os.WriteFile(sidecar.ConfigFile(), bytes.Replace(raw, []byte(old), []byte(replacement), 1), 0o600))
 }
 
+// useOwnAccount renames Remora's user in a cluster, and defines that account on the sidecars.
+func (c *changing) useOwnAccount(primary *lab.Server, name string) {
+	file := filepath.Join(c.Lab.Dir(), name+"-password")
+	must(c.t, os.WriteFile(file, []byte(lab.RemoraUser.Password), 0o600))
+	must(c.t, primary.Exec(c.ctx, "RENAME USER "+lab.RemoraUser.Name+" TO "+name))
+	for i, s := range c.Sidecars {
+		edit(c.t, s, "\nmysql:\n",
+			fmt.Sprintf("\nmysql:\n  accounts: {%s: {user: %[1]s, password: {file: %q}}}\n", name, file))
+		if s.Running() {
+			remoraOn(c.t, c.ctx, c.Fleet, i, "", "config", "reload").want(c.t, 0, "mysql.accounts")
+		}
+	}
+}
+
 // changePasswords changes the passwords of Remora, of the replicas and of the ProxySQL admins.
 func (c *changing) changePasswords() {
 	file := filepath.Join(c.Lab.Dir(), "new-password")
@@ -191,10 +205,12 @@ func changeEverything(t *testing.T, limit time.Duration, disturb func(c *changin
 	unprepared, err := f.Lab.Topology(ctx, lab.Spec{Name: "unprepared", Servers: 1})
 	must(t, err)
 	must(t, unprepared.Primary().Exec(ctx, "DROP USER "+lab.RemoraUser.Name))
+	c.useOwnAccount(other.Primary(), "shop")
 	c.step("add a cluster", func() {
 		c.run("cluster add other --observe --seed "+unprepared.Primary().Addr, "rejects Remora's login")
 		c.run("cluster remove other --yes", "remove")
-		c.run("cluster add shop --writer-hostgroup 30 --reader-hostgroup 40 --seed "+other.Primary().Addr, "add")
+		c.run("cluster add shop --account shop --writer-hostgroup 30 --reader-hostgroup 40 --seed "+other.Primary().Addr,
+			"add")
 		eventually(t, ctx, "shop has a primary", func() (bool, string) {
 			out := remoraOn(t, ctx, f, 1, "", "status", "shop")
 			return out.code == 0, out.stdout + out.stderr
@@ -209,6 +225,9 @@ func changeEverything(t *testing.T, limit time.Duration, disturb func(c *changin
 			return exported.code == 0, exported.stderr
 		})
 		must(t, os.WriteFile(file, []byte(strings.Replace(exported.stdout, "max_lag: 30s", "max_lag: 45s", 1)), 0o600))
+		if disturb == nil {
+			remoraOn(t, ctx, f, 1, "", "config", "diff", file).want(t, 2, "policy.readers.max_lag", "45s")
+		}
 		c.run("config apply "+file, "policy.readers.max_lag", "45s")
 		c.run("config apply "+file, "No changes")
 	})

@@ -73,7 +73,7 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
               )}
             </span>
             <div class="buttons right">
-              {!cluster.recovery && (
+              {!cluster.recovery && !observed && (
                 <button type="button" onClick={() => act('switchover')}>
                   Switch over…
                 </button>
@@ -83,7 +83,7 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
                   Allow failover now…
                 </button>
               )}
-              {failover && (
+              {failover && !observed && (
                 <button type="button" onClick={() => act('failover')}>
                   Fail over…
                 </button>

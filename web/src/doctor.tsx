@@ -154,16 +154,16 @@ function Solution({ list }: { list: Finding[] }): JSX.Element {
   const { text, statements } = list[0]!.advice ?? {};
   return (
     <>
-      {text && (
-        <p>
-          <span class="act">You:</span> {prose(text)}
-        </p>
-      )}
       {!!statements?.length && (
         <>
           <p class="act">{whereToRun(list)}:</p>
           <Command>{statements.map((statement) => `${statement};`).join('\n')}</Command>
         </>
+      )}
+      {text && (
+        <p>
+          <span class="act">You:</span> {prose(text)}
+        </p>
       )}
     </>
   );

@@ -116,7 +116,7 @@ function ClusterRow({ row, index }: { row: Row; index: number }): JSX.Element {
 }
 
 function Of({ count }: { count: { total: number; running?: number; current?: number } | undefined }): JSX.Element {
-  if (!count) return <span class="muted">–</span>;
+  if (!count?.total) return <span class="muted">–</span>;
   const good = count.running ?? count.current ?? 0;
   const text = `${good} of ${count.total}`;
   return good < count.total ? <b>{text}</b> : <>{text}</>;

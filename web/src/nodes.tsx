@@ -83,7 +83,15 @@ function NodeRow({ node }: { node: Node }): JSX.Element {
         <td>
           <Status tone={tone}>{proxy}</Status>
         </td>
-        <td>{node.witness ? <span class="muted">–</span> : node.leased ? 'Valid' : <b>None</b>}</td>
+        <td>
+          {node.witness || (!node.leased && tone === 'unknown') ? (
+            <span class="muted">–</span>
+          ) : node.leased ? (
+            'Valid'
+          ) : (
+            <b>None</b>
+          )}
+        </td>
       </tr>
       {notes.length > 0 && (
         <tr>

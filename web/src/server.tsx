@@ -30,7 +30,7 @@ const lagOf = (instance: Instance): string => {
 
 function threads({ io, sql }: Instance): string {
   if (io === 'yes' && sql === 'yes') return 'IO and SQL run';
-  const words: Record<string, string> = { yes: 'runs', no: 'stopped', connecting: 'connects' };
+  const words: Record<string, string> = { yes: 'running', no: 'stopped', connecting: 'connecting' };
   return `IO ${words[io ?? ''] ?? 'not known'}, SQL ${words[sql ?? ''] ?? 'not known'}`;
 }
 

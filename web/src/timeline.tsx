@@ -27,8 +27,11 @@ const acts: Record<string, string> = {
   inject: 'Commit empty transactions on TARGET',
   detach: 'Remove the source of TARGET',
   roll_back: 'Roll back to TARGET',
-  conclude: 'End the recovery',
+  conclude: 'Finish',
 };
+
+/** The reason of these steps describes the state before them. It matters only if they took long. */
+const routine = ['close_proxies', 'hold_writes', 'commit_route', 'repoint', 'conclude'];
 
 /** What a step does: "Promote db2:3306". */
 export const stepName = (step: Step): string =>
@@ -62,7 +65,7 @@ function entriesOf(recovery: Recovery): { entries: Entry[]; scale: Scale } {
     at: Date.parse(started) - begin,
     took: (seconds(took) ?? 0) * 1000,
     name: stepName(step),
-    why: step.reason,
+    why: routine.includes(step.act) && (seconds(took) ?? 0) < 1 ? '' : step.reason,
     ...(error && { error }),
   });
   // A step that was repeated at once appears once, from its first start to its last end.
@@ -79,7 +82,7 @@ function entriesOf(recovery: Recovery): { entries: Entry[]; scale: Scale } {
     entries.unshift({
       at: dead - begin,
       took: decided - dead,
-      name: `Detect that ${intent.from} is dead`,
+      name: intent.forced ? 'Wait for an operator' : `Detect that ${intent.from} is dead`,
       why: '',
     });
   }
