@@ -41,6 +41,7 @@ func TestAThawedPrimaryIsKeptOut(t *testing.T) {
 		t.Logf("%s replicates %s after it was thawed", p.Name, took.Round(time.Millisecond))
 	})
 	t.Run("with transactions of its own", func(t *testing.T) {
+		awaitUptime(t, ctx, f) // the old primary may have been rebuilt; see docs/explanation/guarantees.md
 		var alone gtid.Set
 		r, err := f.ApplyFault(ctx, load, "freeze", func(p *lab.Server) error {
 			alone = freezeUnsent(t, ctx, f, p)
