@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -18,6 +19,7 @@ type machine struct {
 	// fault is the reason why the machine has halted; nil: it has not.
 	fault  atomic.Pointer[error]
 	decode func([]byte) (ledger.Command, error)
+	log    *slog.Logger // nil: no log
 }
 
 // version is the state after an entry. superseded is closed when there is a newer one.
@@ -47,7 +49,9 @@ func (m *machine) halted() error {
 
 func (m *machine) halt(err error) error {
 	err = fmt.Errorf("%w: %w", ErrHalted, err)
-	m.fault.Store(&err)
+	if m.fault.Swap(&err) == nil && m.log != nil {
+		m.log.Error("cannot read the ledger", "error", err)
+	}
 	return err
 }
 

@@ -48,6 +48,7 @@ func Start(cfg Config) (n *Node, err error) {
 		cfg: cfg, machine: newMachine(cfg.decode), terms: make(chan Term), asking: make(chan struct{}, maxAsking),
 		own: make(chan struct{}), closed: make(chan struct{}), stores: stores,
 	}
+	n.machine.log = cfg.Log
 	if n.stream, err = listen(cfg); err != nil {
 		return nil, errors.Join(err, n.stores.close())
 	}
