@@ -93,8 +93,7 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 		}
 		if !saved.NotFound.Empty() {
 			notes = append(notes, fmt.Sprintf("transactions %s were not saved, because they are not in the "+
-				"server's binary logs",
-				saved.NotFound))
+				"server's binary logs", saved.NotFound))
 		}
 		if saved.Comments > 0 {
 			notes = append(notes, fmt.Sprintf("review the file before you run it, because %s could not be converted to "+
