@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -74,10 +75,25 @@ func TestADivergedPrimaryIsSavedAndTakenBack(t *testing.T) {
 		t.Errorf("the history does not name the file: %q", rec.Lost)
 	}
 	// A heartbeat may have been committed after the receivers had stopped. Its row is reverted too.
-	var transactions int
-	_, err = fmt.Sscanf(diverged.Message, old.Addr+" has %d transactions", &transactions)
+	primary, err := f.Primary(ctx)
 	must(t, err)
-	rejoinByDiscard(t, ctx, f, old, 4+transactions-3)
+	shared := heartbeatRows(t, ctx, primary)
+	errant := slices.DeleteFunc(heartbeatRows(t, ctx, old), func(row string) bool { return slices.Contains(shared, row) })
+	rejoinByDiscard(t, ctx, f, old, 4+len(errant))
+}
+
+// heartbeatRows returns the keys of the heartbeats on a server. The table may not exist yet.
+func heartbeatRows(t *testing.T, ctx context.Context, s *lab.Server) []string {
+	t.Helper()
+	row, err := s.Row(ctx, "SELECT COUNT(*) AS n FROM information_schema.TABLES WHERE TABLE_NAME = 'heartbeat'")
+	must(t, err)
+	if row["n"] == "0" {
+		return nil
+	}
+	row, err = s.Row(ctx, "SELECT COALESCE(GROUP_CONCAT(epoch, '/', sequence SEPARATOR ' '), '') AS list"+
+		" FROM remora.heartbeat")
+	must(t, err)
+	return strings.Fields(row["list"])
 }
 
 // rejoinByDiscard rejoins a diverged server. The command is refused without a method, then shows a
