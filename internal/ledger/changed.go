@@ -16,12 +16,20 @@ func (s *State) Changed(old *State) (clusters []string, all bool) {
 	if s == old {
 		return nil, false
 	}
+	removed := len(old.Clusters)
 	for name, c := range s.Clusters {
-		if was, ok := old.Clusters[name]; !ok || !c.sameAs(&was) {
+		was, ok := old.Clusters[name]
+		if ok {
+			removed--
+		}
+		if !ok || !c.sameAs(&was) {
 			clusters = append(clusters, name)
 		}
 	}
 	for name := range old.Clusters {
+		if removed == 0 {
+			break
+		}
 		if _, ok := s.Clusters[name]; !ok {
 			clusters = append(clusters, name)
 		}

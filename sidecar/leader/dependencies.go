@@ -152,7 +152,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 		raft: deps.Ports.Consensus, nodeClient: deps.Ports.NodeClient, tester: ctl.adapters.Tester,
 		refresher: ctl.refresher, prepareAgents: t.Receiver.PrepareAgents}
 	ctl.discovery = &discovery{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer,
-		proposer: t.Proposer, evidence: t.Evidence, activity: t.activity, raft: deps.Ports.Consensus}
+		proposer: t.Proposer, evidence: t.Evidence, raft: deps.Ports.Consensus}
 	ctl.heartbeats = &heartbeats{cluster: cluster, cfg: deps.Config, log: deps.Log, survey: t.survey, wake: ctl.wake,
 		raft: deps.Ports.Consensus, servers: ctl.adapters.Heartbeater}
 	ctl.hooks = &hookRunner{cluster: cluster, cfg: deps.Config, log: deps.Log, counters: deps.Counters,

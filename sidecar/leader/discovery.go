@@ -30,7 +30,6 @@ type discovery struct {
 	observer *monitor.Monitor
 	proposer consensus.Proposer
 	evidence *heartbeat.Evidence
-	activity *activity
 	raft     Consensus
 
 	mu         sync.Mutex

@@ -28,9 +28,9 @@ func members(cl *ledger.Cluster) topology.Members {
 }
 
 // identify records the identity of the server at each address. So Remora notices when another
-// server gets the address later. While thousands of clusters start, their routes are more urgent.
+// server gets the address later.
 func (s *discovery) identify(ctx context.Context, c *failover.Case) {
-	if c.Intent != nil || s.activity.loadFactor() >= overload {
+	if c.Intent != nil {
 		return
 	}
 	cl := s.raft.State().Clusters[s.cluster]

@@ -3,6 +3,8 @@ package monitor
 import (
 	"context"
 	"math/rand/v2"
+	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +20,9 @@ const (
 	MaxReadingStretch = 3
 	// wheelSize is the number of slots of the timer wheel. Intervals can be longer than one turn.
 	wheelSize = 64
+	// startedAtOnce is how many probes start before all other ready goroutines get the CPU. Go has no
+	// priorities, so Raft and leases would wait behind each probe that has started.
+	startedAtOnce = 16
 )
 
 // probeSchedule starts the probes of thousands of instances at common ticks. It measures the delay
@@ -32,9 +37,8 @@ type probeSchedule struct {
 	// waiting is the number of running probes of instances that answered last time.
 	waiting atomic.Int32
 
-	mu       sync.Mutex
-	lastTick int64
-	wheel    [wheelSize][]scheduledProbe
+	mu    sync.Mutex
+	wheel [wheelSize][]scheduledProbe
 }
 
 // scheduledProbe is the next probe of a watcher.
@@ -63,7 +67,7 @@ func ticksIn(interval time.Duration) int64 { return max(1, int64(interval/tickIn
 func (b *probeSchedule) add(w *watcher) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	next := max(b.lastTick, b.tickAt(time.Now())) + 1
+	next := b.tickAt(time.Now()) + 1
 	b.insert(w, next+rand.N(ticksIn(w.interval))) //nolint:gosec // it only spreads the load
 }
 
@@ -73,46 +77,41 @@ func (b *probeSchedule) insert(w *watcher, tick int64) {
 	*slot = append(*slot, scheduledProbe{w, tick})
 }
 
-// run starts probes at each tick until ctx ends.
+// run starts probes at each tick until ctx ends. A late tick starts only its own probes.
 func (b *probeSchedule) run(ctx context.Context) {
-	b.mu.Lock()
-	b.lastTick = b.tickAt(time.Now())
-	b.mu.Unlock()
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for next := b.tickAt(time.Now()) + 1; ; next++ {
-		timer.Reset(time.Until(b.tickTime(next)))
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-		}
+	for tick := b.tickAt(time.Now()) + 1; async.Sleep(ctx, time.Until(b.tickTime(tick))); tick++ {
 		now := time.Now()
-		b.noteDelay(now.Sub(b.tickTime(next))) // also if the previous tick took too long
-		next = b.tickAt(now)
-		b.runDue(next)
+		b.noteDelay(now.Sub(b.tickTime(tick))) // also if the previous tick took too long
+		tick = max(tick, b.tickAt(now)-wheelSize+1)
+		for group := range slices.Chunk(b.takeDue(tick, b.tickAt(now)), startedAtOnce) {
+			for _, w := range group {
+				w.job.Wake()
+			}
+			runtime.Gosched()
+		}
 	}
 }
 
-// runDue starts all probes that are due at a tick or were due before it.
-func (b *probeSchedule) runDue(tick int64) {
+// takeDue returns the watchers that are due at a tick, and schedules their next probes after the
+// tick `now`. Each keeps its position in the interval. Otherwise each delay would merge ticks,
+// until thousands of probes start together.
+func (b *probeSchedule) takeDue(tick, now int64) (due []*watcher) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for n := max(b.lastTick+1, tick-wheelSize+1); n <= tick; n++ {
-		slot := b.wheel[n%wheelSize]
-		b.wheel[n%wheelSize] = nil
-		for _, d := range slot {
-			switch {
-			case d.job.Ended():
-			case d.tick > n: // due in a later turn of the wheel
-				b.insert(d.watcher, d.tick)
-			default:
-				d.job.Wake()
-				b.insert(d.watcher, tick+ticksIn(b.stretch(d.interval, d.longestInterval)))
-			}
+	slot := b.wheel[tick%wheelSize]
+	b.wheel[tick%wheelSize] = nil
+	for _, d := range slot {
+		switch {
+		case d.job.Ended():
+		case d.tick > tick: // due in a later turn of the wheel
+			b.insert(d.watcher, d.tick)
+		default:
+			due = append(due, d.watcher)
+			step := ticksIn(b.stretch(d.interval, d.longestInterval))
+			b.insert(d.watcher, now+step-(now-d.tick)%step)
 		}
 	}
-	b.lastTick = max(b.lastTick, tick)
+	return due
 }
 
 // noteDelay records the delay of a tick.

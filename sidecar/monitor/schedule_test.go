@@ -57,11 +57,10 @@ func TestProbesOfThousandsStartAtCommonTicks(t *testing.T) {
 				w.stop()
 			}
 			running.Wait()
-			for range int64(3 * interval / tickInterval) {
-				b.runDue(b.lastTick + 1)
-			}
-			if probers[0].Pings.Load() > 11 {
-				t.Errorf("interval %s: a ping was sent after its watcher ended", interval)
+			for n := range int64(3 * interval / tickInterval) {
+				if tick := b.tickAt(time.Now()) + n; len(b.takeDue(tick, tick)) > 0 {
+					t.Errorf("interval %s: a probe is due after its watcher ended", interval)
+				}
 			}
 		})
 	}
@@ -97,6 +96,26 @@ func TestALateScheduleStretchesTheInterval(t *testing.T) {
 		b.noteDelay(late)
 		if got := b.stretch(time.Second, 3*time.Second); got != want {
 			t.Errorf("%s late: the interval is %s, want %s", late, got, want)
+		}
+	}
+}
+
+// After a delay of any length, the probes are as evenly spread as before it.
+func TestADelayDoesNotMergeTicks(t *testing.T) {
+	const ticks = int64(time.Second / tickInterval)
+	for _, now := range []int64{ticks / 2, ticks, 3*ticks + 7} {
+		b := newProbeSchedule()
+		for tick := range ticks {
+			w, _ := scheduledWatcher(b, time.Second)
+			b.insert(w, tick)
+		}
+		for tick := max(0, now-wheelSize+1); tick <= now; tick++ {
+			b.takeDue(tick, now)
+		}
+		for tick := now + 1; tick <= now+2*ticks; tick++ {
+			if due := b.takeDue(tick, tick); len(due) != 1 {
+				t.Fatalf("after a delay of %d ticks, %d probes start at tick %d, want 1", now, len(due), tick)
+			}
 		}
 	}
 }

@@ -132,6 +132,7 @@ func (o *Monitor) ShareWith(nodes []string) {
 		return
 	}
 	if old := o.probeGroupMembers.Swap(&nodes); old == nil || !slices.Equal(*old, nodes) {
+		o.log.Info("monitoring divided among sidecars", "nodes", nodes)
 		o.groupChanged.Notify()
 	}
 }

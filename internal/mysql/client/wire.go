@@ -23,16 +23,17 @@ import (
 type wire struct {
 	net.Conn // the socket
 
-	mu      sync.Mutex
-	changed sync.Cond    // data, err or closed
-	data    bytes.Buffer // received and not read yet
-	head    []byte       // the first bytes, until the greeting is complete
-	greeted bool
-	hello   greeting
-	err     error  // the reason why the socket ended, nil while it is open
-	closed  bool   // by Close
-	left    int    // bytes that the server may still send in this answer
-	notify  func() // called once if the socket ends without Close
+	mu       sync.Mutex
+	changed  sync.Cond       // data, err or closed
+	data     bytes.Buffer    // received and not read yet
+	borrowed *[readSize]byte // the memory of data, if it is from buffers
+	head     []byte          // the first bytes, until the greeting is complete
+	greeted  bool
+	hello    greeting
+	err      error  // the reason why the socket ended, nil while it is open
+	closed   bool   // by Close
+	left     int    // bytes that the server may still send in this answer
+	notify   func() // called once if the socket ends without Close
 }
 
 // greeting is the first packet of a server.
@@ -44,23 +45,34 @@ type greeting struct {
 const (
 	wireLimit     = 1 << 20 // bytes that are kept before they are read
 	greetingLimit = 1 << 12
-	shortGreeting = 15      // bytes after the version, in the oldest format: ID, challenge, capabilities
-	longGreeting  = 44      // with the second parts of capabilities and challenge
-	errorHeader   = 0xff    // the first byte of an error packet
-	readSize      = 4 << 10 // bytes; enough for a usual answer
+	shortGreeting = 15       // bytes after the version, in the oldest format: ID, challenge, capabilities
+	longGreeting  = 44       // with the second parts of capabilities and challenge
+	errorHeader   = 0xff     // the first byte of an error packet
+	readSize      = 16 << 10 // bytes; enough for a usual answer
+	idleReadSize  = 128      // bytes; enough for the answer to a ping
 )
+
+// buffers are borrowed while an answer arrives, because thousands of connections are idle.
+var buffers = sync.Pool{New: func() any { return new([readSize]byte) }}
 
 func newWire(socket net.Conn) *wire {
 	w := &wire{Conn: socket, left: math.MaxInt}
 	w.changed.L = &w.mu
-	go func() {
-		for b := make([]byte, readSize); ; {
-			if n, err := socket.Read(b); !w.take(b[:n], err) {
-				return
-			}
-		}
-	}()
+	go w.receive()
 	return w
+}
+
+// receive reads the socket until it ends.
+func (w *wire) receive() {
+	for small, isOpen := make([]byte, idleReadSize), true; isOpen; {
+		n, err := w.Conn.Read(small)
+		if isOpen = w.take(small[:n], err); isOpen && n == len(small) {
+			large := buffers.Get().(*[readSize]byte)
+			n, err = w.Conn.Read(large[:])
+			isOpen = w.take(large[:n], err)
+			buffers.Put(large)
+		}
+	}
 }
 
 // take keeps received data, and waits while too many are unread. It returns false if the socket has
@@ -69,6 +81,10 @@ func (w *wire) take(b []byte, err error) (isOpen bool) {
 	w.mu.Lock()
 	if !w.greeted {
 		err = cmp.Or(w.greet(b), err)
+	}
+	if w.data.Len() == 0 && len(b) >= idleReadSize {
+		w.borrowed = buffers.Get().(*[readSize]byte)
+		w.data = *bytes.NewBuffer(w.borrowed[:0])
 	}
 	w.data.Write(b)
 	w.err = cmp.Or(w.err, err)
@@ -142,8 +158,11 @@ func (w *wire) Read(b []byte) (int, error) {
 	}
 	n, _ := w.data.Read(b)
 	w.left -= n
-	if w.data.Len() == 0 && w.data.Cap() > 4*readSize {
-		w.data = bytes.Buffer{} // thousands of connections are idle
+	if w.data.Len() == 0 && w.data.Cap() > idleReadSize {
+		if w.borrowed != nil {
+			buffers.Put(w.borrowed)
+		}
+		w.data, w.borrowed = bytes.Buffer{}, nil
 	}
 	w.changed.Broadcast()
 	return n, nil
