@@ -30,14 +30,16 @@ type Admin struct {
 	token   chan struct{} // contains one token; its holder may use the connection
 	id      string        // random, first part of the tickets of this Admin
 
-	mu      sync.Mutex
-	waiting []*task // for the next round
-	working bool    // work is running
-	worker  sync.WaitGroup
-	arrived chan struct{} // notifies work of a new task
-	// answeredAt is when the last statement succeeded.
-	answeredAt atomic.Pointer[time.Time]
-	lastRound  time.Duration // only work uses it
+	mu       sync.Mutex
+	waiting  []*task              // for the next round
+	readAt   map[string]time.Time // by cluster
+	applying atomic.Int32         // running calls of Apply
+	working  bool                 // work is running
+	worker   sync.WaitGroup
+	arrived  chan struct{} // notifies work of a new task
+	// answeredAt is when the last statement succeeded, and askedAt when the last task arrived.
+	answeredAt, askedAt atomic.Pointer[time.Time]
+	lastRound           time.Duration // only work uses it
 
 	// The following fields belong to the holder of the token.
 	conn          *sql.Conn    // nil: not connected
@@ -71,7 +73,7 @@ func New(cfg Config, log *slog.Logger, onBreak func()) *Admin {
 	}
 	a := &Admin{cfg: cfg, log: log.With("proxysql", cfg.Addr), onBreak: onBreak, token: make(chan struct{}, 1),
 		id: rand.Text()[:12], arrived: make(chan struct{}, 1), warned: map[string]string{}, refused: map[refusal]bool{},
-		easing: map[string]bool{}, closings: map[string]closing{}, insertIDs: true}
+		easing: map[string]bool{}, closings: map[string]closing{}, readAt: map[string]time.Time{}, insertIDs: true}
 	dsn := mysql.NewConfig()
 	dsn.User, dsn.Passwd, dsn.Net, dsn.Addr = cfg.User, cfg.Password, "tcp", cfg.Addr
 	current := cfg.LatestLogin

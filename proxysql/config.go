@@ -42,7 +42,7 @@ var (
 	// time. It may have executed a running statement.
 	ErrUnreachable = errors.New("the admin interface did not respond")
 	// ErrBusy comes with ErrUnreachable if the caller's context ended while ProxySQL was answering
-	// other requests of this Admin.
+	// other requests of this Admin. It comes alone if [Admin.Status] was postponed.
 	ErrBusy = errors.New("the proxy is busy with requests for other clusters")
 	// ErrNotReadBack: ProxySQL accepted all statements, but runtime does not show the wanted state.
 	ErrNotReadBack = errors.New("the change did not take effect")

@@ -63,6 +63,9 @@ func (a *Admin) lookAll(ctx context.Context, tasks []*task) error {
 	}
 	for i, t := range tasks {
 		t.state, t.route = states[i], withNames(t.given, states[i])
+		a.mu.Lock()
+		a.readAt[t.cluster] = time.Now()
+		a.mu.Unlock()
 		if !q.brief {
 			a.warn(t.state, t.cluster, t.hg)
 		}

@@ -74,6 +74,7 @@ func (t *task) finish(err error) {
 // does not count as an answer.
 func (a *Admin) ask(ctx context.Context, t *task) bool {
 	t.ctx = ctx
+	a.askedAt.Store(new(time.Now()))
 	a.mu.Lock()
 	a.waiting = append(a.waiting, t)
 	if !a.working {
@@ -130,8 +131,8 @@ const (
 	// manyChanges is how many routes must be written within a second before rounds collect tasks. A
 	// few simultaneous failovers or switchovers do not reach it.
 	manyChanges = 8
-	// gatherTime is how long such a round waits for more tasks, unless the last round took longer.
-	gatherTime, longestGather = 100 * time.Millisecond, 400 * time.Millisecond
+	// Such a round waits until no task has arrived for gatherTime, at most for longestGather.
+	gatherTime, longestGather = 120 * time.Millisecond, 600 * time.Millisecond
 	// routineGather is how long a round that only reads or saves waits for the other clusters.
 	routineGather = 10 * time.Millisecond
 )
@@ -140,7 +141,7 @@ const (
 // rows about 40 ms of CPU time, for one cluster or a hundred. Local fences that also end sessions
 // do not wait.
 func (a *Admin) gather() {
-	wait, isUrgent := min(longestGather, max(gatherTime, a.lastRound)), (*task).isFence
+	wait, isUrgent := longestGather, (*task).isFence
 	switch {
 	case a.hasManyChanges():
 	case len(a.warned) >= manyChanges: // it has an entry for each cluster
@@ -153,12 +154,27 @@ func (a *Admin) gather() {
 		select {
 		case <-limit:
 			return
+		case <-time.After(gatherTime - time.Since(*a.askedAt.Load())):
+			return
 		case <-a.arrived:
 		}
 	}
 }
 
-func (a *Admin) hasManyChanges() bool { return time.Since(a.recent[0]) < time.Second+2*a.lastRound }
+func (a *Admin) hasManyChanges() bool {
+	return a.applying.Load() >= manyChanges || time.Since(a.recent[0]) < time.Second+2*a.lastRound
+}
+
+// maxPostponed is for how long after its last reading the check of a cluster yields to changes.
+const maxPostponed = 3 * time.Second
+
+// postponesCheck says that many clusters are changing, and that this one was read a moment ago. Its
+// caller could not apply a new route while it waits for a round.
+func (a *Admin) postponesCheck(cluster string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.applying.Load() >= manyChanges && time.Since(a.readAt[cluster]) < maxPostponed
+}
 
 func (t *task) isFence() bool { return t.kind == fencing || t.kind == ending && !t.apply }
 

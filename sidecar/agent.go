@@ -53,15 +53,16 @@ type Agent struct {
 	// agent when it is silent. Set it before Run.
 	IsSupervised bool
 
-	cfg      config.Config
-	ports    Ports
-	voters   Voters
-	log      *slog.Logger
-	version  string
-	mirror   *mirror
-	reloader *reloader
-	alive    atomic.Pointer[time.Time]
-	hasLeft  chan struct{}
+	cfg        config.Config
+	ports      Ports
+	voters     Voters
+	log        *slog.Logger
+	version    string
+	mirror     *mirror
+	reloader   *reloader
+	alive      atomic.Pointer[time.Time]
+	quietUntil atomic.Pointer[time.Time] // see [peer.Routes.Quiet]
+	hasLeft    chan struct{}
 
 	mu       sync.Mutex
 	identity agentIdentity
@@ -112,6 +113,7 @@ func (a *Agent) Run(ctx context.Context) {
 	sender := &heartbeat.Sender{
 		Config: &a.cfg, Started: a.local.Started, Lease: a.lease, Proxies: &a.local.States.Changed, Log: a.log,
 		Leader: func() (string, bool) { return a.target(), true }, Alive: func() { noteAlive(&a.alive) },
+		QuietUntil: a.quietUntil.Load,
 		Describe: func() peer.Heartbeat {
 			h := a.describe()
 			h.Version, h.Notices = a.version, a.reloader.notices()
@@ -219,7 +221,9 @@ func (a *Agent) awaitRoutes(ctx context.Context, loops *sync.WaitGroup) {
 		}
 		var routes peer.Routes
 		if routes, err = a.askForRoutes(ctx, led); err == nil {
+			a.quietUntil.Store(new(time.Now().Add(routes.Quiet.D())))
 			err = a.take(ctx, loops, routes)
+			async.Sleep(ctx, routes.Quiet.D())
 		}
 	}
 }

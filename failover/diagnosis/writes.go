@@ -134,8 +134,11 @@ func writesToWritable(f *facts.Facts) failover.Writes {
 // waitingAction is the action if the open failover has waited for others for some time.
 func waitingAction(f *facts.Facts) facts.Instruction {
 	const usual = 5 * time.Second
+	if f.Snapshot.TakenAt.Sub(f.RecoveryStart()) < usual {
+		return facts.Instruction{}
+	}
 	stages := plan.RemainingStages(f)
-	if f.Snapshot.TakenAt.Sub(f.RecoveryStart()) < usual || len(stages) == 0 || !stages[0][0].OnlyWaits {
+	if len(stages) == 0 || !stages[0][0].OnlyWaits {
 		return facts.Instruction{}
 	}
 	r := facts.Instruction{Text: phrase.Sentence(stages[0][0].Reason)}

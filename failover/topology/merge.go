@@ -73,7 +73,10 @@ func mergeOne(taken time.Time, addr Addr, observers []string, of map[string]View
 	var answered, alive, dead int
 	looked := map[string]bool{}
 	// The order is fixed, so that the result is the same if two readings have the same time.
-	for _, observer := range slices.Sorted(maps.Keys(of)) {
+	names := slices.AppendSeq(make([]string, 0, len(of)), maps.Keys(of))
+	slices.Sort(names)
+	inst.Views = slices.Grow(inst.Views, len(of))
+	for _, observer := range names {
 		v := of[observer]
 		if v.State != nil && (inst.State == nil || v.StateAt.After(inst.ReadAt)) {
 			inst.State, inst.ReadAt = v.State, v.StateAt
@@ -94,7 +97,7 @@ func mergeOne(taken time.Time, addr Addr, observers []string, of map[string]View
 		v.State = nil // inst.State has the newest one; a copy in each view would be hard to read
 		inst.Views = append(inst.Views, v)
 	}
-	for _, observer := range slices.Sorted(maps.Keys(of)) {
+	for _, observer := range names {
 		inst.State = inst.State.withLost(of[observer].State)
 	}
 	inst.State = withLastLag(inst.State, inst.ReadAt, of)

@@ -57,3 +57,8 @@ func (v View) Dead(timeouts int) bool {
 		return false
 	}
 }
+
+// RepeatsRefusal says that a view only confirms several earlier refusals, so it is not urgent.
+func (v View) RepeatsRefusal(before View) bool {
+	return v.Reach == Refused && before.Reach == Refused && before.Failures >= 2
+}

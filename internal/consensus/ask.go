@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
 )
 
@@ -18,6 +19,9 @@ const (
 	maxAsking = 512
 	// enqueueWait is how long a request without a deadline tries to reach Raft.
 	enqueueWait = 10 * time.Second
+	// While more than manyCommands are open, further ones start together at each groupInterval. Every
+	// node writes to its disk and copies the state once for a group.
+	manyCommands, groupInterval = 3, 30 * time.Millisecond
 	// announceWait limits one announcement. After this time CommitTimeout has sent it anyway.
 	announceWait = 100 * time.Millisecond
 )
@@ -31,7 +35,11 @@ func (n *Node) Apply(ctx context.Context, cmd ledger.Command) (ledger.Result, er
 	if err != nil {
 		return ledger.Result{}, fmt.Errorf("%s: %w", what, err)
 	}
+	if n.applying.Add(1) > manyCommands {
+		async.Sleep(ctx, groupInterval-time.Duration(time.Now().UnixNano())%groupInterval)
+	}
 	future, err := ask(ctx, n, func() raft.ApplyFuture { return n.raft.Apply(data, wait(ctx)) })
+	others := n.applying.Add(-1)
 	switch {
 	case notStarted(err):
 		return ledger.Result{}, fmt.Errorf("%s: %w", what, n.notLeader())
@@ -40,7 +48,9 @@ func (n *Node) Apply(ctx context.Context, cmd ledger.Command) (ledger.Result, er
 	}
 	switch answer := future.Response().(type) {
 	case ledger.Result:
-		n.announceCommits()
+		if others < manyCommands { // otherwise a later command does that
+			n.announceCommits()
+		}
 		return answer, nil
 	case error:
 		return ledger.Result{}, fmt.Errorf("%s: %w", what, answer)

@@ -27,6 +27,7 @@ type Node struct {
 	terms   chan Term
 	// asking limits the number of requests that wait for Raft, see [Node.ask].
 	asking        chan struct{}
+	applying      atomic.Int32 // open calls of Apply
 	announcements atomic.Int64 // requested announcements that are not sent yet, see [Node.announceCommits]
 
 	stop     func()        // ends the node's own goroutines

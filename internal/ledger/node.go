@@ -9,7 +9,6 @@ import (
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Node is a registered sidecar.
@@ -87,7 +86,14 @@ func (s *State) NodesWith(roles ...Role) (list []Node) {
 
 // Voters returns the sorted names of the voters. A majority refers to this list.
 func (s *State) Voters() []string {
-	return xslices.Map(s.NodesWith(Voter), func(n Node) string { return n.Name })
+	var names []string
+	for _, n := range s.Nodes {
+		if n.Role == Voter {
+			names = append(names, n.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // OnlyServedBy returns the first cluster for which a node has the only proxy in service; empty if

@@ -61,8 +61,11 @@ type RoutesRequest struct {
 
 // Routes is the part of the ledger that an agent needs.
 type Routes struct {
-	Fleet string `json:"fleet"`
-	Index uint64 `json:"index"`
+	// Quiet is how long the agent should wait with its next requests after it has applied these routes.
+	// Meanwhile the leader sends them to the other agents, whose clients are waiting.
+	Quiet topology.Duration `json:"quiet,omitempty"`
+	Fleet string            `json:"fleet"`
+	Index uint64            `json:"index"`
 	// Specs is set if the message contains everything. Otherwise Clusters contains only those that
 	// have changed after the index of the request.
 	Specs    *ledger.Specs             `json:"specs,omitempty"`

@@ -13,12 +13,14 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/lease"
 )
 
 // routesWait is how long an agent's request for routes waits if nothing changes.
@@ -175,6 +177,7 @@ func (r *Receiver) AwaitRoutes(ctx context.Context, q peer.RoutesRequest, ended 
 		_, changed := r.Consensus.Watch()
 		routes, isNew := r.feed.view(r.Consensus.State).routes(q.Node, q.Position)
 		if isNew {
+			routes.Quiet = topology.Duration(quietTime(routes, len(state.Nodes), r.Config.Lease))
 			return routes, nil
 		}
 		select {
@@ -189,6 +192,22 @@ func (r *Receiver) AwaitRoutes(ctx context.Context, q peer.RoutesRequest, ended 
 			return routes, ctx.Err()
 		}
 	}
+}
+
+// quietPerNode is about how long the leader needs to send routes to one agent.
+const quietPerNode = 400 * time.Microsecond
+
+// quietTime returns [peer.Routes.Quiet]. It is 0 unless the routes only open new primaries, because
+// clients wait for the acknowledgement of anything else.
+func quietTime(routes peer.Routes, nodes int, l config.Lease) time.Duration {
+	isUrgent := len(routes.Prepare) > 0 || len(routes.Clusters) == 0
+	for _, c := range routes.Clusters {
+		isUrgent = isUrgent || !c.Routed()
+	}
+	if isUrgent {
+		return 0
+	}
+	return min(time.Duration(nodes)*quietPerNode, lease.AgentInterval(l)/2, failover.OpeningTime/4)
 }
 
 // PrepareAgents makes the agents of a cluster prepare their proxies for a switchover. It waits for

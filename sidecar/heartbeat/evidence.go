@@ -236,6 +236,24 @@ func (e *Evidence) Proxies(cluster string, state *ledger.State, now time.Duratio
 	return list
 }
 
+// IsApplying says that a proxy without a known problem has not reported an epoch yet.
+func (e *Evidence) IsApplying(cluster string, epoch uint64, state *ledger.State, now time.Duration) bool {
+	nodes := e.sortedNodes(state)
+	for i := range nodes {
+		var p topology.Proxy
+		e.mu.Lock()
+		if r := e.find(nodes[i].Name); r != nil {
+			p = r.Proxies[cluster]
+		}
+		e.mu.Unlock()
+		if p.Epoch > 0 && p.Epoch < epoch && p.Error == "" && state.MayRoute(&nodes[i], cluster) &&
+			!e.IsSilent(nodes[i].Name, now) {
+			return true
+		}
+	}
+	return false
+}
+
 // sortedNodes returns all nodes. It sorts them only once for each state, because there may be
 // hundreds.
 func (e *Evidence) sortedNodes(state *ledger.State) []ledger.Node {

@@ -71,7 +71,10 @@ func (e *Evidence) replace(r *report, h peer.Heartbeat, now time.Time) []string 
 func (e *Evidence) changedClusters(r *report, views []peer.AgedView, now time.Time) (clusters []string) {
 	for _, aged := range views {
 		old, had := r.Views[aged.Instance]
-		if cluster := e.ClusterOf(aged.Instance); cluster != "" && (!had || viewChanged(old, aged.OnClock(now))) {
+		if v := aged.OnClock(now); had && (v.RepeatsRefusal(old) || !viewChanged(old, v)) {
+			continue
+		}
+		if cluster := e.ClusterOf(aged.Instance); cluster != "" {
 			clusters = append(clusters, cluster)
 		}
 	}

@@ -27,6 +27,7 @@ type feedView struct {
 	// for the nodes. changedAt contains that index for the clusters that have changed since.
 	specsAt, votersAt uint64
 	changedAt         map[string]uint64
+	urgentAt          map[string]uint64 // like changedAt, without changes that the next heartbeat can fetch
 	newest            uint64            // the highest value in changedAt
 	prepare           map[string]string // see [peer.Routes.Prepare]
 }
@@ -38,15 +39,20 @@ func (f *routeFeed) view(current func() *ledger.State) feedView {
 	switch {
 	case v.state == state:
 	case v.state == nil || v.state.Specs != state.Specs:
-		v.specsAt, v.votersAt, v.changedAt = state.Index, state.Index, nil
+		v.specsAt, v.votersAt, v.changedAt, v.urgentAt = state.Index, state.Index, nil, nil
 	default:
 		clusters, all := state.Changed(v.state)
-		changes := map[string]uint64{}
+		changes, urgent := map[string]uint64{}, map[string]uint64{}
 		for _, name := range clusters {
-			if !reflect.DeepEqual(forAgents(state.Clusters[name]), forAgents(v.state.Clusters[name])) {
+			now, before := forAgents(state.Clusters[name]), forAgents(v.state.Clusters[name])
+			if !reflect.DeepEqual(now, before) {
 				changes[name], v.newest = state.Index, state.Index
 			}
+			if !reflect.DeepEqual(now.Desired(), before.Desired()) || !reflect.DeepEqual(now.Overrides, before.Overrides) {
+				urgent[name] = state.Index
+			}
 		}
+		v.urgentAt = merged(v.urgentAt, urgent)
 		if v.changedAt = merged(v.changedAt, changes); all && !reflect.DeepEqual(state.NodesWith(ledger.Voter),
 			v.state.NodesWith(ledger.Voter)) {
 			v.votersAt = state.Index
@@ -94,6 +100,7 @@ func (v feedView) routes(name string, has peer.Position) (r peer.Routes, isNew b
 		for cluster, at := range v.changedAt {
 			if at > has.Index {
 				add(cluster)
+				isNew = isNew || v.urgentAt[cluster] > has.Index && n.Serves(cluster)
 			}
 		}
 	}
@@ -102,7 +109,7 @@ func (v feedView) routes(name string, has peer.Position) (r peer.Routes, isNew b
 			r.Prepare = merged(r.Prepare, map[string]string{cluster: id})
 		}
 	}
-	return r, r.Specs != nil || len(r.Clusters)+len(r.Prepare) > 0 || n.PhaseIndex > has.Index
+	return r, isNew || r.Specs != nil || len(r.Prepare) > 0 || n.PhaseIndex > has.Index
 }
 
 // forAgents removes from a cluster what its desired route does not depend on.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -28,7 +29,9 @@ type Sender struct {
 	Describe func() peer.Heartbeat
 	Send     func(ctx context.Context, leader string, h peer.Heartbeat) (peer.HeartbeatReply, error)
 	Alive    func() // called after each heartbeat
-	Log      *slog.Logger
+	// QuietUntil returns until when changes of the proxy cause no heartbeat. Both may be nil.
+	QuietUntil func() *time.Time
+	Log        *slog.Logger
 
 	fleetClock atomic.Pointer[clockReading]
 }
@@ -74,24 +77,42 @@ func (s *Sender) Run(ctx context.Context) {
 			}
 		}
 		if s.Monitor != nil && s.Monitor.Sharing.Load() {
-			async.Sleep(ctx, batchDelay)
+			async.Sleep(ctx, min(maxBatchDelay, batchDelay+time.Duration(len(t.full))*delayPerView))
 		}
 		if repeat {
 			continue
 		}
+		next := interval
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		case <-views:
 		case <-acks:
+			s.awaitQuietTime(ctx, tick.C)
+			next -= rand.N(interval / 3) //nolint:gosec // it only spreads the load
+		}
+		if s.Monitor == nil { // each heartbeat of an agent replaces the next regular one
+			tick.Reset(next)
 		}
 	}
 }
 
+// awaitQuietTime returns at QuietUntil, or when the next regular heartbeat is due.
+func (s *Sender) awaitQuietTime(ctx context.Context, due <-chan time.Time) {
+	if s.QuietUntil == nil || s.QuietUntil() == nil {
+		return
+	}
+	select {
+	case <-time.After(time.Until(*s.QuietUntil())):
+	case <-due:
+	case <-ctx.Done():
+	}
+}
+
 // batchDelay is a pause between two heartbeats in a large fleet, so that one heartbeat contains
-// several changes.
-const batchDelay = 10 * time.Millisecond
+// several changes. It grows by delayPerView with each full view of the last one.
+const batchDelay, delayPerView, maxBatchDelay = 10 * time.Millisecond, 4 * time.Millisecond, 50 * time.Millisecond
 
 // beat sends one heartbeat. It returns true if the next one must follow immediately.
 func (s *Sender) beat(ctx context.Context, seq uint64, t *viewDelta) (repeat bool, err error) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -86,9 +87,9 @@ func TestARecoveryContinuesOnlyWhenTheOutcomeOfItsLastCommitIsKnown(t *testing.T
 		if _, err := r.commit(t.Context(), c.Intent.ID, rollback); err == nil {
 			t.Fatal("the commit did not hang")
 		}
-		r.advance(t.Context(), c)
+		r.advance(t.Context(), c, plan.Remaining(c))
 		raft.isHanging = false
-		r.advance(t.Context(), c)
+		r.advance(t.Context(), c, plan.Remaining(c))
 		if last := raft.State().Clusters["main"].Last(); last == nil || last.Outcome != failover.RolledBack {
 			t.Errorf("the last recovery is %+v", last)
 		}

@@ -2,11 +2,13 @@ package leader
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
@@ -56,7 +58,8 @@ type Controller struct {
 	hasRecorded    bool           // the last cycle recorded an override
 	lastOverridden string         // the node whose override was recorded last
 	// restUntil is the earliest time at which a report may start the next cycle.
-	restUntil time.Time
+	restUntil    time.Time
+	awaitedEpoch uint64 // see awaitsProxies; 0: each report starts a cycle
 
 	refresher  *refresher
 	executor   *executor
@@ -100,7 +103,10 @@ func (ctl *Controller) work(ctx context.Context, why async.Reason) {
 		ctl.job.RunAfter(ctl.refresher.nextCycle())
 		return
 	}
-	if rest := time.Until(ctl.restUntil); rest > time.Millisecond {
+	if !why.Due && ctl.awaitsProxies() {
+		return // the next cycle is still scheduled
+	}
+	if rest := time.Until(ctl.restUntil); rest > time.Millisecond && ctl.awaitedEpoch == 0 {
 		async.Sleep(ctx, rest)
 	}
 	defer ctl.refresher.takeTurn(ctx)()
@@ -110,6 +116,17 @@ func (ctl *Controller) work(ctx context.Context, why async.Reason) {
 	ctl.job.RunAfter(ctl.refresher.nextCycle())
 }
 
+// awaitsProxies says that the last cycle only waited for proxies, and that one of them is still
+// behind. Otherwise the report of each proxy would cost an examination.
+func (ctl *Controller) awaitsProxies() bool {
+	if ctl.awaitedEpoch == 0 {
+		return false
+	}
+	state := ctl.Ports.Consensus.State()
+	return state.Clusters[ctl.cluster].Desired().Epoch == ctl.awaitedEpoch &&
+		ctl.Evidence.IsApplying(ctl.cluster, ctl.awaitedEpoch, state, ctl.Ports.Clock().Boot)
+}
+
 // cycle collects the data, decides what to do, and does it. It returns whether the next cycle must
 // follow at once.
 func (ctl *Controller) cycle(ctx context.Context, isUrgent bool) bool {
@@ -117,6 +134,7 @@ func (ctl *Controller) cycle(ctx context.Context, isUrgent bool) bool {
 		return false
 	}
 	defer ctl.turn.end()
+	ctl.awaitedEpoch = 0
 	c, v, ok := ctl.examine(ctx, isUrgent)
 	if !ok {
 		return false
@@ -190,7 +208,10 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *failover.Ca
 		ctl.refresher.expectAnswer()
 		return ctl.refresher.readAgain(ctx, c) // otherwise the answers start the next cycle
 	case stateRecovering:
-		return ctl.recovery.advance(ctx, c)
+		if ctl.isCostly(c) && onlyAwaitsProxies(c, v.Plan) {
+			ctl.awaitedEpoch = max(c.Intent.Epoch, c.Snapshot.Route.Epoch)
+		}
+		return ctl.recovery.advance(ctx, c, v.Plan)
 	case stateDiscovering, stateUninformed:
 		ctl.refresher.expectAnswer()
 	case stateUnadopted:
@@ -223,7 +244,7 @@ func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c failover.C
 		if ok = c.Policy.Detection.Interval != 0; ok { // otherwise the cluster has just been removed
 			v = decision.Examine(&c)
 		}
-		if len(c.Snapshot.Proxies) > manyProxies || ctl.survey.shared() {
+		if ctl.isCostly(&c) {
 			ctl.restUntil = time.Now().Add(min(IdleCycle/2, restFactor*time.Since(began)))
 		}
 	}
@@ -233,6 +254,17 @@ func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c failover.C
 		do()
 	}
 	return c, v, ok
+}
+
+// isCostly says that the leader cannot examine the cluster after each report.
+func (ctl *Controller) isCostly(c *failover.Case) bool {
+	return len(c.Snapshot.Proxies) > manyProxies || ctl.survey.shared()
+}
+
+// onlyAwaitsProxies says that the leader has nothing to do in the next stage.
+func onlyAwaitsProxies(c *failover.Case, stages []failover.Stage) bool {
+	isOwn := func(s failover.Step) bool { return s.Act.Info().Executor != failover.ByProxies }
+	return len(stages) > 0 && (!slices.ContainsFunc(stages[0], isOwn) || diagnosis.AwaitsWritableProxy(c, stages[0]))
 }
 
 // willChange says whether the cycle is about to change something.

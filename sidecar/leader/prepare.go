@@ -123,6 +123,9 @@ func (p *preparer) awaitBegun(ctx context.Context, step failover.Step) failover.
 	if from := c.Snapshot.Instance(step.Target); !from.Fresh() || from.State.Flavor != string(gtid.MariaDB) {
 		return step
 	}
+	if !slices.ContainsFunc(c.Snapshot.Proxies, func(x topology.Proxy) bool { return !x.Agent && !x.Drained }) {
+		return step // agents have waited before they acknowledged the pause
+	}
 	began := time.Now()
 	bounded, cancel := context.WithTimeout(ctx, step.Drain.D())
 	defer cancel()

@@ -62,7 +62,7 @@ type recovery struct {
 // advance executes the next stage of the open intent. Later stages are only a forecast: after every
 // stage the leader reads the servers again and makes a new plan. advance returns whether the next
 // cycle must follow at once.
-func (r *recovery) advance(ctx context.Context, c *failover.Case) bool {
+func (r *recovery) advance(ctx context.Context, c *failover.Case, stages []failover.Stage) bool {
 	r.newRecovery(c.Intent.ID)
 	// begin has done this already. But if its commit seemed to fail, new repairs may have started.
 	r.repairs.cancelAll()
@@ -77,7 +77,6 @@ func (r *recovery) advance(ctx context.Context, c *failover.Case) bool {
 		}
 		return true
 	}
-	stages := plan.Remaining(c)
 	if len(stages) == 0 || diagnosis.AwaitsWritableProxy(c, stages[0]) {
 		return false
 	}

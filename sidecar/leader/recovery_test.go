@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -46,7 +47,7 @@ func TestThePauseAfterAStepThatOnlyWaits(t *testing.T) {
 		d := f.newTerm(1).Controller("main")
 		began := time.Now()
 		for range 10 {
-			d.recovery.advance(context.Background(), stalled())
+			d.recovery.advance(context.Background(), stalled(), plan.Remaining(stalled()))
 		}
 		if took := time.Since(began); took < 10*retryPause {
 			t.Errorf("ten times within %s", took)

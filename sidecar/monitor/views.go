@@ -10,6 +10,9 @@ import (
 // viewChanged notifies Changed if the new view differs from the old one. The next heartbeat reports
 // unchanged views.
 func (o *Monitor) viewChanged(cluster string, before, after topology.View) {
+	if after.RepeatsRefusal(before) {
+		return
+	}
 	if before.Reach != after.Reach || before.Failures != after.Failures || differs(before.State, after.State) {
 		o.Changed.Notify(cluster)
 	}

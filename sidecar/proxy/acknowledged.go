@@ -10,11 +10,16 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/sidecar/config"
 )
+
+// With manyRoutes, the file is large. A write then collects changes for collectTime, unless somebody
+// waits for it.
+const manyRoutes, collectTime = 16, 300 * time.Millisecond
 
 // Acknowledged contains the newest route of each cluster that this node has applied. A route is on
 // disk before its epoch is acknowledged to the leader. So the sidecar never applies an older one,
@@ -95,7 +100,17 @@ func (a *Acknowledged) Note(route topology.Route) {
 		a.saved[route.Cluster] = a.want[route.Cluster]
 		return
 	}
-	a.startWriter()
+	if len(a.want) < manyRoutes || !a.isChanged {
+		a.startWriter()
+		return
+	}
+	time.AfterFunc(collectTime, func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		if a.saved[route.Cluster].Epoch < route.Epoch || route.Epoch <= old.Epoch {
+			a.startWriter()
+		}
+	})
 }
 
 // startWriter writes the routes in the background if that is necessary. a.mu is held.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"strings"
 	"sync"
 	"time"
@@ -53,6 +54,10 @@ func manyAgents(ctx context.Context, r *Run) error {
 			if err := s.measureAgents(ctx, n, agents, others); err != nil {
 				return err
 			}
+		}
+		few, many := r.median("3 agents: "+longestPause), r.median("500 agents: "+longestPause)
+		if r.Note("500 agents take %.2f times as long as 3; the limit is 3", many/few); many > 3*few {
+			r.AddViolation("switchovers with 500 agents are too slow")
 		}
 		return s.verify(ctx)
 	})
@@ -185,4 +190,14 @@ func (m *simulatedAgents) stop() {
 		a.stop()
 	}
 	m.loops.Wait()
+}
+
+// median returns the median of a figure that has values.
+func (r *Run) median(name string) float64 {
+	for _, f := range r.Figures {
+		if f.Name == name {
+			return summarise(f.Values).Median
+		}
+	}
+	return math.NaN()
 }

@@ -10,11 +10,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/scale"
 )
 
 // comparison measures this version and a fixed commit in turn, so that a slow loss of speed is
@@ -22,9 +24,9 @@ import (
 // directly to the servers. Both versions get the same file, and only their CLI is used.
 type comparison struct {
 	commit string
-	limit  float64 // for the ratio of the medians
-	rounds int     // on one fleet
-	play   func(context.Context, *installation) (lab.Interval, error)
+	limit  float64                                                    // for the ratio of the medians
+	rounds int                                                        // on one fleet
+	play   func(context.Context, *installation) (lab.Interval, error) // nil: many primaries die
 }
 
 func comparisons() []Measurement {
@@ -37,6 +39,8 @@ func comparisons() []Measurement {
 			Run: comparison{"5e07cfbc", 1.1, 1, strikePrimary((*lab.Server).Freeze)}.run},
 		{Name: "switchover-5e07cfbc", About: "switchovers, compared with the commit 5e07cfbc", Times: 10,
 			Run: comparison{"5e07cfbc", 1.1, 5, switchOver}.run},
+		{Name: "rack-reference", About: "100 failovers at once, compared with the commit e011c93", Times: 5, NoServers: true,
+			Run: comparison{commit: "e011c93", limit: 1, rounds: 1}.run},
 		{Name: "orchestrator", About: "switchovers and kills, compared with orchestrator", Times: 5, Run: withOrchestrator},
 	}
 }
@@ -50,6 +54,9 @@ func (c comparison) run(ctx context.Context, r *Run) error {
 	for done := 0; done < r.N; done += c.rounds {
 		for _, binary := range []string{r.Binary, reference} {
 			if err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
+				if c.play == nil {
+					return c.killRack(ctx, r, l, binary, binary == reference)
+				}
 				return c.playOn(ctx, r, l, binary, binary == reference)
 			}); err != nil {
 				return err
@@ -91,6 +98,19 @@ func (c comparison) playOn(ctx context.Context, r *Run, l *lab.Lab, binary strin
 		r.addPhases(rec, seen)
 	}
 	return nil
+}
+
+func (c comparison) killRack(ctx context.Context, r *Run, l *lab.Lab, binary string, isReference bool) error {
+	opts, version := r.opts.Scale, "this version"
+	opts.Out, opts.StandIn, opts.Binary, opts.Early = r.opts.Out, r.StandIn, cmp.Or(binary, opts.Binary), isReference
+	if isReference {
+		version = c.commit
+	}
+	times, err := scale.TimeFailovers(ctx, l, opts)
+	if err == nil {
+		r.AddTime("last failover with "+version, slices.Max(times))
+	}
+	return err
 }
 
 // buildCommit builds the program of a commit into the user's cache, once.

@@ -123,7 +123,7 @@ func (in *install) startSidecars(ctx context.Context) error {
 		fmt.Fprintf(&clusters, "  %s: {seeds: [%s]%s}\n", c.Name, strings.Join(seeds, ", "), groups)
 	}
 	secret := ""
-	if os.Getenv("REMORA_LAB_PLAIN") == "" {
+	if os.Getenv("REMORA_LAB_PLAIN") == "" && !in.opts.Early {
 		secret = access.NewSecret()
 	}
 	if err := in.connect(secret); err != nil {
@@ -180,6 +180,10 @@ func (in *install) config(i int, encrypted bool, nodes, clusters string) string 
 	// These do not affect the measured values. An election on the overloaded host would distort the
 	// figures.
 	const raft = "raft: {heartbeat: 2s, election: 2s, lease: 1s}\nlease: {heartbeat: 500ms, ttl: 10s}\n"
+	maxAge := "max_age"
+	if in.opts.Early {
+		maxAge = "fresh"
+	}
 	policy := strings.ReplaceAll(strings.TrimSpace(in.opts.Policy), "\n", "\n  ")
 	return fmt.Sprintf(`node: node%d
 data_dir: %q
@@ -191,10 +195,11 @@ nodes:
   replication_password: {env: REMORA_PASSWORD}
 %s%slog: {level: info}
 policy:
-  detection: {interval: %s, timeout: %s, max_age: %s}
+  detection: {interval: %s, timeout: %s, %s: %s}
   %s
 clusters:
-%s`, i+1, in.dataDir(i), nodes, proxy, raft, in.opts.Interval, in.opts.Timeout, 4*in.opts.Interval, policy, clusters)
+%s`, i+1, in.dataDir(i), nodes, proxy, raft, in.opts.Interval, in.opts.Timeout, maxAge, 4*in.opts.Interval,
+		policy, clusters)
 }
 
 func (in *install) dataDir(i int) string {
@@ -203,6 +208,10 @@ func (in *install) dataDir(i int) string {
 
 // awaitRoutes waits until every cluster has a route, and with proxies until each has applied it.
 func (in *install) awaitRoutes(ctx context.Context) error {
+	if in.opts.Early {
+		_, err := in.routedAgain(ctx, time.Now())
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	// With thousands of clusters, even the overview slows the leader down.

@@ -37,17 +37,10 @@ func KillPrimaries(ctx context.Context, l *lab.Lab, opts Options) (r *Report, er
 	if err != nil {
 		return nil, err
 	}
-	in.opts.say("killing the primaries of all %d clusters", opts.Clusters)
 	struck := time.Now()
-	var kills sync.WaitGroup
-	for _, c := range in.db.Clusters() {
-		kills.Go(c.Instances[0].Kill)
-	}
-	kills.Wait()
-	r.add("until all primaries were dead", time.Since(struck).Seconds(), "s")
-	back, err := in.routedAgain(ctx, struck)
+	back, err := in.killPrimaries(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("%w\n%s", err, in.sidecars[0].LogTail(20))
+		return nil, err
 	}
 	if err := in.phases(ctx, r, struck); err != nil {
 		return nil, err
@@ -69,6 +62,34 @@ func KillPrimaries(ctx context.Context, l *lab.Lab, opts Options) (r *Report, er
 		float64(after.counts.Readings-before.counts.Readings)/float64(opts.Clusters), "")
 	r.Unknown = in.db.Unknown()
 	return r, nil
+}
+
+// TimeFailovers is [KillPrimaries] for any version. It returns the time of each cluster.
+func TimeFailovers(ctx context.Context, l *lab.Lab, opts Options) (back []time.Duration, err error) {
+	in, err := start(ctx, l, opts.withDefaults(100, 0), true)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, in.close()) }()
+	if err := pause(ctx, settling); err != nil {
+		return nil, err
+	}
+	return in.killPrimaries(ctx)
+}
+
+func (in *install) killPrimaries(ctx context.Context) ([]time.Duration, error) {
+	in.opts.say("killing the primaries of all %d clusters", in.opts.Clusters)
+	struck := time.Now()
+	var kills sync.WaitGroup
+	for _, c := range in.db.Clusters() {
+		kills.Go(c.Instances[0].Kill)
+	}
+	kills.Wait()
+	back, err := in.routedAgain(ctx, struck)
+	if err != nil {
+		return nil, fmt.Errorf("%w\n%s", err, in.sidecars[0].LogTail(20))
+	}
+	return back, nil
 }
 
 // phases reports when the recoveries reached each phase, according to their records.

@@ -1,13 +1,20 @@
 package sqltext
 
-import "regexp"
+import "strings"
 
-// quoted matches the place from which an error of a server quotes a statement or a value. The quote
+// quoted are the words after which an error of a server quotes a statement or a value. The quote
 // may be cut off or contain quotes, so its end cannot be found.
-var quoted = regexp.MustCompile(`(?s)(Query: |query: | near |Duplicate entry | value:? |IDENTIFIED |PASSWORD ?[=(]).*`)
+var quoted = []string{"Query: ", "query: ", " near ", "Duplicate entry ", " value ", " value: ", "IDENTIFIED ",
+	"PASSWORD=", "PASSWORD =", "PASSWORD(", "PASSWORD ("}
 
 // WithoutValues returns an error text of a server without the statements and values that it quotes.
 // They may contain passwords or personal data.
 func WithoutValues(text string) string {
-	return quoted.ReplaceAllString(text, "${1}[omitted: see the error on the server]")
+	var note string
+	for _, words := range quoted {
+		if at := strings.Index(text, words); at >= 0 {
+			text, note = text[:at+len(words)], "[omitted: see the error on the server]"
+		}
+	}
+	return text + note
 }
