@@ -57,10 +57,10 @@ type Admin struct {
 	easing        map[string]bool // the clusters that are being switched over, see AllowSessionMoves
 	insertIDsRead time.Time       // when insertIDs was last read
 	// insertIDs: an application uses LAST_INSERT_ID() in a later statement, or this is still unknown.
-	insertIDs bool
-	warned    map[string]string  // the last logged warning of each cluster
-	closings  map[string]closing // by cluster
-	refused   map[refusal]bool   // operations that ProxySQL refused, see refusal
+	insertIDs    bool
+	warned       map[string]string      // the last logged warning of each cluster
+	lastReadings map[string]lastReading // by cluster
+	refused      map[refusal]bool       // operations that ProxySQL refused, see refusal
 }
 
 // New returns an Admin, which connects at the first use. onBreak is called at once, from a
@@ -73,7 +73,7 @@ func New(cfg Config, log *slog.Logger, onBreak func()) *Admin {
 	}
 	a := &Admin{cfg: cfg, log: log.With("proxysql", cfg.Addr), onBreak: onBreak, token: make(chan struct{}, 1),
 		id: rand.Text()[:12], arrived: make(chan struct{}, 1), warned: map[string]string{}, refused: map[refusal]bool{},
-		easing: map[string]bool{}, closings: map[string]closing{}, readAt: map[string]time.Time{}, insertIDs: true}
+		easing: map[string]bool{}, lastReadings: map[string]lastReading{}, readAt: map[string]time.Time{}, insertIDs: true}
 	dsn := mysql.NewConfig()
 	dsn.User, dsn.Passwd, dsn.Net, dsn.Addr = cfg.User, cfg.Password, "tcp", cfg.Addr
 	current := cfg.LatestLogin
@@ -211,7 +211,7 @@ func (a *Admin) readClustering(ctx context.Context) error {
 
 // drop closes the connection.
 func (a *Admin) drop() {
-	clear(a.closings)
+	clear(a.lastReadings)
 	if a.conn != nil {
 		_ = a.conn.Close()
 		a.conn = nil

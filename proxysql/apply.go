@@ -112,7 +112,7 @@ func (a *Admin) settle(ctx context.Context, tasks []*task) {
 		t.state.applied, t.settled = t.route.Epoch, true
 		t.state.isDrained = t.route.Mode == topology.Paused && a.isDrained(ctx, t.hg)
 		if t.route.Mode != topology.Open && t.written > 0 {
-			a.closings[t.cluster] = closing{t.subject, t.state, time.Now()}
+			a.lastReadings[t.cluster] = lastReading{t.subject, t.state, time.Now(), true}
 		}
 		a.conclude(t)
 	}

@@ -35,7 +35,7 @@ func (a *Admin) Fence(ctx context.Context, cluster string, hg Hostgroups, hard b
 
 // fence fences the writer hostgroups of tasks. It repeats attempts that can succeed later.
 func (a *Admin) fence(ctx context.Context, tasks []*task) {
-	clear(a.closings)
+	clear(a.lastReadings)
 	start := time.Now()
 	var err error
 	for range attempts {

@@ -42,7 +42,7 @@ func (a *Admin) look(ctx context.Context, tasks []*task) {
 
 // lookAll reads what the tasks need.
 func (a *Admin) lookAll(ctx context.Context, tasks []*task) error {
-	if tasks = slices.DeleteFunc(slices.Clone(tasks), a.useClosing); len(tasks) == 0 {
+	if tasks = slices.DeleteFunc(slices.Clone(tasks), a.useLastReading); len(tasks) == 0 {
 		return nil
 	}
 	q := reading{brief: true}
@@ -69,36 +69,38 @@ func (a *Admin) lookAll(ctx context.Context, tasks []*task) error {
 		if !q.brief {
 			a.warn(t.state, t.cluster, t.hg)
 		}
-		if _, isClosed := a.closings[t.cluster]; isClosed {
-			a.closings[t.cluster] = closing{t.subject, t.state, time.Now()}
+		if old := a.lastReadings[t.cluster]; old.isClosed || !t.apply && !t.observes {
+			a.lastReadings[t.cluster] = lastReading{t.subject, t.state, time.Now(), old.isClosed}
 		}
 	}
 	return nil
 }
 
-// closing is the last reading of a cluster whose writer a route has paused or fenced.
-type closing struct {
+// lastReading is the last state of a cluster.
+type lastReading struct {
 	subject
-	state *state
-	at    time.Time
+	state    *state
+	at       time.Time
+	isClosed bool // a route has paused or fenced the writer
 }
 
-// closingValidity is how long a closing replaces the first reading of the route that opens the
-// writer again.
-const closingValidity = time.Second
+// readingValidity is how long a lastReading can replace the first reading of a route. It is a little
+// longer than the interval of the periodic checks.
+const readingValidity = 1200 * time.Millisecond
 
-// useClosing gives a task that opens a writer the state of its closing, and reports whether it
-// did. Clients are waiting, and the reading would take as long as the change. The ticket guards the
-// statements as usual, and the next reading finds rows that have changed meanwhile. A conflict that
-// somebody has added since the closing may remain unnoticed until the next periodic reading.
-func (a *Admin) useClosing(t *task) bool {
-	c, ok := a.closings[t.cluster]
+// useLastReading gives the last state to a task that fences a writer or opens a closed one, and
+// reports whether it did. Clients are waiting, and a reading would take as long as the change. The
+// ticket guards the statements as usual, and the result is read back. A conflict that somebody has
+// added meanwhile may remain unnoticed until the next periodic reading.
+func (a *Admin) useLastReading(t *task) bool {
+	c, ok := a.lastReadings[t.cluster]
 	if !ok || !t.apply {
 		return false
 	}
-	delete(a.closings, t.cluster)
-	if t.settles() || len(c.state.claims) > 0 || t.given.Mode != topology.Open || t.given.Epoch <= c.state.epoch ||
-		t.hg != c.hg || time.Since(c.at) > closingValidity {
+	delete(a.lastReadings, t.cluster)
+	isUrgent := t.given.Mode == topology.Fenced || t.given.Mode == topology.Open && c.isClosed
+	if t.settles() || len(c.state.claims) > 0 || !isUrgent || t.given.Epoch <= c.state.epoch ||
+		t.hg != c.hg || time.Since(c.at) > readingValidity {
 		return false
 	}
 	t.state, t.route = c.state, withNames(t.given, c.state)
