@@ -33,7 +33,8 @@ type Admin struct {
 	mu       sync.Mutex
 	waiting  []*task              // for the next round
 	readAt   map[string]time.Time // by cluster
-	applying atomic.Int32         // running calls of Apply
+	applying atomic.Int32         // running calls of Apply, without repetitions
+	tried    sync.Map             // the epoch of the last Apply, by cluster
 	working  bool                 // work is running
 	worker   sync.WaitGroup
 	arrived  chan struct{} // notifies work of a new task

@@ -29,8 +29,10 @@ func (a *Admin) Apply(ctx context.Context, route topology.Route, hg Hostgroups) 
 	t := newTask(looking, fmt.Sprintf("cannot apply the route for cluster %s (epoch %d)", route.Cluster, route.Epoch),
 		subject{route.Cluster, hg})
 	t.given, t.apply = route, true
-	a.applying.Add(1)
-	defer a.applying.Add(-1)
+	if last, _ := a.tried.Swap(route.Cluster, route.Epoch); last != route.Epoch {
+		a.applying.Add(1)
+		defer a.applying.Add(-1)
+	}
 	if !a.ask(ctx, t) {
 		err := a.abandoned(ctx, t)
 		return topology.Proxy{Error: topology.ErrorText(err)}, err

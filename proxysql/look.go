@@ -84,8 +84,8 @@ type lastReading struct {
 	isClosed bool // a route has paused or fenced the writer
 }
 
-// readingValidity is how long a lastReading can replace the first reading of a route. It is a little
-// longer than the interval of the periodic checks.
+// readingValidity is how long a lastReading can replace the first reading of a route. It is a
+// little longer than the interval of the periodic checks.
 const readingValidity = 1200 * time.Millisecond
 
 // useLastReading gives the last state to a task that fences a writer or opens a closed one, and

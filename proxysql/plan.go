@@ -36,6 +36,23 @@ func makePlan(s *state, route topology.Route, hg Hostgroups, hasAttributes bool)
 	return p
 }
 
+// keepWeight is the weight of a row in an update that does not change it.
+const keepWeight = -1
+
+// updates returns the rows for an update. It sets only the weights that must change, because the
+// operator may have changed others since the reading.
+func (p plan) updates() []row {
+	rows := slices.Clone(p.rows)
+	for n, r := range rows {
+		if !slices.ContainsFunc(p.memory, func(c change) bool {
+			return c.Row.key() == r.key() && (c.Have == nil || c.Have.Weight != r.Weight)
+		}) {
+			rows[n].Weight = keepWeight
+		}
+	}
+	return rows
+}
+
 // settled reports whether nothing has to be changed for the epoch.
 func (p plan) settled(s *state, epoch uint64) bool {
 	return s.epoch == epoch && len(p.memory) == 0 && !p.limit && !p.publish && len(s.claims) == 0

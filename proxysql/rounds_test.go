@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -330,5 +331,55 @@ func TestASessionThatIsGoneIsEnded(t *testing.T) {
 		})
 		read()
 		must(t, <-ended)
+	})
+}
+
+// A fence starts from the last check. It must not depend on what has changed since.
+func TestAFenceAfterAnOutdatedCheck(t *testing.T) {
+	onProxies(t, func(t *testing.T, b *bench) {
+		open := route(1, "db1:3306", topology.Open)
+		for i := range open.Readers {
+			open.Readers[i].Weight = 0 // the operator's
+		}
+		b.apply(t, open)
+		b.status(t, open)
+		sqlExec(t, b.Proxy, "UPDATE mysql_servers SET weight = 77 WHERE hostgroup_id = 11",
+			"INSERT INTO mysql_servers (hostgroup_id, hostname) VALUES (10, 'other')", loadServers)
+		fenced := open
+		fenced.Epoch, fenced.Mode = 2, topology.Fenced
+		if p := b.apply(t, fenced); p.Epoch != 2 || p.Mode != topology.Fenced {
+			t.Errorf("the proxy reports %+v", p)
+		}
+		wantText(t, "writers", table(t, b.Proxy,
+			"SELECT COUNT(*) FROM runtime_mysql_servers WHERE hostgroup_id = 10 AND status <> 'OFFLINE_HARD'"), "0")
+		wantText(t, "weights", table(t, b.Proxy, "SELECT DISTINCT weight FROM mysql_servers WHERE hostgroup_id = 11"), "77")
+	})
+}
+
+func TestOnlyTheCheckOfAnOpenRouteYieldsToManyChanges(t *testing.T) {
+	onProxies(t, func(t *testing.T, b *bench) {
+		open := route(1, "db1:3306", topology.Open)
+		b.apply(t, open)
+		b.admin.applying.Store(manyChanges)
+		b.status(t, route(1, "db1:3306", topology.Fenced))
+		_, err := b.admin.Status(within(t), open, ours.hg)
+		wantErr(t, err, ErrBusy)
+		b.admin.readAt[open.Cluster] = time.Now().Add(-maxPostponed)
+		b.status(t, open)
+	})
+}
+
+// However many tasks arrive, the first one keeps at least half of its time, in all rounds together.
+func TestATaskWaitsForOthersOnlyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := &Admin{cfg: Config{Timeout: 300 * time.Millisecond}, waiting: []*task{toApply(t.Context(), 1)}}
+		a.applying.Store(manyChanges)
+		for range 5 {
+			a.askedAt.Store(new(time.Now()))
+			a.gather()
+		}
+		if waited := time.Since(a.waiting[0].asked); waited != a.cfg.Timeout/2 {
+			t.Errorf("the task has waited for %s", waited)
+		}
 	})
 }

@@ -111,7 +111,7 @@ func (gs guards) update(want []row) statement {
 		if r.Status != offlineHard {
 			statuses[r.Hostgroup] += match + "'" + string(r.Status) + "'"
 		}
-		if readers[r.Hostgroup] && r.Status == online {
+		if readers[r.Hostgroup] && r.Status == online && r.Weight != keepWeight {
 			weights[r.Hostgroup] += match + strconv.Itoa(r.Weight)
 		}
 	}

@@ -24,12 +24,12 @@ const checkClustering = 5 * time.Second
 // Writer and Mode describe runtime: open if a server of the writer hostgroup is ONLINE or SHUNNED,
 // paused if one is OFFLINE_SOFT, otherwise fenced.
 //
-// While many routes are being applied, the check of a route can return ErrBusy at once.
+// While many routes are being applied, the check of an open route can return ErrBusy at once.
 func (a *Admin) Status(ctx context.Context, route topology.Route, hg Hostgroups) (topology.Proxy, error) {
 	if err := hg.Validate(); err != nil {
 		return topology.Proxy{}, fmt.Errorf("proxysql %s: %w", a.cfg.Addr, err)
 	}
-	if route.Epoch > 0 && a.postponesCheck(route.Cluster) {
+	if route.Mode == topology.Open && a.postponesCheck(route.Cluster) {
 		return topology.Proxy{}, fmt.Errorf("proxysql %s: %w", a.cfg.Addr, ErrBusy)
 	}
 	t := newTask(looking, "read "+route.Cluster, subject{route.Cluster, hg})

@@ -131,17 +131,17 @@ const (
 	// manyChanges is how many routes must be written within a second before rounds collect tasks. A
 	// few simultaneous failovers or switchovers do not reach it.
 	manyChanges = 8
-	// Such a round waits until no task has arrived for gatherTime, at most for longestGather.
-	gatherTime, longestGather = 120 * time.Millisecond, 600 * time.Millisecond
+	// Such a round waits until no task has arrived for gatherTime, or one is as old as longestGather.
+	gatherTime, longestGather = 120 * time.Millisecond, 500 * time.Millisecond
 	// routineGather is how long a round that only reads or saves waits for the other clusters.
 	routineGather = 10 * time.Millisecond
 )
 
 // gather waits for more tasks while many clusters change. A round takes a ProxySQL with hundreds of
 // rows about 40 ms of CPU time, for one cluster or a hundred. Local fences that also end sessions
-// do not wait.
+// do not wait. At least one task must be waiting.
 func (a *Admin) gather() {
-	wait, isUrgent := longestGather, (*task).isFence
+	wait, isUrgent := min(longestGather, a.cfg.Timeout/2), (*task).isFence
 	switch {
 	case a.hasManyChanges():
 	case len(a.warned) >= manyChanges: // it has an entry for each cluster
@@ -149,7 +149,10 @@ func (a *Admin) gather() {
 	default:
 		return
 	}
-	limit := time.After(wait)
+	a.mu.Lock()
+	oldest := slices.MinFunc(a.waiting, func(x, y *task) int { return x.asked.Compare(y.asked) })
+	a.mu.Unlock()
+	limit := time.After(wait - time.Since(oldest.asked))
 	for !a.isWaiting(isUrgent) {
 		select {
 		case <-limit:

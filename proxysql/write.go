@@ -30,7 +30,7 @@ func statements(parts []part) []statement {
 			missing, lacking = append(missing, added...), append(lacking, p.guard)
 		}
 		if len(p.plan.memory) > 0 {
-			rows = append(rows, p.plan.rows...)
+			rows = append(rows, p.plan.updates()...)
 		}
 	}
 	if len(missing) > 0 {

@@ -221,9 +221,10 @@ func (a *Agent) awaitRoutes(ctx context.Context, loops *sync.WaitGroup) {
 		}
 		var routes peer.Routes
 		if routes, err = a.askForRoutes(ctx, led); err == nil {
-			a.quietUntil.Store(new(time.Now().Add(routes.Quiet.D())))
+			quiet := min(routes.Quiet.D(), lease.AgentInterval(a.cfg.Lease))
+			a.quietUntil.Store(new(time.Now().Add(quiet)))
 			err = a.take(ctx, loops, routes)
-			async.Sleep(ctx, routes.Quiet.D())
+			async.Sleep(ctx, quiet)
 		}
 	}
 }

@@ -51,6 +51,8 @@ type Advice struct {
 	Place Place `json:"place,omitempty"`
 	// Target is the server, or the node whose ProxySQL is meant.
 	Target string `json:"target,omitempty"`
+	// Precondition says what to do or to check before the statements are run.
+	Precondition string `json:"precondition,omitempty"`
 	// Statements are run in this order, on one connection.
 	Statements []string `json:"statements,omitempty"`
 	// Text is advice without a statement, such as a setting in an option file or in Remora's
@@ -67,8 +69,8 @@ func (a Advice) String() string {
 		return a.Text
 	}
 	line := strings.Join(a.Statements, "; ")
-	if a.Text != "" {
-		line += " (" + a.Text + ")"
+	if text := strings.TrimSpace(a.Precondition + " " + a.Text); text != "" {
+		line += " (" + text + ")"
 	}
 	return line
 }

@@ -31,6 +31,8 @@ const (
 		"rebuild the replica by cloning. Do not just skip the transaction"
 	adviseSchema = "the replica's schema differs from the source's. Compare the affected database or table on both " +
 		"servers, then fix the replica's schema or rebuild the replica by cloning"
+	adviseClone = "rebuild the replica by cloning. That deletes its data, so first save any transactions that only " +
+		"this replica has"
 	adviseLogin = "on the source, check the replication account's host, password, authentication plugin, privileges " +
 		"and TLS settings"
 	adviseSpace = "if the error recurs, free some disk space on the replica"
@@ -112,18 +114,18 @@ var ReplicationErrors = map[int]replicationError{
 	// The GTID sets or binary logs do not match.
 	1236: {AwaitIt, "the source cannot send the next transaction",
 		"either the source has purged binary logs that the replica needs, or the two servers have different GTID " +
-			"histories (see the error message). In either case, rebuild the replica by cloning"},
+			"histories (see the error message). In either case, " + adviseClone},
 	1590: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so " +
 		"rebuild the replica by cloning"},
 	1950: {ByHand, "a GTID is out of order", "someone probably wrote directly to the replica; see " +
 		"docs/how-to/after-failover.md#a-diverged-server"},
 	1951: {ByHand, "the replica's position is not in the source's binary log", "the GTID histories of the source and " +
-		"the replica differ, so rebuild the replica by cloning"},
+		"the replica differ, so " + adviseClone},
 	1955: {AwaitIt, "the replica's position is not in the source's binary log", "the GTID histories of the source " +
-		"and the replica differ, so rebuild the replica by cloning"},
+		"and the replica differ, so " + adviseClone},
 	13114: {AwaitIt, "the source cannot send the next transaction",
 		"either the source has purged binary logs that the replica needs, or the two servers have different GTID " +
-			"histories (see the error message). In either case, rebuild the replica by cloning"},
+			"histories (see the error message). In either case, " + adviseClone},
 	13119: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so " +
 		"rebuild the replica by cloning"},
 

@@ -115,12 +115,16 @@ func viewAdvice(p *page, same []diagnostics.Finding) {
 	for rest := slices.Clone(same); len(rest) > 0; {
 		a, on := rest[0].Advice, []string{}
 		rest = slices.DeleteFunc(rest, func(f diagnostics.Finding) bool {
-			equal := f.Advice.Place == a.Place && f.Advice.Text == a.Text && slices.Equal(f.Advice.Statements, a.Statements)
+			equal := f.Advice.Place == a.Place && f.Advice.Text == a.Text && f.Advice.Precondition == a.Precondition &&
+				slices.Equal(f.Advice.Statements, a.Statements)
 			if equal && !slices.Contains(on, f.Advice.Target) {
 				on = append(on, f.Advice.Target)
 			}
 			return equal
 		})
+		if a.Precondition != "" {
+			say("%s", a.Precondition)
+		}
 		if len(a.Statements) > 0 {
 			say("%s", whereToRun(a.Place, on))
 			for _, st := range a.Statements {

@@ -142,9 +142,10 @@ var accountChecks = []Check{
 					replicationTLS(c, s, ch, add)
 				}
 				if end := s.CertificateUntil; !end.IsZero() && s.Cipher != "" && end.Sub(f.TakenAt) < certificateSoon {
-					add(diagnostics.Warning, "Replace the certificate files before you run this statement, which only reloads "+
-						"them.", "the server's TLS certificate is valid only until %s",
-						end.UTC().Format(time.DateOnly)).run(diagnostics.ReloadTLS, diagnostics.OnServer, s.reloadTLS())
+					h := add(diagnostics.Warning, "", "the server's TLS certificate is valid only until %s",
+						end.UTC().Format(time.DateOnly))
+					h.advice.Precondition = "First replace the certificate files. The statement only reloads them."
+					h.run(diagnostics.ReloadTLS, diagnostics.OnServer, s.reloadTLS())
 				}
 			})(f, found)
 		},

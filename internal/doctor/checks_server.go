@@ -277,10 +277,9 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 					"`repair.read_only_primary` is set to `never`",
 				name).run(diagnostics.SetVariables, diagnostics.OnServer, reset)
 		case c.primary(s):
-			add(diagnostics.Hint, "Set `"+name+" = ON` in the option file before you run this statement.",
-				"`%s = ON` is persisted with SET PERSIST, but belongs in the option "+
-					"file", name).run(diagnostics.SetVariables,
-				diagnostics.OnServer, reset)
+			h := add(diagnostics.Hint, "", "`%s = ON` is persisted with SET PERSIST, but belongs in the option file", name)
+			h.advice.Precondition = "First set `" + name + " = ON` in the option file."
+			h.run(diagnostics.SetVariables, diagnostics.OnServer, reset)
 		}
 	}
 	if _, persisted := s.Persisted["read_only"]; persisted || s.Persisted["super_read_only"] != "" {

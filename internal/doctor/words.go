@@ -60,10 +60,10 @@ func (s *Server) optionFileAdvice() string {
 // relay log while the SQL thread runs. For options that need both threads stopped, the statements
 // give it one second to apply the rest. So the replica must not lag.
 func (h *hit) change(s *Server, option, value, channel string) {
-	h.advice.Text = "Change one replica at a time."
+	h.advice.Precondition = "Change one replica at a time."
 	if s.stopsApplier(option) {
-		h.advice.Text = "Change one replica at a time, and only while that replica has no lag. The change discards the " +
-			"replica's relay log."
+		h.advice.Precondition = "Change one replica at a time, and only while that replica has no lag. The change " +
+			"discards the replica's relay log."
 	}
 	h.run(diagnostics.ChangeSource, diagnostics.OnServer, s.change(option, value, channel)...)
 }

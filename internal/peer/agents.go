@@ -61,7 +61,7 @@ type RoutesRequest struct {
 
 // Routes is the part of the ledger that an agent needs.
 type Routes struct {
-	// Quiet is how long the agent should wait with its next requests after it has applied these routes.
+	// Quiet is how long the agent should wait with its next requests after it has these routes.
 	// Meanwhile the leader sends them to the other agents, whose clients are waiting.
 	Quiet topology.Duration `json:"quiet,omitempty"`
 	Fleet string            `json:"fleet"`

@@ -175,9 +175,10 @@ func (r *Receiver) AwaitRoutes(ctx context.Context, q peer.RoutesRequest, ended 
 	defer limit.Stop()
 	for {
 		_, changed := r.Consensus.Watch()
-		routes, isNew := r.feed.view(r.Consensus.State).routes(q.Node, q.Position)
+		view := r.feed.view(r.Consensus.State)
+		routes, isNew := view.routes(q.Node, q.Position)
 		if isNew {
-			routes.Quiet = topology.Duration(quietTime(routes, len(state.Nodes), r.Config.Lease))
+			routes.Quiet = topology.Duration(view.quietTime(routes, r.Config.Lease))
 			return routes, nil
 		}
 		select {
@@ -197,17 +198,17 @@ func (r *Receiver) AwaitRoutes(ctx context.Context, q peer.RoutesRequest, ended 
 // quietPerNode is about how long the leader needs to send routes to one agent.
 const quietPerNode = 400 * time.Microsecond
 
-// quietTime returns [peer.Routes.Quiet]. It is 0 unless the routes only open new primaries, because
-// clients wait for the acknowledgement of anything else.
-func quietTime(routes peer.Routes, nodes int, l config.Lease) time.Duration {
-	isUrgent := len(routes.Prepare) > 0 || len(routes.Clusters) == 0
+// quietTime returns [peer.Routes.Quiet]. It is 0 unless the routes only open new primaries and no
+// other recovery needs the agents.
+func (v feedView) quietTime(routes peer.Routes, l config.Lease) time.Duration {
+	isUrgent := v.hasUnrouted || len(v.prepare) > 0 || len(routes.Clusters) == 0
 	for _, c := range routes.Clusters {
 		isUrgent = isUrgent || !c.Routed()
 	}
 	if isUrgent {
 		return 0
 	}
-	return min(time.Duration(nodes)*quietPerNode, lease.AgentInterval(l)/2, failover.OpeningTime/4)
+	return min(time.Duration(len(v.state.Nodes))*quietPerNode, lease.AgentInterval(l)/2, failover.OpeningTime/4)
 }
 
 // PrepareAgents makes the agents of a cluster prepare their proxies for a switchover. It waits for

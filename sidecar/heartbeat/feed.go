@@ -29,6 +29,7 @@ type feedView struct {
 	changedAt         map[string]uint64
 	urgentAt          map[string]uint64 // like changedAt, without changes that the next heartbeat can fetch
 	newest            uint64            // the highest value in changedAt
+	hasUnrouted       bool              // an open recovery has not committed its route yet
 	prepare           map[string]string // see [peer.Routes.Prepare]
 }
 
@@ -56,6 +57,12 @@ func (f *routeFeed) view(current func() *ledger.State) feedView {
 		if v.changedAt = merged(v.changedAt, changes); all && !reflect.DeepEqual(state.NodesWith(ledger.Voter),
 			v.state.NodesWith(ledger.Voter)) {
 			v.votersAt = state.Index
+		}
+	}
+	if v.state != state {
+		v.hasUnrouted = false
+		for _, c := range state.Clusters {
+			v.hasUnrouted = v.hasUnrouted || c.Intent != nil && !c.Routed()
 		}
 	}
 	v.state = state

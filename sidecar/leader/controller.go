@@ -23,6 +23,8 @@ const (
 	// examination, they wait this many times as long as it took. It applies in a large fleet, and
 	// with more than manyProxies. Elsewhere it would only delay each stage of a recovery.
 	restFactor, manyProxies = 4, 16
+	// longestProxyWait limits how long a slow proxy can postpone the next cycle of a recovery.
+	longestProxyWait = 400 * time.Millisecond
 	// askEvery is the minimum interval between two requests to all sidecars to read a cluster whose
 	// primary is in doubt.
 	askEvery = 50 * time.Millisecond
@@ -58,8 +60,9 @@ type Controller struct {
 	hasRecorded    bool           // the last cycle recorded an override
 	lastOverridden string         // the node whose override was recorded last
 	// restUntil is the earliest time at which a report may start the next cycle.
-	restUntil    time.Time
-	awaitedEpoch uint64 // see awaitsProxies; 0: each report starts a cycle
+	restUntil     time.Time
+	awaitedEpoch  uint64 // see awaitsProxies; 0: each report starts a cycle
+	answeredEpoch uint64 // the last awaitedEpoch for which no proxy was behind
 
 	refresher  *refresher
 	executor   *executor
@@ -106,14 +109,20 @@ func (ctl *Controller) work(ctx context.Context, why async.Reason) {
 	if !why.Due && ctl.awaitsProxies() {
 		return // the next cycle is still scheduled
 	}
-	if rest := time.Until(ctl.restUntil); rest > time.Millisecond && ctl.awaitedEpoch == 0 {
+	if !why.Due && ctl.awaitedEpoch > ctl.answeredEpoch { // clients are waiting for this cycle
+		ctl.answeredEpoch = ctl.awaitedEpoch
+	} else if rest := time.Until(ctl.restUntil); rest > time.Millisecond {
 		async.Sleep(ctx, rest)
 	}
 	defer ctl.refresher.takeTurn(ctx)()
 	for isUrgent := why.Asked; ctx.Err() == nil && ctl.cycle(ctx, isUrgent); {
 		isUrgent = true
 	}
-	ctl.job.RunAfter(ctl.refresher.nextCycle())
+	next := ctl.refresher.nextCycle()
+	if ctl.awaitedEpoch > 0 {
+		next = min(next, longestProxyWait)
+	}
+	ctl.job.RunAfter(next)
 }
 
 // awaitsProxies says that the last cycle only waited for proxies, and that one of them is still

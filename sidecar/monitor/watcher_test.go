@@ -116,7 +116,10 @@ func TestConcurrentLoginsAreLimited(t *testing.T) {
 			watchers.Go(func() { // like schedule.run, but with a constant delay
 				for ctx.Err() == nil {
 					<-time.After(tickInterval)
-					schedule.runDue(schedule.tickAt(time.Now()))
+					tick := schedule.tickAt(time.Now())
+					for _, w := range schedule.takeDue(tick, tick) {
+						w.job.Wake()
+					}
 				}
 			})
 			const n = 20

@@ -17,8 +17,8 @@ import (
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
-// With manyRoutes, the file is large. A write then collects changes for collectTime, unless somebody
-// waits for it.
+// With manyRoutes, the file is large. If it has just been written, the next write collects changes
+// for collectTime, unless somebody waits for it.
 const manyRoutes, collectTime = 16, 300 * time.Millisecond
 
 // Acknowledged contains the newest route of each cluster that this node has applied. A route is on
@@ -38,6 +38,7 @@ type Acknowledged struct {
 	saved     map[string]topology.Route // on disk
 	isChanged bool                      // want has changed since the last write began
 	writing   chan struct{}             // closed when the current write ends; nil: none
+	wroteAt   time.Time                 // when the last write began
 	err       error                     // of the last write
 }
 
@@ -100,7 +101,7 @@ func (a *Acknowledged) Note(route topology.Route) {
 		a.saved[route.Cluster] = a.want[route.Cluster]
 		return
 	}
-	if len(a.want) < manyRoutes || !a.isChanged {
+	if len(a.want) < manyRoutes || !a.isChanged || time.Since(a.wroteAt) >= collectTime {
 		a.startWriter()
 		return
 	}
@@ -119,7 +120,7 @@ func (a *Acknowledged) startWriter() {
 		return
 	}
 	done := make(chan struct{})
-	a.writing, a.isChanged = done, false
+	a.writing, a.isChanged, a.wroteAt = done, false, time.Now()
 	now := maps.Clone(a.want)
 	for cluster, route := range now {
 		route.NeedsLeader = route.NeedsLeader || a.NeedsLeader

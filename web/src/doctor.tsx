@@ -151,9 +151,10 @@ function DoctorItem({ list, tone, word }: { list: Finding[]; tone: Tone; word: s
 }
 
 function Solution({ list }: { list: Finding[] }): JSX.Element {
-  const { text, statements } = list[0]!.advice ?? {};
+  const { precondition, text, statements } = list[0]!.advice ?? {};
   return (
     <>
+      {precondition && <p class="act">{prose(precondition)}</p>}
       {!!statements?.length && (
         <>
           <p class="act">{whereToRun(list)}:</p>

@@ -2521,6 +2521,8 @@ export interface components {
             place?: string;
             /** @description Target is the server, or the node whose ProxySQL is meant. */
             target?: string;
+            /** @description Precondition says what to do or to check before the statements are run. */
+            precondition?: string;
             /** @description Statements are run in this order, on one connection. */
             statements?: string[];
             /**
