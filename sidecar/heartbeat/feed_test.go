@@ -16,7 +16,7 @@ const testAgent = "pod.abcdef"
 
 // stateWithAgent has the clusters shop and blog, and an agent that serves only the first.
 func stateWithAgent() *ledger.State {
-	state, spec := ledger.NewState(), policy.Cluster{Hostgroups: policy.Hostgroups{Writer: 1, Reader: 2}}
+	state, spec := ledger.NewState(), policy.Cluster{Hostgroups: topology.Hostgroups{Writer: 1, Reader: 2}}
 	state.Index, state.Specs = 1, &ledger.Specs{Clusters: map[string]policy.Cluster{"shop": spec, "blog": spec}}
 	state.Nodes[testAgent] = ledger.Node{Name: testAgent, Role: ledger.Agent, Proxy: true, Clusters: []string{"sh*"}}
 	for name := range state.Specs.Clusters {
