@@ -18,6 +18,13 @@ contents:
   - {src: LICENSE, dst: /usr/share/doc/remora/copyright}
   - {src: README.md, dst: /usr/share/doc/remora/README.md}
   - {src: docs, dst: /usr/share/doc/remora/docs, type: tree}
+  # The documentation links to these files.
+  - {src: examples, dst: /usr/share/doc/remora/examples, type: tree}
+  - {src: packaging/systemd, dst: /usr/share/doc/remora/packaging/systemd, type: tree}
+  - {src: api/openapi.json, dst: /usr/share/doc/remora/api/}
+  - {src: config.yaml, dst: /usr/share/doc/remora/}
+  - {src: config.schema.json, dst: /usr/share/doc/remora/}
+  - {src: LICENSE, dst: /usr/share/doc/remora/}
   - {src: examples/setups/*.yaml, dst: /usr/share/remora/examples/}
   - {src: bin/manuals/man1/*, dst: /usr/share/man/man1/}
   - {src: bin/manuals/remora.bash, dst: /usr/share/bash-completion/completions/remora}

@@ -140,7 +140,10 @@ func (p *releasePlan) addRows(s *state, route topology.Route, hg Hostgroups) {
 		switch isPrimary := r.addr() == route.Writer; {
 		case isPrimary && r.Hostgroup == hg.Writer:
 			writer = r
-		case r.Hostgroup == hg.Writer, isPrimary && r.Status != online:
+		case isPrimary && r.Status != online:
+			p.add(fmt.Sprintf("remove %s from hostgroup %d, because the primary gets no reads; its weight there was %d",
+				r.addr(), r.Hostgroup, r.Weight), "DELETE FROM main.mysql_servers "+where(r))
+		case r.Hostgroup == hg.Writer:
 			p.add(fmt.Sprintf("remove %s from hostgroup %d", r.addr(), r.Hostgroup), "DELETE FROM main.mysql_servers "+where(r))
 		case r.Status != online:
 			p.add(fmt.Sprintf("leave %s as %s in hostgroup %d, because Remora does not route reads to this server; when "+

@@ -16,18 +16,23 @@ import (
 func TestWhoIsSentPasswords(t *testing.T) {
 	cfg := config.Config{Clusters: map[string]config.Cluster{"main": {Seeds: []topology.Addr{"seed:3306"}}}}
 	state := ledger.NewState()
+	state.Specs = &ledger.Specs{Clusters: map[string]config.Cluster{"main": {Seeds: []topology.Addr{"applied:3306"}}}}
 	state.Clusters["main"] = ledger.Cluster{
 		Route: topology.Route{Writer: "writer:3306"}, Intent: &failover.Intent{From: "from:3306", To: "to:3306"},
 		Recoveries: []failover.Recovery{{Intent: failover.Intent{From: "former:3306"}}},
 	}
 	for a, want := range map[topology.Addr]bool{
 		"seed:3306": true, "writer:3306": true, "from:3306": true, "former:3306": true, "found:3306": false, "to:3306": false,
+		"applied:3306": true,
 	} {
 		if got := getsPasswords(&cfg, "main", state, a); got != want {
 			t.Errorf("%s: %t", a, got)
 		}
 	}
 	cfg.Discovery.Allow = []string{"found"}
+	if getsPasswords(&cfg, "main", state, "applied:3306") {
+		t.Error("a seed from the API gets passwords, although discovery.allow excludes it")
+	}
 	if !getsPasswords(&cfg, "main", state, "found:3306") {
 		t.Error("a server that discovery.allow matches gets none")
 	}

@@ -159,6 +159,9 @@ func (s *Sidecar) Downtime(ctx context.Context, cluster string, r api.DowntimeRe
 // Forget removes an instance from the known ones. Remora discovers it again if a source or a
 // replica still reports it.
 func (s *Sidecar) Forget(ctx context.Context, cluster string, instance topology.Addr) error {
+	if ctl, err := s.controller(cluster); err == nil {
+		ctl.AwaitEndOfReads(ctx, instance)
+	}
 	return s.submit(ctx, cluster, ledger.Command{Forget: &ledger.Forget{Cluster: cluster, Addr: instance}})
 }
 

@@ -250,7 +250,7 @@ func instanceStatus(inst topology.Instance, route topology.Route, now time.Time)
 	case is.Role == "primary":
 	case src != nil:
 		is.Role = "replica"
-	default:
+	case route.Writer != "": // otherwise it may be the primary
 		is.Role = "detached"
 	}
 	if src != nil {

@@ -43,6 +43,9 @@ func getsPasswords(c *config.Config, cluster string, state *ledger.State, a topo
 	if c.HasSeed(cluster, a) || c.Discovery.Names(a) {
 		return true
 	}
+	if slices.Contains(state.Spec(cluster).Seeds, a) && c.Discovery.Allows(a) { // the file may have no clusters
+		return true
+	}
 	agreed := state.Clusters[cluster]
 	return agreed.Route.Writer == a || agreed.Intent != nil && agreed.Intent.From == a ||
 		slices.ContainsFunc(agreed.Recoveries, func(r failover.Recovery) bool { return r.Intent.From == a })

@@ -6,6 +6,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
@@ -83,7 +84,12 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 	managed := *c
 	managed.Observed, managed.Paused = false, nil
 	for _, step := range repair.Repairs(&managed) {
-		t.Changes = append(t.Changes, failover.ManageChange{Node: string(step.Target), Description: step.String()})
+		t.Changes = append(t.Changes, failover.ManageChange{Node: string(step.Target),
+			Description: step.String() + phrase.When(step.Reason != "", ", because %s", step.Reason)})
+	}
+	if f.Policy.Heartbeat.Interval > 0 {
+		t.Changes = append(t.Changes, failover.ManageChange{Node: string(f.PrimaryAddr),
+			Description: "write heartbeats, and create the table remora.heartbeat if they need it"})
 	}
 	return t
 }

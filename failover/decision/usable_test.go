@@ -113,7 +113,8 @@ func TestASwitchoverChecksWhatItWillNeed(t *testing.T) {
 }
 
 func TestObstaclesForWritesAndLoginsAreFound(t *testing.T) {
-	none, denied := &topology.LoginFailures{}, topology.Refusals{Count: 1, First: at("b"), Error: "denied"}
+	none, denied := &topology.LoginFailures{}, topology.Refusals{Count: 2, First: at("a"), Error: "denied"}
+	byReplica := &topology.LoginFailures{Servers: topology.Refusals{Count: 1, First: at("b")}}
 	refused := &topology.LoginFailures{Servers: denied, Replication: denied}
 	tests := []struct {
 		name string
@@ -128,6 +129,8 @@ func TestObstaclesForWritesAndLoginsAreFound(t *testing.T) {
 		{"no free connection", primary("a", crowded).replica("b"), []string{"PrimaryTooManyConnections a"}},
 		{"one sidecar's password is refused", primary("a").replica("b").logIns("s1", refused, "s2", none), []string{"SidecarLogInRefused"}},
 		{"the leader's", primary("a").replica("b").logIns("s2", none, "s1", refused).test("b", failover.ServerTest{Login: "denied", Replication: "denied"}), []string{"SidecarLogInRefused"}},
+		{"a new replica that one sidecar has tested", primary("a").replica("b").logIns("s1", byReplica, "s2", none), nil},
+		{"a new replica that the leader has tested", primary("a").replica("b").logIns("s2", none, "s1", byReplica).test("b", failover.ServerTest{Login: "denied"}), []string{"LogInRefused b"}},
 		{"everybody's", primary("a").replica("b").logIns("s2", refused, "s1", refused).test("b", failover.ServerTest{Login: "denied"}), []string{"LogInRefused b"}},
 		{"a refused login", primary("a").replica("b").test("b", failover.ServerTest{Login: "password expired"}), []string{"LogInRefused b"}},
 		{"a refused replication account", primary("a").replica("b").test("a", failover.ServerTest{Replication: "access denied"}), []string{"ReplicationLogInRefused a"}},

@@ -20,10 +20,10 @@ func describeRefusedLogIn(f *facts.Facts, l *topology.LoginFailures) (words []st
 	if l == nil {
 		return nil
 	}
-	if l.Servers.Count > 0 && anyLogInAccepted(f, ofServers) {
+	if suggestsWrongPassword(f, l.Servers) && anyLogInAccepted(f, ofServers) {
 		words = append(words, "its mysql.password is rejected by "+l.Servers.String())
 	}
-	if l.Replication.Count > 0 && anyLogInAccepted(f, ofReplication) {
+	if suggestsWrongPassword(f, l.Replication) && anyLogInAccepted(f, ofReplication) {
 		words = append(words, "its mysql.replication_password is rejected by "+l.Replication.String())
 	}
 	if l.Proxy != "" {
@@ -32,22 +32,28 @@ func describeRefusedLogIn(f *facts.Facts, l *topology.LoginFailures) (words []st
 	return words
 }
 
-func ofServers(l *topology.LoginFailures) int { return l.Servers.Count }
+func ofServers(l *topology.LoginFailures) topology.Refusals { return l.Servers }
 
-func ofReplication(l *topology.LoginFailures) int { return l.Replication.Count }
+func ofReplication(l *topology.LoginFailures) topology.Refusals { return l.Replication }
+
+// suggestsWrongPassword is false if a single replica refuses a login. A new replica may not have
+// replicated the account yet, and the sidecars test it at different times.
+func suggestsWrongPassword(f *facts.Facts, r topology.Refusals) bool {
+	return r.Count > 1 || r.Count == 1 && r.First == f.PrimaryAddr
+}
 
 // anyLogInAccepted says that at least one sidecar has the correct password: no server refuses it.
-func anyLogInAccepted(f *facts.Facts, refusals func(*topology.LoginFailures) int) bool {
+func anyLogInAccepted(f *facts.Facts, refusals func(*topology.LoginFailures) topology.Refusals) bool {
 	return slices.ContainsFunc(f.Snapshot.Sidecars, func(s topology.Sidecar) bool {
-		return s.LoginFailures != nil && refusals(s.LoginFailures) == 0
+		return s.LoginFailures != nil && refusals(s.LoginFailures).Count == 0
 	})
 }
 
 // leaderIsWrong says that servers refuse the password of the leader, but not that of another
 // sidecar.
-func leaderIsWrong(f *facts.Facts, refusals func(*topology.LoginFailures) int) bool {
+func leaderIsWrong(f *facts.Facts, refusals func(*topology.LoginFailures) topology.Refusals) bool {
 	return anyLogInAccepted(f, refusals) && slices.ContainsFunc(f.Snapshot.Sidecars, func(s topology.Sidecar) bool {
-		return s.Leads && s.LoginFailures != nil && refusals(s.LoginFailures) > 0
+		return s.Leads && s.LoginFailures != nil && suggestsWrongPassword(f, refusals(s.LoginFailures))
 	})
 }
 

@@ -116,21 +116,22 @@ func TestAdviceIsShownOnce(t *testing.T) {
 	}
 	r.Findings = append(r.Findings, diagnostics.Finding{Check: "privileges", Severity: diagnostics.Hint, Cluster: "main",
 		Location: "db3:3306", Message: "Remora's account is missing TRIGGER",
-		Reason: "It could not look.", Advice: diagnostics.Advice{Place: diagnostics.OnServer, Target: "db3:3306", Statements: []string{"SET SESSION sql_log_bin = 0", "GRANT TRIGGER"}}})
+		Reason: "It could not look.", Advice: diagnostics.Advice{Place: diagnostics.OnServer, Target: "db3:3306", Precondition: "First look.", Statements: []string{"SET SESSION sql_log_bin = 0", "GRANT TRIGGER"}}})
 	p := &page{}
 	viewReport(p, r)
 	want := `2 warnings, 1 hint. These settings permit a failover.
-WARNING Remora's account is missing SELECT (all 3 servers)
+WARNING Remora's account is missing SELECT (all 3 servers) [privileges]
   Why  It could not save.
   Do   Run once on the primary db1:3306, never on a replica:
        GRANT SELECT ON *.* TO 'remora'@'%';
-WARNING sync_binlog is 0 (all 3 servers)
+WARNING sync_binlog is 0 (all 3 servers) [durability]
   Why  It could lose.
   Do   Run ` + "`remora doctor --fix`" + `.
        Also set this in the server's option file.
-HINT    Remora's account is missing TRIGGER (db3:3306)
+HINT    Remora's account is missing TRIGGER (db3:3306) [privileges]
   Why  It could not look.
-  Do   On db3:3306, in one session:
+  Do   First look.
+       On db3:3306, in one session:
        SET SESSION sql_log_bin = 0;
        GRANT TRIGGER;
 `

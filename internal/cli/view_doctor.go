@@ -24,7 +24,7 @@ func viewReport(p *page, r diagnostics.Report) {
 	for _, same := range problems(r) {
 		first := same[0]
 		p.row(0, cell{severityLabels[first.Severity], severityTones[first.Severity]}, phrase.Capitalize(first.Message),
-			cell{"(" + places(r, same) + ")", dim})
+			cell{"(" + places(r, same) + ") [" + first.Check + "]", dim})
 		if first.Reason != "" {
 			p.say(2, plain, "Why  %s", first.Reason)
 		}

@@ -52,7 +52,8 @@ var replicationChecks = []Check{
 					"password on this replica with SOURCE_PASSWORD (MASTER_PASSWORD on MariaDB).",
 					"the source rejects this replica's replication password")
 			case slices.Contains(c.OldPassword, s.Addr):
-				add(diagnostics.Warning, "Wait for Remora to update the replica. If the warning persists, set the new "+
+				add(diagnostics.Warning, "Wait for Remora to update the replica. If the warning persists, check that "+
+					"seeds or discovery.allow includes the replica, or set the new "+
 					"password on the replica with SOURCE_PASSWORD (MASTER_PASSWORD on MariaDB).",
 					"this replica does not use the new replication password yet")
 			}

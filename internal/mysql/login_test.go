@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net"
 	"strings"
@@ -105,6 +106,10 @@ func TestAnUnverifiedServerGetsNoPassword(t *testing.T) {
 	step := failover.Step{Act: failover.Repoint, Target: addr(top.Servers[1]), Source: addr(top.Servers[2])}
 	if err := s.Do(testContext(t), step); err != nil {
 		t.Errorf("a replica does not keep the account that it has: %v", err)
+	}
+	step.NewPassword = true
+	if err := s.Do(testContext(t), step); !errors.Is(err, errPasswordNeeded) {
+		t.Errorf("a change of the password that cannot be sent: %v", err)
 	}
 	must(t, s.Do(testContext(t), failover.Step{Act: failover.Detach, Target: addr(top.Servers[2])}))
 	step = failover.Step{Act: failover.Repoint, Target: addr(top.Servers[2]), Source: addr(top.Servers[0])}

@@ -23,6 +23,9 @@ func (a *actor) repoint(ctx context.Context, step failover.Step) error {
 	if step.Replaces != "" {
 		return a.moveChannel(ctx, step)
 	}
+	if step.NewPassword && !a.mayReceivePasswords() {
+		return a.failed("the replica keeps its old replication password: %w", errPasswordNeeded)
+	}
 	if step.BlocksWrites {
 		defer a.endLockHolders(ctx)()
 	}

@@ -54,7 +54,7 @@ func build(t *testing.T, version string) string {
 func TestARelease(t *testing.T) {
 	dir := build(t, "v1.0.0")
 	t.Run("is the same in another checkout", func(t *testing.T) {
-		for _, root := range []string{"docs", "packaging"} {
+		for _, root := range []string{"docs", "examples", "packaging"} {
 			must(t, filepath.WalkDir(root, func(name string, _ fs.DirEntry, err error) error {
 				return errors.Join(err, os.Chtimes(name, time.Time{}, time.Now()))
 			}))
@@ -63,7 +63,8 @@ func TestARelease(t *testing.T) {
 	})
 	t.Run("has complete packages", func(t *testing.T) {
 		files := []string{"/usr/bin/remora", "/system/remora-watchdog.service", "/man1/remora-switchover.1.gz",
-			"/completions/remora", "/usr/share/remora/config.yaml", "/docs/how-to/emergency.md"}
+			"/completions/remora", "/usr/share/remora/config.yaml", "/docs/how-to/emergency.md",
+			"/doc/remora/config.yaml", "/doc/remora/examples/kubernetes/README.md"}
 		sh(t, "dpkg-deb --contents "+dir+"/*.deb", append(files, "drwxr-x--- root/remora")...)
 		sh(t, "rpm --query --list --verbose --scripts --package "+dir+"/*.rpm", append(files, "useradd")...)
 		sh(t, "cat "+dir+"/*.cdx.json", "pkg:golang/github.com/hashicorp/raft@v")

@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
 )
 
@@ -54,6 +55,20 @@ func (ctl *Controller) route(ctx context.Context, c *failover.Case, repairs []fa
 		ctl.Log.Info("read replicas changed", "readers", want.Readers)
 	}
 	return true
+}
+
+// AwaitEndOfReads waits for a few seconds at most, while the route contains a read replica that the
+// leader is about to remove from it.
+func (ctl *Controller) AwaitEndOfReads(ctx context.Context, a topology.Addr) {
+	ctx, cancel := context.WithTimeout(ctx, 2*settleReaders)
+	defer cancel()
+	for c, _ := ctl.readAll(ctx, nil); c.Snapshot.Route.Reads(a) && a != c.Snapshot.Route.Writer; {
+		stays := c.Snapshot.Instance(a).Fresh() && ctl.wantedRoute(&c, nil).Reads(a)
+		if stays || !async.Sleep(ctx, IdleCycle) {
+			return
+		}
+		c = ctl.WithLeaderState(ctl.CaseOf(nil))
+	}
 }
 
 // wantedRoute returns the servers that the route should have now.

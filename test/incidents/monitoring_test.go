@@ -94,14 +94,9 @@ func TestTheMetricsOfAServerEndWithIt(t *testing.T) {
 	ctx, f := replay(t, complete, fleet.Options{Nodes: 3, Unencrypted: true, Topology: lab.Spec{Servers: 3}})
 	gone, next := f.DB.Servers[2], f.DB.Servers[1]
 	must(t, gone.Kill())
-	eventually(t, ctx, "the dead replica to be forgotten", func() (bool, string) {
-		out, code := remora(t, ctx, f, "forget", fleet.Cluster, gone.Addr)
-		if code != 0 && !strings.Contains(out, "is still serving reads") {
-			t.Errorf("exit code %d: %s", code, out)
-			return true, ""
-		}
-		return code == 0, out
-	})
+	if out, code := remora(t, ctx, f, "forget", fleet.Cluster, gone.Addr); code != 0 {
+		t.Fatalf("the dead replica is not forgotten: exit code %d: %s", code, out)
+	}
 	says(t, ctx, f, "switchover main --to "+next.Addr, 0)
 	does(t, ctx, f, "leader", "transfer")
 	eventually(t, ctx, "the metrics of one leader", func() (bool, string) {
