@@ -19,6 +19,7 @@ import (
 	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/monitor"
@@ -130,6 +131,14 @@ func (e *examiner) clusterFacts(name string) doctor.Cluster {
 	c := e.expected(route)
 	c.Paused, c.Observed = state.PauseOf(name).Current(time.Now()), e.specs().Observes(state, name)
 	c.OldPassword = state.Clusters[name].OldPassword
+	if recorded := state.Clusters[name].PasswordDigest; recorded != "" && e.ports.Passwords != nil && !c.Observed {
+		if own, _ := e.ports.Passwords(name); own != recorded { // the change has not begun yet
+			c.OldPassword = xslices.Filter(route.Instances, func(a topology.Addr) bool { return a != route.Writer })
+		}
+	}
+	c.Untrusted = xslices.Filter(c.OldPassword, func(a topology.Addr) bool {
+		return isUntrusted(e.cfg.Current(), name, state, a)
+	})
 	for _, a := range e.observer.Instances(name) {
 		// A server with several names is examined once.
 		if server, ok := state.Clusters[name].Server(a); !ok || server.Addr == a && !slices.Contains(server.Names,

@@ -14,7 +14,6 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/mysql"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -54,7 +53,7 @@ func (s *Sidecar) neededToAttach(cluster string, a topology.Addr) string {
 	switch cfg := s.cfg.Current(); {
 	case cfg.MySQL.For(s.Specs().Clusters[cluster].Account).ReplicationUser == "":
 		return "set mysql.replication_user"
-	case cfg.MySQL.TLS.Mode != mysql.TLSVerify && !getsPasswords(cfg, cluster, s.ports.Consensus.State(), a):
+	case isUntrusted(cfg, cluster, s.ports.Consensus.State(), a):
 		return "add the server to discovery.allow"
 	}
 	return ""

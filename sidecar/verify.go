@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/mysql"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -34,6 +35,11 @@ func ConfirmLeadership(ports *Ports) func(context.Context) error {
 		last.Store(int64(now))
 		return nil
 	}
+}
+
+// isUntrusted says that no statement to a server may contain a password.
+func isUntrusted(c *config.Config, cluster string, state *ledger.State, a topology.Addr) bool {
+	return c.MySQL.TLS.Mode != mysql.TLSVerify && !getsPasswords(c, cluster, state, a)
 }
 
 // getsPasswords says whether statements to a server may contain passwords although its certificate

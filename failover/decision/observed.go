@@ -81,17 +81,23 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 			"After that, each commit waits for an acknowledgement. The wait is unlimited unless you set "+
 			"semi_sync.timeout.", f.PrimaryAddr))
 	}
-	managed := *c
+	t.Changes = append(t.Changes, firstServerChanges(f)...)
+	return t
+}
+
+// firstServerChanges lists what Remora does first on the servers when it manages the cluster.
+func firstServerChanges(f *facts.Facts) (list []failover.ManageChange) {
+	managed := *f.Case
 	managed.Observed, managed.Paused = false, nil
 	for _, step := range repair.Repairs(&managed) {
-		t.Changes = append(t.Changes, failover.ManageChange{Node: string(step.Target),
+		list = append(list, failover.ManageChange{Node: string(step.Target),
 			Description: step.String() + phrase.When(step.Reason != "", ", because %s", step.Reason)})
 	}
 	if f.Policy.Heartbeat.Interval > 0 {
-		t.Changes = append(t.Changes, failover.ManageChange{Node: string(f.PrimaryAddr),
+		list = append(list, failover.ManageChange{Node: string(f.PrimaryAddr),
 			Description: "write heartbeats, and create the table remora.heartbeat if they need it"})
 	}
-	return t
+	return list
 }
 
 // PlanRelease says what prevents the release of a cluster, and what remains afterwards. Only the

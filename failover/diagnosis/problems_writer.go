@@ -58,7 +58,8 @@ var writerProblems = []Problem{
 		Code: "LogInRefused", Priority: serious, Title: "Remora cannot log in to SUBJECT", Command: "remora doctor CLUSTER",
 		Meaning: "A server rejects new connections from Remora's account. Existing connections still work, but Remora " +
 			"cannot promote or reconfigure this server.",
-		Remedy: "Fix the account on the server, or correct mysql.password on the sidecars. Remora retries the login at " +
+		Remedy: "If the server is a new replica, wait until it has replicated the account. Otherwise fix the account, " +
+			"or correct mysql.password on the sidecars. Remora retries the login at " +
 			"least once every 5 minutes. To test the login now, run `remora doctor`.",
 		match: func(f *facts.Facts) []hit {
 			if leaderIsWrong(f, ofServers) {

@@ -130,7 +130,8 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 	cause, action := whyLeaderless(s.Nodes, withoutLedger(answers, s.Index), s.Node)
 	if missing := xslices.Filter(s.Nodes, func(n api.NodeStatus) bool { return n.Role == "unknown" }); s.Index == 0 &&
 		len(missing) > 0 {
-		action = "A new fleet starts when all of its sidecars are running. Start the sidecar on " +
+		cause = "The fleet has not started yet. A new fleet needs all of its sidecars."
+		action = "Start the sidecar on " +
 			phrase.List(xslices.Map(missing, func(n api.NodeStatus) string { return n.Name })) +
 			". If this fleet has run before, see docs/how-to/emergency.md."
 	}

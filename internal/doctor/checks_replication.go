@@ -51,10 +51,14 @@ var replicationChecks = []Check{
 				add(diagnostics.Error, "If mysql.replication_password is wrong, correct it. Otherwise set that "+
 					"password on this replica with SOURCE_PASSWORD (MASTER_PASSWORD on MariaDB).",
 					"the source rejects this replica's replication password")
+			case slices.Contains(c.Untrusted, s.Addr):
+				add(diagnostics.Warning, "Add the replica to the cluster's seeds with `remora config apply`, or to "+
+					"discovery.allow on each voter. Remora then updates it.",
+					"this replica keeps the old replication password, because Remora sends passwords only to listed servers")
 			case slices.Contains(c.OldPassword, s.Addr):
-				add(diagnostics.Warning, "Wait for Remora to update the replica. If the warning persists, check that "+
-					"seeds or discovery.allow includes the replica, or set the new "+
-					"password on the replica with SOURCE_PASSWORD (MASTER_PASSWORD on MariaDB).",
+				add(diagnostics.Warning, "Wait for Remora to update the replica. If the warning persists, set the new "+
+					"password on the replica with SOURCE_PASSWORD (MASTER_PASSWORD on MariaDB). Remora cannot see that "+
+					"change, so the warning remains.",
 					"this replica does not use the new replication password yet")
 			}
 		}),

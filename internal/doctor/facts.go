@@ -36,6 +36,7 @@ type Cluster struct {
 	NoCandidateReason string           // why there is none; empty if this node is not the leader
 	Paused            *failover.Paused // nil: Remora acts on its own
 	OldPassword       []topology.Addr  // instances that may use an earlier replication password
+	Untrusted         []topology.Addr  // those of OldPassword to which Remora sends no password
 	NotAllowed        []topology.Addr  // found through other servers, but excluded by discovery.allow
 }
 

@@ -253,7 +253,7 @@ func (a *actor) mayReceivePasswords() bool {
 // errPasswordNeeded is returned if an act needs a password that the server must not receive.
 var errPasswordNeeded = errors.New("this operation sends a password to the server, but the server's " +
 	"certificate is not verified; set " +
-	"`mysql.tls.mode` to `verify`, or add the server to `seeds` or `discovery.allow` in each voter's configuration file")
+	"`mysql.tls.mode` to `verify`, or add the server to the cluster's `seeds` or to each voter's `discovery.allow`")
 
 // read returns the state of the server.
 func (a *actor) read(ctx context.Context) (*dialect.Reading, error) {

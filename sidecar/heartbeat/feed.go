@@ -91,7 +91,7 @@ func (v feedView) routes(name string, has peer.Position) (r peer.Routes, isNew b
 			if r.Clusters == nil {
 				r.Clusters = map[string]ledger.Cluster{}
 			}
-			r.Clusters[cluster] = forAgents(c)
+			r.Clusters[cluster], isNew = forAgents(c), isNew || v.urgentAt[cluster] > has.Index
 		}
 	}
 	switch {
@@ -107,7 +107,6 @@ func (v feedView) routes(name string, has peer.Position) (r peer.Routes, isNew b
 		for cluster, at := range v.changedAt {
 			if at > has.Index {
 				add(cluster)
-				isNew = isNew || v.urgentAt[cluster] > has.Index && n.Serves(cluster)
 			}
 		}
 	}

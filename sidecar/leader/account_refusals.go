@@ -66,6 +66,7 @@ func (t *Accounts) tryServers(ctx context.Context, asked bool) {
 
 // Examine tests the passwords now. In a large fleet it returns the last results instead.
 func (t *Accounts) Examine(ctx context.Context) *topology.LoginFailures {
+	t.forget(func(a topology.Addr) bool { return t.Observer.ClusterOf(a) == "" })
 	if !t.Observer.Sharing.Load() {
 		t.tryServers(ctx, true)
 	}
@@ -106,6 +107,7 @@ func (t *Accounts) forget(gone func(topology.Addr) bool) {
 	defer t.mu.Unlock()
 	for a := range t.last {
 		if gone(a) {
+			t.denied.Delete(a)
 			delete(t.last, a)
 			delete(t.accounts, a)
 			delete(t.refused, a)

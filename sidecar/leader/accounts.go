@@ -42,6 +42,8 @@ type Accounts struct {
 	IsLeader func() bool          // says whether this node is the leader
 	Changed  func(cluster string) // called when a result differs from the one before
 
+	denied sync.Map // the addresses of servers that deny the probes
+
 	mu       sync.Mutex
 	last     map[topology.Addr]failover.ServerTest
 	accounts map[topology.Addr]time.Time // when the replication account was tested last
@@ -86,6 +88,20 @@ func (t *Accounts) postponed(a topology.Addr, now time.Time) bool {
 	found.At = now
 	t.last[a] = found
 	return true
+}
+
+// probeHasLoggedIn says that a server answers this node's probes, and denied them at the last call.
+// So the account has changed there, and an earlier refusal is outdated.
+func (t *Accounts) probeHasLoggedIn(a topology.Addr, own []topology.View) bool {
+	switch {
+	case len(own) == 0:
+	case own[0].Reach == topology.Denied:
+		t.denied.Store(a, true)
+	case own[0].Reach == topology.Answered:
+		_, wasDenied := t.denied.LoadAndDelete(a)
+		return wasDenied
+	}
+	return false
 }
 
 // of returns the results for a cluster's instances.
@@ -263,7 +279,11 @@ type testOptions struct {
 
 func (t *Accounts) run(ctx context.Context, cluster string, a topology.Addr, o testOptions) {
 	tester := t.Tester(cluster)
-	if tester == nil || !o.asked && t.postponed(a, time.Now()) {
+	if tester == nil {
+		return
+	}
+	o.asked = t.probeHasLoggedIn(a, t.Observer.Views([]topology.Addr{a})) || o.asked
+	if !o.asked && t.postponed(a, time.Now()) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.limit)

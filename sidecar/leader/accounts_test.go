@@ -88,3 +88,14 @@ func TestANodeSaysWhichOfItsPasswordsAreRefused(t *testing.T) {
 		t.Errorf("after the repair: %+v", got)
 	}
 }
+
+// An old connection proves nothing about the password, but a probe that was denied before does.
+func TestARefusedAccountIsTestedAgainWhenAProbeLogsIn(t *testing.T) {
+	var found Accounts
+	for n, view := range []topology.View{{Reach: topology.Answered}, {Reach: topology.Denied}, {Reach: topology.Refused},
+		{Reach: topology.Answered}, {Reach: topology.Answered}} {
+		if got := found.probeHasLoggedIn(fake.A, []topology.View{view}); got != (n == 3) {
+			t.Errorf("view %d: got %t", n, got)
+		}
+	}
+}

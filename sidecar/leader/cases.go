@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // WithLeaderState adds to a case what only the leader remembers, such as earlier attempts.
@@ -17,6 +18,9 @@ func (ctl *Controller) WithLeaderState(c failover.Case) failover.Case {
 	c.PendingStatements = ctl.unsettled(&c)
 	c.ServerTests = ctl.Tests.of(&c.Snapshot)
 	c.Foreign, c.FailedQueries = ctl.discovery.foreignFound(), ctl.queries.failures()
+	if isUntrusted := ctl.Ports.IsUntrusted; isUntrusted != nil { // their repairs could only fail
+		c.OldPassword = xslices.Filter(c.OldPassword, func(a topology.Addr) bool { return !isUntrusted(ctl.cluster, a) })
+	}
 	return ctl.WithHeartbeats(c)
 }
 
