@@ -27,8 +27,11 @@ type logTap struct {
 var levelPrefix = regexp.MustCompile(`(?s)^.*?\[(TRACE|DEBUG|INFO|WARN|ERR|ERROR)\] (.*)$`)
 
 // install redirects the standard logger to tap, unless that is already done. tap uses the last
-// logger that was installed.
+// logger that was installed. The standard logger calls Write with its own lock held, so install
+// must not call it while it holds t.mu.
 func (t *logTap) install(logger *slog.Logger, secret string) {
+	current := log.Writer()
+	defer log.SetOutput(t)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.secrets == nil {
@@ -38,9 +41,8 @@ func (t *logTap) install(logger *slog.Logger, secret string) {
 		t.secrets[secret] = true
 	}
 	t.logger = logger
-	if w := log.Writer(); w != t {
-		t.before = w
-		log.SetOutput(t)
+	if current != t {
+		t.before = current
 	}
 }
 
