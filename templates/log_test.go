@@ -12,7 +12,7 @@ func TestTheTapCanBeInstalledWhileSomebodyLogs(t *testing.T) {
 	install := func() { tap.install(slog.New(slog.DiscardHandler), "") }
 	install()
 	done := make(chan struct{}, 2)
-	for _, do := range []func(){install, func() { log.Print("[DEBUG] a line") }} {
+	for _, do := range []func(){install, func() { _ = log.Output(1, "[DEBUG] a line") }} {
 		go func() {
 			for range 50_000 {
 				do()

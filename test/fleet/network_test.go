@@ -24,6 +24,7 @@ func TestThePrimarysHostIsCut(t *testing.T) {
 	})
 	must(t, err)
 	t.Logf("lab: proxies: %s", f.ProxyKind())
+	awaitUptime(t, ctx, f)
 	load, err := f.Load(ctx, lab.LoadOptions{Writers: 6, Pace: 10 * time.Millisecond})
 	must(t, err)
 	host := []*lab.Host{f.Nodes[0], f.Network.Hosts[len(f.Nodes)]}
