@@ -225,6 +225,8 @@ func (a *Agent) awaitRoutes(ctx context.Context, loops *sync.WaitGroup) {
 			a.quietUntil.Store(new(time.Now().Add(quiet)))
 			err = a.take(ctx, loops, routes)
 			async.Sleep(ctx, quiet)
+		} else if async.Sleep(ctx, lease.AgentInterval(a.cfg.Lease)/10) {
+			a.local.States.Changed.Notify() // the heartbeat tells the leader that this agent still runs
 		}
 	}
 }

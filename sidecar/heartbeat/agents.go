@@ -160,7 +160,8 @@ func (r *Receiver) deregister(ctx context.Context, h peer.Heartbeat) error {
 }
 
 // AwaitRoutes returns when an agent has new routes or must prepare a switchover, at the latest
-// after routesWait. If the agent disconnects meanwhile, it counts as silent at once.
+// after routesWait. If the agent disconnects meanwhile and does not return, it soon counts as
+// silent.
 func (r *Receiver) AwaitRoutes(ctx context.Context, q peer.RoutesRequest, ended <-chan struct{}) (peer.Routes, error) {
 	state := r.Consensus.State()
 	if err := checkSecret(q.Node, q.Secret, state); err != nil {
@@ -189,7 +190,7 @@ func (r *Receiver) AwaitRoutes(ctx context.Context, q peer.RoutesRequest, ended 
 		case <-ended:
 			return routes, api.ErrNotLeader
 		case <-ctx.Done():
-			r.Evidence.noteDisconnect(q.Node)
+			r.Evidence.noteDisconnect(q.Node, r.Clock().Boot)
 			return routes, ctx.Err()
 		}
 	}
@@ -211,17 +212,32 @@ func (v feedView) quietTime(routes peer.Routes, l config.Lease) time.Duration {
 	return min(time.Duration(len(v.state.Nodes))*quietPerNode, lease.AgentInterval(l)/2, failover.OpeningTime/4)
 }
 
-// PrepareAgents makes the agents of a cluster prepare their proxies for a switchover. It waits for
-// those that are not silent, until ctx ends.
-func (r *Receiver) PrepareAgents(ctx context.Context, cluster string) {
-	id := rand.Text()
-	r.feed.prepare(cluster, id)
-	defer r.feed.prepare(cluster, "")
-	isBusy := func(n ledger.Node) bool {
-		return r.Consensus.State().MayRoute(&n, cluster) && !r.Evidence.hasPrepared(n.Name, cluster, id) &&
-			!r.Evidence.IsSilent(n.Name, r.Clock().Boot)
+// silentAgentWait limits how long the preparation of a switchover waits for silent agents. It is
+// shorter than the time for which the other proxies stay prepared.
+const silentAgentWait = 3 * time.Second
+
+// PrepareAgents returns when each agent of a cluster has reported after the call, or when ctx ends.
+// With movesSessions, the agents must also have prepared their proxies for a switchover.
+//
+// Writes continue meanwhile, so it also waits for a silent agent until its lease has expired. Such
+// an agent is often only looking for the leader, and its clients would get errors.
+func (r *Receiver) PrepareAgents(ctx context.Context, cluster string, movesSessions bool) {
+	id, began := "", time.Now()
+	if movesSessions {
+		id = rand.Text()
+		r.feed.prepare(cluster, id)
+		defer r.feed.prepare(cluster, "")
 	}
-	for slices.ContainsFunc(r.Consensus.State().NodesWith(ledger.Agent), isBusy) && async.Sleep(ctx, roundSpacing) {
+	isAwaited := func(n ledger.Node) bool {
+		if !r.Consensus.State().MayRoute(&n, cluster) {
+			return false
+		}
+		if now := r.Clock().Boot; r.Evidence.IsSilent(n.Name, now) {
+			return r.Evidence.Leases.Left(n.Name, now) > 0 && time.Since(began) < silentAgentWait
+		}
+		return !r.Evidence.hasPrepared(n.Name, cluster, id, began)
+	}
+	for slices.ContainsFunc(r.Consensus.State().NodesWith(ledger.Agent), isAwaited) && async.Sleep(ctx, roundSpacing) {
 		continue
 	}
 }

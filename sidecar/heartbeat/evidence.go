@@ -66,10 +66,10 @@ type report struct {
 	id, passwordDigest string
 	undefined          int
 	index              uint64 // of its ledger
-	// Only agents have these. isDisconnected is set if a request for routes broke after the last
-	// heartbeat.
-	prepared       map[string]string
-	isDisconnected bool
+	// Only agents have these. silentAt is the boot time from which the agent is silent, if a request
+	// for routes broke after the last heartbeat.
+	prepared map[string]string
+	silentAt time.Duration
 	// pendingRequests are the instances that the leader requested and the sidecar has not reported
 	// yet, with the time of the request.
 	pendingRequests map[topology.Addr]time.Time

@@ -5,6 +5,7 @@ import (
 
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/peer"
+	"github.com/remora-ha/remora/sidecar/lease"
 )
 
 // find returns the report of a voter or an agent; nil if there is none. The caller holds e.mu.
@@ -19,19 +20,21 @@ func (e *Evidence) reportsOf(node string) map[string]*report {
 	return e.Nodes
 }
 
-// IsSilent says that a node has missed several heartbeats, or that an agent has disconnected.
+// IsSilent says that a node has missed several heartbeats, or that an agent has disconnected and
+// has not returned. A running agent needs a moment for that, for example if the voter that forwarded
+// its requests has stopped.
 func (e *Evidence) IsSilent(node string, now time.Duration) bool {
 	e.mu.Lock()
 	r := e.find(node)
-	isDisconnected := r != nil && r.isDisconnected
+	isDisconnected := r != nil && r.silentAt > 0 && now >= r.silentAt
 	e.mu.Unlock()
 	return isDisconnected || e.Leases.MissedHeartbeats(node, now)
 }
 
-func (e *Evidence) noteDisconnect(agent string) {
+func (e *Evidence) noteDisconnect(agent string, now time.Duration) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.report(agent).isDisconnected = true
+	e.report(agent).silentAt = now + lease.AgentInterval(e.lease)/2
 }
 
 func (e *Evidence) notePrepared(agent string, ids map[string]string) {
@@ -40,11 +43,13 @@ func (e *Evidence) notePrepared(agent string, ids map[string]string) {
 	e.report(agent).prepared = ids
 }
 
-func (e *Evidence) hasPrepared(agent, cluster, id string) bool {
+// hasPrepared says that an agent has reported since a time, and has completed the request with an
+// ID unless that is empty.
+func (e *Evidence) hasPrepared(agent, cluster, id string, since time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	r := e.find(agent)
-	return r != nil && r.prepared[cluster] == id
+	return r != nil && !r.heard.Before(since) && (id == "" || r.prepared[cluster] == id)
 }
 
 // Forget removes the reports of nodes that have left the ledger. It keeps them for some time after

@@ -31,7 +31,7 @@ func (e *Evidence) Add(h peer.Heartbeat, now time.Time) bool {
 		len(h.Problems) != len(r.trouble) ||
 		!slices.Equal(h.Files, r.files) || !reflect.DeepEqual(h.LoginFailures, r.logIns)
 	r.files, r.trouble, r.notices, r.shares, r.fenced = h.Files, h.Problems, h.Notices, h.ProbeGroup, false
-	r.id, r.passwordDigest, r.undefined, r.index, r.isDisconnected = h.ID, h.PasswordDigest, h.Undefined, h.Index, false
+	r.id, r.passwordDigest, r.undefined, r.index, r.silentAt = h.ID, h.PasswordDigest, h.Undefined, h.Index, 0
 	r.ledgerVersion, r.logIns, r.hasProxy = h.LedgerVersion, h.LoginFailures, h.Proxy
 	e.Leases.NoteTimes(h.TTL.D(), h.FenceTime.D())
 	var clusters []string

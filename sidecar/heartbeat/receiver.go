@@ -122,7 +122,10 @@ func (r *Receiver) grant(ctx context.Context, h peer.Heartbeat, want ledger.Node
 // leaders rely on it.
 func (r *Receiver) register(ctx context.Context, h peer.Heartbeat, want ledger.Node) error {
 	state := r.Consensus.State()
-	have := state.Nodes[h.Node]
+	have, isKnown := state.Nodes[h.Node]
+	if !isKnown {
+		r.Evidence.Leases.Expect(h.Node, r.Clock().Boot)
+	}
 	want.Name, want.ID, want.Proxy, want.TTL, want.FenceTime, want.Holds = h.Node, h.ID, h.Proxy, h.TTL, h.FenceTime,
 		h.Holds
 	// Before its restart, the node may have led and granted leases with its old TTL.

@@ -64,6 +64,7 @@ func (s *Sender) Run(ctx context.Context) {
 	var seq uint64
 	var failed string
 	var t viewDelta
+	var failures int
 	for {
 		seq++
 		repeat, err := s.beat(ctx, seq, &t)
@@ -78,6 +79,11 @@ func (s *Sender) Run(ctx context.Context) {
 		}
 		if s.Monitor != nil && s.Monitor.Sharing.Load() {
 			async.Sleep(ctx, min(maxBatchDelay, batchDelay+time.Duration(len(t.full))*delayPerView))
+		}
+		if failures++; err == nil {
+			failures = 0
+		} else if s.Monitor == nil && failures <= quickRetries {
+			tick.Reset(interval/10 + rand.N(interval/10)) //nolint:gosec // it only spreads the load
 		}
 		if repeat {
 			continue
@@ -97,6 +103,10 @@ func (s *Sender) Run(ctx context.Context) {
 		}
 	}
 }
+
+// quickRetries is how many other voters an agent tries without waiting for its next regular
+// heartbeat. It would otherwise be silent after one failure.
+const quickRetries = 4
 
 // awaitQuietTime returns at QuietUntil, or when the next regular heartbeat is due.
 func (s *Sender) awaitQuietTime(ctx context.Context, due <-chan time.Time) {

@@ -40,7 +40,7 @@ type preparer struct {
 	nodeClient func(name string) NodeClient
 	tester     Tester
 	// prepareAgents does for all agents what PrepareProxy does for a voter.
-	prepareAgents func(ctx context.Context, cluster string)
+	prepareAgents func(ctx context.Context, cluster string, movesSessions bool)
 
 	refresher *refresher
 }
@@ -69,6 +69,7 @@ func (p *preparer) prepareProxies(ctx context.Context) {
 		if uses, err := p.tester.RemembersInsertIDs(bounded, primary); uses || err != nil {
 			p.log.Info("keeping sessions pinned after INSERT", "reason", "applications may rely on LAST_INSERT_ID()",
 				"uses_last_insert_id", uses, "error", err)
+			p.prepareAgents(ctx, p.cluster, false)
 			return
 		}
 	}
@@ -98,7 +99,7 @@ func (p *preparer) withdrawReads(ctx context.Context, c *failover.Case, in *fail
 func (p *preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 	var asking sync.WaitGroup
 	if r.Transactions == 0 { // agents wait for transactions before they acknowledge the pause
-		asking.Go(func() { p.prepareAgents(ctx, p.cluster) })
+		asking.Go(func() { p.prepareAgents(ctx, p.cluster, true) })
 	}
 	for _, n := range p.raft.State().NodesWith(ledger.Voter, ledger.Joining) {
 		if !p.raft.State().MayRoute(&n, p.cluster) {
@@ -123,7 +124,8 @@ func (p *preparer) awaitBegun(ctx context.Context, step failover.Step) failover.
 	if from := c.Snapshot.Instance(step.Target); !from.Fresh() || from.State.Flavor != string(gtid.MariaDB) {
 		return step
 	}
-	if !slices.ContainsFunc(c.Snapshot.Proxies, func(x topology.Proxy) bool { return !x.Agent && !x.Drained }) {
+	mayStillSend := func(x topology.Proxy) bool { return !x.Agent && (!x.Drained || x.Epoch <= c.Snapshot.Route.Epoch) }
+	if !slices.ContainsFunc(c.Snapshot.Proxies, mayStillSend) {
 		return step // agents have waited before they acknowledged the pause
 	}
 	began := time.Now()

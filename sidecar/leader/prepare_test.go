@@ -143,7 +143,7 @@ func TestASwitchoverThatHasJustBecomePossibleIsPreparedToo(t *testing.T) {
 		s.set(fake.B, true)
 		fake.AdvanceTime(5 * time.Second)
 		preparations := 0
-		d.preparer.prepareAgents = func(context.Context, string) { preparations++ }
+		d.preparer.prepareAgents = func(context.Context, string, bool) { preparations++ }
 		s.set(fake.B, false) // no probe has noticed this yet
 		r := switchover("r1")
 		r.To = fake.B
