@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -53,16 +52,17 @@ type Agent struct {
 	// agent when it is silent. Set it before Run.
 	IsSupervised bool
 
-	cfg        config.Config
-	ports      Ports
-	voters     Voters
-	log        *slog.Logger
-	version    string
-	mirror     *mirror
-	reloader   *reloader
-	alive      atomic.Pointer[time.Time]
-	quietUntil atomic.Pointer[time.Time] // see [peer.Routes.Quiet]
-	hasLeft    chan struct{}
+	cfg           config.Config
+	ports         Ports
+	voters        Voters
+	log           *slog.Logger
+	version       string
+	mirror        *mirror
+	reloader      *reloader
+	alive         atomic.Pointer[time.Time]
+	quietUntil    atomic.Pointer[time.Time] // see [peer.Routes.Quiet]
+	isNextInReply atomic.Bool               // see [peer.Routes.NextInReply]; until the next heartbeat has ended
+	hasLeft       chan struct{}
 
 	mu       sync.Mutex
 	identity agentIdentity
@@ -128,6 +128,7 @@ func (a *Agent) Run(ctx context.Context) {
 			reply, err := a.send(beat, addr, h)
 			if err == nil && reply.Lease > 0 {
 				err = a.take(ctx, &loops, reply.Routes)
+				a.isLed.Notify()
 			}
 			return reply.HeartbeatReply, err
 		},
@@ -186,11 +187,14 @@ func (a *Agent) send(ctx context.Context, addr string, h peer.Heartbeat) (peer.A
 	default:
 	}
 	report := peer.AgentHeartbeat{Position: a.position(&a.prepared), Heartbeat: h, Clusters: a.identity.Clusters,
-		Leaves: h.IsDrained && a.isStopping.Load()}
+		Leaves: h.IsDrained && a.isStopping.Load(), AwaitsRoutes: a.isNextInReply.Load()}
 	if a.IsSupervised {
 		report.RemoveAfter = a.cfg.Agent.ConfirmFor + SupervisionTime
 	}
 	reply, err := a.voters(addr).AgentHeartbeat(ctx, report)
+	if report.AwaitsRoutes {
+		a.isNextInReply.Store(false)
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
@@ -201,9 +205,6 @@ func (a *Agent) send(ctx context.Context, addr string, h peer.Heartbeat) (peer.A
 	case len(reply.Voters) > 0 && !slices.Equal(reply.Voters, a.addrs):
 		a.addrs, a.next = reply.Voters, 0
 	}
-	if err == nil {
-		a.isLed.Notify()
-	}
 	return reply, err
 }
 
@@ -211,23 +212,29 @@ func (a *Agent) send(ctx context.Context, addr string, h peer.Heartbeat) (peer.A
 func (a *Agent) awaitRoutes(ctx context.Context, loops *sync.WaitGroup) {
 	led, stop := a.isLed.Watch()
 	defer stop()
-	for err := api.ErrNoLeader; ctx.Err() == nil; {
-		if err != nil {
+	interval := lease.AgentInterval(a.cfg.Lease)
+	var failedAt time.Time
+	for needsReply := true; ctx.Err() == nil; {
+		for needsReply {
 			select {
 			case <-led:
+				needsReply = a.isNextInReply.Load()
 			case <-ctx.Done():
 				return
 			}
 		}
-		var routes peer.Routes
-		if routes, err = a.askForRoutes(ctx, led); err == nil {
-			quiet := min(routes.Quiet.D(), lease.AgentInterval(a.cfg.Lease))
-			a.quietUntil.Store(new(time.Now().Add(quiet)))
+		if until := a.quietUntil.Load(); until != nil {
+			async.Sleep(ctx, time.Until(*until))
+		}
+		routes, err := a.askForRoutes(ctx, led)
+		if err == nil {
+			a.isNextInReply.Store(routes.NextInReply)
 			err = a.take(ctx, loops, routes)
-			async.Sleep(ctx, quiet)
-		} else if async.Sleep(ctx, lease.AgentInterval(a.cfg.Lease)/10) {
+		} else if time.Since(failedAt) > interval && async.Sleep(ctx, interval/10) {
+			failedAt = time.Now()
 			a.local.States.Changed.Notify() // the heartbeat tells the leader that this agent still runs
 		}
+		needsReply = err != nil || routes.NextInReply
 	}
 }
 
@@ -266,6 +273,9 @@ func (a *Agent) take(ctx context.Context, loops *sync.WaitGroup, routes peer.Rou
 			identity := a.identity
 			loops.Go(func() { _ = a.save(ctx, agentFile, identity) }) // repeated at the next start
 		}
+	}
+	if routes.Quiet > 0 {
+		a.quietUntil.Store(new(time.Now().Add(min(routes.Quiet.D(), lease.AgentInterval(a.cfg.Lease)/2))))
 	}
 	a.mirror.update(routes)
 	for cluster, id := range routes.Prepare {

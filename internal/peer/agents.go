@@ -43,6 +43,8 @@ type AgentHeartbeat struct {
 	RemoveAfter topology.Duration `json:"remove_after,omitempty"`
 	// Leaves asks the leader to remove the agent, which has fenced its proxy and is about to stop.
 	Leaves bool `json:"leaves,omitempty"`
+	// AwaitsRoutes lets the leader delay its reply until there are new routes, see [Routes.NextInReply].
+	AwaitsRoutes bool `json:"awaits_routes,omitempty"`
 }
 
 // AgentReply is the leader's answer.
@@ -64,8 +66,11 @@ type Routes struct {
 	// Quiet is how long the agent should wait with its next requests after it has these routes.
 	// Meanwhile the leader sends them to the other agents, whose clients are waiting.
 	Quiet topology.Duration `json:"quiet,omitempty"`
-	Fleet string            `json:"fleet"`
-	Index uint64            `json:"index"`
+	// NextInReply says that the next routes come in the reply to the heartbeat that acknowledges
+	// these. That saves one request of each agent while writes are paused.
+	NextInReply bool   `json:"next_in_reply,omitempty"`
+	Fleet       string `json:"fleet"`
+	Index       uint64 `json:"index"`
 	// Specs is set if the message contains everything. Otherwise Clusters contains only those that
 	// have changed after the index of the request.
 	Specs    *ledger.Specs             `json:"specs,omitempty"`

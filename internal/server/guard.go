@@ -158,7 +158,7 @@ const (
 // serveAgent limits the memory that the heartbeats of thousands of agents can use. It reads the
 // body first, so that an agent that stalls delays no other one.
 func (s *server) serveAgent(w http.ResponseWriter, r *http.Request, next http.Handler) {
-	if r.URL.Path == "/agent/v1/heartbeat" && (r.ContentLength < 0 || r.ContentLength > smallAgentBody) {
+	if r.URL.Path == "/agent/v1/heartbeat" && isLarge(r) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
 			s.fail(w, r, fmt.Errorf("%w: cannot read the heartbeat: %w", api.ErrBadInput, err))
@@ -229,3 +229,6 @@ func (s *server) isOwnHost(header string) bool {
 	return strings.EqualFold(host, "localhost") ||
 		slices.ContainsFunc(s.Hosts, func(own string) bool { return own != "" && strings.EqualFold(own, host) })
 }
+
+// isLarge says that the heartbeat of an agent needs one of the agentTurns.
+func isLarge(r *http.Request) bool { return r.ContentLength < 0 || r.ContentLength > smallAgentBody }

@@ -69,16 +69,26 @@ func (r *Receiver) ReceiveAgent(ctx context.Context, a peer.AgentHeartbeat) (rep
 		return reply, err
 	}
 	view := r.feed.view(r.Consensus.State)
-	reply.Routes, _ = view.routes(h.Node, a.Position)
+	if pause, ok := view.onlyPause(); ok && a.AwaitsRoutes && h.Proxies[pause.Cluster].Epoch == pause.Epoch {
+		reply.Routes, err = r.nextRoutes(ctx, h.Node, a.Position, lease.AgentInterval(r.Config.Lease), nil)
+	} else {
+		reply.Routes, _ = view.routes(h.Node, a.Position)
+	}
 	if reply.Routes.Specs != nil || h.Since == 0 || a.Position.Index < view.votersAt {
-		reply.Voters = []string{view.state.Nodes[r.Config.Node].API}
-		for _, n := range view.state.NodesWith(ledger.Voter) {
-			if n.Name != r.Config.Node {
-				reply.Voters = append(reply.Voters, n.API)
-			}
+		reply.Voters = r.voters(view.state)
+	}
+	return reply, err
+}
+
+// voters returns [peer.AgentReply.Voters].
+func (r *Receiver) voters(state *ledger.State) []string {
+	addrs := []string{state.Nodes[r.Config.Node].API}
+	for _, n := range state.NodesWith(ledger.Voter) {
+		if n.Name != r.Config.Node {
+			addrs = append(addrs, n.API)
 		}
 	}
-	return reply, nil
+	return addrs
 }
 
 // reportOfAgent keeps only what an agent may report. It has no vote on the state of a server, on
@@ -170,15 +180,23 @@ func (r *Receiver) AwaitRoutes(ctx context.Context, q peer.RoutesRequest, ended 
 	if _, isKnown := state.Nodes[q.Node]; !isKnown {
 		return peer.Routes{}, fmt.Errorf("agent %s: %w", q.Node, api.ErrNotFound)
 	}
+	return r.nextRoutes(ctx, q.Node, q.Position, routesWait, ended)
+}
+
+// nextRoutes waits for routes that an agent must get at once, for at most the time `wait`.
+func (r *Receiver) nextRoutes(ctx context.Context, node string, has peer.Position, wait time.Duration,
+	ended <-chan struct{}) (peer.Routes, error) {
 	prepared, stop := r.feed.preparing.Watch()
 	defer stop()
-	limit := time.NewTimer(routesWait)
+	limit := time.NewTimer(wait)
 	defer limit.Stop()
 	for {
 		_, changed := r.Consensus.Watch()
 		view := r.feed.view(r.Consensus.State)
-		routes, isNew := view.routes(q.Node, q.Position)
+		routes, isNew := view.routes(node, has)
 		if isNew {
+			pause, ok := view.onlyPause()
+			routes.NextInReply = ok && routes.Clusters[pause.Cluster].Intent != nil
 			routes.Quiet = topology.Duration(view.quietTime(routes, r.Config.Lease))
 			return routes, nil
 		}
@@ -190,10 +208,22 @@ func (r *Receiver) AwaitRoutes(ctx context.Context, q peer.RoutesRequest, ended 
 		case <-ended:
 			return routes, api.ErrNotLeader
 		case <-ctx.Done():
-			r.Evidence.noteDisconnect(q.Node, r.Clock().Boot)
+			r.Evidence.noteDisconnect(node, r.Clock().Boot)
 			return routes, ctx.Err()
 		}
 	}
+}
+
+// manyNodes is the size of a fleet above which the requests of agents make a pause notably longer.
+const manyNodes = 32
+
+// onlyPause returns the paused route of a switchover, if there are many nodes and no other recovery
+// needs them. A delayed reply shortens the lease that it grants, so it is not worthwhile otherwise.
+func (v feedView) onlyPause() (route topology.Route, ok bool) {
+	if len(v.state.Nodes) > manyNodes && len(v.unrouted) == 1 && len(v.prepare) == 0 {
+		route = v.state.Clusters[v.unrouted[0]].Desired()
+	}
+	return route, route.Mode == topology.Paused
 }
 
 // quietPerNode is about how long the leader needs to send routes to one agent.
@@ -202,7 +232,7 @@ const quietPerNode = 400 * time.Microsecond
 // quietTime returns [peer.Routes.Quiet]. It is 0 unless the routes only open new primaries and no
 // other recovery needs the agents.
 func (v feedView) quietTime(routes peer.Routes, l config.Lease) time.Duration {
-	isUrgent := v.hasUnrouted || len(v.prepare) > 0 || len(routes.Clusters) == 0
+	isUrgent := len(v.unrouted) > 0 || len(v.prepare) > 0 || len(routes.Clusters) == 0
 	for _, c := range routes.Clusters {
 		isUrgent = isUrgent || !c.Routed()
 	}

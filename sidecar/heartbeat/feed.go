@@ -29,7 +29,7 @@ type feedView struct {
 	changedAt         map[string]uint64
 	urgentAt          map[string]uint64 // like changedAt, without changes that the next heartbeat can fetch
 	newest            uint64            // the highest value in changedAt
-	hasUnrouted       bool              // an open recovery has not committed its route yet
+	unrouted          []string          // the clusters whose open recovery has not committed its route yet
 	prepare           map[string]string // see [peer.Routes.Prepare]
 }
 
@@ -60,9 +60,11 @@ func (f *routeFeed) view(current func() *ledger.State) feedView {
 		}
 	}
 	if v.state != state {
-		v.hasUnrouted = false
-		for _, c := range state.Clusters {
-			v.hasUnrouted = v.hasUnrouted || c.Intent != nil && !c.Routed()
+		v.unrouted = nil
+		for name, c := range state.Clusters {
+			if c.Intent != nil && !c.Routed() {
+				v.unrouted = append(v.unrouted, name)
+			}
 		}
 	}
 	v.state = state

@@ -29,7 +29,7 @@ type Sender struct {
 	Describe func() peer.Heartbeat
 	Send     func(ctx context.Context, leader string, h peer.Heartbeat) (peer.HeartbeatReply, error)
 	Alive    func() // called after each heartbeat
-	// QuietUntil returns until when changes of the proxy cause no heartbeat. Both may be nil.
+	// QuietUntil returns until when an agent postpones its heartbeats. Both may be nil.
 	QuietUntil func() *time.Time
 	Log        *slog.Logger
 
@@ -95,10 +95,10 @@ func (s *Sender) Run(ctx context.Context) {
 		case <-tick.C:
 		case <-views:
 		case <-acks:
-			s.awaitQuietTime(ctx, tick.C)
 			next -= rand.N(interval / 3) //nolint:gosec // it only spreads the load
 		}
 		if s.Monitor == nil { // each heartbeat of an agent replaces the next regular one
+			s.awaitQuietTime(ctx)
 			tick.Reset(next)
 		}
 	}
@@ -108,15 +108,9 @@ func (s *Sender) Run(ctx context.Context) {
 // heartbeat. It would otherwise be silent after one failure.
 const quickRetries = 4
 
-// awaitQuietTime returns at QuietUntil, or when the next regular heartbeat is due.
-func (s *Sender) awaitQuietTime(ctx context.Context, due <-chan time.Time) {
-	if s.QuietUntil == nil || s.QuietUntil() == nil {
-		return
-	}
-	select {
-	case <-time.After(time.Until(*s.QuietUntil())):
-	case <-due:
-	case <-ctx.Done():
+func (s *Sender) awaitQuietTime(ctx context.Context) {
+	if s.QuietUntil != nil && s.QuietUntil() != nil {
+		async.Sleep(ctx, time.Until(*s.QuietUntil()))
 	}
 }
 
