@@ -117,6 +117,10 @@ func (a *Agent) Run(ctx context.Context) {
 		Describe: func() peer.Heartbeat {
 			h := a.describe()
 			h.Version, h.Notices = a.version, a.reloader.notices()
+			for cluster, p := range h.Proxies {
+				p.Node, p.Rows = "", nil // the leader would ignore them
+				h.Proxies[cluster] = p
+			}
 			if !slices.Equal(a.identity.Clusters, a.cfg.Agent.Clusters) {
 				h.Notices = append(h.Notices, "the change to agent.clusters takes effect only after the agent leaves "+
 					"the fleet and joins again; make sure that the agent is running with "+
@@ -275,7 +279,7 @@ func (a *Agent) take(ctx context.Context, loops *sync.WaitGroup, routes peer.Rou
 		}
 	}
 	if routes.Quiet > 0 {
-		a.quietUntil.Store(new(time.Now().Add(min(routes.Quiet.D(), lease.AgentInterval(a.cfg.Lease)/2))))
+		a.quietUntil.Store(new(time.Now().Add(min(routes.Quiet.D(), lease.AgentInterval(a.cfg.Lease)))))
 	}
 	a.mirror.update(routes)
 	for cluster, id := range routes.Prepare {

@@ -70,7 +70,7 @@ func (r *Receiver) ReceiveAgent(ctx context.Context, a peer.AgentHeartbeat) (rep
 	}
 	view := r.feed.view(r.Consensus.State)
 	if pause, ok := view.onlyPause(); ok && a.AwaitsRoutes && h.Proxies[pause.Cluster].Epoch == pause.Epoch {
-		reply.Routes, err = r.nextRoutes(ctx, h.Node, a.Position, lease.AgentInterval(r.Config.Lease), nil)
+		reply.Routes, err = r.nextRoutes(ctx, h.Node, a.Position, r.Config.Lease.TTL.D()/4, nil)
 	} else {
 		reply.Routes, _ = view.routes(h.Node, a.Position)
 	}
@@ -226,8 +226,9 @@ func (v feedView) onlyPause() (route topology.Route, ok bool) {
 	return route, route.Mode == topology.Paused
 }
 
-// quietPerNode is about how long the leader needs to send routes to one agent.
-const quietPerNode = 400 * time.Microsecond
+// quietPerNode is about how long the leader needs to send routes to one agent and to process its
+// next two requests.
+const quietPerNode = 1200 * time.Microsecond
 
 // quietTime returns [peer.Routes.Quiet]. It is 0 unless the routes only open new primaries and no
 // other recovery needs the agents.
@@ -239,7 +240,8 @@ func (v feedView) quietTime(routes peer.Routes, l config.Lease) time.Duration {
 	if isUrgent {
 		return 0
 	}
-	return min(time.Duration(len(v.state.Nodes))*quietPerNode, lease.AgentInterval(l)/2, failover.OpeningTime/4)
+	longest := min(time.Duration(len(v.state.Nodes))*quietPerNode, lease.AgentInterval(l), failover.OpeningTime*2/3)
+	return longest - jitter(longest/2) // otherwise all agents would return at the same time
 }
 
 // silentAgentWait limits how long the preparation of a switchover waits for silent agents. It is

@@ -3,7 +3,6 @@ package heartbeat
 import (
 	"cmp"
 	"maps"
-	"math/rand/v2"
 	"reflect"
 	"slices"
 	"time"
@@ -116,7 +115,7 @@ func (t *viewDelta) acknowledged(h *peer.Heartbeat, ackedSeq uint64, now time.Ti
 	}
 	for _, v := range t.full {
 		// A random time, so that not all full views are sent in the same heartbeat.
-		until := now.Add(FullViewInterval - rand.N(FullViewInterval/2)) //nolint:gosec // it only spreads the load
+		until := now.Add(FullViewInterval - jitter(FullViewInterval/2))
 		t.views[v.Instance] = &heldView{view: v, at: v.At, until: until}
 	}
 	for _, v := range t.confirmed {

@@ -129,8 +129,8 @@ func (r *Receiver) register(ctx context.Context, h peer.Heartbeat, want ledger.N
 	want.Name, want.ID, want.Proxy, want.TTL, want.FenceTime, want.Holds = h.Node, h.ID, h.Proxy, h.TTL, h.FenceTime,
 		h.Holds
 	// Before its restart, the node may have led and granted leases with its old TTL.
-	if r.Evidence.Leases.MayHaveEarlierLease(r.Clock().Boot) {
-		want.TTL = max(want.TTL, have.TTL)
+	if have.TTL > want.TTL && r.Evidence.Leases.MayHaveEarlierLease(r.Clock().Boot) {
+		want.TTL = have.TTL
 	}
 	cmd := &ledger.RegisterNode{Node: want, SpecsVersion: h.SpecsVersion}
 	if claim := newestEpoch(h); claim > state.Base+state.Index { // a new ledger replaces a lost one

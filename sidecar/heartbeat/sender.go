@@ -83,7 +83,7 @@ func (s *Sender) Run(ctx context.Context) {
 		if failures++; err == nil {
 			failures = 0
 		} else if s.Monitor == nil && failures <= quickRetries {
-			tick.Reset(interval/10 + rand.N(interval/10)) //nolint:gosec // it only spreads the load
+			tick.Reset(interval/10 + jitter(interval/10))
 		}
 		if repeat {
 			continue
@@ -95,7 +95,7 @@ func (s *Sender) Run(ctx context.Context) {
 		case <-tick.C:
 		case <-views:
 		case <-acks:
-			next -= rand.N(interval / 3) //nolint:gosec // it only spreads the load
+			next -= jitter(interval / 3)
 		}
 		if s.Monitor == nil { // each heartbeat of an agent replaces the next regular one
 			s.awaitQuietTime(ctx)
@@ -108,9 +108,15 @@ func (s *Sender) Run(ctx context.Context) {
 // heartbeat. It would otherwise be silent after one failure.
 const quickRetries = 4
 
+// jitter returns a random duration from 0 to limit.
+func jitter(limit time.Duration) time.Duration {
+	return rand.N(limit + 1) //nolint:gosec // it only spreads the load
+}
+
+// awaitQuietTime returns at QuietUntil, but early enough to renew the lease in its first half.
 func (s *Sender) awaitQuietTime(ctx context.Context) {
 	if s.QuietUntil != nil && s.QuietUntil() != nil {
-		async.Sleep(ctx, time.Until(*s.QuietUntil()))
+		async.Sleep(ctx, min(time.Until(*s.QuietUntil()), s.Lease.Left()-s.Config.Lease.TTL.D()*3/5))
 	}
 }
 

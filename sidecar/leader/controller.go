@@ -119,8 +119,8 @@ func (ctl *Controller) work(ctx context.Context, why async.Reason) {
 		isUrgent = true
 	}
 	next := ctl.refresher.nextCycle()
-	if ctl.awaitedEpoch > 0 {
-		next = min(next, longestProxyWait)
+	if ctl.awaitedEpoch > 0 && (next > longestProxyWait || ctl.awaitsProxies()) {
+		next = longestProxyWait
 	}
 	ctl.job.RunAfter(next)
 }

@@ -132,7 +132,7 @@ func (g *Grantor) MissedHeartbeats(name string, now time.Duration) bool {
 
 // AgentInterval is the time between two heartbeats of an agent. Agents report no servers, so they
 // only have to renew their leases before half of the time is over.
-func AgentInterval(l config.Lease) time.Duration { return l.TTL.D() / 4 }
+func AgentInterval(l config.Lease) time.Duration { return l.TTL.D() / 3 }
 
 // Forget removes a node whose lease has ended.
 func (g *Grantor) Forget(name string) {
