@@ -123,8 +123,8 @@ func (r *Receiver) grant(ctx context.Context, h peer.Heartbeat, want ledger.Node
 func (r *Receiver) register(ctx context.Context, h peer.Heartbeat, want ledger.Node) error {
 	state := r.Consensus.State()
 	have, isKnown := state.Nodes[h.Node]
-	if !isKnown {
-		r.Evidence.Leases.Expect(h.Node, r.Clock().Boot)
+	if !isKnown { // otherwise it would count as silent between its registration and its first lease
+		r.Evidence.Leases.Grant(h.Node, r.Clock().Boot)
 	}
 	want.Name, want.ID, want.Proxy, want.TTL, want.FenceTime, want.Holds = h.Node, h.ID, h.Proxy, h.TTL, h.FenceTime,
 		h.Holds

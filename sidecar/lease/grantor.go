@@ -79,13 +79,6 @@ func (g *Grantor) Grant(name string, now time.Duration) bool {
 	return !n.isRemoved
 }
 
-// Expect records that a node registers now, so that it is not silent before its first lease.
-func (g *Grantor) Expect(name string, now time.Duration) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.node(name).lastGrant = now
-}
-
 // Withhold grants a node no more leases until Forget is called. It returns false and changes
 // nothing unless its last lease and the fence time had ended at the given time.
 func (g *Grantor) Withhold(name string, ended time.Duration) bool {
