@@ -191,12 +191,16 @@ func (a *Agent) send(ctx context.Context, addr string, h peer.Heartbeat) (peer.A
 	default:
 	}
 	report := peer.AgentHeartbeat{Position: a.position(&a.prepared), Heartbeat: h, Clusters: a.identity.Clusters,
-		Leaves: h.IsDrained && a.isStopping.Load(), AwaitsRoutes: a.isNextInReply.Load()}
+		Leaves: h.IsDrained && a.isStopping.Load()}
+	isNextInReply := a.isNextInReply.Load()
+	if isNextInReply { // the reply must still renew the lease in its first half
+		report.Wait = topology.Duration(max(0, a.lease.Left()-a.cfg.Lease.TTL.D()*11/20))
+	}
 	if a.IsSupervised {
 		report.RemoveAfter = a.cfg.Agent.ConfirmFor + SupervisionTime
 	}
 	reply, err := a.voters(addr).AgentHeartbeat(ctx, report)
-	if report.AwaitsRoutes {
+	if isNextInReply {
 		a.isNextInReply.Store(false)
 	}
 	a.mu.Lock()
@@ -232,13 +236,12 @@ func (a *Agent) awaitRoutes(ctx context.Context, loops *sync.WaitGroup) {
 		}
 		routes, err := a.askForRoutes(ctx, led)
 		if err == nil {
-			a.isNextInReply.Store(routes.NextInReply)
 			err = a.take(ctx, loops, routes)
 		} else if time.Since(failedAt) > interval && async.Sleep(ctx, interval/10) {
 			failedAt = time.Now()
 			a.local.States.Changed.Notify() // the heartbeat tells the leader that this agent still runs
 		}
-		needsReply = err != nil || routes.NextInReply
+		needsReply = err != nil || a.isNextInReply.Load()
 	}
 }
 
@@ -280,6 +283,12 @@ func (a *Agent) take(ctx context.Context, loops *sync.WaitGroup, routes peer.Rou
 	}
 	if routes.Quiet > 0 {
 		a.quietUntil.Store(new(time.Now().Add(min(routes.Quiet.D(), lease.AgentInterval(a.cfg.Lease)))))
+	}
+	for name, c := range routes.Clusters { // an epoch that it already has may be acknowledged already
+		want, has := c.Desired(), a.mirror.State().Clusters[name].Desired()
+		if routes.NextInReply && want.Mode == topology.Paused && want.Epoch > has.Epoch {
+			a.isNextInReply.Store(true)
+		}
 	}
 	a.mirror.update(routes)
 	for cluster, id := range routes.Prepare {

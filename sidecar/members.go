@@ -117,7 +117,7 @@ func (s *Sidecar) AgentHeartbeat(ctx context.Context, h peer.AgentHeartbeat) (pe
 	if t == nil {
 		return peer.AgentReply{}, s.errFollower("accept the heartbeat")
 	}
-	return t.Receiver.ReceiveAgent(ctx, h)
+	return t.Receiver.ReceiveAgent(ctx, h, t.Ended())
 }
 
 // AwaitRoutes waits until there are new routes for an agent. Only the leader can do that.

@@ -76,7 +76,7 @@ func TestReplicationErrorsAreExplained(t *testing.T) {
 		b    *build
 		want string
 	}{
-		{primary("a").replica("b", failedBy(0, 1062)), "replica b:3306: its SQL thread is stopped by error 1062 (duplicate key); the replica's data differs from the source's. Compare the row on both servers, then fix the row or rebuild the replica by cloning. Do not just skip the transaction. Last_SQL_Error: what the SQL thread said"},
+		{primary("a").replica("b", failedBy(0, 1062)), "replica b:3306: its SQL thread is stopped by error 1062 (duplicate key); the replica's data differs from the source's. Do not just skip the transaction. Compare the row on both servers, then fix the row or rebuild the replica by cloning. That deletes its data, so first save any transactions that only this replica has. Last_SQL_Error: what the SQL thread said"},
 		{primary("a").replica("b", failedBy(0, 1213)), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); Remora is restarting replication. Last_SQL_Error: what the SQL thread said"},
 		{primary("a").replica("b", failedBy(0, 1213)).downtime("b"), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); Remora is not restarting replication: b:3306 is in downtime"},
 		{primary("a").replica("b", failedBy(4711, 0)), "replica b:3306: its IO thread is stopped by error 4711; Remora will not restart replication. Last_IO_Error: what the IO thread said"},

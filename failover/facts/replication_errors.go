@@ -27,10 +27,10 @@ type replicationError struct {
 
 // Advice for several errors.
 const (
-	adviseData = "the replica's data differs from the source's. Compare the row on both servers, then fix the row or " +
-		"rebuild the replica by cloning. Do not just skip the transaction"
+	adviseData = "the replica's data differs from the source's. Do not just skip the transaction. Compare the row on " +
+		"both servers, then fix the row or " + adviseClone
 	adviseSchema = "the replica's schema differs from the source's. Compare the affected database or table on both " +
-		"servers, then fix the replica's schema or rebuild the replica by cloning"
+		"servers, then fix the replica's schema or " + adviseClone
 	adviseClone = "rebuild the replica by cloning. That deletes its data, so first save any transactions that only " +
 		"this replica has"
 	adviseLogin = "on the source, check the replication account's host, password, authentication plugin, privileges " +
@@ -116,7 +116,7 @@ var ReplicationErrors = map[int]replicationError{
 		"either the source has purged binary logs that the replica needs, or the two servers have different GTID " +
 			"histories (see the error message). In either case, " + adviseClone},
 	1590: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so " +
-		"rebuild the replica by cloning"},
+		adviseClone},
 	1950: {ByHand, "a GTID is out of order", "someone probably wrote directly to the replica; see " +
 		"docs/how-to/after-failover.md#a-diverged-server"},
 	1951: {ByHand, "the replica's position is not in the source's binary log", "the GTID histories of the source and " +
@@ -127,7 +127,7 @@ var ReplicationErrors = map[int]replicationError{
 		"either the source has purged binary logs that the replica needs, or the two servers have different GTID " +
 			"histories (see the error message). In either case, " + adviseClone},
 	13119: {ByHand, "the source logged an incident event", "events are missing from the source's binary log, so " +
-		"rebuild the replica by cloning"},
+		adviseClone},
 
 	// The configuration is wrong.
 	1044: {ByHand, "the source denied access", adviseLogin},

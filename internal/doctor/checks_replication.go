@@ -48,17 +48,15 @@ var replicationChecks = []Check{
 			switch {
 			case src == nil:
 			case src.IOErrno == topology.AccessDenied:
-				add(diagnostics.Error, "If mysql.replication_password is wrong, correct it. Otherwise set that "+
-					"password on this replica with SOURCE_PASSWORD (MASTER_PASSWORD on MariaDB).",
+				add(diagnostics.Error, "If mysql.replication_password is wrong, correct it. Otherwise "+setPassword,
 					"the source rejects this replica's replication password")
 			case slices.Contains(c.Untrusted, s.Addr):
-				add(diagnostics.Warning, "Add the replica to the cluster's seeds with `remora config apply`, or to "+
-					"discovery.allow on each voter. Remora then updates it.",
+				add(diagnostics.Warning, "Make sure that this replica is yours. Then add it to the cluster's seeds with "+
+					"`remora config apply`, or to discovery.allow on each voter, so that Remora may send it the password.",
 					"this replica keeps the old replication password, because Remora sends passwords only to listed servers")
 			case slices.Contains(c.OldPassword, s.Addr):
-				add(diagnostics.Warning, "Wait for Remora to update the replica. If the warning persists, set the new "+
-					"password on the replica with SOURCE_PASSWORD (MASTER_PASSWORD on MariaDB). Remora cannot see that "+
-					"change, so the warning remains.",
+				add(diagnostics.Warning, "Wait for Remora to update the replica. If the warning persists, "+setPassword+
+					" Remora cannot see that change, so the warning remains.",
 					"this replica does not use the new replication password yet")
 			}
 		}),
@@ -264,3 +262,8 @@ var replicationChecks = []Check{
 
 // of returns the name of a channel for a sentence; empty for the default channel.
 func of(channel string) string { return phrase.When(channel != "", "channel %s: ", channel) }
+
+// setPassword is the advice for a replica with a wrong replication password.
+const setPassword = "stop the replica's IO thread and wait until the replica has applied its relay log, " +
+	"which the change can discard. Then stop replication, set SOURCE_PASSWORD (MASTER_PASSWORD on MariaDB), and " +
+	"start replication."

@@ -43,8 +43,9 @@ type AgentHeartbeat struct {
 	RemoveAfter topology.Duration `json:"remove_after,omitempty"`
 	// Leaves asks the leader to remove the agent, which has fenced its proxy and is about to stop.
 	Leaves bool `json:"leaves,omitempty"`
-	// AwaitsRoutes lets the leader delay its reply until there are new routes, see [Routes.NextInReply].
-	AwaitsRoutes bool `json:"awaits_routes,omitempty"`
+	// Wait is how long the leader may delay its reply until there are new routes.
+	// See [Routes.NextInReply].
+	Wait topology.Duration `json:"wait,omitempty"`
 }
 
 // AgentReply is the leader's answer.

@@ -79,7 +79,9 @@ func (s *server) sidecarRoutes(node PeerService) []route {
 			return node.Definitions(r.Context())
 		})},
 		{"POST /agent/v1/heartbeat", access.Agent, onLeader(s, func(r *http.Request, h peer.AgentHeartbeat) (any, error) {
-			h.AwaitsRoutes = h.AwaitsRoutes && !isLarge(r) // it would keep its turn
+			if isLarge(r) {
+				h.Wait = 0 // it would keep its turn
+			}
 			return node.AgentHeartbeat(r.Context(), h)
 		})},
 		{"POST /agent/v1/routes", access.Agent, onLeader(s, func(r *http.Request, q peer.RoutesRequest) (any, error) {

@@ -38,7 +38,9 @@ const (
 var agentName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,62}\.[0-9a-f]{6}$`)
 
 // ReceiveAgent is like [Receiver.Receive] for an agent. The reply also contains its routes.
-func (r *Receiver) ReceiveAgent(ctx context.Context, a peer.AgentHeartbeat) (reply peer.AgentReply, err error) {
+// `ended` is closed at the end of the term.
+func (r *Receiver) ReceiveAgent(ctx context.Context, a peer.AgentHeartbeat,
+	ended <-chan struct{}) (reply peer.AgentReply, err error) {
 	h, state := reportOfAgent(a.Heartbeat), r.Consensus.State()
 	if err := r.checkAgent(&a, state); err != nil {
 		return reply, err
@@ -69,8 +71,8 @@ func (r *Receiver) ReceiveAgent(ctx context.Context, a peer.AgentHeartbeat) (rep
 		return reply, err
 	}
 	view := r.feed.view(r.Consensus.State)
-	if pause, ok := view.onlyPause(); ok && a.AwaitsRoutes && h.Proxies[pause.Cluster].Epoch == pause.Epoch {
-		reply.Routes, err = r.nextRoutes(ctx, h.Node, a.Position, r.Config.Lease.TTL.D()/4, nil)
+	if pause, ok := view.onlyPause(); ok && a.Wait > 0 && h.Proxies[pause.Cluster].Epoch == pause.Epoch {
+		reply.Routes, err = r.nextRoutes(ctx, h.Node, a.Position, min(a.Wait, r.Config.Lease.TTL/4).D(), ended)
 	} else {
 		reply.Routes, _ = view.routes(h.Node, a.Position)
 	}
@@ -260,14 +262,20 @@ func (r *Receiver) PrepareAgents(ctx context.Context, cluster string, movesSessi
 		r.feed.prepare(cluster, id)
 		defer r.feed.prepare(cluster, "")
 	}
+	var giveUp time.Time // zero until an agent is silent
 	isAwaited := func(n ledger.Node) bool {
 		if !r.Consensus.State().MayRoute(&n, cluster) {
 			return false
 		}
-		if now := r.Clock().Boot; r.Evidence.IsSilent(n.Name, now) {
-			return r.Evidence.Leases.Left(n.Name, now) > 0 && time.Since(began) < silentAgentWait
+		switch now := r.Clock().Boot; {
+		case !r.Evidence.IsSilent(n.Name, now):
+			return !r.Evidence.hasPrepared(n.Name, cluster, id, began)
+		case r.Evidence.Leases.Left(n.Name, now) <= 0:
+			return false
+		case giveUp.IsZero():
+			giveUp = time.Now().Add(silentAgentWait)
 		}
-		return !r.Evidence.hasPrepared(n.Name, cluster, id, began)
+		return time.Now().Before(giveUp)
 	}
 	for slices.ContainsFunc(r.Consensus.State().NodesWith(ledger.Agent), isAwaited) && async.Sleep(ctx, roundSpacing) {
 		continue

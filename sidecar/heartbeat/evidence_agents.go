@@ -21,8 +21,8 @@ func (e *Evidence) reportsOf(node string) map[string]*report {
 }
 
 // IsSilent says that a node has missed several heartbeats, or that an agent has disconnected and
-// has not returned. A running agent needs a moment for that, for example if the voter that forwarded
-// its requests has stopped.
+// has not returned. A running agent needs a moment for that, for example if the voter that
+// forwarded its requests has stopped.
 func (e *Evidence) IsSilent(node string, now time.Duration) bool {
 	e.mu.Lock()
 	r := e.find(node)

@@ -67,6 +67,7 @@ func (s *Sender) Run(ctx context.Context) {
 	var failures int
 	for {
 		seq++
+		sent := time.Now()
 		repeat, err := s.beat(ctx, seq, &t)
 		s.Alive()
 		if now := fmt.Sprint(err); now != failed && ctx.Err() == nil {
@@ -82,8 +83,8 @@ func (s *Sender) Run(ctx context.Context) {
 		}
 		if failures++; err == nil {
 			failures = 0
-		} else if s.Monitor == nil && failures <= quickRetries {
-			tick.Reset(interval/10 + jitter(interval/10))
+		} else if s.Monitor == nil {
+			tick.Reset(max(time.Millisecond, retryDelay(interval, failures)-time.Since(sent)))
 		}
 		if repeat {
 			continue
@@ -104,9 +105,12 @@ func (s *Sender) Run(ctx context.Context) {
 	}
 }
 
-// quickRetries is how many other voters an agent tries without waiting for its next regular
-// heartbeat. It would otherwise be silent after one failure.
-const quickRetries = 4
+// retryDelay returns the time from a failed heartbeat of an agent to its attempt at the next voter.
+// It starts short, so that one failure does not make the agent silent, and grows to the interval.
+func retryDelay(interval time.Duration, failures int) time.Duration {
+	longest := interval * time.Duration(min(failures, 8)) / 8
+	return longest - jitter(longest/2)
+}
 
 // jitter returns a random duration from 0 to limit.
 func jitter(limit time.Duration) time.Duration {
