@@ -182,3 +182,20 @@ func TestManyAgentsOpenAtOnceAfterAPause(t *testing.T) {
 		}
 	}
 }
+
+func TestManyAgentsGetNewReadReplicasAtDifferentTimes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const agents = 40
+		f := newAgentFleet(t, agents)
+		f.routeRequests.Store(0)
+		res := f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
+			Expect: f.raft.State().Clusters["main"].Route.Epoch, Readers: []topology.Reader{{Addr: fake.B}}}})
+		if synctest.Wait(); f.routeRequests.Load() > agents/2 {
+			t.Errorf("%d agents got the route at once", f.routeRequests.Load())
+		}
+		f.wantReports(150 * time.Millisecond)
+		if f.Evidence.IsApplying("main", res.Epoch, f.raft.State(), f.Clock().Boot) {
+			t.Error("an agent has not applied the route")
+		}
+	})
+}

@@ -192,11 +192,16 @@ func (r *Receiver) nextRoutes(ctx context.Context, node string, has peer.Positio
 	defer stop()
 	limit := time.NewTimer(wait)
 	defer limit.Stop()
+	var spread <-chan time.Time
 	for {
 		_, changed := r.Consensus.Watch()
 		view := r.feed.view(r.Consensus.State)
 		routes, isNew := view.routes(node, has)
-		if isNew {
+		if isNew && view.canSpread(routes, has) {
+			if spread == nil {
+				spread = time.After(jitter(view.spreadTime(r.Config.Lease)))
+			}
+		} else if isNew {
 			pause, ok := view.onlyPause()
 			routes.NextInReply = ok && routes.Clusters[pause.Cluster].Intent != nil
 			routes.Quiet = topology.Duration(view.quietTime(routes, r.Config.Lease))
@@ -205,6 +210,8 @@ func (r *Receiver) nextRoutes(ctx context.Context, node string, has peer.Positio
 		select {
 		case <-changed:
 		case <-prepared:
+		case <-spread:
+			return routes, nil
 		case <-limit.C:
 			return routes, nil
 		case <-ended:
@@ -232,6 +239,17 @@ func (v feedView) onlyPause() (route topology.Route, ok bool) {
 // next two requests.
 const quietPerNode = 1200 * time.Microsecond
 
+// spreadTime is about how long the leader needs for that with all agents.
+func (v feedView) spreadTime(l config.Lease) time.Duration {
+	return min(time.Duration(len(v.state.Nodes))*quietPerNode, lease.AgentInterval(l), failover.OpeningTime*2/3)
+}
+
+// canSpread says that no write waits for a message, and that many agents get it. They then get it
+// at different times, because hundreds of simultaneous requests can delay Raft until an election.
+func (v feedView) canSpread(routes peer.Routes, has peer.Position) bool {
+	return len(v.state.Nodes) > manyNodes && routes.Specs == nil && v.writerAt <= has.Index
+}
+
 // quietTime returns [peer.Routes.Quiet]. It is 0 unless the routes only open new primaries and no
 // other recovery needs the agents.
 func (v feedView) quietTime(routes peer.Routes, l config.Lease) time.Duration {
@@ -242,7 +260,7 @@ func (v feedView) quietTime(routes peer.Routes, l config.Lease) time.Duration {
 	if isUrgent {
 		return 0
 	}
-	longest := min(time.Duration(len(v.state.Nodes))*quietPerNode, lease.AgentInterval(l), failover.OpeningTime*2/3)
+	longest := v.spreadTime(l)
 	return longest - jitter(longest/2) // otherwise all agents would return at the same time
 }
 

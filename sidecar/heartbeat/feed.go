@@ -28,6 +28,7 @@ type feedView struct {
 	specsAt, votersAt uint64
 	changedAt         map[string]uint64
 	urgentAt          map[string]uint64 // like changedAt, without changes that the next heartbeat can fetch
+	writerAt          uint64            // when the writer of any cluster or its mode last changed
 	newest            uint64            // the highest value in changedAt
 	unrouted          []string          // the clusters whose open recovery has not committed its route yet
 	prepare           map[string]string // see [peer.Routes.Prepare]
@@ -51,6 +52,9 @@ func (f *routeFeed) view(current func() *ledger.State) feedView {
 			}
 			if !reflect.DeepEqual(now.Desired(), before.Desired()) || !reflect.DeepEqual(now.Overrides, before.Overrides) {
 				urgent[name] = state.Index
+			}
+			if a, b := now.Desired(), before.Desired(); a.Mode != b.Mode || a.Writer != b.Writer {
+				v.writerAt = state.Index
 			}
 		}
 		v.urgentAt = merged(v.urgentAt, urgent)

@@ -86,6 +86,28 @@ type termState struct {
 	ended    chan struct{} // closed when the term is over
 }
 
+func (t *termState) hasEnded() bool {
+	select {
+	case <-t.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+// untilEnd returns a context that also ends with the term.
+func (t *termState) untilEnd(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		select {
+		case <-t.ended:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
+}
+
 // turn is a semaphore. With one slot it prevents two recoveries of a cluster at the same time: the
 // controller's cycle and each request of an operator take it. It is a channel and not a mutex
 // because waiting for a channel can be cancelled and works in the virtual time of tests.

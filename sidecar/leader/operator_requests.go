@@ -13,9 +13,11 @@ import (
 
 // Recover decides on an operator's request. It starts the recovery unless the request is a dry run.
 func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (reply api.RecoveryReply, err error) {
-	prepared := !r.DryRun && r.Kind == failover.KindSwitchover && ctl.preparer.prepare(ctx, &r.Request)
+	inTerm, cancel := ctl.untilEnd(ctx)
+	defer cancel()
+	prepared := !r.DryRun && r.Kind == failover.KindSwitchover && ctl.preparer.prepare(inTerm, &r.Request)
 	if reply, err = ctl.decideRequest(ctx, r, prepared); errors.Is(err, errUnprepared) {
-		ctl.preparer.prepareProxies(ctx)
+		ctl.preparer.prepareProxies(inTerm)
 		return ctl.decideRequest(ctx, r, true)
 	}
 	return reply, err
@@ -38,11 +40,16 @@ func (ctl *Controller) decideRequest(ctx context.Context, r api.RecoveryRequest,
 		return api.RecoveryReply{Recovery: known.Intent.ID}, nil // the client repeated its request
 	}
 	if prepared {
-		ctl.preparer.awaitReady(ctx, &r.Request) // the read replicas may have changed since prepare
+		inTerm, cancel := ctl.untilEnd(ctx)
+		defer cancel()
+		ctl.preparer.awaitReady(inTerm, &r.Request) // the read replicas may have changed since prepare
 	}
 	// Read everything again, because the views may be one probe interval old.
 	ctl.Tests.testNow(ctx, ctl.cluster)
 	c, unread := ctl.readAll(ctx, &r.Request)
+	if ctl.hasEnded() { // all sidecars would seem silent, because they report to the next leader
+		return reply, fmt.Errorf("%w: the leader changed before the %s started; try again", api.ErrNotLeader, r.Kind)
+	}
 	v := decision.Examine(&c)
 	reply = api.RecoveryReply{Decision: v.Decision, Plan: v.Plan, Findings: v.Findings}
 	if r.DryRun {

@@ -152,3 +152,20 @@ func TestASwitchoverThatHasJustBecomePossibleIsPreparedToo(t *testing.T) {
 		}
 	})
 }
+
+// The old leader would refuse the switchover with outdated reports, and advise to force it.
+func TestThePreparationOfASwitchoverEndsWithTheTerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, policy.Hooks{})
+		d, end := s.lead(1)
+		d.preparer.prepareAgents = func(ctx context.Context, _ string, _ bool) {
+			end()
+			<-ctx.Done()
+		}
+		asked := time.Now()
+		_, err := d.Recover(t.Context(), switchover("r1"))
+		if took := time.Since(asked); !errors.Is(err, api.ErrNotLeader) || took > 3*time.Second {
+			t.Errorf("after %s: %v", took, err)
+		}
+	})
+}
