@@ -213,6 +213,7 @@ var rules = []rule{
 	{pkg: "test/archtest"},
 	{pkg: "test/bench", imports: model + "test/applications test/fleet test/hostile test/lab test/scale " +
 		"sidecar sidecar/config sidecar/monitor test/fake"},
+	{pkg: "test/cmd/agents", imports: "failover/topology sidecar sidecar/config sidecar/monitor test/fake"},
 	{pkg: "test/cmd/bench", imports: "test/bench test/lab"},
 	{pkg: "test/cmd/gotest", imports: "test/lab"},
 	{pkg: "test/demo", imports: "test/fleet test/lab golang.org/x/term"},

@@ -2,26 +2,24 @@ package bench
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
+	"os"
+	"os/exec"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/config"
-	"github.com/remora-ha/remora/sidecar/monitor"
-	"github.com/remora-ha/remora/test/fake"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/scale"
 )
 
 const (
-	// realAgents are processes with a ProxySQL. The other agents run in this process.
+	// realAgents are processes with a ProxySQL. The other agents share one process.
 	realAgents = 3
 	// idleTime is how long the processor time of the idle leader is measured.
 	idleTime = 10 * time.Second
@@ -45,7 +43,10 @@ func manyAgents(ctx context.Context, r *Run) error {
 			}
 			agents = append(agents, a)
 		}
-		others := &simulatedAgents{fleet: s.f}
+		others, err := startSimulatedAgents(ctx, s.f)
+		if err != nil {
+			return err
+		}
 		defer others.stop()
 		for _, n := range []int{3, 50, 500} {
 			if err := others.growTo(ctx, n); err != nil {
@@ -69,7 +70,8 @@ func (s *stage) measureAgents(ctx context.Context, n int, agents []fleet.Agent, 
 	defer replaced.Wait()
 	defer stop()
 	replaced.Go(func() {
-		for n > realAgents && wait(replacing, time.Second) == nil {
+		for due := time.Now().Add(time.Second); n > realAgents && wait(replacing, time.Until(due)) == nil; {
+			due = time.Now().Add(time.Second)
 			if err := others.replaceOldest(ctx); err != nil {
 				s.Progress("an agent was not replaced: %v", err)
 			}
@@ -121,22 +123,42 @@ func (s *stage) measureIdleLeader(ctx context.Context, prefix string, agent flee
 	return errors.Join(err, agentErr)
 }
 
-// simulatedAgents are real agents with their own connections, but without a ProxySQL or a disk.
+// simulatedAgents controls a process of test/cmd/agents.
 type simulatedAgents struct {
-	fleet   *fleet.Fleet
-	started int
-	running []simulatedAgent
-	loops   sync.WaitGroup
+	fleet         *fleet.Fleet
+	started, left int
+	commands      *json.Encoder
+	answers       *json.Decoder
+	stop          func()
 }
 
-type simulatedAgent struct {
-	*sidecar.Agent
-	stop func()
+func startSimulatedAgents(ctx context.Context, f *fleet.Fleet) (*simulatedAgents, error) {
+	path, err := f.Lab.BuildTool(ctx, "github.com/remora-ha/remora/test/cmd/agents")
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.CommandContext(ctx, path)
+	cmd.Stderr = os.Stderr
+	in, inErr := cmd.StdinPipe()
+	out, outErr := cmd.StdoutPipe()
+	if err := errors.Join(inErr, outErr); err != nil {
+		return nil, err
+	}
+	return &simulatedAgents{fleet: f, commands: json.NewEncoder(in), answers: json.NewDecoder(out),
+		stop: func() { _, _ = in.Close(), cmd.Wait() }}, cmd.Start()
+}
+
+func (m *simulatedAgents) execute(command string) error {
+	var answer string
+	if err := errors.Join(m.commands.Encode(command), m.answers.Decode(&answer)); err != nil || answer == "" {
+		return err
+	}
+	return errors.New(answer)
 }
 
 // growTo starts agents until the fleet has n, and waits until all are up to date.
 func (m *simulatedAgents) growTo(ctx context.Context, n int) error {
-	for len(m.running)+realAgents < n {
+	for m.started-m.left+realAgents < n {
 		if err := errors.Join(m.add(ctx), wait(ctx, 10*time.Millisecond)); err != nil {
 			return err
 		}
@@ -156,40 +178,12 @@ func (m *simulatedAgents) add(ctx context.Context) error {
 		return err
 	}
 	text, _, _ = strings.Cut(text, "mysql:") // it reads no server
-	cfg, err := config.Parse("agent.yaml", []byte(text+"proxysql: {admin: '127.0.0.1:1', drain_time: 0s}\n"))
-	if err != nil {
-		return err
-	}
-	log := slog.New(slog.DiscardHandler)
-	voters, err := sidecar.DialVoters(&cfg, log)
-	if err != nil {
-		return err
-	}
-	a, err := sidecar.NewAgent(cfg, sidecar.Ports{Proxy: &fake.Proxy{},
-		Prober: func(string, topology.Addr, func()) monitor.Prober {
-			return fake.ProbeFunc(func(context.Context) topology.View { return topology.View{} })
-		}}, voters, log, "devel")
-	if err != nil {
-		return err
-	}
-	ctx, stop := context.WithCancel(ctx)
-	m.loops.Go(func() { a.Run(ctx) })
-	m.running = append(m.running, simulatedAgent{a, stop})
-	return nil
+	return m.execute(text + "proxysql: {admin: '127.0.0.1:1', drain_time: 0s}\n")
 }
 
 func (m *simulatedAgents) replaceOldest(ctx context.Context) error {
-	oldest := m.running[0]
-	m.running = m.running[1:]
-	defer oldest.stop()
-	return errors.Join(m.add(ctx), oldest.Leave(ctx))
-}
-
-func (m *simulatedAgents) stop() {
-	for _, a := range m.running {
-		a.stop()
-	}
-	m.loops.Wait()
+	m.left++
+	return errors.Join(m.add(ctx), m.execute(""))
 }
 
 // median returns the median of a figure that has values.
