@@ -212,7 +212,7 @@ var rules = []rule{
 	{pkg: "test/applications", imports: "test/fleet test/lab github.com/go-sql-driver/mysql"},
 	{pkg: "test/archtest"},
 	{pkg: "test/bench", imports: model + "test/applications test/fleet test/hostile test/lab test/scale " +
-		"sidecar sidecar/config sidecar/monitor test/fake"},
+		"sidecar/config"},
 	{pkg: "test/cmd/agents", imports: "failover/topology sidecar sidecar/config sidecar/monitor test/fake"},
 	{pkg: "test/cmd/bench", imports: "test/bench test/lab"},
 	{pkg: "test/cmd/gotest", imports: "test/lab"},
