@@ -10,7 +10,8 @@ import (
 
 // IncompleteInstances lists the instances that lack rows; changed is false if the ledger already
 // has this list. It must be saved, because the next leader cannot find this out from the servers.
-func IncompleteInstances(c *failover.Case) (list []failover.Incomplete, changed bool) {
+// The readings of the `unsettled` instances may show the middle of a step, and so prove nothing.
+func IncompleteInstances(c *failover.Case, unsettled ...topology.Addr) (list []failover.Incomplete, changed bool) {
 	f := FactsOf(c)
 	if c.Intent != nil || !f.Primary.Fresh() {
 		return c.Incomplete, false
@@ -26,7 +27,7 @@ func IncompleteInstances(c *failover.Case) (list []failover.Incomplete, changed 
 		recorded := slices.ContainsFunc(list, func(x failover.Incomplete) bool {
 			return x.Instance == i.Addr && x.Primary == f.PrimaryAddr
 		})
-		if recorded || i == f.Primary || i.State == nil {
+		if recorded || i == f.Primary || i.State == nil || slices.Contains(unsettled, i.Addr) {
 			continue
 		}
 		reason := whyIncomplete(f)

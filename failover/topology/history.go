@@ -75,8 +75,8 @@ func (s *State) lostSince(before *State) (lost gtid.Set) {
 		lost = had.SubtractCertain(now)
 	}
 	// Without a source it cannot get them back. If it has their GTIDs again, a privileged session has
-	// written other transactions.
-	if !s.IsReplica() && !s.Writable() && s.Boot == before.Boot {
+	// written other transactions. With an empty log, the position was only reset and set again.
+	if !s.IsReplica() && !s.Writable() && s.Boot == before.Boot && !s.LogEmpty {
 		return lost.Union(before.Lost)
 	}
 	return lost

@@ -149,3 +149,24 @@ func TestAReadOnlyServerDoesNotRegainLostTransactionsByWritingOthers(t *testing.
 		t.Errorf("it has lost %q", last.Lost)
 	}
 }
+
+// RESET MASTER and the statement that sets the position again are not atomic.
+func TestAReadingDuringAResetDoesNotChangeWhatIsLost(t *testing.T) {
+	const uuid = "3e11fa47-71ca-11e1-9e33-c80aa9429562:"
+	for _, tt := range []struct{ before, during, after string }{
+		{"0-1-25", "", "0-1-24"}, {"0-2-10,0-1-25", "0-2-10", "0-1-24"}, {uuid + "1-25", "", uuid + "1-24"},
+	} {
+		lostAfter := func(readings ...string) gtid.Set {
+			var h History
+			for n, executed := range readings {
+				h.Note(&State{ServerID: 1, Boot: "1", ReadOnly: true, GTIDStrict: true, LogEmpty: n > 0,
+					Executed: gtid.MustParse(executed)}, time.Unix(int64(n), 0))
+			}
+			return h.last.Lost
+		}
+		got, want := lostAfter(tt.before, tt.during, tt.after, tt.after), lostAfter(tt.before, tt.after)
+		if !got.Equal(want) || want.Count() != 1 {
+			t.Errorf("%+v: it has lost %q, want %q", tt, got, want)
+		}
+	}
+}

@@ -66,6 +66,9 @@ type State struct {
 	// Purged is the part of Executed that the binary logs do not contain any more (MySQL's
 	// gtid_purged). Empty on MariaDB.
 	Purged gtid.Set `json:"purged"`
+	// LogEmpty says that the binary logs contain no transaction, as after RESET MASTER. On MariaDB
+	// they have not contained one since then.
+	LogEmpty bool `json:"log_empty,omitempty"`
 	// Lost are transactions that the server had at an earlier reading and does not have now. Recent
 	// are transactions that it did not have some readings ago. The sidecar finds both by comparison
 	// with earlier readings, see [History].

@@ -322,7 +322,7 @@ func (ctl *Controller) testReaders(ctx context.Context, c *failover.Case, route 
 
 // recordIncomplete commits which instances may lack rows, if that has changed.
 func (ctl *Controller) recordIncomplete(ctx context.Context, c *failover.Case) bool {
-	list, changed := facts.IncompleteInstances(c)
+	list, changed := facts.IncompleteInstances(c, ctl.executor.unsettled(&c.Snapshot)...)
 	return changed && ctl.commit(ctx, "cannot record possibly incomplete instances",
 		ledger.Command{RecordIncomplete: &ledger.RecordIncomplete{Cluster: ctl.cluster, Incomplete: list}})
 }

@@ -195,7 +195,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 		proposer: t.Proposer, raft: deps.Ports.Consensus, rescuer: ctl.adapters.Rescuer}
 	ctl.executor = &executor{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer,
 		proposer: t.Proposer, observes: ctl.observes, raft: deps.Ports.Consensus, servers: ctl.adapters.Servers,
-		locator: ctl.adapters.Locator, endedAt: map[start]time.Time{},
+		locator: ctl.adapters.Locator, endedAt: map[start]time.Time{}, resetAt: map[topology.Addr]time.Time{},
 		leaderActs: map[failover.Act]leaderAct{failover.SaveErrant: extra.rescue, failover.Discard: extra.discard,
 			failover.Clone: cloner.clone}}
 	ctl.executor.setPassword = ctl.setPassword

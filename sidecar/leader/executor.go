@@ -35,6 +35,8 @@ type executor struct {
 
 	mu      sync.Mutex
 	endedAt map[start]time.Time // when the last step ended that may have started replication
+	// resetAt is when the last step ended that resets the GTID position; zero while it runs.
+	resetAt map[topology.Addr]time.Time
 }
 
 // execute executes a step on a server after a quorum round. Then it reads this server and the ones
@@ -67,6 +69,10 @@ func (e *executor) execute(ctx context.Context, step failover.Step, also ...topo
 func (e *executor) perform(ctx context.Context, step failover.Step) error {
 	if e.observes() {
 		return fmt.Errorf("%s: cluster %s is in observe mode, so nothing was changed", step, e.cluster)
+	}
+	if step.Act == failover.Discard {
+		e.noteReset(step.Target, time.Time{})
+		defer func() { e.noteReset(step.Target, time.Now()) }()
 	}
 	if act := e.leaderActs[step.Act]; act != nil {
 		return act(ctx, step)
@@ -129,4 +135,23 @@ func (e *executor) lastEnd(matches func(start) bool) (last time.Time) {
 		}
 	}
 	return last
+}
+
+func (e *executor) noteReset(a topology.Addr, end time.Time) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.resetAt[a] = end
+}
+
+// unsettled returns the instances that may have been read while their GTID position was reset. That
+// takes two statements, and between them a server seems to have lost all its transactions.
+func (e *executor) unsettled(s *topology.Snapshot) (list []topology.Addr) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for a, end := range e.resetAt {
+		if i := s.Instance(a); i != nil && (end.IsZero() || i.ReadAt.Before(end)) {
+			list = append(list, a)
+		}
+	}
+	return list
 }

@@ -46,6 +46,12 @@ func (s *stage) Discard(_ context.Context, a topology.Addr, extra gtid.Set, dry 
 	defer s.mu.Unlock()
 	if !dry {
 		s.acts = append(s.acts, "discard "+extra.String())
+		if s.hasDuringReset != "" {
+			s.has[a] = s.hasDuringReset
+			s.mu.Unlock()
+			<-time.After(3 * time.Second)
+			s.mu.Lock()
+		}
 		delete(s.has, a)
 	}
 	return mysql.Discarded{Transactions: 5, Rows: 6}, nil
@@ -172,6 +178,19 @@ func TestARejoinByDiscard(t *testing.T) {
 		fake.AdvanceTime(time.Second)
 		if f := d.LastVerdict().Findings; len(f) > 0 {
 			t.Errorf("found afterwards: %v", f)
+		}
+	})
+}
+
+// Between the reset of its logs and its new position, a server lacks its own transactions.
+func TestAReadingDuringADiscardProvesNoLoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := diverged(t, func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })
+		s.has[fake.A], s.has[fake.B], s.hasDuringReset = "0-98-50,0-1-100", "0-98-50,0-1-105", "0-98-40,0-1-100"
+		d, _ := s.lead(1)
+		fake.AdvanceTime(5 * time.Second)
+		if _, err := d.rejoiner.rejoin(context.Background(), rejoin(true, false, false)); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -47,6 +47,8 @@ type stage struct {
 	ran     []string                                        // command lines in the order of their start
 	env     map[string][]string                             // environment of each command line
 	reply   func(line string) (hooks.Result, time.Duration) // result and duration of a command
+
+	hasDuringReset string // the transactions of a server in the middle of Discard
 }
 
 // newStage creates a stage with hooks. Call it inside a synctest bubble.

@@ -40,6 +40,9 @@ func TestAThawedPrimaryIsKeptOut(t *testing.T) {
 		stop()
 		t.Logf("%s replicates %s after it was thawed", p.Name, took.Round(time.Millisecond))
 	})
+	if t.Failed() { // the second part needs both replicas
+		return
+	}
 	t.Run("with transactions of its own", func(t *testing.T) {
 		awaitUptime(t, ctx, f) // the old primary may have been rebuilt; see docs/explanation/guarantees.md
 		var alone gtid.Set
@@ -56,6 +59,33 @@ func TestAThawedPrimaryIsKeptOut(t *testing.T) {
 		stop()
 		nothingLost(t, ctx, f, load)
 	})
+}
+
+// Remora reverts its own heartbeats that no replica has received.
+func TestAThawedPrimaryWithAnUnsentHeartbeatRejoins(t *testing.T) {
+	ctx, f, load := start(t, fleet.Options{}, lab.LoadOptions{Writers: 1, Pace: 10 * time.Millisecond})
+	load.Stop()
+	old, err := f.Primary(ctx)
+	must(t, err)
+	eventually(t, ctx, "a heartbeat", func() (bool, string) { return len(heartbeatRows(t, ctx, old)) > 0, "none" })
+	must(t, f.Converged(ctx))
+	others, err := replicas(ctx, f)
+	must(t, err)
+	must(t, each(ctx, others, (*lab.Server).StopReceiver))
+	sent, err := old.Position(ctx)
+	must(t, err)
+	eventually(t, ctx, "another heartbeat", func() (bool, string) {
+		now, err := old.Position(ctx)
+		return err == nil && now != sent, now
+	})
+	must(t, old.Freeze())
+	must(t, each(ctx, others, (*lab.Server).StartReceiver))
+	eventually(t, ctx, "another primary", func() (bool, string) {
+		c, err := state(ctx, f)
+		return err == nil && c.Mode == "open" && string(c.Primary) != old.Addr, c.Message
+	})
+	_, err = f.ReturnServer(ctx, old)
+	must(t, err)
 }
 
 // freezeUnsent freezes a primary while a client waits for the acknowledgement of transactions that

@@ -54,7 +54,7 @@ func (r *Reading) addExecuted(binlog gtid.Set) {
 			r.Channels[i].Received = r.Channels[i].Received.Subtract(old)
 		}
 	}
-	r.State.Executed = binlog.Union(applied)
+	r.State.Executed, r.State.LogEmpty = binlog.Union(applied), binlog.Empty()
 }
 
 // hasNoUsableSource says whether the server has no source, or only sources without its position.

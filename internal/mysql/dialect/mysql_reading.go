@@ -87,7 +87,7 @@ func (m *mysql) Parse(results map[string]sqltext.Result) (*Reading, error) {
 		TxReadOnly: vars.On("transaction_read_only"), OfflineMode: vars.On("offline_mode"),
 		LogBin: vars.On("log_bin"), LogReplicaUpdates: vars.On("log_replica_updates", "log_slave_updates"),
 		BinlogFormat: vars["binlog_format"], GTIDMode: vars["gtid_mode"], GTIDStrict: true,
-		Executed: executed, Purged: purged, Replicas: attached(results[partReplicas]),
+		Executed: executed, Purged: purged, LogEmpty: purged.Contains(executed), Replicas: attached(results[partReplicas]),
 		Connections: status.Integer("threads_connected"), MaxConnections: vars.Integer("max_connections"),
 		SemiSync: topology.SemiSync{
 			SourceEnabled: vars.On("rpl_semi_sync_source_enabled", "rpl_semi_sync_master_enabled"),
