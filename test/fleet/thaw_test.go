@@ -3,6 +3,7 @@ package fleet_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -71,21 +72,23 @@ func TestAThawedPrimaryWithAnUnsentHeartbeatRejoins(t *testing.T) {
 	must(t, f.Converged(ctx))
 	others, err := replicas(ctx, f)
 	must(t, err)
-	must(t, each(ctx, others, (*lab.Server).StopReceiver))
-	sent, err := old.Position(ctx)
-	must(t, err)
-	eventually(t, ctx, "another heartbeat", func() (bool, string) {
-		now, err := old.Position(ctx)
-		return err == nil && now != sent, now
+	eventually(t, ctx, "a heartbeat that no replica has received", func() (bool, string) {
+		must(t, each(ctx, others, (*lab.Server).StopReceiver)) // again, because Remora starts them
+		position, err := old.Position(ctx)
+		must(t, err)
+		return !slices.ContainsFunc(others, func(s *lab.Server) bool {
+			r, err := s.Replica(ctx)
+			must(t, err)
+			return gtid.MustParse(r.Received).Contains(lastOf(t, ctx, old, position, 0))
+		}), position
 	})
 	must(t, old.Freeze())
-	must(t, each(ctx, others, (*lab.Server).StartReceiver))
 	eventually(t, ctx, "another primary", func() (bool, string) {
 		c, err := state(ctx, f)
 		return err == nil && c.Mode == "open" && string(c.Primary) != old.Addr, c.Message
 	})
-	_, err = f.ReturnServer(ctx, old)
-	must(t, err)
+	must(t, old.Thaw())
+	must(t, f.Converged(ctx))
 }
 
 // freezeUnsent freezes a primary while a client waits for the acknowledgement of transactions that

@@ -4899,6 +4899,11 @@ export interface components {
              */
             purged: string;
             /**
+             * @description LogEmpty says that the binary logs contain no transaction, as after RESET MASTER. On MariaDB
+             *     they have not contained one since then.
+             */
+            log_empty?: boolean;
+            /**
              * @description Lost are transactions that the server had at an earlier reading and does not have now. Recent
              *     are transactions that it did not have some readings ago. The sidecar finds both by comparison
              *     with earlier readings, see [History].
