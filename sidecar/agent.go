@@ -221,7 +221,7 @@ func (a *Agent) awaitRoutes(ctx context.Context, loops *sync.WaitGroup) {
 	led, stop := a.isLed.Watch()
 	defer stop()
 	interval := lease.AgentInterval(a.cfg.Lease)
-	var failedAt time.Time
+	var failedAt, unreachableAt time.Time
 	for needsReply := true; ctx.Err() == nil; {
 		for needsReply {
 			select {
@@ -234,6 +234,9 @@ func (a *Agent) awaitRoutes(ctx context.Context, loops *sync.WaitGroup) {
 		if until := a.quietUntil.Load(); until != nil {
 			async.Sleep(ctx, time.Until(*until))
 		}
+		if time.Since(unreachableAt) > leaderRetry && !a.returnToLeader(ctx) {
+			unreachableAt = time.Now()
+		}
 		routes, err := a.askForRoutes(ctx, led)
 		if err == nil {
 			err = a.take(ctx, loops, routes)
@@ -243,6 +246,31 @@ func (a *Agent) awaitRoutes(ctx context.Context, loops *sync.WaitGroup) {
 		}
 		needsReply = err != nil || a.isNextInReply.Load()
 	}
+}
+
+// leaderRetry is how long an agent uses another voter at least if it cannot reach the leader.
+const leaderRetry = 20 * time.Second
+
+// returnToLeader sends the next requests directly to the leader again, because forwarding doubles
+// their cost. It returns false if the leader does not answer. No heartbeat is used for this test:
+// its timeout would cost the lease.
+func (a *Agent) returnToLeader(ctx context.Context) bool {
+	a.mu.Lock()
+	addrs := a.addrs
+	a.mu.Unlock()
+	if len(addrs) == 0 || a.target() == addrs[0] {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, a.cfg.Lease.TTL.D())
+	defer cancel()
+	request := peer.RoutesRequest{Position: a.position(&a.received), Node: a.cfg.Node, NoWait: true}
+	if _, err := a.voters(addrs[0]).AwaitRoutes(ctx, request); err != nil {
+		return false
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.next = 0
+	return true
 }
 
 // askForRoutes sends one request. It gives up when the heartbeats go to another voter, because the

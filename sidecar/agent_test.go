@@ -31,10 +31,12 @@ type agentFleet struct {
 	names   []string
 	proxies []*fake.Proxy
 
-	routeRequests atomic.Int64
-	mu            sync.Mutex
-	downUntil     time.Time
-	cancels       []func()
+	routeRequests  atomic.Int64
+	forwarded      atomic.Int64 // requests to the follower
+	isLeaderCutOff atomic.Bool  // only the follower reaches it
+	mu             sync.Mutex
+	downUntil      time.Time
+	cancels        []func()
 }
 
 func newAgentFleet(t *testing.T, agents int) *agentFleet {
@@ -52,8 +54,8 @@ func newAgentFleet(t *testing.T, agents int) *agentFleet {
 	t.Cleanup(running.Wait)
 	for i := range agents {
 		own, proxy := config.Default(), &fake.Proxy{}
-		own.Node, own.Role, own.Join = fmt.Sprint("pod-", i), "agent", []string{"n1:1"}
-		a, err := NewAgent(own, Ports{Proxy: proxy}, func(string) Voter { return f }, log, "test")
+		own.Node, own.Role, own.Join = fmt.Sprint("pod-", i), "agent", []string{"n1:1", "n2:1"}
+		a, err := NewAgent(own, Ports{Proxy: proxy}, func(addr string) Voter { return voterAt{f, addr} }, log, "test")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -75,7 +77,19 @@ func (f *agentFleet) interrupt(d time.Duration) {
 	}
 }
 
-func (f *agentFleet) connect(ctx context.Context) (_ context.Context, ok bool) {
+// voterAt is the leader, or the follower "n2:1", which forwards the requests.
+type voterAt struct {
+	*agentFleet
+	addr string
+}
+
+func (f voterAt) connect(ctx context.Context) (_ context.Context, ok bool) {
+	if f.addr == "n2:1" {
+		f.forwarded.Add(1)
+	} else if f.isLeaderCutOff.Load() {
+		<-ctx.Done()
+		return ctx, false
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	ctx, cancel := context.WithCancel(ctx)
@@ -83,14 +97,14 @@ func (f *agentFleet) connect(ctx context.Context) (_ context.Context, ok bool) {
 	return ctx, !time.Now().Before(f.downUntil)
 }
 
-func (f *agentFleet) AgentHeartbeat(ctx context.Context, h peer.AgentHeartbeat) (peer.AgentReply, error) {
+func (f voterAt) AgentHeartbeat(ctx context.Context, h peer.AgentHeartbeat) (peer.AgentReply, error) {
 	if ctx, ok := f.connect(ctx); ok {
 		return f.ReceiveAgent(ctx, h, nil)
 	}
 	return peer.AgentReply{}, io.EOF
 }
 
-func (f *agentFleet) AwaitRoutes(ctx context.Context, r peer.RoutesRequest) (peer.Routes, error) {
+func (f voterAt) AwaitRoutes(ctx context.Context, r peer.RoutesRequest) (peer.Routes, error) {
 	f.routeRequests.Add(1)
 	if ctx, ok := f.connect(ctx); ok {
 		return f.Receiver.AwaitRoutes(ctx, r, nil)
@@ -183,19 +197,33 @@ func TestManyAgentsOpenAtOnceAfterAPause(t *testing.T) {
 	}
 }
 
-func TestManyAgentsGetNewReadReplicasAtDifferentTimes(t *testing.T) {
+func TestManyAgentsGetNewReadReplicasWithTheirHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const agents = 40
+		const agents = 110
 		f := newAgentFleet(t, agents)
 		f.routeRequests.Store(0)
 		res := f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
 			Expect: f.raft.State().Clusters["main"].Route.Epoch, Readers: []topology.Reader{{Addr: fake.B}}}})
-		if synctest.Wait(); f.routeRequests.Load() > agents/2 {
-			t.Errorf("%d agents got the route at once", f.routeRequests.Load())
+		if f.wantReports(750 * time.Millisecond); f.routeRequests.Load() > 0 {
+			t.Errorf("%d additional requests", f.routeRequests.Load())
 		}
-		f.wantReports(150 * time.Millisecond)
 		if f.Evidence.IsApplying("main", res.Epoch, f.raft.State(), f.Clock().Boot) {
 			t.Error("an agent has not applied the route")
+		}
+	})
+}
+
+func TestAnAgentUsesAFollowerOnlyWhileItCannotReachTheLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newAgentFleet(t, 3)
+		f.isLeaderCutOff.Store(true)
+		fake.AdvanceTime(10 * time.Second)
+		f.wantReports(time.Minute) // its attempts to return cost no heartbeat
+		f.isLeaderCutOff.Store(false)
+		f.wantReports(35 * time.Second)
+		f.forwarded.Store(0)
+		if f.wantReports(5 * time.Second); f.forwarded.Load() > 0 {
+			t.Errorf("%d requests were still forwarded", f.forwarded.Load())
 		}
 	})
 }

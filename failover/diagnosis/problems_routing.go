@@ -252,6 +252,9 @@ func isApplying(f *facts.Facts, p topology.Proxy) bool {
 	if f.Case.FirstSeen.Intent.After(since) {
 		since = f.Case.FirstSeen.Intent
 	}
+	if p.Agent { // it may get the epoch only with its next heartbeat
+		since = since.Add(applyTime)
+	}
 	return p.Error == "" && !p.RoutesNothing() && !p.Hung && !p.LeaseExpired && f.Snapshot.TakenAt.Sub(since) < applyTime
 }
 

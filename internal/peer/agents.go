@@ -60,6 +60,8 @@ type AgentReply struct {
 type RoutesRequest struct {
 	Position
 	Node string `json:"node"`
+	// NoWait asks for an immediate answer.
+	NoWait bool `json:"no_wait,omitempty"`
 }
 
 // Routes is the part of the ledger that an agent needs.

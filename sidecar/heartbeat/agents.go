@@ -56,6 +56,9 @@ func (r *Receiver) ReceiveAgent(ctx context.Context, a peer.AgentHeartbeat,
 		return reply, api.Refusef("%s reports epoch %d, which comes from another fleet; stop that agent, remove %s "+
 			"from its data_dir, restart its ProxySQL, and start the agent again", h.Node, newest, config.AcknowledgedFile)
 	}
+	if a.Leaves && h.Since != 0 { // until it is removed, its fenced proxy would seem to have failed
+		h.Proxies = nil
+	}
 	if err := r.store(&h, state); err != nil {
 		return reply, err
 	}
@@ -182,6 +185,9 @@ func (r *Receiver) AwaitRoutes(ctx context.Context, q peer.RoutesRequest, ended 
 	if _, isKnown := state.Nodes[q.Node]; !isKnown {
 		return peer.Routes{}, fmt.Errorf("agent %s: %w", q.Node, api.ErrNotFound)
 	}
+	if q.NoWait {
+		return r.nextRoutes(ctx, q.Node, q.Position, 0, ended)
+	}
 	return r.nextRoutes(ctx, q.Node, q.Position, routesWait, ended)
 }
 
@@ -192,16 +198,11 @@ func (r *Receiver) nextRoutes(ctx context.Context, node string, has peer.Positio
 	defer stop()
 	limit := time.NewTimer(wait)
 	defer limit.Stop()
-	var spread <-chan time.Time
 	for {
 		_, changed := r.Consensus.Watch()
 		view := r.feed.view(r.Consensus.State)
 		routes, isNew := view.routes(node, has)
-		if isNew && view.canSpread(routes, has) {
-			if spread == nil {
-				spread = time.After(jitter(view.spreadTime(r.Config.Lease)))
-			}
-		} else if isNew {
+		if isNew && !view.canAwaitHeartbeat(routes, has) {
 			pause, ok := view.onlyPause()
 			routes.NextInReply = ok && routes.Clusters[pause.Cluster].Intent != nil
 			routes.Quiet = topology.Duration(view.quietTime(routes, r.Config.Lease))
@@ -210,8 +211,6 @@ func (r *Receiver) nextRoutes(ctx context.Context, node string, has peer.Positio
 		select {
 		case <-changed:
 		case <-prepared:
-		case <-spread:
-			return routes, nil
 		case <-limit.C:
 			return routes, nil
 		case <-ended:
@@ -239,15 +238,14 @@ func (v feedView) onlyPause() (route topology.Route, ok bool) {
 // next two requests.
 const quietPerNode = 1200 * time.Microsecond
 
-// spreadTime is about how long the leader needs for that with all agents.
-func (v feedView) spreadTime(l config.Lease) time.Duration {
-	return min(time.Duration(len(v.state.Nodes))*quietPerNode, lease.AgentInterval(l), failover.OpeningTime*2/3)
-}
+// largestBroadcast is the size of a fleet above which the simultaneous requests of all agents can
+// delay Raft until an election.
+const largestBroadcast = 100
 
-// canSpread says that no write waits for a message, and that many agents get it. They then get it
-// at different times, because hundreds of simultaneous requests can delay Raft until an election.
-func (v feedView) canSpread(routes peer.Routes, has peer.Position) bool {
-	return len(v.state.Nodes) > manyNodes && routes.Specs == nil && v.writerAt <= has.Index
+// canAwaitHeartbeat says that no write waits for a message, and that too many agents would get it
+// at once. Each of them then gets it in the reply to its next heartbeat.
+func (v feedView) canAwaitHeartbeat(routes peer.Routes, has peer.Position) bool {
+	return len(v.state.Nodes) > largestBroadcast && routes.Specs == nil && v.writerAt <= has.Index
 }
 
 // quietTime returns [peer.Routes.Quiet]. It is 0 unless the routes only open new primaries and no
@@ -260,7 +258,7 @@ func (v feedView) quietTime(routes peer.Routes, l config.Lease) time.Duration {
 	if isUrgent {
 		return 0
 	}
-	longest := v.spreadTime(l)
+	longest := min(time.Duration(len(v.state.Nodes))*quietPerNode, lease.AgentInterval(l), failover.OpeningTime*2/3)
 	return longest - jitter(longest/2) // otherwise all agents would return at the same time
 }
 

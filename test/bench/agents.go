@@ -60,8 +60,33 @@ func manyAgents(ctx context.Context, r *Run) error {
 		if r.Note("500 agents take %.2f times as long as 3; the limit is 3", many/few); many > 3*few {
 			r.AddViolation("switchovers with 500 agents are too slow")
 		}
+		if err := s.disturbLeader(ctx, others); err != nil {
+			return err
+		}
 		return s.verify(ctx)
 	})
+}
+
+// disturbLeader measures how long the agents need to find the leader again.
+func (s *stage) disturbLeader(ctx context.Context, others *simulatedAgents) error {
+	for _, fault := range []string{"freeze", "kill"} {
+		leader, err := s.f.Leader(ctx)
+		if err != nil {
+			return err
+		}
+		if fault == "kill" {
+			err = leader.Kill()
+		} else {
+			err = errors.Join(leader.Freeze(), wait(ctx, 2*time.Second), leader.Thaw())
+		}
+		began := time.Now()
+		if err := errors.Join(err, others.growTo(ctx, others.count())); err != nil {
+			return err
+		}
+		s.AddTime(fmt.Sprintf("%d agents: up to date after a %s of the leader", others.count(), fault), time.Since(began))
+		_ = wait(ctx, idleTime) // the next call reports the end of ctx
+	}
+	return nil
 }
 
 func (s *stage) measureAgents(ctx context.Context, n int, agents []fleet.Agent, others *simulatedAgents) error {
@@ -156,9 +181,11 @@ func (m *simulatedAgents) execute(command string) error {
 	return errors.New(answer)
 }
 
+func (m *simulatedAgents) count() int { return m.started - m.left + realAgents }
+
 // growTo starts agents until the fleet has n, and waits until all are up to date.
 func (m *simulatedAgents) growTo(ctx context.Context, n int) error {
-	for m.started-m.left+realAgents < n {
+	for m.count() < n {
 		if err := errors.Join(m.add(ctx), wait(ctx, 10*time.Millisecond)); err != nil {
 			return err
 		}
