@@ -221,6 +221,40 @@ func attachReplicas(p *Planner) bool {
 	return true
 }
 
+// attachBeside lets the replicas move while the target is being opened, instead of before. The
+// first commit waits for them. This requires that their move is the only step before the promotion,
+// that the durability fence holds without it, and that all proxies report: the promotion then still
+// waits until each of them is fenced.
+func attachBeside(p *Planner) (steps []failover.Step) {
+	isOther := func(s failover.Step) bool { return s.Act != failover.Repoint || s.Source != p.target }
+	if len(p.stages) != 1 || slices.ContainsFunc(p.stages[0], isOther) || !p.UsesGTID || !isEarly(p) ||
+		p.In.Kind != failover.KindFailover || mayCommit(p) != "" || len(p.Snapshot.Proxies) == 0 ||
+		slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool { return x.Silent }) {
+		return nil
+	}
+	steps, p.stages = p.stages[0], nil
+	for n := range steps {
+		steps[n].Optional = true
+	}
+	return steps
+}
+
+// markAwaited sets BlocksWrites in the moves for which the commits of a promoted target still wait,
+// see [attachBeside].
+func markAwaited(p *Planner, steps []failover.Step) []failover.Step {
+	if p.Policy.Durability != policy.SemiSync || !p.Passed() || p.In.Kind != failover.KindFailover {
+		return steps
+	}
+	attached, _ := countAttached(p)
+	for n, step := range steps {
+		if attached < p.WaitCount(p.Snapshot.Instance(p.target)) && step.Act == failover.Repoint &&
+			step.Target != p.In.From && facts.CanAcknowledge(p.Snapshot.State(step.Target)) {
+			steps[n].BlocksWrites, attached = true, attached+1
+		}
+	}
+	return steps
+}
+
 // countAttached counts the replicas that follow the target and can acknowledge, and those that
 // still acknowledge writes of the old primary.
 func countAttached(p *Planner) (attached, acking int) {
@@ -291,9 +325,12 @@ func (p *Planner) failover() {
 			return
 		}
 	}
+	beside := attachBeside(p)
 	p.add(beforePromotion...)
 	p.endConfirmations()
-	p.promote()
+	if p.promote(); len(beside) > 0 {
+		p.stages[0] = append(p.stages[0], beside...)
+	}
 	if len(p.stages) > 0 && p.fromOpen() && !p.planned(failover.SetReadOnly, p.In.From) {
 		p.stages[0] = append(p.stages[0], p.closeFrom())
 	}

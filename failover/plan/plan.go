@@ -218,7 +218,7 @@ func (p *Planner) commit() {
 	steps := []failover.Step{{Act: failover.CommitRoute, Target: p.target,
 		Reason: fmt.Sprintf("all proxies can now send writes to %s", p.target)}}
 	if p.Policy.Durability == policy.SemiSync && !facts.HasEnoughAcknowledgers(p.Snapshot.Instance(p.target)) {
-		steps = append(steps, p.repoints(false)...)
+		steps = append(steps, markAwaited(p, p.repoints(false))...)
 	}
 	p.add(steps...)
 }
@@ -247,7 +247,7 @@ func (p *Planner) afterRoute() {
 				p.Reach(p.In.To).Describe())})
 	}
 	if patient {
-		p.add(p.repoints(false)...)
+		p.add(markAwaited(p, p.repoints(false))...)
 		p.add(p.repoints(true)...)
 	}
 	p.add(failover.Step{Act: failover.Conclude, Target: p.target, Reason: "the recovery is complete"})

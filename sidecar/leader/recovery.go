@@ -100,7 +100,7 @@ func (r *recovery) advance(ctx context.Context, c *failover.Case, stages []failo
 	if !waiting {
 		r.endProxyWait()
 	}
-	if len(now) == 0 {
+	if len(now) == 0 || r.awaitsMove(now) {
 		return false // the answer of a proxy, or the end of an optional step, starts the next cycle
 	}
 	if !r.runStage(ctx, c, now) {
@@ -110,6 +110,22 @@ func (r *recovery) advance(ctx context.Context, c *failover.Case, stages []failo
 	}
 	async.Sleep(ctx, retryPause)
 	return true
+}
+
+// awaitsMove says that a replica is still being moved to the target, and that the plan has other
+// steps than to open that target. It may have read the replica in the middle of the move.
+func (r *recovery) awaitsMove(steps []failover.Step) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, o := range r.inFlight {
+		if o.step.BlocksWrites && slices.ContainsFunc(steps, func(s failover.Step) bool {
+			return s.Target != o.step.Source ||
+				!slices.Contains([]failover.Act{failover.Promote, failover.CommitRoute, failover.Conclude}, s.Act)
+		}) {
+			return true
+		}
+	}
+	return false
 }
 
 // reopensOldPrimary says whether a stage makes the old primary writable again.

@@ -356,6 +356,14 @@ func (f *refresher) askAll(ctx context.Context, c *failover.Case) {
 	} else {
 		for _, name := range c.Snapshot.Observers {
 			of[name] = f.observer.Instances(f.cluster)
+			// The others read the replicas anyway when the primary refuses them too.
+			if primary := c.Snapshot.Instance(c.Snapshot.Route.Writer); name != f.cfg.Node && primary != nil &&
+				refused(primary) {
+				of[name] = slices.DeleteFunc(slices.Clone(of[name]), func(a topology.Addr) bool {
+					i := c.Snapshot.Instance(a)
+					return i != nil && !isDoubtful(i, c.Snapshot.TakenAt, c.Policy.Detection.MaxAge.D())
+				})
+			}
 		}
 	}
 	f.background.Go(func() { f.survey.askEach(ctx, f.cluster, of, false, c.Policy.Detection.Timeout.D()) })
