@@ -151,10 +151,9 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 			stages := plan.Remaining(&b.c)
 			first := stages[0][0]
 			if tt.name == "the proxy is heard" { // the durability fence holds, so the replica moves meanwhile
-				if first.Act != failover.Repoint || stages[2][0].Act != failover.Promote {
+				if stages[0][1].Act != failover.Repoint || stages[1][0].Act != failover.Promote {
 					t.Errorf("the plan is %v", stages)
 				}
-				first = stages[1][0]
 			}
 			switch {
 			case tt.why == "" && first.Act == failover.CloseProxies:

@@ -71,10 +71,10 @@ func TestFailoverPlan(t *testing.T) {
 			"proxies: writer fenced", "promote b:3306", "route writes to b:3306", "repoint d:3306 to b:3306",
 			"repoint c:3306 to b:3306", "finish",
 		}},
-		{"semi-sync: the acknowledging replicas move before the target is opened",
+		{"semi-sync: the acknowledging replicas move while the target is opened",
 			primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a").begin(), []string{
 				"proxies: writer fenced, stop the IO thread on b:3306, stop the IO thread on c:3306, stop the IO thread on d:3306",
-				"repoint c:3306 to b:3306, repoint d:3306 to b:3306", "promote b:3306", "route writes to b:3306", "finish",
+				"promote b:3306, repoint c:3306 to b:3306, repoint d:3306 to b:3306", "route writes to b:3306", "finish",
 			}},
 		{"a replica moves together with its own replicas", primary("a").replica("b").replica("c").replica("d", under("c")).kill("a").begin(),
 			[]string{

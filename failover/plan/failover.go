@@ -221,18 +221,23 @@ func attachReplicas(p *Planner) bool {
 	return true
 }
 
-// attachBeside lets the replicas move while the target is being opened, instead of before. The
-// first commit waits for them. This requires that their move is the only step before the promotion,
-// that the durability fence holds without it, and that all proxies report: the promotion then still
-// waits until each of them is fenced.
+// attachBeside takes the moves of replicas from the last stage, if they can run while the target is
+// being opened instead of before. The first commit then waits for them. The durability fence must
+// hold without them, and all proxies must report: the promotion still waits until each is fenced.
 func attachBeside(p *Planner) (steps []failover.Step) {
-	isOther := func(s failover.Step) bool { return s.Act != failover.Repoint || s.Source != p.target }
-	if len(p.stages) != 1 || slices.ContainsFunc(p.stages[0], isOther) || !p.UsesGTID || !isEarly(p) ||
-		p.In.Kind != failover.KindFailover || mayCommit(p) != "" || len(p.Snapshot.Proxies) == 0 ||
-		slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool { return x.Silent }) {
-		return nil
+	isOther := func(s failover.Step) bool { // also a second attempt, which may fail like the first
+		return s.Act != failover.Repoint || s.Source != p.target || p.Snapshot.SourceOf(s.Target) != p.In.From
 	}
-	steps, p.stages = p.stages[0], nil
+	last := len(p.stages) - 1
+	switch {
+	case last < 0 || slices.ContainsFunc(p.stages[last], isOther):
+	case p.In.Kind != failover.KindFailover || !p.UsesGTID || !isEarly(p) || !p.Dead(p.In.From):
+	case last == 0 && mayCommit(p) != "": // a forecast assumes that the earlier stages establish the fence
+	case len(p.Snapshot.Proxies) == 0 ||
+		slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool { return x.Silent }):
+	default:
+		steps, p.stages = p.stages[last], p.stages[:last]
+	}
 	for n := range steps {
 		steps[n].Optional = true
 	}
@@ -326,10 +331,11 @@ func (p *Planner) failover() {
 		}
 	}
 	beside := attachBeside(p)
+	next := len(p.stages)
 	p.add(beforePromotion...)
 	p.endConfirmations()
 	if p.promote(); len(beside) > 0 {
-		p.stages[0] = append(p.stages[0], beside...)
+		p.stages[next] = append(p.stages[next], beside...)
 	}
 	if len(p.stages) > 0 && p.fromOpen() && !p.planned(failover.SetReadOnly, p.In.From) {
 		p.stages[0] = append(p.stages[0], p.closeFrom())

@@ -195,6 +195,25 @@ func TestDrainNamesTheErrorOfTheSQLThread(t *testing.T) {
 	}
 }
 
+// The choice of a candidate accepts such a replica, so a refusal would block the failover forever.
+func TestDrainIgnoresAnErrorIfEverythingIsApplied(t *testing.T) {
+	only(t, lab.MySQL, "the test skips a transaction with gtid_next")
+	top := startReplication(t, lab.Spec{Servers: 2})
+	replica := top.Servers[1]
+	unlogged(t, replica, "INSERT INTO lab.writes VALUES (1, 1)")
+	write(t, top.Servers[0], 1)
+	eventually(t, "the SQL thread's error", func() (bool, string) {
+		src := look(t, replica).Source()
+		return src.SQL == topology.ThreadNo && src.SQLError != "", src.SQLError
+	})
+	failed := since(t, top.Servers[0], look(t, replica).Executed)
+	whileOpen(t, replica, "SET gtid_next='"+failed.String()+"'", "BEGIN", "COMMIT", "SET gtid_next=AUTOMATIC")
+	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Drain, Target: addr(replica)}))
+	if src := look(t, replica).Source(); src.IO != topology.ThreadNo {
+		t.Errorf("it still receives: %+v", src)
+	}
+}
+
 func TestDrainStopsAtTheEndOfItsTime(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 2, Delayed: map[int]int{1: 3600}})
 	s := servers(t, testConfig())

@@ -118,3 +118,17 @@ func TestAfterADiscardTheGTIDNumbersContinue(t *testing.T) {
 		t.Errorf("its next transaction is %s, which the primary has as %s", own, has)
 	}
 }
+
+// The replica of a server with errant transactions has them in its relay log too.
+func TestDiscardRemovesTransactionsFromTheRelayLog(t *testing.T) {
+	only(t, lab.MySQL, "on MariaDB, received transactions are not discarded")
+	primary, replica, _ := errantReplica(t, "DO 1")
+	base := look(t, replica).Executed
+	write(t, primary, 2)
+	hasWritten(t, replica, 2)
+	_, err := servers(t, testConfig()).Discard(testContext(t), addr(replica), since(t, replica, base), false)
+	must(t, err)
+	if got := look(t, replica).Received(); !got.Equal(base) {
+		t.Errorf("it has received %s, want %s", got, base)
+	}
+}

@@ -27,9 +27,8 @@ const (
 // remains stopped, and the server uses GTID positioning as before.
 //
 // It starts stopped SQL threads while the IO thread still runs; [dialect.Dialect.KeepRelayLog]
-// describes what happens if both are stopped. If the SQL thread stopped with an error, drain
-// changes nothing, so that the relay log is not lost. It waits only for the default channel if
-// others have failed.
+// describes what happens if both are stopped. If the SQL thread stopped with an error, see
+// [actor.drainFailed]. It waits only for the default channel if others have failed.
 func (a *actor) drain(ctx context.Context, _ failover.Step) error {
 	r, err := a.read(ctx)
 	if err != nil {
@@ -37,7 +36,7 @@ func (a *actor) drain(ctx context.Context, _ failover.Step) error {
 	}
 	if c := r.DefaultChannel(); c != nil && c.SQL != topology.ThreadYes && c.SQLErrno != 0 &&
 		!r.State.IsPastStrictError(&c.Source) {
-		return a.stoppedAtError(*c)
+		return a.drainFailed(ctx, r, *c)
 	}
 	if err := a.disableAckWait(ctx, r); err != nil { // such a wait also prevents a stop
 		return err
@@ -62,6 +61,22 @@ func (a *actor) drain(ctx context.Context, _ failover.Step) error {
 		return err
 	}
 	return a.restorePositioning(ctx, r)
+}
+
+// drainFailed is drain for a channel whose SQL thread stopped with an error. It changes nothing
+// unless everything is applied, so that the relay log is not lost.
+func (a *actor) drainFailed(ctx context.Context, r *dialect.Reading, c dialect.Channel) error {
+	if !c.GTID || r.State.MultiSource() || !r.State.HasApplied(c.Received) {
+		return a.stoppedAtError(c)
+	}
+	if err := a.stop(ctx, r, c, a.session.dialect.StopReceiver(c.Channel)); err != nil {
+		return err
+	}
+	r, err := a.read(ctx)
+	if err == nil && !r.State.HasApplied(r.State.Received()) {
+		return a.stoppedAtError(c)
+	}
+	return err
 }
 
 // stopReceivers stops the running IO threads, and reads the state again. It starts their SQL

@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -349,22 +350,39 @@ func (f *refresher) askAll(ctx context.Context, c *failover.Case) {
 	if time.Since(f.asked) < f.activity.askInterval() {
 		return
 	}
+	isFirst, primary := time.Since(f.asked) > time.Second, c.Snapshot.Instance(c.Snapshot.Route.Writer)
 	f.asked = time.Now()
-	of := map[string][]topology.Addr{}
+	of, addrs := map[string][]topology.Addr{}, f.observer.Instances(f.cluster)
 	if f.survey.shared() {
 		of = f.observersToAsk(c)
 	} else {
+		if isFirst && primary != nil && refused(primary) { // probably a crash, which all sidecars notice
+			all := addrs
+			f.background.Go(func() { f.awaitDisconnects(ctx, &c.Snapshot, all) })
+			addrs = []topology.Addr{primary.Addr}
+		}
 		for _, name := range c.Snapshot.Observers {
-			of[name] = f.observer.Instances(f.cluster)
-			// The others read the replicas anyway when the primary refuses them too.
-			if primary := c.Snapshot.Instance(c.Snapshot.Route.Writer); name != f.cfg.Node && primary != nil &&
-				refused(primary) {
-				of[name] = slices.DeleteFunc(slices.Clone(of[name]), func(a topology.Addr) bool {
-					i := c.Snapshot.Instance(a)
-					return i != nil && !isDoubtful(i, c.Snapshot.TakenAt, c.Policy.Detection.MaxAge.D())
-				})
-			}
+			of[name] = addrs
 		}
 	}
 	f.background.Go(func() { f.survey.askEach(ctx, f.cluster, of, false, c.Policy.Detection.Timeout.D()) })
+}
+
+// awaitDisconnects reads replicas until they have lost their connection to the primary, at most
+// until the next call of askAll. They notice a crash a few milliseconds later than a sidecar.
+func (f *refresher) awaitDisconnects(ctx context.Context, s *topology.Snapshot, addrs []topology.Addr) {
+	ctx, cancel := context.WithTimeout(ctx, askEvery)
+	defer cancel()
+	receives := func(src topology.Source) bool {
+		return src.IO == topology.ThreadYes && s.Resolve(src.Addr) == s.Route.Writer
+	}
+	for delay := 2 * time.Millisecond; len(addrs) > 0 && async.Sleep(ctx, delay); delay *= 2 {
+		views := f.observer.ProbeNow(ctx, addrs, false)
+		addrs = nil
+		for _, v := range views {
+			if v.Reach == topology.Answered && v.State != nil && slices.ContainsFunc(v.State.Sources, receives) {
+				addrs = append(addrs, v.Instance)
+			}
+		}
+	}
 }
