@@ -122,7 +122,7 @@ func TestAFailureDuringARecovery(t *testing.T) {
 		{"the donor is not read for a while, and comes back", func(t *testing.T) *build {
 			return donorAlone().until(t, failover.CloseProxies).unread("c").returns("c")
 		}, []string{"repoint b:3306 to c:3306", "wait for b:3306 to catch up", "apply the relay log on b:3306",
-			"repoint c:3306 to b:3306, repoint d:3306 to b:3306", "promote b:3306", "route writes to b:3306", "finish"}},
+			"promote b:3306, repoint c:3306 to b:3306, repoint d:3306 to b:3306", "route writes to b:3306", "finish"}},
 		{"the donor dies", func(t *testing.T) *build { return donorAlone().until(t, failover.CloseProxies).kill("c") },
 			[]string{"wait for c:3306 to catch up"}},
 		{"the donor dies, and the old primary comes back", func(t *testing.T) *build {
@@ -133,7 +133,7 @@ func TestAFailureDuringARecovery(t *testing.T) {
 		}, []string{"wait for c:3306 to catch up"}},
 		{"the candidate that alone has everything is forgotten", func(t *testing.T) *build {
 			return aheadAlone().until(t, failover.CloseProxies).kill("c").rule("c", policy.ServerRule{Ignore: true})
-		}, []string{"choose b:3306 as the new primary", "repoint d:3306 to b:3306", "promote b:3306",
+		}, []string{"choose b:3306 as the new primary", "promote b:3306, repoint d:3306 to b:3306",
 			"route writes to b:3306", "finish"}},
 		{"the candidate dies when others were moved to it", func(t *testing.T) *build {
 			b := donorAlone().until(t, failover.Promote)

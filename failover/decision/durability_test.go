@@ -282,3 +282,35 @@ func TestRollingBackLetsReplicasReceiveAgain(t *testing.T) {
 	c.Executed = c.Executed.Union(gtid.MustParse("0-9-999"))
 	expectPlan(t, plan.Remaining(&b.c), "roll back to a:3306")
 }
+
+func TestWhenAReplicaMovesDuringThePromotion(t *testing.T) {
+	const during, before = "promote b:3306, repoint c:3306 to b:3306", "repoint c:3306 to b:3306"
+	for name, tt := range map[string]struct {
+		change func(*build)
+		want   string
+	}{
+		"both fences hold":     {func(*build) {}, during},
+		"a sidecar is silent":  {func(b *build) { b.proxyOf("s2").Silent = true }, before},
+		"there are no proxies": {func(b *build) { b.c.Snapshot.Proxies = nil }, before},
+		"the failover is slow": {func(b *build) { b.pass(plan.Promptly) }, before},
+		"a replica is unknown": {func(b *build) { b.inst("a").State.SemiSync.Clients = 3 }, before},
+	} {
+		b := primary("a").replica("b").replica("c").semiSync(1).kill("a").begin().acknowledge().stop("b", "c")
+		if tt.change(b); plan.Remaining(&b.c)[0].String() != tt.want {
+			t.Errorf("%s: the plan is %v", name, plan.Remaining(&b.c))
+		}
+	}
+}
+
+// For example, the leader has changed. A backup on the replica must not block all commits.
+func TestAMoveThatIsRepeatedAfterThePromotionStillBlocksWrites(t *testing.T) {
+	b := primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a").begin().acknowledge().
+		stop("b", "c", "d")
+	for range 2 { // the promotion and the route
+		b.perform(plan.Remaining(&b.c)[0][:1])
+		stage := plan.Remaining(&b.c)[0]
+		if moves := stage[max(0, len(stage)-2):]; !moves[0].BlocksWrites || moves[1].BlocksWrites {
+			t.Errorf("the stage is %+v", stage)
+		}
+	}
+}

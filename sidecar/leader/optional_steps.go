@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
@@ -26,6 +27,7 @@ func (r *recovery) start(ctx context.Context, step failover.Step) {
 		r.record(r.act(ctx, step))
 		r.mu.Lock()
 		delete(r.inFlight, step.Target)
+		r.optionalEnd = time.Now()
 		r.mu.Unlock()
 		r.evidence.Changed.Notify(r.cluster)
 	})

@@ -54,6 +54,7 @@ type recovery struct {
 	proxyWait     time.Time // since when the leader waits for proxies to fence writes
 	proxyWaitStep failover.Step
 	inFlight      map[topology.Addr]optional // running optional steps
+	optionalEnd   time.Time                  // when the last optional step ended
 	// uncertain is a command for the intent uncertainOf that may still be committed; nil: none.
 	uncertain   *ledger.Command
 	uncertainOf string
@@ -84,9 +85,21 @@ func (r *recovery) advance(ctx context.Context, c *failover.Case, stages []failo
 		r.endOptionalSteps(ctx)
 		return true // one of these steps may have just set the old primary read-only
 	}
+	return r.isOutdated(c) || r.executeStage(ctx, c, stages[0])
+}
+
+// isOutdated says that an optional step has ended after the case was collected.
+func (r *recovery) isOutdated(c *failover.Case) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.optionalEnd.After(c.Snapshot.TakenAt)
+}
+
+// executeStage returns whether the next cycle must follow at once.
+func (r *recovery) executeStage(ctx context.Context, c *failover.Case, stage failover.Stage) bool {
 	var now []failover.Step
 	waiting := false
-	for _, step := range stages[0] {
+	for _, step := range stage {
 		switch {
 		case step.Act.Info().Executor == failover.ByProxies:
 			waiting = true
