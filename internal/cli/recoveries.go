@@ -21,6 +21,7 @@ func (a *app) recoveriesCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use: "recoveries [ID]", Short: "Show current and past failovers and switchovers",
+		SuggestFor: []string{"history"},
 		Long: `Lists failovers and switchovers, newest first. It also lists primary outages that ended without
 a failover. To see the details of one recovery, give its ID (such as main-16) or a prefix of the
 ID. The details include the cause, the length of the outage, any lost transactions and the next

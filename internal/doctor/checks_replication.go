@@ -63,8 +63,8 @@ var replicationChecks = []Check{
 	},
 	{
 		Name: "channel_account", Meaning: "A replica uses an account other than mysql.replication_user.",
-		Why: "Remora tests only the account in mysql.replication_user. When Remora repoints a replica, the replica " +
-			"switches to that account.",
+		Why: "Remora tests only the account in mysql.replication_user. When Remora gives a replica another source, " +
+			"the replica switches to that account.",
 		Remedy: "Set mysql.replication_user to the account that the replicas use, or change the account on the replica.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			for _, ch := range s.Channels {
