@@ -216,13 +216,13 @@ func (a *Agent) send(ctx context.Context, addr string, h peer.Heartbeat) (peer.A
 	return reply, err
 }
 
-// awaitRoutes gets each new route at once, until ctx ends.
+// awaitRoutes gets urgent routes at once, until ctx ends.
 func (a *Agent) awaitRoutes(ctx context.Context, loops *sync.WaitGroup) {
 	led, stop := a.isLed.Watch()
 	defer stop()
 	interval := lease.AgentInterval(a.cfg.Lease)
 	var failedAt, unreachableAt time.Time
-	for needsReply := true; ctx.Err() == nil; {
+	for needsReply, isCalm := true, true; ctx.Err() == nil; {
 		for needsReply {
 			select {
 			case <-led:
@@ -234,7 +234,7 @@ func (a *Agent) awaitRoutes(ctx context.Context, loops *sync.WaitGroup) {
 		if until := a.quietUntil.Load(); until != nil {
 			async.Sleep(ctx, time.Until(*until))
 		}
-		if time.Since(unreachableAt) > leaderRetry && !a.returnToLeader(ctx) {
+		if isCalm && time.Since(unreachableAt) > leaderRetry && !a.returnToLeader(ctx) {
 			unreachableAt = time.Now()
 		}
 		routes, err := a.askForRoutes(ctx, led)
@@ -244,8 +244,18 @@ func (a *Agent) awaitRoutes(ctx context.Context, loops *sync.WaitGroup) {
 			failedAt = time.Now()
 			a.local.States.Changed.Notify() // the heartbeat tells the leader that this agent still runs
 		}
-		needsReply = err != nil || a.isNextInReply.Load()
+		needsReply, isCalm = err != nil || a.isNextInReply.Load(), !concernsRecovery(routes)
 	}
+}
+
+// concernsRecovery says that more routes will follow soon.
+func concernsRecovery(r peer.Routes) bool {
+	for _, c := range r.Clusters {
+		if c.Intent != nil {
+			return true
+		}
+	}
+	return len(r.Prepare) > 0
 }
 
 // leaderRetry is how long an agent uses another voter at least if it cannot reach the leader.

@@ -253,7 +253,7 @@ func isApplying(f *facts.Facts, p topology.Proxy) bool {
 		since = f.Case.FirstSeen.Intent
 	}
 	if p.Agent { // it may get the epoch only with its next heartbeat
-		since = since.Add(applyTime)
+		since = since.Add(max(applyTime, f.Case.LeaseTime.D()/3))
 	}
 	return p.Error == "" && !p.RoutesNothing() && !p.Hung && !p.LeaseExpired && f.Snapshot.TakenAt.Sub(since) < applyTime
 }

@@ -171,7 +171,7 @@ func isDrained(p *Planner, x *promotion.Candidate) bool {
 // first commit of the target will wait for them, and they can no longer acknowledge writes of the
 // old primary. A replica that still receives from the old primary is stopped and read again first:
 // it may have acknowledged transactions that the target lacks, and a repoint could discard its
-// relay log.
+// relay log. [attachBeside] may let the moves overlap with the promotion.
 //
 // After some time the plan continues without these replicas. Without GTID it does not: a replica
 // that cannot follow by then never can, and every commit would wait. The result says whether the
@@ -252,9 +252,12 @@ func markAwaited(p *Planner, steps []failover.Step) []failover.Step {
 	}
 	attached, _ := countAttached(p)
 	for n, step := range steps {
+		i := p.Snapshot.Instance(step.Target)
 		if attached < p.WaitCount(p.Snapshot.Instance(p.target)) && step.Act == failover.Repoint &&
-			step.Target != p.In.From && facts.CanAcknowledge(p.Snapshot.State(step.Target)) {
-			steps[n].BlocksWrites, attached = true, attached+1
+			i.Addr != p.In.From && facts.CanAcknowledge(i.State) && !facts.HasIDOfPrimary(p.Facts, i) {
+			if steps[n].BlocksWrites = true; failingFor(p.Facts, i.Addr) == 0 {
+				attached++
+			}
 		}
 	}
 	return steps

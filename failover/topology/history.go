@@ -17,6 +17,8 @@ type History struct {
 	began time.Time // the first reading after the last start of the server
 	// changes are the last sets of received transactions before the current one, the oldest first.
 	changes []gtid.Set
+	// lostBeforeReset is Lost without what has disappeared since the binary logs were reset.
+	lostBeforeReset gtid.Set
 }
 
 // settledAfter is the number of changes of the received transactions after which a transaction is
@@ -45,7 +47,10 @@ func (h *History) Note(st *State, at time.Time) *State {
 	complete := *st
 	complete.ObservedUptime = Duration(at.Sub(h.began))
 	if h.last.IsReplica() == st.IsReplica() { // a promotion discards the rest of the relay log on purpose
-		complete.Lost = st.Lost.Union(st.lostSince(h.last))
+		complete.Lost = st.Lost.Union(h.lost(st))
+	}
+	if !st.LogEmpty || st.Boot != h.last.Boot {
+		h.lostBeforeReset = complete.Lost
 	}
 	switch {
 	case !before.Equal(now):
@@ -69,17 +74,21 @@ func (h *History) Note(st *State, at time.Time) *State {
 	return h.last
 }
 
-// lostSince returns the transactions that an earlier reading had, or had lost, and this one lacks.
-func (s *State) lostSince(before *State) (lost gtid.Set) {
+// lost returns the transactions that the last reading had, or had lost, and a new one lacks.
+func (h *History) lost(s *State) (lost gtid.Set) {
+	before := h.last
 	if had, now := before.position(before.Received().Union(before.Lost)), s.Received(); !now.Contains(had) {
 		lost = had.SubtractCertain(now)
 	}
-	// Without a source it cannot get them back. If it has their GTIDs again, a privileged session has
-	// written other transactions. With an empty log, the position was only reset and set again.
-	if !s.IsReplica() && !s.Writable() && s.Boot == before.Boot && !s.LogEmpty {
-		return lost.Union(before.Lost)
+	switch {
+	case s.IsReplica() || s.Writable() || s.Boot != before.Boot:
+		return lost
+	case s.LogEmpty: // a reset removes all GTIDs until the position is set again, but no rows
+		return lost.Union(before.Lost.Intersect(h.lostBeforeReset))
 	}
-	return lost
+	// Without a source it cannot get them back. If it has their GTIDs again, a privileged session has
+	// written other transactions.
+	return lost.Union(before.Lost)
 }
 
 // noteGuarded sets Unguarded and GuardedFor from the reading before, which is `age` older. Only

@@ -170,3 +170,14 @@ func TestAReadingDuringAResetDoesNotChangeWhatIsLost(t *testing.T) {
 		}
 	}
 }
+
+func TestANewPositionDoesNotRestoreWhatACrashHasLost(t *testing.T) {
+	var h History
+	for n, r := range []struct{ boot, executed string }{{"1", "0-1-45"}, {"2", "0-1-40"}, {"2", ""}, {"2", "0-1-45"}} {
+		h.Note(&State{Flavor: "mariadb", ServerID: 1, Boot: r.boot, ReadOnly: true, LogEmpty: n > 1,
+			Executed: gtid.MustParse(r.executed)}, time.Unix(int64(n), 0))
+	}
+	if h.last.Lost.Count() != 5 {
+		t.Errorf("it has lost %q", h.last.Lost)
+	}
+}

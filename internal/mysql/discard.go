@@ -87,7 +87,7 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 		return p.done, fmt.Errorf("%w. Remora reverted the row changes but could not reset the GTID position, "+
 			"so you must clone the server", err)
 	}
-	// MySQL would still report them as received. The repoint that follows deletes the relay log anyway.
+	// MySQL would still report them as received. The next repoint deletes the relay log anyway.
 	if c := r.DefaultChannel(); c != nil && c.Delay == 0 && r.State.Flavor == string(gtid.MySQL) &&
 		!c.Received.Intersect(extra).Empty() {
 		return p.done, a.do(ctx, a.session.dialect.ResetRelayLog(c.Channel))

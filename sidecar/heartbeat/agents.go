@@ -174,7 +174,7 @@ func (r *Receiver) deregister(ctx context.Context, h peer.Heartbeat) error {
 	return err
 }
 
-// AwaitRoutes returns when an agent has new routes or must prepare a switchover, at the latest
+// AwaitRoutes returns when there is a message that an agent must get at once, at the latest
 // after routesWait. If the agent disconnects meanwhile and does not return, it soon counts as
 // silent.
 func (r *Receiver) AwaitRoutes(ctx context.Context, q peer.RoutesRequest, ended <-chan struct{}) (peer.Routes, error) {

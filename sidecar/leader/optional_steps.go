@@ -6,6 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 )
 
 // start runs an optional step in parallel to everything else. Only one step runs on each server at
@@ -13,18 +14,24 @@ import (
 func (r *recovery) start(ctx context.Context, step failover.Step) {
 	ctx, cancel := context.WithCancel(ctx)
 	r.mu.Lock()
-	_, busy := r.inFlight[step.Target]
+	running, busy := r.inFlight[step.Target]
 	if !busy {
 		r.inFlight[step.Target] = optional{step, cancel}
 	}
 	r.mu.Unlock()
 	if busy {
+		if step.BlocksWrites && running.step.Act == step.Act && !running.step.BlocksWrites {
+			running.cancel() // it may wait for a lock, which only the new step ends
+		}
 		cancel()
 		return
 	}
 	r.background.Go(func() {
 		defer cancel()
-		r.record(r.act(ctx, step))
+		res := r.act(ctx, step)
+		if r.record(res); res.Error != "" && step.BlocksWrites {
+			async.Sleep(ctx, retryPause)
+		}
 		r.mu.Lock()
 		delete(r.inFlight, step.Target)
 		r.optionalEnd = time.Now()

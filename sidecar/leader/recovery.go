@@ -318,7 +318,7 @@ func (r *recovery) record(res failover.StepResult) {
 		r.firstError = res.Error
 	}
 	r.mu.Unlock()
-	if !res.Step.Optional {
+	if !res.Step.Optional || res.Step.BlocksWrites {
 		r.memory.noteAttempt(res)
 	}
 	r.countFailedPromotion(res)

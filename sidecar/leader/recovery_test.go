@@ -112,3 +112,20 @@ func TestEachActHasItsExecutor(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyTheOpeningOfTheTargetOverlapsWithAMove(t *testing.T) {
+	move := failover.Step{Act: failover.Repoint, Target: fake.A, Source: fake.B, Optional: true, BlocksWrites: true}
+	for target, want := range map[topology.Addr]int{fake.B: 2, fake.A: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, policy.Hooks{})
+			d, _ := s.lead(1)
+			d.recovery.executeStage(t.Context(), stalled(), failover.Stage{{Act: failover.Promote, Target: target}, move})
+			if fake.AdvanceTime(time.Millisecond / 2); target == fake.A {
+				fake.AdvanceTime(time.Millisecond)
+			}
+			if got := s.done(); len(got) != want {
+				t.Errorf("the acts are %q", got)
+			}
+		})
+	}
+}
