@@ -30,10 +30,7 @@ func IncompleteInstances(c *failover.Case, unsettled ...topology.Addr) (list []f
 		if recorded || i == f.Primary || i.State == nil || slices.Contains(unsettled, i.Addr) {
 			continue
 		}
-		reason := whyIncomplete(f)
-		if reason == "" || !f.Primary.State.LogClosed && !HasLostTransactions(f, i) {
-			reason = whySkips(f, i)
-		}
+		reason := whyLacksRows(f, i)
 		if reason == "" || reason == failover.OwnTransactionsSkipped && RowsMayDiffer(f, i.Addr, f.PrimaryAddr) != nil {
 			continue
 		}
@@ -41,6 +38,14 @@ func IncompleteInstances(c *failover.Case, unsettled ...topology.Addr) (list []f
 			Reason: reason}), true
 	}
 	return list, changed
+}
+
+// whyLacksRows returns the reason why an instance may lack rows; empty if there is none.
+func whyLacksRows(f *Facts, i *topology.Instance) failover.IncompleteReason {
+	if reason := whyIncomplete(f); reason != "" && (f.Primary.State.LogClosed || HasLostTransactions(f, i)) {
+		return reason
+	}
+	return whySkips(f, i)
 }
 
 // whySkips returns the reason why an instance cannot get all transactions of the primary; empty if
