@@ -17,6 +17,8 @@ type LostPart struct {
 	IsEstimate bool `json:"is_estimate,omitempty"`
 	// IsUnacknowledged says that no client knows these transactions to be committed.
 	IsUnacknowledged bool `json:"is_unacknowledged,omitempty"`
+	// IsUncounted says that the GTID sets do not show this loss, so its size stays unknown.
+	IsUncounted bool `json:"is_uncounted,omitempty"`
 	// Saved is set when Remora has saved transactions of the old primary as SQL.
 	Saved *SavedPart `json:"saved,omitempty"`
 }
@@ -100,7 +102,7 @@ func (r *Recovery) DescribeLoss(d policy.Durability) string {
 func (r *Recovery) SavedCount() (sum uint64, final bool) {
 	incomplete := false
 	for _, x := range r.Lost {
-		if x.Saved != nil {
+		if incomplete = incomplete || x.IsUncounted; x.Saved != nil {
 			sum, final, incomplete = sum+x.Saved.Transactions, true, incomplete || !x.Saved.IsComplete
 		}
 	}

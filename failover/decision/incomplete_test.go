@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
@@ -195,5 +196,16 @@ func TestAReplicaWithALongDelayGetsNoReads(t *testing.T) {
 		change("b", func(st *topology.State) { st.Sources[0].Delay = topology.Duration(time.Hour) })
 	if readers := routing.ReadersOf(&b.c); len(readers) != 1 || readers[0].Addr != at("c") {
 		t.Errorf("the readers are %v", readers)
+	}
+}
+
+// The replica has skipped transactions whose GTIDs it has, so nobody can save or count them.
+func TestTheLossAfterThePromotionOfAnIncompleteReplicaIsNeverExact(t *testing.T) {
+	b := primary("a").replica("b").kill("a").begin()
+	b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: failover.HistoryShortened}}
+	r := failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, Lost: append(promotion.LostTransactions(&b.c),
+		failover.LostPart{Saved: &failover.SavedPart{Transactions: 30, IsComplete: true}})}
+	if got := r.Loss(b.c.Policy.Durability).Summary; !strings.HasPrefix(got, "at least 30") {
+		t.Errorf("the loss is %q", got)
 	}
 }

@@ -59,6 +59,10 @@ func LostTransactions(c *failover.Case) []failover.LostPart {
 		lost = append(lost, part)
 	}
 	lost = append(lost, discardedTransactions(f, to)...)
+	if x := facts.RowsMayDiffer(f, to.Addr, c.Intent.From); x != nil && x.Instance == to.Addr {
+		lost = append(lost, failover.LostPart{IsUncounted: true,
+			Message: fmt.Sprintf("%s may be missing more rows than the GTID sets show: %s", to.Addr, x.Reason)})
+	}
 	if unknown := unknownLoss(f, c.Intent); unknown.Message != "" {
 		lost = append(lost, unknown)
 	}
@@ -140,7 +144,7 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 				"that", in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
 	case from.ReadAt.Add(-from.State.Uptime.D()).After(in.At), !from.State.Lost.Empty(),
 		in.Code == facts.CodePrimaryLostTransactions:
-		return failover.LostPart{Message: fmt.Sprintf(
+		return failover.LostPart{IsUncounted: true, Message: fmt.Sprintf(
 			"%s restarted and may have lost acknowledged transactions that were not flushed to disk", in.From)}
 	}
 	return failover.LostPart{}

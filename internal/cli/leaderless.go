@@ -134,6 +134,9 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 		action = "Start the sidecar on " +
 			phrase.List(xslices.Map(missing, func(n api.NodeStatus) string { return n.Name })) +
 			". If this fleet has run before, see docs/how-to/emergency.md."
+	} else if s.Index == 0 {
+		action += " No sidecar has any fleet data. If all voters have lost their data, see `remora fleet restore`, " +
+			"or restart all sidecars to start a new fleet."
 	}
 	for i := range s.Clusters {
 		c := &s.Clusters[i]

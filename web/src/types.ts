@@ -3037,6 +3037,8 @@ export interface components {
             is_estimate?: boolean;
             /** @description IsUnacknowledged says that no client knows these transactions to be committed. */
             is_unacknowledged?: boolean;
+            /** @description IsUncounted says that the GTID sets do not show this loss, so its size stays unknown. */
+            is_uncounted?: boolean;
             /** @description Saved is set when Remora has saved transactions of the old primary as SQL. */
             saved?: components["schemas"]["SavedPart"];
         };
