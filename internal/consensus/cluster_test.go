@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -62,8 +63,13 @@ func (c *cluster) onDisk() *cluster {
 	return c
 }
 
+var usedHosts atomic.Uint32
+
+// freeAddr returns a port of its own loopback address. On 127.0.0.1, any socket could take the port
+// before the node listens.
 func freeAddr(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	n := usedHosts.Add(1)
+	l, err := net.Listen("tcp", fmt.Sprintf("127.83.%d.%d:0", n/250%250, 1+n%250))
 	if err != nil {
 		t.Fatal(err)
 	}
