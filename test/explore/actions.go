@@ -50,6 +50,8 @@ const (
 	blocksPrimary
 	// blocksRemora: Remora cannot act until the person who started it ends it.
 	blocksRemora
+	// unreadable: Remora cannot log in to the server.
+	unreadable
 	// voidsGuarantee: the conditions of docs/explanation/guarantees.md do not hold any more.
 	voidsGuarantee
 	// permanent: the effect continues until the end of the scenario.

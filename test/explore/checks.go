@@ -239,7 +239,7 @@ func (h *history) checkNoHarm() []Violation {
 	for _, o := range h.operations {
 		excused := h.any(o.sent.Add(-recoveryTime), o.done, func(e episode) bool { return e.excusesErrors(o.node) })
 		switch {
-		case excused:
+		case excused || o.err != "" && h.cannotConfirmRoute(o.node, o.sent.Add(-recoveryTime), o.done):
 			calmSince[o.node] = time.Time{} // if writes do not return, that is for the check of progress
 		case o.isAcknowledgedWrite() && calmSince[o.node].IsZero():
 			calmSince[o.node] = o.done
@@ -254,6 +254,19 @@ func (h *history) checkNoHarm() []Violation {
 	return []Violation{{Check: NoHarm, Rule: "client errors", Detail: fmt.Sprintf(
 		"%d statements failed while all servers were healthy; the first was a %s through proxy%d at %s: %s", len(harmed),
 		map[operationKind]string{write: "write", read: "read"}[first.kind], first.node+1, h.clock(first.done), first.err)}}
+}
+
+// cannotConfirmRoute reports whether a node has neither a leader nor access to all servers. It must
+// then close its proxy, because the unreadable server may have been promoted. See "Writes after a
+// second failure" in docs/explanation/guarantees.md.
+func (h *history) cannotConfirmRoute(node int, from, to time.Time) bool {
+	failed := map[int]bool{}
+	for _, e := range h.episodes {
+		if e.isOnNode() && e.target.kind == sidecar && e.effect&unusable != 0 && e.overlaps(from, to) {
+			failed[e.target.index] = true
+		}
+	}
+	return (failed[node] || 2*len(failed) >= h.nodes) && h.any(from, to, having(unreadable))
 }
 
 // lossFindings are the findings that tell an operator about transactions that the primary lacks.

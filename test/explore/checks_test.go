@@ -84,6 +84,7 @@ func rulesOf(violations []Violation) (rules []string) {
 
 func TestTheChecksOfAHistory(t *testing.T) {
 	killed := fault("kill", server, 0, 10, 40)
+	lockedOut := func(h *history) { h.episodes = append(h.episodes, episode{effect: unreadable, begin: at(5)}) }
 	onDB1 := func(o *operation) { o.server = 1 }
 	for _, tt := range []struct {
 		name    string
@@ -109,6 +110,8 @@ func TestTheChecksOfAHistory(t *testing.T) {
 		{"the record ends late", []change{killed, fail(write, 10, 12), recordsOutage(10, 40)}, []string{"outage recorded too long"}},
 		{"an error without a fault", []change{fail(write, 10, 10.01)}, []string{"client errors"}},
 		{"an error because of a sidecar", []change{fault("kill", sidecar, 0, 9, 12), fail(write, 10, 10.01)}, []string{"client errors"}},
+		{"an error because of an unreadable server", []change{lockedOut, fail(write, 10, 10.01)}, []string{"client errors"}},
+		{"an error because of both", []change{lockedOut, fault("kill", sidecar, 0, 9, 12), fail(write, 10, 10.01)}, nil},
 		{"an error at a killed proxy", []change{fault("kill", proxy, 0, 9, 12), fail(write, 10, 10.01)}, nil},
 		{"an error at another proxy", []change{fault("kill", proxy, 1, 9, 12), fail(write, 10, 10.01)}, []string{"client errors"}},
 		{"an error long after a fault", []change{killed, fail(read, 55, 55.01)}, []string{"client errors"}},

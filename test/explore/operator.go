@@ -208,6 +208,12 @@ func (r *run) followRemedy(ctx context.Context, s status) bool {
 		r.recoverFleet(ctx, r.resolve("sidecar" + m[1])[0])
 		return true
 	}
+	if strings.Contains(s.Writes.Remedy, "restart all sidecars to start a new fleet") {
+		for _, node := range r.healthyNodes() {
+			_ = r.perform(ctx, Step{Action: "restart"}, r.sidecars[node]) // the check of progress shows the result
+		}
+		return true
+	}
 	if m := rejoinVoter.FindStringSubmatch(s.Writes.Remedy); m != nil {
 		r.note("starting or reconnecting node%s", m[1])
 		c := r.resolve("sidecar" + m[1])[0]

@@ -291,6 +291,9 @@ func (r *run) begin(step Step, c *component) *episode {
 	if r.env.NoDataDir && c != nil && c.kind == sidecar && slices.Contains(endsProcess, step.Action) {
 		e.effect |= actions["replace-disk"].effect // without a stored route, it must fence its proxy
 	}
+	if step.Action == "change-password" && step.Text == lab.RemoraUser.Name {
+		e.effect |= unreadable
+	}
 	r.episodes = append(r.episodes, e)
 	return e
 }
