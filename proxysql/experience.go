@@ -63,7 +63,7 @@ type usage struct {
 // alone proves nothing: ProxySQL shows a server as shunned until a client needs it again.
 type experience struct {
 	at, usersAt time.Time
-	took        time.Duration // the last reading
+	took        [3]time.Duration // the last readings
 	of          map[poolKey]usage
 	users       map[int][]string // by default hostgroup
 }
@@ -99,6 +99,17 @@ func (e *experience) note(now time.Time, reading map[poolKey]counters) {
 		next[key] = u
 	}
 	e.of, e.at = next, now
+}
+
+// interval returns the time until the next reading. It does not grow because of one slow reading,
+// or while a new failure needs confirmation: an incident also makes ProxySQL slow.
+func (e *experience) interval() time.Duration {
+	for _, u := range e.of {
+		if u.isCertain && e.at.Sub(u.since) < failingFor {
+			return experienceEvery
+		}
+	}
+	return max(experienceEvery, min(usersEvery, experienceRest*slices.Min(e.took[:])))
 }
 
 // failures returns the servers of a route that fail in its hostgroups.
@@ -143,7 +154,7 @@ func (a *Admin) readExperience(ctx context.Context) error {
 
 func (a *Admin) readStatistics(ctx context.Context) error {
 	began := time.Now()
-	if began.Sub(a.experience.at) < max(experienceEvery, min(usersEvery, experienceRest*a.experience.took)) {
+	if began.Sub(a.experience.at) < a.experience.interval() {
 		return nil
 	}
 	pool, err := a.query(ctx, statement{"read the connection pool", readPool})
@@ -170,6 +181,6 @@ func (a *Admin) readStatistics(ctx context.Context) error {
 		}
 	}
 	a.experience.note(time.Now(), reading)
-	a.experience.took = time.Since(began)
+	a.experience.took = [3]time.Duration{time.Since(began), a.experience.took[0], a.experience.took[1]}
 	return nil
 }

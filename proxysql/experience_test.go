@@ -35,3 +35,25 @@ func TestAServerFailsOnlyIfClientsExperienceThat(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowStatisticsDoNotDelayTheReportOfAFailure(t *testing.T) {
+	const fast, slow = time.Millisecond, time.Second
+	for name, tc := range map[string]struct {
+		took          [3]time.Duration
+		connectErrors []int // in readings that are one second apart
+		want          time.Duration
+	}{
+		"one reading was slow":    {[3]time.Duration{slow, fast, fast}, []int{0, 0}, experienceEvery},
+		"all readings are slow":   {[3]time.Duration{slow, slow, slow}, []int{0, 0}, usersEvery},
+		"a server begins to fail": {[3]time.Duration{slow, slow, slow}, []int{0, 1}, experienceEvery},
+		"its failure is reported": {[3]time.Duration{slow, slow, slow}, []int{0, 1, 2}, usersEvery},
+	} {
+		e := experience{took: tc.took}
+		for n, count := range tc.connectErrors {
+			e.note(time.Unix(int64(n), 0), map[poolKey]counters{{tens.Writer, "db1:3306"}: {connectErrors: count}})
+		}
+		if got := e.interval(); got != tc.want {
+			t.Errorf("%s: the next reading is in %s, want %s", name, got, tc.want)
+		}
+	}
+}

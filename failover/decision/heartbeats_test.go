@@ -291,7 +291,8 @@ func TestWhatTheProxiesExperience(t *testing.T) {
 		{"no proxy can log in to the writer", fails(topology.ServerFailure{Server: at("a"), Writer: true, Errno: 1524}, 3), failover.WritesImpossible, "", true},
 		{"one cannot connect to it", fails(topology.ServerFailure{Server: at("a"), Writer: true}, 1), failover.WritesPartly, "remora switchover main --to b:3306", true},
 		{"one shuns a reader", fails(topology.ServerFailure{Server: at("b"), Shunned: true}, 1), failover.WritesPossible, "", true},
-		{"all do", fails(topology.ServerFailure{Server: at("b"), Shunned: true}, 3), failover.WritesPossible, "", false},
+		{"one shuns a dead reader", fails(topology.ServerFailure{Server: at("b"), Shunned: true}, 1).kill("b"), failover.WritesPossible, "", false},
+		{"all shun a reader", fails(topology.ServerFailure{Server: at("b"), Shunned: true}, 3), failover.WritesPossible, "", false},
 	}
 	for _, tt := range tests {
 		v := Examine(&tt.b.c)

@@ -37,6 +37,8 @@ func TestWrites(t *testing.T) {
 		action string // "-": no action
 	}{
 		"all is well":                {three(), failover.WritesPossible, "", "-"},
+		"one node is cut off":        {three().unreachable("a", "s2"), failover.WritesUnknown, "unreachable from s2", "network between s2 and a:3306"},
+		"it only lacks a replica":    {three().unreachable("b", "s2"), failover.WritesPossible, "", "-"},
 		"a replica is dead":          {three().kill("c"), failover.WritesPossible, "", "-"},
 		"someone closed the primary": {primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), failover.WritesImpossible, "someone must have set it read-only", "`SET GLOBAL read_only=0` on a:3306"},
 		"the primary is closed after a restart": {primary("a", with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })).replica("b"),

@@ -60,16 +60,26 @@ func usersLeftBehind(f *facts.Facts) string {
 	return ""
 }
 
-// writesBeforeMeasurement is the answer for a new primary that refuses some users, while no proxy
-// has reported a failure yet. ProxySQL tries to connect for 10 s before a client gets an error.
-func writesBeforeMeasurement(f *facts.Facts) (w failover.Writes, ok bool) {
+// writesBeforeMeasurement is the answer while no proxy has reported a failure. ProxySQL counts no
+// error while a statement or a login hangs. So the answer is unknown if a new primary refuses some
+// users, or if the host of a proxy cannot reach the primary.
+func writesBeforeMeasurement(f *facts.Facts) failover.Writes {
 	const measuredAfter = 15 * time.Second
-	users := usersLeftBehind(f)
-	if users == "" || f.Snapshot.TakenAt.Sub(facts.LastRecoveryEnd(f)) > measuredAfter {
-		return w, false
+	if users := usersLeftBehind(f); users != "" && f.Snapshot.TakenAt.Sub(facts.LastRecoveryEnd(f)) <= measuredAfter {
+		return withRemedy(failover.Writes{Possible: failover.WritesUnknown, Cause: phrase.Sentence(users),
+			Affected: "Clients that log in as one of the rejected users"}, repairAccount(f))
 	}
-	return withRemedy(failover.Writes{Possible: failover.WritesUnknown, Cause: phrase.Sentence(users),
-		Affected: "Clients that log in as one of the rejected users"}, repairAccount(f)), true
+	cutOff := slices.DeleteFunc(facts.SidecarsCutOff(f, f.Primary), func(node string) bool {
+		return !slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == node })
+	})
+	if len(cutOff) == 0 {
+		return failover.Writes{Possible: failover.WritesPossible}
+	}
+	nodes := phrase.List(cutOff)
+	return withRemedy(failover.Writes{Possible: failover.WritesUnknown,
+		Cause:    fmt.Sprintf("Primary %s is unreachable from %s. The other nodes can reach it.", f.PrimaryAddr, nodes),
+		Affected: "Possibly clients that use the proxy on " + nodes},
+		facts.Instruct("Check the network between %s and %s.", nodes, f.PrimaryAddr))
 }
 
 func repairAccount(f *facts.Facts) facts.Instruction {
@@ -153,6 +163,10 @@ func switchoverAdvice(f *facts.Facts, to topology.Addr, condition, options strin
 
 // GetsReads says that a proxy sends reads to an instance, and can use it.
 func GetsReads(c *failover.Case, a topology.Addr) bool {
+	if i := c.Snapshot.Instance(a); i != nil && i.Reach == topology.Down &&
+		slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return failureAt(p, a, false) != nil }) {
+		return false // the other proxies may not have tried it yet
+	}
 	isRouted := c.Snapshot.Route.Serves(a)
 	return isRouted && len(c.Snapshot.Proxies) == 0 ||
 		slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {

@@ -125,8 +125,8 @@ func writesToWritable(f *facts.Facts) failover.Writes {
 			Remedy: "Find the client that is using the most connections, or increase max_connections."}
 	}
 	w = writesThroughProxies(f)
-	if early, ok := writesBeforeMeasurement(f); ok && w.Possible == failover.WritesPossible {
-		return early
+	if w.Possible == failover.WritesPossible {
+		return writesBeforeMeasurement(f)
 	}
 	return w
 }

@@ -18,12 +18,12 @@ func viewRecoveries(p *page, list []failover.Recovery, durability map[string]pol
 		return
 	}
 	t := &table{head: []string{"ID", "CLUSTER", "KIND", "FROM → TO", "STARTED", "OUTCOME", "WRITES IMPOSSIBLE FOR",
-		"LOST", "ACKNOWLEDGED"}}
+		"LOST", "SEEN BY"}}
 	for i := range list {
 		r := &list[i]
 		ack := ""
 		if r.Acknowledged != nil {
-			ack = "by " + r.Acknowledged.By
+			ack = r.Acknowledged.By
 		}
 		var lost any = ""
 		if loss := r.Loss(durability[r.Intent.Cluster]); loss.HasLoss {
