@@ -133,7 +133,7 @@ func (s *server) authorize(w http.ResponseWriter, r *http.Request, need access.R
 			r.Method, r.URL.Path, need))
 	case need == access.Agent:
 		access.AdmitAgent(r.Context())
-		s.serveAgent(w, withCaller(r, c), next)
+		s.serveAgent(w, r, c, next)
 	case isInternal(need):
 		next.ServeHTTP(w, withCaller(r, c))
 	default:
@@ -148,20 +148,21 @@ func (s *server) authorize(w http.ResponseWriter, r *http.Request, need access.R
 }
 
 const (
-	// smallAgentBody is the size in bytes up to which any number of agents' heartbeats is processed at
-	// the same time. A decoded heartbeat can need 50 times as much memory.
+	// smallAgentBody is the size in bytes up to which any number of agents' requests is processed at
+	// the same time. A decoded request can need 50 times as much memory.
 	smallAgentBody = 32 << 10
-	// maxLargeAgentBodies limits the larger heartbeats that are processed at the same time.
+	// maxLargeAgentBodies limits the larger requests that are processed at the same time.
 	maxLargeAgentBodies = 16
 )
 
-// serveAgent limits the memory that the heartbeats of thousands of agents can use. It reads the
+// serveAgent limits the memory that the requests of thousands of agents can use. It reads the
 // body first, so that an agent that stalls delays no other one.
-func (s *server) serveAgent(w http.ResponseWriter, r *http.Request, next http.Handler) {
-	if r.URL.Path == "/agent/v1/heartbeat" && isLarge(r) {
+func (s *server) serveAgent(w http.ResponseWriter, r *http.Request, c caller, next http.Handler) {
+	c.endTurn = func() {}
+	if isLarge(r) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
-			s.fail(w, r, fmt.Errorf("%w: cannot read the heartbeat: %w", api.ErrBadInput, err))
+			s.fail(w, r, fmt.Errorf("%w: cannot read the request: %w", api.ErrBadInput, err))
 			return
 		}
 		end, ok := s.agentTurns.Take(r.Context())
@@ -169,9 +170,10 @@ func (s *server) serveAgent(w http.ResponseWriter, r *http.Request, next http.Ha
 			return
 		}
 		defer end()
-		r.Body = io.NopCloser(bytes.NewReader(body))
+		buffer := bytes.NewReader(body)
+		r.Body, c.endTurn = io.NopCloser(buffer), func() { buffer.Reset(nil); end() }
 	}
-	next.ServeHTTP(w, r)
+	next.ServeHTTP(w, withCaller(r, c))
 }
 
 // takeTurn waits until a request may be processed. Each caller has only a few requests in the
@@ -230,5 +232,5 @@ func (s *server) isOwnHost(header string) bool {
 		slices.ContainsFunc(s.Hosts, func(own string) bool { return own != "" && strings.EqualFold(own, host) })
 }
 
-// isLarge says that the heartbeat of an agent needs one of the agentTurns.
+// isLarge says that the request of an agent needs one of the agentTurns.
 func isLarge(r *http.Request) bool { return r.ContentLength < 0 || r.ContentLength > smallAgentBody }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"log/slog"
@@ -100,5 +101,19 @@ func TestHeartbeatsAndOperatorsDoNotWaitForReaders(t *testing.T) {
 	}
 	if _, err := c.Fleet(t.Context()); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestLargeRequestsOfAgentsTakeTurns(t *testing.T) {
+	s := newServer(leading(), Options{}, slog.New(slog.DiscardHandler))
+	for _, path := range []string{"/agent/v1/heartbeat", "/agent/v1/routes"} {
+		r := httptest.NewRequestWithContext(t.Context(), "POST", path, bytes.NewReader(make([]byte, smallAgentBody+1)))
+		s.serveAgent(httptest.NewRecorder(), r, caller{}, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			before := len(s.agentTurns)
+			callerOf(r).endTurn()
+			if kept, _ := io.ReadAll(r.Body); before != 1 || len(s.agentTurns) != 0 || len(kept) > 0 {
+				t.Errorf("%s took %d turns, and keeps %d turns and %d bytes", path, before, len(s.agentTurns), len(kept))
+			}
+		}))
 	}
 }

@@ -85,6 +85,7 @@ func (s *server) sidecarRoutes(node PeerService) []route {
 			return node.AgentHeartbeat(r.Context(), h)
 		})},
 		{"POST /agent/v1/routes", access.Agent, onLeader(s, func(r *http.Request, q peer.RoutesRequest) (any, error) {
+			callerOf(r).endTurn() // from now on it only waits
 			return node.AwaitRoutes(r.Context(), q)
 		})},
 		{"GET /peer/v1/proxy/release", access.Sidecar, handle(s, func(r *http.Request, _ none) (any, error) {

@@ -275,7 +275,7 @@ type server struct {
 	sessions sessions
 	// turns limits how many requests of users use the CPU, so that heartbeats do not wait for them.
 	turns, changeTurns async.Limit
-	agentTurns         async.Limit  // for large heartbeats of agents
+	agentTurns         async.Limit  // for large requests of agents
 	waiting            sync.Map     // by the name of a caller: a chan struct{} with its requests that wait for turns
 	unsent             atomic.Int64 // size of the answers to users that are being sent, in bytes
 }

@@ -62,9 +62,7 @@ func (r *Receiver) ReceiveAgent(ctx context.Context, a peer.AgentHeartbeat,
 	if err := r.store(&h, state); err != nil {
 		return reply, err
 	}
-	prepared := maps.Clone(a.Position.Prepared)
-	maps.DeleteFunc(prepared, func(cluster, id string) bool { return !state.Specs.Has(cluster) || id != clip(id) })
-	r.Evidence.notePrepared(h.Node, prepared)
+	r.Evidence.notePrepared(h.Node, validPrepared(a.Position.Prepared, state))
 	if a.Leaves {
 		return reply, r.deregister(ctx, h)
 	}
@@ -185,10 +183,23 @@ func (r *Receiver) AwaitRoutes(ctx context.Context, q peer.RoutesRequest, ended 
 	if _, isKnown := state.Nodes[q.Node]; !isKnown {
 		return peer.Routes{}, fmt.Errorf("agent %s: %w", q.Node, api.ErrNotFound)
 	}
+	q.Prepared = validPrepared(q.Prepared, state)
 	if q.NoWait {
 		return r.nextRoutes(ctx, q.Node, q.Position, 0, ended)
 	}
 	return r.nextRoutes(ctx, q.Node, q.Position, routesWait, ended)
+}
+
+// validPrepared copies the plausible IDs of existing clusters. It returns a new map, because a map
+// keeps the memory of deleted entries.
+func validPrepared(ids map[string]string, state *ledger.State) map[string]string {
+	valid := map[string]string{}
+	for cluster, id := range ids {
+		if state.Specs.Has(cluster) && id == clip(id) {
+			valid[cluster] = id
+		}
+	}
+	return valid
 }
 
 // nextRoutes waits for routes that an agent must get at once, for at most the time `wait`.
