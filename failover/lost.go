@@ -84,6 +84,16 @@ func (r *Recovery) lossInWords(d policy.Durability) Loss {
 	return Loss{Summary: "nothing"}
 }
 
+// KnownLoss returns how many acknowledged transactions are known to be lost. It is 0 for a loss of
+// unknown size.
+func (r *Recovery) KnownLoss(d policy.Durability) uint64 {
+	if !r.Loss(d).HasLoss {
+		return 0
+	}
+	saved, _ := r.SavedCount()
+	return max(r.LostCount, saved)
+}
+
 // DescribeLoss returns the words of [Recovery.Loss] with all details.
 func (r *Recovery) DescribeLoss(d policy.Durability) string {
 	loss := r.Loss(d)

@@ -8,7 +8,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "Nobody can write to {{ $labels.cluster }}"
+          summary: "Writes to {{ $labels.cluster }} fail or cannot be confirmed"
           description: "`remora status {{ $labels.cluster }}` shows the cause, and whether you have to act."
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/incidents.md#at-3-am
 
@@ -34,10 +34,10 @@ groups:
       # Only the leader sends this. Without last_over_time, each change of the leader can end the alert
       # and send it again.
       - alert: RemoraTransactionsLost
-        expr: max by (job, cluster) (last_over_time(remora_cluster_lost_transactions[5m])) > 0
+        expr: max by (job, cluster) (last_over_time(remora_cluster_losses[5m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} transactions of {{ $labels.cluster }} were lost in a failover"
+          summary: "{{ $labels.cluster }} may have lost transactions"
           description: >-
             `remora recoveries` shows which ones. Remora saves them as SQL when the old primary returns.
             `remora ack {{ $labels.cluster }}` ends this alert.

@@ -18,7 +18,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: remora, cluster: main}
             exp_annotations:
-              summary: Nobody can write to main
+              summary: Writes to main fail or cannot be confirmed
               description: "`remora status main` shows the cause, and whether you have to act."
               runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/incidents.md#at-3-am
 
@@ -80,7 +80,7 @@ tests:
   - name: a failover lost transactions, and somebody acknowledged it
     interval: 10s
     input_series:
-      - series: remora_cluster_lost_transactions{job="remora", instance="n1", cluster="main"}
+      - series: remora_cluster_losses{job="remora", instance="n1", cluster="main"}
         values: 0 3 3 0x20
     alert_rule_test:
       - &lost
@@ -89,7 +89,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: remora, cluster: main}
             exp_annotations:
-              summary: 3 transactions of main were lost in a failover
+              summary: main may have lost transactions
               description: >-
                 `remora recoveries` shows which ones. Remora saves them as SQL when the old primary returns.
                 `remora ack main` ends this alert.
@@ -101,8 +101,8 @@ tests:
   - name: the leader changes after a failover that lost transactions
     interval: 10s
     input_series:
-      - {series: 'remora_cluster_lost_transactions{job="remora", instance="n1", cluster="main"}', values: 3 stale}
-      - {series: 'remora_cluster_lost_transactions{job="remora", instance="n2", cluster="main"}', values: _ _ 3x20}
+      - {series: 'remora_cluster_losses{job="remora", instance="n1", cluster="main"}', values: 3 stale}
+      - {series: 'remora_cluster_losses{job="remora", instance="n2", cluster="main"}', values: _ _ 3x20}
     alert_rule_test: [*lost]
 
   - name: a pause that lasts too long

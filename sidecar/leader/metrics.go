@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/metric"
 	"github.com/remora-ha/remora/sidecar/publish"
@@ -32,6 +33,8 @@ var (
 		"End time of the last failover, switchover or outage, by kind.", "cluster", "kind")
 	lostTransactions = metric.Gauge("cluster_lost_transactions",
 		"Number of transactions that are known to have been lost during recoveries. `remora ack` resets this number.", "cluster")
+	losses = metric.Gauge("cluster_losses",
+		"Number of recoveries that may have lost transactions. `remora ack` resets this number.", "cluster")
 
 	instanceUp = metric.Gauge("instance_up",
 		"1 if the sidecars can query the database server, otherwise 0.", "cluster", "address")
@@ -53,7 +56,7 @@ func Metrics(current func() *Term) metric.Collector {
 	return metric.Collector{
 		Metrics: append([]*metric.Metric{clusterWrites, clusterState, clusterPaused, clusterObserved, clusterFindings,
 			failoverBlocked, lastRecovery, lostTransactions, instanceUp, instancePrimary, instanceLag, instanceProbe,
-			voterTolerance, agentsTotal, agentsCurrent},
+			losses, voterTolerance, agentsTotal, agentsCurrent},
 			publish.StoreMetrics...),
 		Values: func(send metric.Send) {
 			t := current()
@@ -68,8 +71,7 @@ func Metrics(current func() *Term) metric.Collector {
 			}
 			controllers := t.controllers()
 			for _, name := range slices.Sorted(maps.Keys(controllers)) {
-				controllers[name].sendMetrics(send)
-				sendRecoveries(send, name, ledger.Clusters[name].Recoveries)
+				controllers[name].sendMetrics(send, ledger.Clusters[name].Recoveries)
 			}
 			for _, store := range t.Stores {
 				store.SendMetrics(send)
@@ -80,8 +82,9 @@ func Metrics(current func() *Term) metric.Collector {
 
 // sendMetrics sends the state of a cluster. The answers are those of the last cycle, as in the
 // status.
-func (ctl *Controller) sendMetrics(send metric.Send) {
+func (ctl *Controller) sendMetrics(send metric.Send, history []failover.Recovery) {
 	v, c := ctl.LastVerdict(), ctl.CaseOf(nil)
+	sendRecoveries(send, ctl.cluster, c.Policy.Durability, history)
 	for _, p := range diagnosis.Possibilities {
 		send(clusterWrites, metric.Bool(p == v.Writes.Possible), ctl.cluster, string(p))
 	}
@@ -133,19 +136,20 @@ func sendInstance(send metric.Send, s *topology.Snapshot, i *topology.Instance) 
 }
 
 // sendRecoveries sends what the history of a cluster contains.
-func sendRecoveries(send metric.Send, cluster string, history []failover.Recovery) {
-	last, lost := map[failover.Kind]time.Time{}, uint64(0)
+func sendRecoveries(send metric.Send, cluster string, d policy.Durability, history []failover.Recovery) {
+	last, lost, lossy := map[failover.Kind]time.Time{}, uint64(0), 0
 	for n := range history {
 		r := &history[n]
 		if r.Outcome != failover.Aborted || r.Intent.Kind == failover.KindOutage {
 			last[r.Intent.Kind] = r.EndedAt
 		}
-		if r.Acknowledged == nil {
-			lost += r.LostCount
+		if r.Acknowledged == nil && r.Loss(d).HasLoss {
+			lost, lossy = lost+r.KnownLoss(d), lossy+1
 		}
 	}
 	for kind, at := range last {
 		send(lastRecovery, float64(at.UnixMilli())/1000, cluster, string(kind))
 	}
 	send(lostTransactions, float64(lost), cluster)
+	send(losses, float64(lossy), cluster)
 }

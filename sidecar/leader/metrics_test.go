@@ -7,6 +7,10 @@ import (
 	"time"
 
 	"github.com/prometheus/common/expfmt"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/internal/metric"
 )
 
 // BenchmarkScrape measures the answer to Prometheus in a fleet of 3,000 clusters with 10,000
@@ -38,4 +42,25 @@ func cpuTime(tb testing.TB) time.Duration {
 		tb.Fatal(err)
 	}
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
+}
+
+func TestTheMetricsShowEveryLossThatTheHistoryShows(t *testing.T) {
+	saved := failover.LostPart{Saved: &failover.SavedPart{Transactions: 50, IsComplete: true}}
+	for name, tt := range map[string]struct {
+		durability           policy.Durability
+		part                 failover.LostPart
+		losses, transactions float64
+	}{
+		"found when the old primary returned": {policy.Async, saved, 1, 50},
+		"of unknown size":                     {policy.Async, failover.LostPart{IsUncounted: true}, 1, 0},
+		"never acknowledged to a client":      {policy.SemiSync, saved, 0, 0},
+	} {
+		got := map[*metric.Metric]float64{}
+		sendRecoveries(func(m *metric.Metric, v float64, _ ...string) { got[m] = v }, "main", tt.durability,
+			[]failover.Recovery{{Intent: failover.Intent{Kind: failover.KindFailover}, Outcome: failover.Succeeded,
+				Lost: []failover.LostPart{tt.part}}})
+		if got[losses] != tt.losses || got[lostTransactions] != tt.transactions {
+			t.Errorf("%s: %v losses, %v transactions", name, got[losses], got[lostTransactions])
+		}
+	}
 }
