@@ -239,7 +239,7 @@ func (h *history) checkNoHarm() []Violation {
 	for _, o := range h.operations {
 		excused := h.any(o.sent.Add(-recoveryTime), o.done, func(e episode) bool { return e.excusesErrors(o.node) })
 		switch {
-		case excused || o.err != "" && h.cannotConfirmRoute(o.node, o.sent.Add(-recoveryTime), o.done):
+		case excused || o.err != "" && o.kind == write && h.cannotConfirmRoute(o.node, o.sent.Add(-recoveryTime), o.done):
 			calmSince[o.node] = time.Time{} // if writes do not return, that is for the check of progress
 		case o.isAcknowledgedWrite() && calmSince[o.node].IsZero():
 			calmSince[o.node] = o.done
@@ -260,13 +260,18 @@ func (h *history) checkNoHarm() []Violation {
 // then close its proxy, because the unreadable server may have been promoted. See "Writes after a
 // second failure" in docs/explanation/guarantees.md.
 func (h *history) cannotConfirmRoute(node int, from, to time.Time) bool {
-	failed := map[int]bool{}
-	for _, e := range h.episodes {
-		if e.isOnNode() && e.target.kind == sidecar && e.effect&unusable != 0 && e.overlaps(from, to) {
-			failed[e.target.index] = true
+	return h.any(from, to, func(last episode) bool { // all faults must be in force at the same time
+		at, failed := last.begin, map[int]bool{}
+		if at.Before(from) {
+			at = from
 		}
-	}
-	return (failed[node] || 2*len(failed) >= h.nodes) && h.any(from, to, having(unreadable))
+		for _, e := range h.episodes {
+			if e.isOnNode() && e.target.kind == sidecar && e.effect&unusable != 0 && e.overlaps(at, at) {
+				failed[e.target.index] = true
+			}
+		}
+		return (failed[node] || 2*len(failed) >= h.nodes) && h.any(at, at, having(unreadable))
+	})
 }
 
 // lossFindings are the findings that tell an operator about transactions that the primary lacks.

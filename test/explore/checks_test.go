@@ -112,6 +112,7 @@ func TestTheChecksOfAHistory(t *testing.T) {
 		{"an error because of a sidecar", []change{fault("kill", sidecar, 0, 9, 12), fail(write, 10, 10.01)}, []string{"client errors"}},
 		{"an error because of an unreadable server", []change{lockedOut, fail(write, 10, 10.01)}, []string{"client errors"}},
 		{"an error because of both", []change{lockedOut, fault("kill", sidecar, 0, 9, 12), fail(write, 10, 10.01)}, nil},
+		{"they did not overlap", []change{lockedOut, fault("kill", sidecar, 0, 2, 4), fail(write, 10, 10.01)}, []string{"client errors"}},
 		{"an error at a killed proxy", []change{fault("kill", proxy, 0, 9, 12), fail(write, 10, 10.01)}, nil},
 		{"an error at another proxy", []change{fault("kill", proxy, 1, 9, 12), fail(write, 10, 10.01)}, []string{"client errors"}},
 		{"an error long after a fault", []change{killed, fail(read, 55, 55.01)}, []string{"client errors"}},

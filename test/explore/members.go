@@ -73,6 +73,10 @@ func changePolicy(ctx context.Context, r *run, _ call) (undo, error) {
 
 // recoverFleet follows docs/how-to/emergency.md after a majority has lost its data.
 func (r *run) recoverFleet(ctx context.Context, survivor *component) {
+	// The only copy of the ledger is on this host, so the operator has to repair it first.
+	r.endAll(ctx, slices.DeleteFunc(r.inForce(), func(e *episode) bool {
+		return e.target != survivor || e.effect&exclusive == 0
+	}))
 	starts := map[*component]undo{}
 	for _, c := range r.sidecars {
 		if !r.has(c, exclusive) {
