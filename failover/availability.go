@@ -210,6 +210,7 @@ func (s Stopped) Next(p Possible, now time.Time) Stopped {
 		if p == WritesImpossible {
 			next.All = began
 		}
+	case !s.Unknown.IsZero() && now.Sub(s.Unknown) > briefly: // clients may have written meanwhile
 	default:
 		next.Some = s.Some
 		if p == WritesImpossible {

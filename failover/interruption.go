@@ -42,6 +42,12 @@ func (r *Recovery) Interruption() *Interruption {
 	if w.From.IsZero() || w.To.IsZero() || r.Outcome == Aborted || r.Intent.ByHand {
 		return nil
 	}
+	for _, s := range r.Steps { // under semi-sync, commits also wait for a replica that is still being moved
+		if end := s.Started.Add(s.Took.D()); s.Step.Act == Repoint && s.Step.BlocksWrites && s.Error == "" &&
+			end.After(w.To) && !end.After(r.EndedAt) {
+			w.To = end
+		}
+	}
 	w.Took = topology.Duration(max(0, w.To.Sub(w.From)))
 	return &w
 }

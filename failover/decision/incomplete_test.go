@@ -1,6 +1,7 @@
 package decision
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -207,5 +208,18 @@ func TestTheLossAfterThePromotionOfAnIncompleteReplicaIsNeverExact(t *testing.T)
 		failover.LostPart{Saved: &failover.SavedPart{Transactions: 30, IsComplete: true}})}
 	if got := r.Loss(b.c.Policy.Durability).Summary; !strings.HasPrefix(got, "at least 30") {
 		t.Errorf("the loss is %q", got)
+	}
+}
+
+func TestACloneDoesNotEndTheLossWhileThePrimaryLogsTooLittle(t *testing.T) {
+	for reason, isLoss := range map[failover.IncompleteReason]bool{
+		failover.LogWasFiltered: true, failover.LogWasClosed: true, failover.HistoryShortened: false,
+	} {
+		b := primary("a").replica("b").kill("a").begin()
+		b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: reason, Cloned: true}}
+		lost := promotion.LostTransactions(&b.c)
+		if slices.ContainsFunc(lost, func(x failover.LostPart) bool { return x.IsUncounted }) != isLoss {
+			t.Errorf("%s: %v", reason, lost)
+		}
 	}
 }

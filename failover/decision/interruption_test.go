@@ -13,6 +13,10 @@ import (
 func TestInterruption(t *testing.T) {
 	after := func(ms int) time.Time { return noon.Add(time.Duration(ms) * time.Millisecond) }
 	closing := []failover.StepResult{{Step: failover.Step{Act: failover.CloseProxies}, Started: after(5)}}
+	move := func(isAwaited bool) []failover.StepResult {
+		return []failover.StepResult{{Step: failover.Step{Act: failover.Repoint, BlocksWrites: isAwaited}, Started: after(10),
+			Took: topology.Duration(time.Second)}}
+	}
 	for name, c := range map[string]struct {
 		r    failover.Recovery
 		took int // milliseconds; 0: not known
@@ -24,6 +28,8 @@ func TestInterruption(t *testing.T) {
 		"a proxy is closed":                   {failover.Recovery{WritesHeldAt: after(10), RoutedAt: after(90), Outcome: failover.Succeeded}, 80, false, true},
 		"dead primary":                        {failover.Recovery{Intent: failover.Intent{LastWritable: after(-500)}, WritesHeldAt: after(10), WritesOpenedAt: after(110), Outcome: failover.Succeeded}, 610, true, false},
 		"recorded by an older version":        {failover.Recovery{Steps: closing, RoutedAt: after(90), Outcome: failover.Succeeded}, 85, true, true},
+		"commits wait for a move":             {failover.Recovery{Steps: move(true), WritesHeldAt: after(10), WritesOpenedAt: after(110), EndedAt: after(2000)}, 1000, false, false},
+		"they do not need that replica":       {failover.Recovery{Steps: move(false), WritesHeldAt: after(10), WritesOpenedAt: after(110), EndedAt: after(2000)}, 100, false, false},
 		"without steps":                       {failover.Recovery{RoutedAt: after(90), Outcome: failover.Succeeded}, 90, true, true},
 		"rolled back":                         {failover.Recovery{WritesHeldAt: after(10), EndedAt: after(60), Outcome: failover.RolledBack}, 50, false, true},
 		"rolled back before writes were held": {failover.Recovery{EndedAt: after(60), Outcome: failover.RolledBack}, 0, false, false},
@@ -128,5 +134,15 @@ func TestAForcedFailoverRecordsTheOutageBeforeIt(t *testing.T) {
 	b.c.ObservedWriter.Writes = failover.Stopped{Last: failover.WritesImpossible, Some: since, All: since}
 	if in := Examine(&b.c).Decision.Intent; !in.LastWritable.Equal(since) {
 		t.Errorf("the outage began at %s", in.LastWritable)
+	}
+}
+
+func TestALongUnknownPeriodDoesNotJoinTwoOutages(t *testing.T) {
+	s := failover.Stopped{Last: failover.WritesPossible}.Next(failover.WritesImpossible, noon).
+		Next(failover.WritesUnknown, noon.Add(time.Second))
+	for gap, want := range map[time.Duration]time.Time{2 * time.Second: noon, time.Hour: {}} {
+		if got := s.Next(failover.WritesImpossible, noon.Add(gap)).All; !got.Equal(want) {
+			t.Errorf("after %s, the outage began at %s", gap, got)
+		}
 	}
 }

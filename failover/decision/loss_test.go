@@ -39,6 +39,13 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 			b.c.Intent.At = a.ReadAt.Add(-a.State.Uptime.D() - time.Second)
 			return b
 		}(), []string{"were not flushed"}},
+		{"it restarted during the outage, before the failover", func() *build {
+			b := promoted(three())
+			a := b.inst("a")
+			a.Reach, a.ReadAt, a.State.Executed = topology.Up, b.c.Snapshot.TakenAt, gtid.MustParse("0-1-95")
+			b.c.Intent.LastWritable = a.ReadAt.Add(-a.State.Uptime.D() - time.Second)
+			return b
+		}(), []string{"were not flushed"}},
 		{"a replica that was read later than the new primary", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-95,0-2-140") }), []string{"5 transactions on a:3306", "may have committed more writes after that"}},
 		{"a replica that has more", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-97") }), []string{"5 transactions on a:3306", "2 transactions on c:3306", "may have committed more writes after that"}},
 	}

@@ -70,9 +70,15 @@ func TestAReadOnlyPrimaryWithoutARouteIsNamedUnlessItHasLostTransactions(t *test
 }
 
 func TestTheStatusSaysHowToGetACandidateIfNotEvenForceHelps(t *testing.T) {
-	b := primary("a").replica("b").change("b", func(st *topology.State) { st.ServerID = 1 }).kill("a")
-	if w := Examine(&b.c).Writes; !strings.Contains(w.LastResort, "SET GLOBAL server_id=") {
-		t.Errorf("%+v", w)
+	for name, b := range map[string]*build{
+		"no other problem":    primary("a").replica("b"),
+		"errant transactions": primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")),
+		"a downtime":          primary("a").replica("b").downtime("b"),
+	} {
+		b.change("b", func(st *topology.State) { st.ServerID = 1 }).kill("a")
+		if w := Examine(&b.c).Writes; !strings.Contains(w.LastResort, "SET GLOBAL server_id=") {
+			t.Errorf("%s: %+v", name, w)
+		}
 	}
 }
 
@@ -124,6 +130,9 @@ func TestEveryOutageHasAWayForward(t *testing.T) {
 		if v.Writes.Remedy == "" && len(v.Repairs) == 0 {
 			t.Fatalf("no remedy: %+v", v.Writes)
 		}
+		if v.State == failover.StateWriterDown && strings.Contains(v.Writes.Remedy, "remora rejoin") {
+			t.Fatalf("a rejoin needs the primary: %+v", v.Writes)
+		}
 		for _, command := range []string{v.Writes.Command, v.Writes.LastResort} {
 			if to, ok := strings.CutPrefix(command, "remora failover main --to "); ok {
 				b.ask(failover.Request{Kind: failover.KindFailover, Force: true, To: topology.Addr(to)})
@@ -142,5 +151,15 @@ func TestADivergedServerIsNotSimplyMadeAReplica(t *testing.T) {
 		return r.Rule == "no_replica" && strings.Contains(r.Remedy, "remora rejoin main d:3306 --discard --dry-run")
 	}) {
 		t.Error(list)
+	}
+}
+
+func TestARefusedSwitchoverDoesNotAdviseToOpenAPrimaryThatLacksData(t *testing.T) {
+	b := three().change("a", func(st *topology.State) {
+		st.ReadOnly, st.Uptime, st.Executed = true, topology.Duration(time.Minute), gtid.MustParse("0-1-95")
+	}).ask(failover.Request{Kind: failover.KindSwitchover})
+	refusals := Examine(&b.c).Decision.Refusals
+	if len(refusals) == 0 || strings.Contains(refusals[0].Remedy, "read_only=0") {
+		t.Error(refusals)
 	}
 }

@@ -60,7 +60,8 @@ func primaryChecks(f *facts.Facts) []facts.Precondition {
 			checks = append(checks, facts.FailedCheck("primary writable", failover.Refusal{
 				Rule: "primary", Subject: f.PrimaryAddr, Message: fmt.Sprintf("primary %s is read-only (%s)", f.PrimaryAddr,
 					diagnosis.ReadOnlyWords(f.Primary.State)),
-				Remedy: fmt.Sprintf("run `SET GLOBAL read_only=0` on %s", f.PrimaryAddr), Overridable: true,
+				Remedy: fmt.Sprintf("run `remora status %s` to see whether it is safe to make the primary writable",
+					f.Snapshot.Cluster), Overridable: true,
 			}))
 		}
 	}

@@ -216,12 +216,12 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 				"instead.", a)
 		}
 		if forcedFailoverAdvice(f, "") == (facts.Instruction{}) {
-			r = r.Else(makePromotable(f, first))
+			r = r.Else(makePromotable(f))
 		}
 	case isAboutCandidate && forcedFailoverAdvice(f, "") != (facts.Instruction{}):
 		r, condition = facts.Instruction{}, "To fail over anyway"
 	case isAboutCandidate:
-		r = withoutCandidateAction(f, first, r)
+		r = withoutCandidateAction(f, r)
 	}
 	return withRemedy(w, r.Else(forcedFailoverAdvice(f, condition)))
 }
@@ -239,8 +239,8 @@ func withUsableCandidate(f *facts.Facts, w failover.Writes) failover.Writes {
 
 // withoutCandidateAction is the action if the primary hangs or has lost transactions, and not even
 // a forced failover is possible. `usual` is the remedy of the refusal.
-func withoutCandidateAction(f *facts.Facts, no failover.Refusal, usual facts.Instruction) facts.Instruction {
-	switch r := makePromotable(f, no); {
+func withoutCandidateAction(f *facts.Facts, usual facts.Instruction) facts.Instruction {
+	switch r := makePromotable(f); {
 	case facts.CannotCommit(f):
 		return facts.Instruct("Check the disk of %s.", f.PrimaryAddr).Else(cmp.Or(r, usual))
 	case r != (facts.Instruction{}):
@@ -249,8 +249,22 @@ func withoutCandidateAction(f *facts.Facts, no failover.Refusal, usual facts.Ins
 	return usual
 }
 
-// makePromotable says how to get a candidate if not even a forced failover is possible.
-func makePromotable(f *facts.Facts, no failover.Refusal) facts.Instruction {
+// makePromotable says how to get a candidate if not even a forced failover is possible. It
+// ignores the refusals that force overrides, because their repair would not help.
+func makePromotable(f *facts.Facts) facts.Instruction {
+	for _, no := range HeldBack(f) {
+		if no.Overridable || promotion.CheckOf(no.Rule) == "" {
+			continue
+		}
+		if r := repairWithoutPrimary(f, no); r != (facts.Instruction{}) {
+			return r
+		}
+	}
+	return facts.Instruction{}
+}
+
+// repairWithoutPrimary says how to remove the cause of a refusal; empty if that needs the primary.
+func repairWithoutPrimary(f *facts.Facts, no failover.Refusal) facts.Instruction {
 	const relax = "SET GLOBAL gtid_strict_mode=0"
 	const apply = relax + "; START SLAVE SQL_THREAD"
 	switch src := f.Snapshot.State(no.Subject).Source(); {

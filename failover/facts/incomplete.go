@@ -111,6 +111,22 @@ func RowsMayDiffer(f *Facts, a, b topology.Addr) *failover.Incomplete {
 	return nil
 }
 
+// MayLackRowsOf says why the promotion of an instance may lose rows of the primary that its GTIDs
+// do not show; nil if nothing suggests that. A clone does not help while the primary continues to
+// write rows that it does not log.
+func MayLackRowsOf(f *Facts, a, primary topology.Addr) *failover.Incomplete {
+	for n, x := range f.Case.Incomplete {
+		if x.Instance == a && x.Primary == primary &&
+			(x.Reason == failover.LogWasFiltered || x.Reason == failover.LogWasClosed) {
+			return &f.Case.Incomplete[n]
+		}
+	}
+	if x := RowsMayDiffer(f, a, primary); x != nil && x.Instance == a {
+		return x
+	}
+	return nil
+}
+
 // describeRowDifference says why an instance may lack rows of the primary; empty if nothing
 // suggests that.
 func describeRowDifference(f *Facts, a topology.Addr) string {

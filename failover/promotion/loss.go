@@ -3,6 +3,7 @@ package promotion
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
@@ -59,14 +60,17 @@ func LostTransactions(c *failover.Case) []failover.LostPart {
 		lost = append(lost, part)
 	}
 	lost = append(lost, discardedTransactions(f, to)...)
-	if x := facts.RowsMayDiffer(f, to.Addr, c.Intent.From); x != nil && x.Instance == to.Addr {
-		lost = append(lost, failover.LostPart{IsUncounted: true,
-			Message: fmt.Sprintf("%s may be missing more rows than the GTID sets show: %s", to.Addr, x.Reason)})
+	if x := facts.MayLackRowsOf(f, to.Addr, c.Intent.From); x != nil {
+		lost = append(lost, failover.LostPart{IsUncounted: true, Message: describeMissingRows(x)})
 	}
 	if unknown := unknownLoss(f, c.Intent); unknown.Message != "" {
 		lost = append(lost, unknown)
 	}
 	return lost
+}
+
+func describeMissingRows(x *failover.Incomplete) string {
+	return fmt.Sprintf("%s may be missing more rows than the GTID sets show: %s", x.Instance, x.Reason)
 }
 
 // LostCount returns how many transactions the new primary is known to lack at the end of a
@@ -131,6 +135,7 @@ func MissingReplicas(c *failover.Case, primary topology.Addr) []topology.Addr {
 // reading; empty if there are none.
 func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 	from := f.Snapshot.Instance(in.From)
+	restartedAfter := func(t time.Time) bool { return !t.IsZero() && !from.State.StartedBefore(t, from.ReadAt) }
 	switch {
 	case f.Policy.Durability == policy.SemiSync && !in.Forced:
 		return failover.LostPart{}
@@ -142,7 +147,7 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 		return failover.LostPart{IsEstimate: true,
 			Message: fmt.Sprintf("%s was last seen %s before the %s started, and may have committed more writes after "+
 				"that", in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
-	case from.ReadAt.Add(-from.State.Uptime.D()).After(in.At), !from.State.Lost.Empty(),
+	case restartedAfter(in.At), restartedAfter(in.LastWritable), !from.State.Lost.Empty(),
 		in.Code == facts.CodePrimaryLostTransactions:
 		return failover.LostPart{IsUncounted: true, Message: fmt.Sprintf(
 			"%s restarted and may have lost acknowledged transactions that were not flushed to disk", in.From)}
@@ -203,6 +208,9 @@ func (ch *Choice) ExpectedLoss() []string {
 	if ch.Primary == nil || ch.Primary.State == nil {
 		return append(loss, fmt.Sprintf("Remora does not know which writes primary %s committed, because it never read the "+
 			"primary's status", ch.PrimaryAddr))
+	}
+	if x := facts.MayLackRowsOf(ch.Facts, ch.Best.Addr(), ch.PrimaryAddr); x != nil {
+		loss = append(loss, describeMissingRows(x))
 	}
 	st := ch.Primary.State
 	if rest := ch.final().Missing(ch.Position(st, st.Executed)); !rest.Empty() {

@@ -136,7 +136,8 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 			". If this fleet has run before, see docs/how-to/emergency.md."
 	} else if s.Index == 0 {
 		action += " No sidecar has any fleet data. If all voters have lost their data, see `remora fleet restore`, " +
-			"or restart all sidecars to start a new fleet."
+			"or restart all sidecars to start a new fleet. A new fleet has only the settings from the configuration " +
+			"file, so repeat `remora config apply` and `remora manage` afterwards."
 	}
 	for i := range s.Clusters {
 		c := &s.Clusters[i]

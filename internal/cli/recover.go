@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -94,15 +95,9 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 	timeout := f.timeout
 	if r.Kind == failover.KindSwitchover {
 		timeout += preparation
-		if !a.flags.json {
-			defer time.AfterFunc(transactionsEvery, func() {
-				_ = a.show(func(p *page) {
-					p.say(0, plain, "The switchover has not paused writes yet. If a recent INSERT has pinned a backend "+
-						"connection in ProxySQL, Remora first waits up to 12 s for that connection to be released.")
-				})
-			}).Stop()
-		}
 	}
+	var isRetrying atomic.Bool
+	defer time.AfterFunc(transactionsEvery, func() { a.explainDelay(r.Kind, isRetrying.Load()) }).Stop()
 	for {
 		for _, node := range slices.Clone(f.nodes) {
 			if hasEnded(ctx) {
@@ -127,6 +122,7 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 			}
 			doubt = unanswered.note(node, err) || doubt
 		}
+		isRetrying.Store(true)
 		if pause(ctx, retryEvery) {
 			continue
 		}
@@ -135,6 +131,20 @@ func (a *app) begin(ctx context.Context, f *fleet, cluster string, r api.Recover
 				"before you try again", unanswered))
 		}
 		return "", unanswered
+	}
+}
+
+// explainDelay says why a recovery has not started yet.
+func (a *app) explainDelay(kind failover.Kind, isRetrying bool) {
+	switch {
+	case isRetrying:
+		a.warn("no leader has confirmed the request yet, so this command retries until --wait ends; " +
+			"`remora status` shows the cause")
+	case kind == failover.KindSwitchover && !a.flags.json:
+		_ = a.show(func(p *page) {
+			p.say(0, plain, "The switchover has not paused writes yet. If a recent INSERT has pinned a backend "+
+				"connection in ProxySQL, Remora first waits up to 12 s for that connection to be released.")
+		})
 	}
 }
 

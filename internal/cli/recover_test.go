@@ -21,11 +21,12 @@ func TestWaitIsATimeLimit(t *testing.T) {
 		code int
 		text string
 	}{
-		"nobody listens":   {wire{}, exitError, "start a sidecar at one of these addresses"},
-		"no leader":        {wire{"r1:3030": headless.handler()}, exitUnknown, "no leader: r1 cannot forward the request"},
-		"all answers lost": {wire{"r1:3030": loseAnswers(1000, leading().handler())}, exitUnknown, "check `remora recoveries` before you try again"},
-		"it never ends":    {wire{"r1:3030": running.handler()}, exitUnknown, "check with `remora recoveries main-42`"},
-		"unknown recovery": {wire{"r1:3030": leading().handler()}, exitUnknown, "not found"},
+		"nobody listens":       {wire{}, exitError, "start a sidecar at one of these addresses"},
+		"no leader":            {wire{"r1:3030": headless.handler()}, exitUnknown, "no leader: r1 cannot forward the request"},
+		"it says why it waits": {wire{"r1:3030": headless.handler()}, exitUnknown, "no leader has confirmed the request yet"},
+		"all answers lost":     {wire{"r1:3030": loseAnswers(1000, leading().handler())}, exitUnknown, "check `remora recoveries` before you try again"},
+		"it never ends":        {wire{"r1:3030": running.handler()}, exitUnknown, "check with `remora recoveries main-42`"},
+		"unknown recovery":     {wire{"r1:3030": leading().handler()}, exitUnknown, "not found"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -221,7 +221,9 @@ func (j *rejoiner) rejoinSteps(ctx context.Context, r api.RejoinRequest, steps [
 			why := notRead(unread)
 			refusal = &why
 		}
-		if !slices.Contains([]string{"stale", "primary", "divergent", "unread"}, refusal.Rule) || ctx.Err() != nil {
+		// These refusals can come from a reading or a heartbeat measurement of the old data.
+		temporary := []string{"stale", "primary", "divergent", "unread", "incomplete"}
+		if !slices.Contains(temporary, refusal.Rule) || ctx.Err() != nil {
 			return fmt.Errorf("the server's data is complete, but replication cannot start: %s", refusal)
 		}
 		async.Sleep(ctx, IdleCycle)
