@@ -85,8 +85,8 @@ func TestWhatTheLeaderMeasures(t *testing.T) {
 		{"not behind a filter", primary("a").replica("b", filter).replica("c", under("b")).replica("d"), "row", []topology.Addr{at("d")}},
 		{"a read-only primary", primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), "", nil},
 		{"in a recovery", three().kill("a").begin(), "", nil},
-		{"observed", three().with(func(c *failover.Case) { c.Observed = true }), "", nil},
-		{"observed, with a lag query", three().with(func(c *failover.Case) { c.Observed, c.Policy.Heartbeat.LagQuery = true, "SELECT 1" }), "", []topology.Addr{at("b"), at("c")}},
+		{"observed", three().with(func(c *failover.Case) { c.Observed = true }), "watch", nil},
+		{"observed, with a lag query", three().with(func(c *failover.Case) { c.Observed, c.Policy.Heartbeat.LagQuery = true, "SELECT 1" }), "watch", []topology.Addr{at("b"), at("c")}},
 		{"turned off", three().policy(func(p *policy.Policy) { p.Heartbeat.Interval = 0 }), "", nil},
 		{"paused", three().with(func(c *failover.Case) { c.Paused = &failover.Paused{By: "ann"} }), "test", nil},
 		{"a replica refuses rows", primary("a").replica("b", logs("STATEMENT")).onMySQL(), "test", nil},
@@ -95,6 +95,8 @@ func TestWhatTheLeaderMeasures(t *testing.T) {
 		plan, write := diagnosis.PlanHeartbeat(&tt.b.c), ""
 		if plan.Primary != "" {
 			write = map[bool]string{true: "row", false: "test"}[plan.Replicated]
+		} else if plan.Watched != nil {
+			write = "watch"
 		}
 		if write != tt.write || !slices.Equal(facts.Addrs(plan.Replicas), tt.read) {
 			t.Errorf("%s: writes %q and reads %v", tt.name, write, facts.Addrs(plan.Replicas))

@@ -16,7 +16,9 @@ type HeartbeatPlan struct {
 	// heartbeat table, and not a test write that stays on the server.
 	Primary    topology.Addr
 	Replicated bool
-	Replicas   []*topology.Instance // their table or their lag is read
+	// Watched is a primary that must not get a write, so only its clients can show a stall.
+	Watched  *topology.Instance
+	Replicas []*topology.Instance // their table or their lag is read
 }
 
 // PlanHeartbeat returns what the leader may write and read now. While a recovery still moves the
@@ -26,7 +28,11 @@ func PlanHeartbeat(c *failover.Case) (plan HeartbeatPlan) {
 	if f.IsChangingPrimary() || f.PrimaryAddr == "" || facts.ManagedBy(f.Primary) != "" {
 		return plan
 	}
-	if f.Policy.Heartbeat.Interval > 0 && !c.Observed && f.Primary.Fresh() && f.Primary.State.Writable() {
+	switch {
+	case f.Policy.Heartbeat.Interval == 0 || !f.Primary.Fresh() || !f.Primary.State.Writable():
+	case c.Observed:
+		plan.Watched = f.Primary
+	default:
 		plan.Primary, plan.Replicated = f.PrimaryAddr, c.Intent == nil && mayReplicateHeartbeats(f)
 	}
 	for _, i := range f.Under(f.PrimaryAddr) {

@@ -68,8 +68,8 @@ func adoptWritable(f *facts.Facts, primary topology.Addr, down []topology.Addr) 
 		switch {
 		case i.Addr == primary || i.Reach == topology.Down:
 		case !f.Snapshot.ReplicatesFrom(i.Addr, primary):
-			return refuse(i.Addr, "make the read-only instance a replica of the writable one, or remove the read-only "+
-				"instance from the cluster",
+			return refuse(i.Addr, fmt.Sprintf("if %s is the primary, make %s a replica of it. To exclude that instance "+
+				"instead, add a rule with `ignore: true` to policy.servers, and then run `remora config apply`", primary, i.Addr),
 				"%s is writable, but %s does not replicate from it", primary, i.Addr)
 		default:
 			testimony++

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -229,6 +230,29 @@ func (s *Servers) TestCommit(ctx context.Context, addr topology.Addr) error {
 	}))
 }
 
+// CheckCommits returns [ErrCannotCommit] if the writes of clients hang. It only reads, so it finds
+// nothing on an idle server.
+func (s *Servers) CheckCommits(ctx context.Context, addr topology.Addr) error {
+	return s.withKeptSession(ctx, addr, func(a *actor) error {
+		list, err := a.processes(ctx, a.session)
+		if err == nil && (slices.ContainsFunc(list, isStuckInCommit) || slices.ContainsFunc(list, isWriteBehindBackup)) {
+			return fmt.Errorf("%w: client writes are hanging", ErrCannotCommit)
+		}
+		return err
+	})
+}
+
+var (
+	serverLockState = regexp.MustCompile(`^Waiting for (global read|backup|commit) lock$`)
+	writeStatement  = regexp.MustCompile(`(?is)^\s*(/\*.*?\*/\s*)*(INSERT|UPDATE|DELETE|REPLACE|COMMIT)\b`)
+)
+
+// isWriteBehindBackup says that a write waits for a lock on the whole server. Schema changes do not
+// count, because some backups block only them.
+func isWriteBehindBackup(line sqltext.Row) bool {
+	return serverLockState.MatchString(line["State"]) && writeStatement.MatchString(line["Info"])
+}
+
 // isStuckInCommit says that a statement has been committing for seconds, by its line in the process
 // list.
 func isStuckInCommit(line sqltext.Row) bool {
@@ -336,7 +360,8 @@ func (s *Servers) ExplainStall(ctx context.Context, addr topology.Addr, lasts ti
 		switch {
 		case r.State.SemiSync.Waiting > 0:
 			found.Cause = failover.StalledByAcknowledgement
-		case slices.ContainsFunc(list, func(line sqltext.Row) bool { return a.isHeartbeat(line) && waitsForLock(line) }):
+		case slices.ContainsFunc(list, func(line sqltext.Row) bool { return a.isHeartbeat(line) && waitsForLock(line) }),
+			!found.IsWaiting && slices.ContainsFunc(list, isWriteBehindBackup):
 			found.Cause = failover.StalledByLock
 		default:
 			large, err := a.ask(ctx, fmt.Sprintf(largeTransactions, sqltext.WholeSeconds(lasts+wellBefore)))

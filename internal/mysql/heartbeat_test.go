@@ -103,6 +103,26 @@ func TestALockExplainsAStallAndHeartbeatsDoNotPileUp(t *testing.T) {
 	must(t, err)
 }
 
+func TestAClientShowsAStallWithoutAHeartbeat(t *testing.T) {
+	p, s := startReplication(t, lab.Spec{Servers: 1}).Primary(), servers(t, testConfig())
+	ctx := testContext(t)
+	backup, err := p.DB().Conn(ctx)
+	must(t, err)
+	defer backup.Close()
+	_, err = backup.ExecContext(ctx, "FLUSH TABLES WITH READ LOCK")
+	must(t, err)
+	must(t, s.CheckCommits(ctx, addr(p)))
+	done := make(chan error, 1)
+	go func() { done <- p.Exec(ctx, "/* shop */ INSERT INTO lab.writes VALUES (1, 1)") }()
+	eventually(t, "the waiting client to be found", func() (bool, string) {
+		stall := s.CheckCommits(ctx, addr(p))
+		found, err := s.ExplainStall(ctx, addr(p), time.Second)
+		return errors.Is(stall, ErrCannotCommit) && found.Cause == failover.StalledByLock, fmt.Sprint(stall, found, err)
+	})
+	_, err = backup.ExecContext(ctx, "UNLOCK TABLES")
+	must(t, errors.Join(err, <-done, s.CheckCommits(ctx, addr(p))))
+}
+
 func TestALagQueryReturnsSecondsAndCannotWrite(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 1})
 	p, s := top.Primary(), servers(t, testConfig())

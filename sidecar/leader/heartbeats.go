@@ -105,10 +105,13 @@ func (h *heartbeats) run(ctx context.Context) {
 		}
 		h.readReplicas(ctx, &c, plan)
 		h.publish()
-		if plan.Primary == "" {
-			h.now.Stall = nil
-		} else {
+		switch {
+		case plan.Primary != "":
 			h.write(ctx, plan, c.Snapshot.Route.Epoch)
+		case plan.Watched != nil:
+			h.watch(ctx, plan.Watched)
+		default:
+			h.now.Stall = nil
 		}
 		h.publish()
 		h.servers.CloseHeartbeatSessions(c.Snapshot.Route.Instances...)
@@ -217,6 +220,22 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 			h.now.Stall = nil
 			return
 		}
+	}
+}
+
+// watch looks for a stall without a write. It leaves a primary alone that has committed something
+// since the last round.
+func (h *heartbeats) watch(ctx context.Context, primary *topology.Instance) {
+	if !primary.State.Executed.Equal(h.executed) {
+		h.now.Stall, h.executed = nil, primary.State.Executed
+		return
+	}
+	limited, cancel := context.WithTimeout(ctx, measureLimit)
+	defer cancel()
+	if err := h.servers.CheckCommits(limited, primary.Addr); errors.Is(err, mysql.ErrCannotCommit) {
+		h.checkStall(ctx, time.Now(), err)
+	} else {
+		h.now.Stall = nil
 	}
 }
 

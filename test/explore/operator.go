@@ -169,6 +169,7 @@ var (
 	restartInWords = regexp.MustCompile(`ProxySQL on (node\d) is not responding. Stop or restart`)
 	recoverRemedy  = regexp.MustCompile("run `remora fleet recover` on node(\\d)")
 	rejoinVoter    = regexp.MustCompile(`Start or reconnect the sidecar on node(\d)`)
+	attachRemedy   = regexp.MustCompile(`If (\S+) is the primary, make (\S+) a replica of it`)
 	serviceRemedy  = regexp.MustCompile(`^ssh (\S+) systemctl (?:start|restart) (remora|proxysql)$`)
 )
 
@@ -204,6 +205,9 @@ func (r *run) followRemedy(ctx context.Context, s status) bool {
 		r.note("restarting %s with a binary log", m[1])
 		return r.perform(ctx, Step{Action: "restart-with", Text: "--log-bin=binlog"}, r.serverAt(m[1])) == nil
 	}
+	if m := attachRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
+		return r.attach(ctx, r.serverAt(m[2]), r.serverAt(m[1]))
+	}
 	if m := recoverRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
 		r.recoverFleet(ctx, r.resolve("sidecar" + m[1])[0])
 		return true
@@ -231,6 +235,17 @@ func (r *run) followRemedy(ctx context.Context, s status) bool {
 		}
 	}
 	return true
+}
+
+// attach makes a server a replica by hand, and reports whether that has worked.
+func (r *run) attach(ctx context.Context, replica, source *component) bool {
+	if replica == nil || source == nil || r.has(replica, unusable) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, remedyTime)
+	defer cancel()
+	r.note("making %s a replica of %s", replica.Name, source.Name)
+	return replica.db.Replicate(ctx, source.db, 0) == nil
 }
 
 func (r *run) runRemedy(ctx context.Context, line string) error {
