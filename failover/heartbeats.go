@@ -13,6 +13,9 @@ type Heartbeats struct {
 	Primary topology.Addr `json:"primary,omitempty"`
 	// Stall is set while no heartbeat commits.
 	Stall *Stall `json:"stall,omitempty"`
+	// LockedWrites counts the writes of clients that have waited seconds for a lock on a table. It is
+	// measured only while the primary commits hardly anything but heartbeats.
+	LockedWrites int `json:"locked_writes,omitempty"`
 	// Unavailable says why the leader cannot use the table. It then tests commits with a write that
 	// is not replicated.
 	Unavailable string `json:"unavailable,omitempty"`

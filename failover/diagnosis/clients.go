@@ -62,12 +62,18 @@ func usersLeftBehind(f *facts.Facts) string {
 
 // writesBeforeMeasurement is the answer while no proxy has reported a failure. ProxySQL counts no
 // error while a statement or a login hangs. So the answer is unknown if a new primary refuses some
-// users, or if the host of a proxy cannot reach the primary.
+// users, if a table is locked, or if the host of a proxy cannot reach the primary.
 func writesBeforeMeasurement(f *facts.Facts) failover.Writes {
 	const measuredAfter = 15 * time.Second
 	if users := usersLeftBehind(f); users != "" && f.Snapshot.TakenAt.Sub(facts.LastRecoveryEnd(f)) <= measuredAfter {
 		return withRemedy(failover.Writes{Possible: failover.WritesUnknown, Cause: phrase.Sentence(users),
 			Affected: "Clients that log in as one of the rejected users"}, repairAccount(f))
+	}
+	if h := &f.Case.Heartbeats; h.Primary == f.PrimaryAddr && h.LockedWrites > 0 {
+		return withRemedy(failover.Writes{Possible: failover.WritesUnknown, Affected: "Clients that write to a locked table",
+			Cause: fmt.Sprintf("A table lock is blocking %s on primary %s, and hardly anything else is committing.",
+				phrase.Plural(h.LockedWrites, "write", "writes"), f.PrimaryAddr)},
+			facts.Instruct("Look for a dump, a schema change or an open transaction in the process list of %s.", f.PrimaryAddr))
 	}
 	cutOff := slices.DeleteFunc(facts.SidecarsCutOff(f, f.Primary), func(node string) bool {
 		return !slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == node })

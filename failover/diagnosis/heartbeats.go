@@ -16,7 +16,7 @@ type HeartbeatPlan struct {
 	// heartbeat table, and not a test write that stays on the server.
 	Primary    topology.Addr
 	Replicated bool
-	// Watched is a primary that must not get a write, so only its clients can show a stall.
+	// Watched is the primary whose clients are checked for writes that hang, also in observe mode.
 	Watched  *topology.Instance
 	Replicas []*topology.Instance // their table or their lag is read
 }
@@ -28,11 +28,10 @@ func PlanHeartbeat(c *failover.Case) (plan HeartbeatPlan) {
 	if f.IsChangingPrimary() || f.PrimaryAddr == "" || facts.ManagedBy(f.Primary) != "" {
 		return plan
 	}
-	switch {
-	case f.Policy.Heartbeat.Interval == 0 || !f.Primary.Fresh() || !f.Primary.State.Writable():
-	case c.Observed:
+	if f.Policy.Heartbeat.Interval > 0 && f.Primary.Fresh() && f.Primary.State.Writable() {
 		plan.Watched = f.Primary
-	default:
+	}
+	if plan.Watched != nil && !c.Observed {
 		plan.Primary, plan.Replicated = f.PrimaryAddr, c.Intent == nil && mayReplicateHeartbeats(f)
 	}
 	for _, i := range f.Under(f.PrimaryAddr) {

@@ -230,16 +230,30 @@ func (s *Servers) TestCommit(ctx context.Context, addr topology.Addr) error {
 	}))
 }
 
-// CheckCommits returns [ErrCannotCommit] if the writes of clients hang. It only reads, so it finds
-// nothing on an idle server.
-func (s *Servers) CheckCommits(ctx context.Context, addr topology.Addr) error {
-	return s.withKeptSession(ctx, addr, func(a *actor) error {
+// CheckCommits returns [ErrCannotCommit] if the writes of clients hang on the whole server. locked
+// counts those that have waited seconds for a lock. It only reads, so it finds nothing on an idle
+// server.
+func (s *Servers) CheckCommits(ctx context.Context, addr topology.Addr) (locked int, err error) {
+	err = s.withKeptSession(ctx, addr, func(a *actor) error {
 		list, err := a.processes(ctx, a.session)
+		for _, line := range list {
+			if isSlow(line) && waitsForLock(line) && writeStatement.MatchString(line["Info"]) && !a.isHeartbeat(line) {
+				locked++
+			}
+		}
 		if err == nil && (slices.ContainsFunc(list, isStuckInCommit) || slices.ContainsFunc(list, isWriteBehindBackup)) {
 			return fmt.Errorf("%w: client writes are hanging", ErrCannotCommit)
 		}
 		return err
 	})
+	return locked, err
+}
+
+// isSlow says that a statement has been running for seconds, by its line in the process list.
+func isSlow(line sqltext.Row) bool {
+	const leastSeconds = 3
+	seconds, _ := strconv.Atoi(line["Time"])
+	return (line["Command"] == "Query" || line["Command"] == "Execute") && seconds >= leastSeconds
 }
 
 var (
@@ -256,10 +270,8 @@ func isWriteBehindBackup(line sqltext.Row) bool {
 // isStuckInCommit says that a statement has been committing for seconds, by its line in the process
 // list.
 func isStuckInCommit(line sqltext.Row) bool {
-	const leastSeconds = 3
-	seconds, _ := strconv.Atoi(line["Time"])
 	state := strings.ToLower(line["State"])
-	return line["Command"] == "Query" && seconds >= leastSeconds && !waitsForLock(line) &&
+	return isSlow(line) && !waitsForLock(line) &&
 		(strings.Contains(state, "commit") || state == "query end" || strings.Contains(state, "free space"))
 }
 

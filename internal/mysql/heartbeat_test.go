@@ -111,16 +111,18 @@ func TestAClientShowsAStallWithoutAHeartbeat(t *testing.T) {
 	defer backup.Close()
 	_, err = backup.ExecContext(ctx, "FLUSH TABLES WITH READ LOCK")
 	must(t, err)
-	must(t, s.CheckCommits(ctx, addr(p)))
+	_, err = s.CheckCommits(ctx, addr(p))
+	must(t, err)
 	done := make(chan error, 1)
 	go func() { done <- p.Exec(ctx, "/* shop */ INSERT INTO lab.writes VALUES (1, 1)") }()
 	eventually(t, "the waiting client to be found", func() (bool, string) {
-		stall := s.CheckCommits(ctx, addr(p))
+		locked, stall := s.CheckCommits(ctx, addr(p))
 		found, err := s.ExplainStall(ctx, addr(p), time.Second)
-		return errors.Is(stall, ErrCannotCommit) && found.Cause == failover.StalledByLock, fmt.Sprint(stall, found, err)
+		return locked == 1 && errors.Is(stall, ErrCannotCommit) && found.Cause == failover.StalledByLock,
+			fmt.Sprint(stall, found, err)
 	})
 	_, err = backup.ExecContext(ctx, "UNLOCK TABLES")
-	must(t, errors.Join(err, <-done, s.CheckCommits(ctx, addr(p))))
+	must(t, errors.Join(err, <-done))
 }
 
 func TestALagQueryReturnsSecondsAndCannotWrite(t *testing.T) {

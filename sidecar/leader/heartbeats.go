@@ -46,11 +46,12 @@ type heartbeats struct {
 	latest failover.Heartbeats
 
 	// The following fields belong to run.
-	now      failover.Heartbeats
-	rows     failover.HeartbeatRows // on the primary, after the last heartbeat
-	wroteAt  time.Time
-	executed gtid.Set // of the primary, when a stall was last checked
-	retryAt  time.Time
+	now       failover.Heartbeats
+	rows      failover.HeartbeatRows // on the primary, after the last heartbeat
+	wroteAt   time.Time
+	executed  gtid.Set // of the primary, when a stall was last checked
+	committed uint64   // the number of its transactions in the last round
+	retryAt   time.Time
 	// A replica that has executed proof must have the heartbeat proofOf.
 	proof   gtid.Set
 	proofOf uint64
@@ -66,7 +67,8 @@ func (h *heartbeats) measured() failover.Heartbeats {
 
 func (h *heartbeats) publish() {
 	h.mu.Lock()
-	changed := h.latest.Stall != h.now.Stall || h.latest.Unavailable != h.now.Unavailable
+	changed := h.latest.Stall != h.now.Stall || h.latest.Unavailable != h.now.Unavailable ||
+		h.latest.LockedWrites != h.now.LockedWrites
 	h.latest = h.now
 	h.mu.Unlock()
 	if changed {
@@ -105,11 +107,11 @@ func (h *heartbeats) run(ctx context.Context) {
 		}
 		h.readReplicas(ctx, &c, plan)
 		h.publish()
-		switch {
+		switch err := h.watchClients(ctx, plan.Watched); {
 		case plan.Primary != "":
 			h.write(ctx, plan, c.Snapshot.Route.Epoch)
-		case plan.Watched != nil:
-			h.watch(ctx, plan.Watched)
+		case errors.Is(err, mysql.ErrCannotCommit):
+			h.checkStall(ctx, time.Now(), err)
 		default:
 			h.now.Stall = nil
 		}
@@ -223,20 +225,21 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 	}
 }
 
-// watch looks for a stall without a write. It leaves a primary alone that has committed something
-// since the last round.
-func (h *heartbeats) watch(ctx context.Context, primary *topology.Instance) {
-	if !primary.State.Executed.Equal(h.executed) {
-		h.now.Stall, h.executed = nil, primary.State.Executed
-		return
+// watchClients looks for writes of clients that hang. The process list of a busy server is
+// expensive, so it is read only if hardly anything was committed since the last round.
+func (h *heartbeats) watchClients(ctx context.Context, primary *topology.Instance) (err error) {
+	const ownTransactions = 3 // two heartbeats between two probes, and the deletion of old ones
+	if h.now.LockedWrites = 0; primary == nil {
+		return nil
 	}
-	limited, cancel := context.WithTimeout(ctx, measureLimit)
+	before := h.committed
+	if h.committed = primary.State.Executed.Count(); h.committed > before+ownTransactions {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, measureLimit)
 	defer cancel()
-	if err := h.servers.CheckCommits(limited, primary.Addr); errors.Is(err, mysql.ErrCannotCommit) {
-		h.checkStall(ctx, time.Now(), err)
-	} else {
-		h.now.Stall = nil
-	}
+	h.now.LockedWrites, err = h.servers.CheckCommits(ctx, primary.Addr)
+	return err
 }
 
 // checkStall records why a heartbeat hangs or has failed. It returns false if the heartbeat is of

@@ -2790,6 +2790,11 @@ export interface components {
             /** @description Stall is set while no heartbeat commits. */
             stall?: components["schemas"]["Stall"];
             /**
+             * @description LockedWrites counts the writes of clients that have waited seconds for a lock on a table. It is
+             *     measured only while the primary commits hardly anything but heartbeats.
+             */
+            locked_writes?: number;
+            /**
              * @description Unavailable says why the leader cannot use the table. It then tests commits with a write that
              *     is not replicated.
              */
