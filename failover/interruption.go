@@ -45,7 +45,7 @@ func (r *Recovery) Interruption() *Interruption {
 	for _, s := range r.Steps { // under semi-sync, commits also wait for a replica that is still being moved
 		if end := s.Started.Add(s.Took.D()); s.Step.Act == Repoint && s.Step.BlocksWrites && s.Error == "" &&
 			end.After(w.To) && !end.After(r.EndedAt) {
-			w.To = end
+			w.To, w.AtMost = end, true // another replica may have been faster
 		}
 	}
 	w.Took = topology.Duration(max(0, w.To.Sub(w.From)))

@@ -28,7 +28,7 @@ func TestInterruption(t *testing.T) {
 		"a proxy is closed":                   {failover.Recovery{WritesHeldAt: after(10), RoutedAt: after(90), Outcome: failover.Succeeded}, 80, false, true},
 		"dead primary":                        {failover.Recovery{Intent: failover.Intent{LastWritable: after(-500)}, WritesHeldAt: after(10), WritesOpenedAt: after(110), Outcome: failover.Succeeded}, 610, true, false},
 		"recorded by an older version":        {failover.Recovery{Steps: closing, RoutedAt: after(90), Outcome: failover.Succeeded}, 85, true, true},
-		"commits wait for a move":             {failover.Recovery{Steps: move(true), WritesHeldAt: after(10), WritesOpenedAt: after(110), EndedAt: after(2000)}, 1000, false, false},
+		"commits wait for a move":             {failover.Recovery{Steps: move(true), WritesHeldAt: after(10), WritesOpenedAt: after(110), EndedAt: after(2000)}, 1000, true, false},
 		"they do not need that replica":       {failover.Recovery{Steps: move(false), WritesHeldAt: after(10), WritesOpenedAt: after(110), EndedAt: after(2000)}, 100, false, false},
 		"without steps":                       {failover.Recovery{RoutedAt: after(90), Outcome: failover.Succeeded}, 90, true, true},
 		"rolled back":                         {failover.Recovery{WritesHeldAt: after(10), EndedAt: after(60), Outcome: failover.RolledBack}, 50, false, true},

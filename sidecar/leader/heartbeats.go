@@ -112,7 +112,7 @@ func (h *heartbeats) run(ctx context.Context) {
 			h.write(ctx, plan, c.Snapshot.Route.Epoch)
 		case errors.Is(err, mysql.ErrCannotCommit):
 			h.checkStall(ctx, time.Now(), err)
-		default:
+		case err == nil: // after a failed reading, a stall stays until it is too old
 			h.now.Stall = nil
 		}
 		h.publish()
@@ -226,10 +226,10 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 }
 
 // watchClients looks for writes of clients that hang. The process list of a busy server is
-// expensive, so it is read only if hardly anything was committed since the last round.
+// expensive, so it is read only if the GTIDs show hardly any commits since the last round.
 func (h *heartbeats) watchClients(ctx context.Context, primary *topology.Instance) (err error) {
 	const ownTransactions = 3 // two heartbeats between two probes, and the deletion of old ones
-	if h.now.LockedWrites = 0; primary == nil {
+	if h.now.LockedWrites = 0; primary == nil || primary.State.GTIDMode != "ON" {
 		return nil
 	}
 	before := h.committed
