@@ -13,6 +13,8 @@ type Heartbeats struct {
 	Primary topology.Addr `json:"primary,omitempty"`
 	// Stall is set while no heartbeat commits.
 	Stall *Stall `json:"stall,omitempty"`
+	// Unexplained is the error that keeps the leader from checking why a heartbeat hangs.
+	Unexplained string `json:"unexplained,omitempty"`
 	// LockedWrites counts the writes of clients that have waited seconds for a lock on a table. It is
 	// measured only while the primary commits hardly anything but heartbeats.
 	LockedWrites int `json:"locked_writes,omitempty"`

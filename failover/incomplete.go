@@ -29,6 +29,8 @@ type IncompleteReason string
 const (
 	HistoryShortened       IncompleteReason = "history_shortened"
 	OwnTransactionsSkipped IncompleteReason = "own_transactions_skipped"
+	LogWasTruncated        IncompleteReason = "log_truncated"
+	SourceWasFiltered      IncompleteReason = "source_filtered"
 	LogWasClosed           IncompleteReason = "log_closed"
 	LogWasFiltered         IncompleteReason = "log_filtered"
 )
@@ -39,7 +41,9 @@ func (r IncompleteReason) String() string {
 		HistoryShortened: "the GTID history was reset",
 		OwnTransactionsSkipped: "locally written transactions were lost, and replication cannot restore them because a " +
 			"replica skips events that have its own server_id",
-		LogWasClosed:   "an error stopped binary logging",
-		LogWasFiltered: "the binary log excluded some databases",
+		LogWasTruncated:   "a crash removed transactions from the binary log that the tables still contain",
+		SourceWasFiltered: "transactions arrived through an intermediate primary with filters",
+		LogWasClosed:      "an error stopped binary logging",
+		LogWasFiltered:    "the binary log excluded some databases",
 	}[r]
 }

@@ -223,3 +223,25 @@ func TestACloneDoesNotEndTheLossWhileThePrimaryLogsTooLittle(t *testing.T) {
 		}
 	}
 }
+
+func TestAServerWithATruncatedLogIsRecordedAndKeepsItsRows(t *testing.T) {
+	b := primary("a").replica("c").orphan("b").policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).
+		change("b", func(st *topology.State) { st.LogTruncated = true }).record(t, "b")
+	for isClone, rule := range map[bool]string{false: "incomplete", true: "last_copy"} {
+		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: isClone})
+		if no == nil || no.Rule != rule {
+			t.Errorf("clone %t: %v", isClone, no)
+		}
+	}
+}
+
+func TestReplicasBelowAFilterLackRows(t *testing.T) {
+	filter := func(st *topology.State) { st.BinlogFilters = "binlog_ignore_db=shop" }
+	chain := func() *build {
+		return primary("a").replica("b").replica("c", under("b")).replica("d", under("c")).replica("e").change("b", filter)
+	}
+	chain().record(t, "c", "d")
+	chain().change("a", filter).record(t) // no replica is meant to have these rows
+	skips := with(func(st *topology.State) { st.Sources[0].Filters = "ignore_db=shop" })
+	primary("a").replica("b", skips).replica("c", under("b")).replica("d", under("b"), skips).record(t, "c")
+}

@@ -124,6 +124,10 @@ func TestEveryOutageHasAWayForward(t *testing.T) {
 		b := drawCase(t)
 		b.c.Request, b.inst("a").State.ReadOnly = nil, drawn(t, "read-only", false, false, true)
 		v := Examine(&b.c)
+		if strings.Contains(v.Writes.Cause, "Remora is failing over") && len(v.Decision.Refusals) > 0 &&
+			v.Decision.Refusals[0].Rule == "durability" {
+			t.Fatalf("the status hides a refusal: %s", v.Decision.Message)
+		}
 		if v.Writes.Possible != failover.WritesImpossible || v.Decision.Intent != nil || v.Decision.Wait {
 			return
 		}
@@ -161,5 +165,13 @@ func TestARefusedSwitchoverDoesNotAdviseToOpenAPrimaryThatLacksData(t *testing.T
 	refusals := Examine(&b.c).Decision.Refusals
 	if len(refusals) == 0 || strings.Contains(refusals[0].Remedy, "read_only=0") {
 		t.Error(refusals)
+	}
+}
+
+func TestALaggingReplicaDoesNotHideWhyThereIsNoFailover(t *testing.T) {
+	b := three().replica("d", has("0-1-100", "0-1-50"), lag(time.Hour)).semiSync(1).
+		change("a", func(st *topology.State) { st.SemiSync.Unlisted = 1 }).kill("a")
+	if w := Examine(&b.c).Writes; !strings.Contains(w.Cause, "will not fail over") || w.LastResort == "" {
+		t.Errorf("%+v", w)
 	}
 }

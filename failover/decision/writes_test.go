@@ -36,8 +36,11 @@ func TestWrites(t *testing.T) {
 		cause  string
 		action string // "-": no action
 	}{
-		"all is well":                {three(), failover.WritesPossible, "", "-"},
-		"a table is locked":          {three().with(func(c *failover.Case) { c.Heartbeats = failover.Heartbeats{Primary: at("a"), LockedWrites: 2} }), failover.WritesUnknown, "blocking 2 writes", "process list of a:3306"},
+		"all is well":       {three(), failover.WritesPossible, "", "-"},
+		"a table is locked": {three().with(func(c *failover.Case) { c.Heartbeats = failover.Heartbeats{Primary: at("a"), LockedWrites: 2} }), failover.WritesUnknown, "blocking 2 writes", "process list of a:3306"},
+		"a heartbeat hangs": {three().with(func(c *failover.Case) {
+			c.Heartbeats = failover.Heartbeats{Primary: at("a"), Unexplained: "access denied"}
+		}), failover.WritesUnknown, "access denied", "Check the disk"},
 		"one node is cut off":        {three().unreachable("a", "s2"), failover.WritesUnknown, "unreachable from s2", "network between s2 and a:3306"},
 		"it only lacks a replica":    {three().unreachable("b", "s2"), failover.WritesPossible, "", "-"},
 		"a replica is dead":          {three().kill("c"), failover.WritesPossible, "", "-"},

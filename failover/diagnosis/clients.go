@@ -62,7 +62,7 @@ func usersLeftBehind(f *facts.Facts) string {
 
 // writesBeforeMeasurement is the answer while no proxy has reported a failure. ProxySQL counts no
 // error while a statement or a login hangs. So the answer is unknown if a new primary refuses some
-// users, if a table is locked, or if the host of a proxy cannot reach the primary.
+// users, if other writes hang, or if the host of a proxy cannot reach the primary.
 func writesBeforeMeasurement(f *facts.Facts) failover.Writes {
 	const measuredAfter = 15 * time.Second
 	if users := usersLeftBehind(f); users != "" && f.Snapshot.TakenAt.Sub(facts.LastRecoveryEnd(f)) <= measuredAfter {
@@ -74,6 +74,11 @@ func writesBeforeMeasurement(f *facts.Facts) failover.Writes {
 			Cause: fmt.Sprintf("A table lock is blocking %s on primary %s, and hardly anything else is committing.",
 				phrase.Plural(h.LockedWrites, "write", "writes"), f.PrimaryAddr)},
 			facts.Instruct("Look for a dump, a schema change or an open transaction in the process list of %s.", f.PrimaryAddr))
+	}
+	if h := &f.Case.Heartbeats; h.Primary == f.PrimaryAddr && h.Unexplained != "" {
+		return withRemedy(failover.Writes{Possible: failover.WritesUnknown, Cause: phrase.Sentence(fmt.Sprintf(
+			"Remora's heartbeat write is hanging on primary %s, and Remora cannot check why: %s", f.PrimaryAddr, h.Unexplained))},
+			facts.Instruct("Check the disk and the process list of %s.", f.PrimaryAddr))
 	}
 	cutOff := slices.DeleteFunc(facts.SidecarsCutOff(f, f.Primary), func(node string) bool {
 		return !slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == node })
@@ -169,9 +174,8 @@ func switchoverAdvice(f *facts.Facts, to topology.Addr, condition, options strin
 
 // GetsReads says that a proxy sends reads to an instance, and can use it.
 func GetsReads(c *failover.Case, a topology.Addr) bool {
-	if i := c.Snapshot.Instance(a); i != nil && i.Reach == topology.Down &&
-		slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return failureAt(p, a, false) != nil }) {
-		return false // the other proxies may not have tried it yet
+	if i := c.Snapshot.Instance(a); i != nil && i.Reach == topology.Down {
+		return false
 	}
 	isRouted := c.Snapshot.Route.Serves(a)
 	return isRouted && len(c.Snapshot.Proxies) == 0 ||

@@ -55,6 +55,12 @@ func whySkips(f *Facts, i *topology.Instance) failover.IncompleteReason {
 		SkipsOwnTransactions(f.Primary.State, i.State) {
 		return failover.OwnTransactionsSkipped
 	}
+	if i.Fresh() && i.State.LogTruncated {
+		return failover.LogWasTruncated
+	}
+	if i.Fresh() && isBelowFilter(f, i) {
+		return failover.SourceWasFiltered
+	}
 	if i.Fresh() && HasReusedGTIDs(i.State) {
 		return failover.HistoryShortened
 	}
@@ -66,6 +72,23 @@ func whySkips(f *Facts, i *topology.Instance) failover.IncompleteReason {
 		}
 	}
 	return ""
+}
+
+// isBelowFilter says that a server between the primary and an instance drops rows that the instance
+// would otherwise get. Filters on a server with several sources usually separate those sources.
+func isBelowFilter(f *Facts, i *topology.Instance) bool {
+	for between, n := i, 0; n < len(f.Snapshot.Instances); n++ { // a ring has no end
+		between = f.Snapshot.Instance(f.Snapshot.SourceOf(between.Addr))
+		if between == f.Primary || !between.Fresh() || !between.State.IsReplica() {
+			return false
+		}
+		st := between.State
+		if st.BinlogFilters != "" && st.BinlogFilters != f.Primary.State.BinlogFilters ||
+			!st.MultiSource() && st.Source().Filters != "" && st.Source().Filters != i.State.Source().Filters {
+			return f.Snapshot.ReplicatesFrom(between.Addr, f.PrimaryAddr)
+		}
+	}
+	return false
 }
 
 // whyIncomplete returns the reason why the replicas miss writes of the primary; empty if they do
@@ -138,7 +161,8 @@ func describeRowDifference(f *Facts, a topology.Addr) string {
 		return fmt.Sprintf("%s is missing transactions that primary %s has. On %s, %s", a, f.PrimaryAddr, a, x.Reason)
 	}
 	where := x.Primary
-	if x.Reason == failover.OwnTransactionsSkipped {
+	if x.Reason == failover.OwnTransactionsSkipped || x.Reason == failover.LogWasTruncated ||
+		x.Reason == failover.SourceWasFiltered {
 		where = x.Instance
 	}
 	return fmt.Sprintf("the rows on %s may differ from those on primary %s even though the GTIDs match. On %s, %s "+

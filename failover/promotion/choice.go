@@ -59,6 +59,7 @@ func Choose(f *facts.Facts, q Criteria) Choice {
 		ch.refuseNobody()
 		return ch
 	}
+	ch.Wait = false // the lag of other replicas no longer matters
 	ch.weigh(sources)
 	return ch
 }

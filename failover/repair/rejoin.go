@@ -34,6 +34,8 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 		why = "the primary lost transactions, or a GTID history was reset"
 	case facts.HasReusedGTIDs(i.State):
 		why = "it lost transactions and then reused their GTIDs for new transactions"
+	case x != nil && x.Instance == i.Addr && x.Reason == failover.LogWasTruncated:
+		why = x.Reason.String()
 	case mayBeAheadOfItsLog(f, i, x):
 		why = "it did not flush every commit to disk while it was the primary, so its data may no longer match its " +
 			"GTID position (see sync_binlog)"

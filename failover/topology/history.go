@@ -69,9 +69,16 @@ func (h *History) Note(st *State, at time.Time) *State {
 	case h.last.RestartGap > 0:
 		complete.RestartGap, complete.UptimeBeforeRestart = h.last.RestartGap+since, h.last.UptimeBeforeRestart
 	}
+	complete.LogTruncated = h.isTruncated(st)
 	complete.noteGuarded(h.last, at.Sub(h.at))
 	h.last, h.at = &complete, at
 	return h.last
+}
+
+// isTruncated computes [State.LogTruncated].
+func (h *History) isTruncated(s *State) bool {
+	return !s.Unlogged.Empty() &&
+		(h.last.LogTruncated || s.Boot != h.last.Boot && h.last.Executed.Contains(s.Unlogged))
 }
 
 // lost returns the transactions that the last reading had, or had lost, and a new one lacks.

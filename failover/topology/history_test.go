@@ -181,3 +181,27 @@ func TestANewPositionDoesNotRestoreWhatACrashHasLost(t *testing.T) {
 		t.Errorf("it has lost %q", h.last.Lost)
 	}
 }
+
+func TestHistoryTellsATruncatedLogFromOneThatWasReset(t *testing.T) {
+	reading := func(boot, executed, unlogged string) *State {
+		return &State{Boot: boot, Executed: gtid.MustParse(executed), Unlogged: gtid.MustParse(unlogged)}
+	}
+	before, reset, restarted := reading("1", "0-1-261,0-2-323", ""), reading("1", "0-1-6", "0-2-313"),
+		reading("2", "0-1-6", "0-2-313")
+	for name, tt := range map[string]struct {
+		readings []*State
+		want     bool
+	}{
+		"a crash":                 {[]*State{before, restarted, restarted}, true},
+		"a reset, then a restart": {[]*State{before, reset, restarted}, false},
+		"a crash, then a clone":   {[]*State{before, restarted, reading("3", "0-2-400", "")}, false},
+	} {
+		var h History
+		for n, st := range tt.readings {
+			h.Note(st, time.Unix(int64(n), 0))
+		}
+		if st, _ := h.Last(); st.LogTruncated != tt.want {
+			t.Errorf("%s: LogTruncated is %t", name, st.LogTruncated)
+		}
+	}
+}

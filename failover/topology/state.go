@@ -66,6 +66,12 @@ type State struct {
 	// Purged is the part of Executed that the binary logs do not contain any more (MySQL's
 	// gtid_purged). Empty on MariaDB.
 	Purged gtid.Set `json:"purged"`
+	// Unlogged is the part of MariaDB's gtid_slave_pos that the binary log does not continue. It is
+	// not in Executed, because it usually dates from before a RESET MASTER.
+	Unlogged gtid.Set `json:"unlogged,omitzero"`
+	// LogTruncated says that Unlogged was in Executed before the last restart. So a crash has removed
+	// transactions from the binary log that the tables still contain.
+	LogTruncated bool `json:"log_truncated,omitempty"`
 	// LogEmpty says that the binary logs contain no transaction, as after RESET MASTER. On MariaDB
 	// they have not contained one since then.
 	LogEmpty bool `json:"log_empty,omitempty"`

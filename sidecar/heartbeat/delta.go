@@ -162,7 +162,7 @@ func sameSettings(x, y *topology.State) bool {
 	return x.ReadOnly == y.ReadOnly && x.SuperReadOnly == y.SuperReadOnly &&
 		x.TxReadOnly == y.TxReadOnly && x.OfflineMode == y.OfflineMode && x.BinlogFilters == y.BinlogFilters &&
 		x.LogBin == y.LogBin && x.LogClosed == y.LogClosed && x.LogReplicaUpdates == y.LogReplicaUpdates &&
-		x.BinlogFormat == y.BinlogFormat && x.MayLoseCommits == y.MayLoseCommits &&
+		x.BinlogFormat == y.BinlogFormat && x.MayLoseCommits == y.MayLoseCommits && x.LogTruncated == y.LogTruncated &&
 		x.GTIDMode == y.GTIDMode && x.GTIDStrict == y.GTIDStrict && x.MaxConnections == y.MaxConnections &&
 		slices.Equal(x.PersistedWritable, y.PersistedWritable)
 }

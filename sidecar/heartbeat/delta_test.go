@@ -22,6 +22,7 @@ import (
 var ignoredFields = map[string]string{
 	"State.Executed":            "grows with every transaction",
 	"State.Purged":              "grows with every purge",
+	"State.Unlogged":            "matters only for LogTruncated, which is sent",
 	"State.LogEmpty":            "matters only for Lost, which is sent",
 	"State.Recent":              "changes with every transaction",
 	"State.ObservedUptime":      "grows with time; a restart is sent",

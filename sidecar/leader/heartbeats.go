@@ -68,7 +68,7 @@ func (h *heartbeats) measured() failover.Heartbeats {
 func (h *heartbeats) publish() {
 	h.mu.Lock()
 	changed := h.latest.Stall != h.now.Stall || h.latest.Unavailable != h.now.Unavailable ||
-		h.latest.LockedWrites != h.now.LockedWrites
+		h.latest.LockedWrites != h.now.LockedWrites || h.latest.Unexplained != h.now.Unexplained
 	h.latest = h.now
 	h.mu.Unlock()
 	if changed {
@@ -210,6 +210,7 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 				cancel()
 			}
 		case err := <-done:
+			h.now.Unexplained = ""
 			switch {
 			case errors.Is(err, mysql.ErrCannotCommit):
 				h.checkStall(ctx, began, err)
@@ -256,8 +257,11 @@ func (h *heartbeats) checkStall(ctx context.Context, began time.Time, failure er
 		stall.Since = h.now.Stall.Since
 	}
 	found, err := h.servers.ExplainStall(ctx, h.now.Primary, time.Since(stall.Since))
-	switch {
+	switch h.now.Unexplained = ""; {
 	case err != nil:
+		if failure == nil {
+			h.now.Unexplained = topology.ErrorText(err)
+		}
 		return true // the probes judge a server that does not answer
 	case failure != nil:
 		stall.Error = failure.Error()

@@ -170,6 +170,7 @@ var (
 	recoverRemedy  = regexp.MustCompile("run `remora fleet recover` on node(\\d)")
 	rejoinVoter    = regexp.MustCompile(`Start or reconnect the sidecar on node(\d)`)
 	attachRemedy   = regexp.MustCompile(`If (\S+) is the primary, make (\S+) a replica of it`)
+	unknownPrimary = regexp.MustCompile(`Start (\S+), which is unreachable and may be the primary`)
 	serviceRemedy  = regexp.MustCompile(`^ssh (\S+) systemctl (?:start|restart) (remora|proxysql)$`)
 )
 
@@ -205,6 +206,30 @@ func (r *run) followRemedy(ctx context.Context, s status) bool {
 		r.note("restarting %s with a binary log", m[1])
 		return r.perform(ctx, Step{Action: "restart-with", Text: "--log-bin=binlog"}, r.serverAt(m[1])) == nil
 	}
+	if r.followFleetRemedy(ctx, s) {
+		return true
+	}
+	if line == "" {
+		return r.followFindings(ctx, s)
+	}
+	for line := range strings.SplitSeq(line, " && ") {
+		if err := r.runRemedy(ctx, line); err != nil {
+			r.note("the remedy failed: %v", err)
+			r.followFindings(ctx, s)
+			break
+		}
+	}
+	return true
+}
+
+// followFleetRemedy follows the advice for a fleet that has lost its data or its majority, and
+// reports whether it did.
+func (r *run) followFleetRemedy(ctx context.Context, s status) bool {
+	if m := unknownPrimary.FindStringSubmatch(s.Writes.Remedy); m != nil && r.serverAt(m[1]) != nil {
+		r.note("starting %s", m[1]) // a fleet without a ledger does not fail over
+		r.endAll(ctx, slices.DeleteFunc(r.inForce(), func(e *episode) bool { return e.target != r.serverAt(m[1]) }))
+		return true
+	}
 	if m := attachRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
 		return r.attach(ctx, r.serverAt(m[2]), r.serverAt(m[1]))
 	}
@@ -224,17 +249,7 @@ func (r *run) followRemedy(ctx context.Context, s status) bool {
 		r.endAll(ctx, slices.DeleteFunc(r.inForce(), func(e *episode) bool { return e.target != c }))
 		return true
 	}
-	if line == "" {
-		return r.followFindings(ctx, s)
-	}
-	for line := range strings.SplitSeq(line, " && ") {
-		if err := r.runRemedy(ctx, line); err != nil {
-			r.note("the remedy failed: %v", err)
-			r.followFindings(ctx, s)
-			break
-		}
-	}
-	return true
+	return false
 }
 
 // attach makes a server a replica by hand, and reports whether that has worked.

@@ -2789,6 +2789,8 @@ export interface components {
             primary?: string;
             /** @description Stall is set while no heartbeat commits. */
             stall?: components["schemas"]["Stall"];
+            /** @description Unexplained is the error that keeps the leader from checking why a heartbeat hangs. */
+            unexplained?: string;
             /**
              * @description LockedWrites counts the writes of clients that have waited seconds for a lock on a table. It is
              *     measured only while the primary commits hardly anything but heartbeats.
@@ -4905,6 +4907,16 @@ export interface components {
              *     gtid_purged). Empty on MariaDB.
              */
             purged: string;
+            /**
+             * @description Unlogged is the part of MariaDB's gtid_slave_pos that the binary log does not continue. It is
+             *     not in Executed, because it usually dates from before a RESET MASTER.
+             */
+            unlogged?: string;
+            /**
+             * @description LogTruncated says that Unlogged was in Executed before the last restart. So a crash has removed
+             *     transactions from the binary log that the tables still contain.
+             */
+            log_truncated?: boolean;
             /**
              * @description LogEmpty says that the binary logs contain no transaction, as after RESET MASTER. On MariaDB
              *     they have not contained one since then.

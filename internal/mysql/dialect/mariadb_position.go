@@ -49,7 +49,7 @@ func (r *Reading) addExecuted(binlog gtid.Set) {
 	applied := r.SlavePos
 	if r.State.LogReplicaUpdates && r.hasNoUsableSource() {
 		old := ofOlderRole(binlog, applied)
-		applied = applied.Subtract(old)
+		applied, r.State.Unlogged = applied.Subtract(old), old
 		for i := range r.Channels {
 			r.Channels[i].Received = r.Channels[i].Received.Subtract(old)
 		}
