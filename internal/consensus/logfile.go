@@ -40,6 +40,10 @@ type logStore struct {
 	// waiting is the number of writes that wait for the disk.
 	waiting atomic.Int32
 
+	// broken is closed when bbolt has panicked, see [logStore.access].
+	broken   chan struct{}
+	breaking sync.Once
+
 	end   sync.Once
 	ended chan struct{}
 }
@@ -56,6 +60,37 @@ func guard(op func() error) (err error) {
 		}
 	}()
 	return op()
+}
+
+// access runs a bbolt operation. After a panic, bbolt may keep its locks forever, so all other
+// operations then fail instead of waiting. They may still be running: after an error, the caller
+// must not read what `op` writes.
+func (s *logStore) access(op func() error) error {
+	done := make(chan error, 1)
+	select {
+	case <-s.broken:
+	default:
+		go func() { done <- guard(op) }()
+	}
+	select {
+	case err := <-done:
+		if errors.Is(err, ErrDamagedDir) {
+			_ = s.report(err)
+			s.breaking.Do(func() { close(s.broken) })
+		}
+		return err
+	case <-s.broken:
+		return ErrDamagedDir
+	}
+}
+
+// index returns the result of a bbolt operation that reads a log index.
+func (s *logStore) index(op func() (uint64, error)) (uint64, error) {
+	var i uint64
+	if err := s.access(func() (err error) { i, err = op(); return err }); err != nil {
+		return 0, err
+	}
+	return i, nil
 }
 
 // fault returns the known problem with the file; nil: none. It ignores a full disk after the end of
@@ -105,7 +140,9 @@ func (s *logStore) probe() {
 		case <-s.ended:
 			return
 		}
-		err := guard(func() error { return cmp.Or(s.BoltStore.Set(key, make([]byte, probeSize)), s.BoltStore.Set(key, nil)) })
+		err := s.access(func() error {
+			return cmp.Or(s.BoltStore.Set(key, make([]byte, probeSize)), s.BoltStore.Set(key, nil))
+		})
 		old := s.trouble.Load()
 		if err == nil && old != nil && !errors.Is(old, ErrDamagedDir) && s.trouble.CompareAndSwap(old, nil) {
 			s.log.Info("raft log file is writable again", "file", s.path)
@@ -117,7 +154,7 @@ func (s *logStore) probe() {
 // read executes a read. If it fails while Raft runs, read stops the node and never returns, because
 // Raft would end the whole process after an error.
 func (s *logStore) read(op func() error) error {
-	err := guard(op)
+	err := s.access(op)
 	if err == nil || errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return err
 	}
@@ -137,7 +174,7 @@ func (s *logStore) read(op func() error) error {
 func (s *logStore) write(must bool, op func() error) error {
 	defer s.waiting.Add(-1)
 	for s.waiting.Add(1); ; {
-		err := s.report(guard(op))
+		err := s.report(s.access(op))
 		if err == nil || !s.running.Load() || !must && !errors.Is(err, ErrDamagedDir) {
 			return err
 		}
@@ -159,16 +196,10 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 }
 
 // FirstIndex implements raft.LogStore.
-func (s *logStore) FirstIndex() (i uint64, err error) {
-	err = guard(func() error { i, err = s.BoltStore.FirstIndex(); return err })
-	return i, err
-}
+func (s *logStore) FirstIndex() (uint64, error) { return s.index(s.BoltStore.FirstIndex) }
 
 // LastIndex implements raft.LogStore.
-func (s *logStore) LastIndex() (i uint64, err error) {
-	err = guard(func() error { i, err = s.BoltStore.LastIndex(); return err })
-	return i, err
-}
+func (s *logStore) LastIndex() (uint64, error) { return s.index(s.BoltStore.LastIndex) }
 
 // StoreLog implements raft.LogStore.
 func (s *logStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }

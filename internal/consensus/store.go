@@ -130,7 +130,7 @@ func openLog(cfg Config) (*logStore, error) {
 	case !isNew && info.Size() == 0:
 		return nil, &FileError{Path: path, Err: fmt.Errorf("%w: the file is empty", ErrDamagedDir)}
 	}
-	s := &logStore{path: path, log: cfg.Log, damaged: func() {}, ended: make(chan struct{})}
+	s := &logStore{path: path, log: cfg.Log, damaged: func() {}, ended: make(chan struct{}), broken: make(chan struct{})}
 	err = guard(func() (err error) {
 		s.BoltStore, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: lockWait}})
 		return err
