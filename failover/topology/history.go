@@ -132,6 +132,22 @@ func (s *State) withLost(o *State) *State {
 	return &complete
 }
 
+// withRunHistory adds what another sidecar knows about the same run of the server, from a reading
+// that is `age` older. Otherwise a decision would depend on which sidecar read the server last.
+func (s *State) withRunHistory(o *State, age time.Duration) *State {
+	if o == nil || s.Boot == "" || !s.SameServer(o) || !s.sameRun(o) {
+		return s
+	}
+	uptime := max(s.ObservedUptime, o.ObservedUptime+Duration(age))
+	isTruncated := s.LogTruncated || o.LogTruncated && !s.Unlogged.Empty()
+	if uptime == s.ObservedUptime && isTruncated == s.LogTruncated {
+		return s
+	}
+	complete := *s
+	complete.ObservedUptime, complete.LogTruncated = uptime, isTruncated
+	return &complete
+}
+
 // Last returns the newest reading and its time; nil if there is none.
 func (h *History) Last() (*State, time.Time) { return h.last, h.at }
 

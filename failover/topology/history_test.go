@@ -205,3 +205,19 @@ func TestHistoryTellsATruncatedLogFromOneThatWasReset(t *testing.T) {
 		}
 	}
 }
+
+// A failover once waited 9 s, because the sidecar with the newest reading had noticed the start of
+// a replica later than the others.
+func TestMergeKeepsWhatAnySidecarKnowsAboutTheRunOfAServer(t *testing.T) {
+	now, unlogged := time.Now(), gtid.MustParse("0-1-7")
+	for boot, want := range map[string]time.Duration{"same": 6 * time.Second, "earlier": time.Second} {
+		got := mergeOne(now, "a:3306", nil, map[string]View{
+			"n1": {StateAt: now, State: &State{Boot: "same", ObservedUptime: Duration(time.Second), Unlogged: unlogged}},
+			"n2": {StateAt: now.Add(-time.Second),
+				State: &State{Boot: boot, ObservedUptime: Duration(5 * time.Second), LogTruncated: true}},
+		}, MergeOptions{}).State
+		if got.ObservedUptime.D() != want || got.LogTruncated != (boot == "same") {
+			t.Errorf("%s run: observed for %v, truncated: %t", boot, got.ObservedUptime, got.LogTruncated)
+		}
+	}
+}

@@ -98,7 +98,8 @@ func mergeOne(taken time.Time, addr Addr, observers []string, of map[string]View
 		inst.Views = append(inst.Views, v)
 	}
 	for _, observer := range names {
-		inst.State = inst.State.withLost(of[observer].State)
+		v := of[observer]
+		inst.State = inst.State.withLost(v.State).withRunHistory(v.State, inst.ReadAt.Sub(v.StateAt))
 	}
 	inst.State = withLastLag(inst.State, inst.ReadAt, of)
 	switch {
