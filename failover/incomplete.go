@@ -22,6 +22,14 @@ type Incomplete struct {
 	Cloned bool `json:"cloned,omitempty"`
 }
 
+// Origin returns the server that the reason describes.
+func (x *Incomplete) Origin() topology.Addr {
+	if x.Reason == OwnTransactionsSkipped || x.Reason == LogWasTruncated || x.Reason == SourceWasFiltered {
+		return x.Instance
+	}
+	return x.Primary
+}
+
 // IncompleteReason says why an instance may lack rows.
 type IncompleteReason string
 

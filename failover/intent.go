@@ -74,6 +74,8 @@ type Intent struct {
 	// LastWritable is the last time when clients were seen to write, if they could not write at the
 	// start of the failover.
 	LastWritable time.Time `json:"last_writable,omitzero"`
+	// Durability is the durability setting of the policy when the recovery started.
+	Durability policy.Durability `json:"durability,omitempty"`
 	// WasUnsynced says that From did not sync its commits to disk before a failover.
 	WasUnsynced bool `json:"was_unsynced,omitempty"`
 	// Deadline is when a switchover is rolled back.

@@ -46,11 +46,11 @@ type Loss struct {
 
 // Loss returns what a recovery has lost. The number of transactions is an estimate from the last
 // readings, until Remora has saved those that only the old primary has.
-func (r *Recovery) Loss(d policy.Durability) Loss {
+func (r *Recovery) Loss() Loss {
 	if r.Intent.Kind == KindSuppressed {
 		return Loss{}
 	}
-	loss := r.lossInWords(d)
+	loss := r.lossInWords()
 	_, final := r.SavedCount()
 	for _, x := range r.Lost {
 		if !final || !x.IsEstimate {
@@ -60,9 +60,9 @@ func (r *Recovery) Loss(d policy.Durability) Loss {
 	return loss
 }
 
-func (r *Recovery) lossInWords(d policy.Durability) Loss {
+func (r *Recovery) lossInWords() Loss {
 	isFailover := r.Intent.Kind == KindFailover && r.Outcome == Succeeded
-	protected := isFailover && d == policy.SemiSync && !r.Intent.Forced
+	protected := isFailover && r.Intent.Durability == policy.SemiSync && !r.Intent.Forced
 	saved, final := r.SavedCount()
 	known := max(r.LostCount, saved)
 	switch {
@@ -86,8 +86,8 @@ func (r *Recovery) lossInWords(d policy.Durability) Loss {
 
 // KnownLoss returns how many acknowledged transactions are known to be lost. It is 0 for a loss of
 // unknown size.
-func (r *Recovery) KnownLoss(d policy.Durability) uint64 {
-	if !r.Loss(d).HasLoss {
+func (r *Recovery) KnownLoss() uint64 {
+	if !r.Loss().HasLoss {
 		return 0
 	}
 	saved, _ := r.SavedCount()
@@ -95,8 +95,8 @@ func (r *Recovery) KnownLoss(d policy.Durability) uint64 {
 }
 
 // DescribeLoss returns the words of [Recovery.Loss] with all details.
-func (r *Recovery) DescribeLoss(d policy.Durability) string {
-	loss := r.Loss(d)
+func (r *Recovery) DescribeLoss() string {
+	loss := r.Loss()
 	details := strings.TrimSuffix(strings.Join(loss.Details, "; "), ".")
 	switch {
 	case details == "":

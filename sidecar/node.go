@@ -13,7 +13,6 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -116,11 +115,6 @@ func (s *Sidecar) Recoveries() []failover.Recovery {
 	}
 	slices.SortStableFunc(list, func(a, b failover.Recovery) int { return b.Intent.At.Compare(a.Intent.At) })
 	return list
-}
-
-// Durability returns that of the policy of a cluster, or "" if the cluster is not configured.
-func (s *Sidecar) Durability(cluster string) policy.Durability {
-	return s.Specs().Clusters[cluster].Policy.Durability
 }
 
 func (s *Sidecar) openRecovery(name string, cl ledger.Cluster) *failover.Recovery {

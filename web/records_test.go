@@ -15,7 +15,7 @@ import (
 func (s *state) records() []api.RecoveryRecord {
 	list := slices.Clone(s.recoveries)
 	for i := range list {
-		list[i].Loss = list[i].Recovery.Loss(policy.Async)
+		list[i].Loss = list[i].Recovery.Loss()
 	}
 	return list
 }

@@ -3,6 +3,7 @@ package decision
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -65,7 +66,7 @@ func decideFailover(f *facts.Facts, why failover.Finding) failover.Decision {
 		return d
 	}
 	d.Intent = newIntent(f, failover.KindFailover, &ch, why.Message)
-	d.Intent.Code, d.Intent.Evidence = why.Code, why.Evidence
+	d.Intent.Code, d.Intent.Evidence = why.Code, slices.Concat(why.Evidence, describeRanking(d.Candidates))
 	d.Message = fmt.Sprintf("%s: %s; failing over to %s", f.Snapshot.Cluster, why.Message, ch.Best.Addr())
 	return d
 }
@@ -99,10 +100,24 @@ func decideRequestedFailover(f *facts.Facts) failover.Decision {
 		return d
 	}
 	d.Intent = newIntent(f, failover.KindFailover, &ch, requestReason(f, "failover"))
-	d.Intent.Evidence = append(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr)...)
+	d.Intent.Evidence = slices.Concat(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr),
+		describeRanking(d.Candidates))
 	d.Message = fmt.Sprintf("%s: failing over from %s to %s, requested by %s", f.Snapshot.Cluster, f.PrimaryAddr,
 		ch.Best.Addr(), byWhom(req))
 	return d
+}
+
+// describeRanking explains the order of the best candidates, for the history.
+func describeRanking(candidates []failover.Candidate) (lines []string) {
+	const shown = 3
+	for n, c := range candidates[:min(shown, len(candidates))] {
+		why := strings.Join(c.Rank, "; ")
+		if !c.Eligible && len(c.Refusals) > 0 {
+			why = "refused, because " + c.Refusals[0].Message
+		}
+		lines = append(lines, fmt.Sprintf("candidate %d was %s%s", n+1, c.Addr, phrase.Colon(why)))
+	}
+	return lines
 }
 
 // signsOfLife says why the primary does not count as dead.
@@ -125,6 +140,7 @@ func newIntent(f *facts.Facts, kind failover.Kind, ch *promotion.Choice, reason 
 		ID: diagnosis.NewID(f), Cluster: f.Snapshot.Cluster, Kind: kind,
 		From: f.PrimaryAddr, To: ch.Best.Addr(), Reason: reason, Replicas: diagnosis.ReplicaAddrs(f, f.PrimaryAddr),
 		At: f.Snapshot.TakenAt, Positions: !f.UsesGTID, OutsideSources: facts.OutsideSources(f),
+		Durability: f.Policy.Durability,
 	}
 	if req := f.Case.Request; req != nil {
 		in.Request, in.Forced, in.By, in.Chosen = req.ID, req.Force, byWhom(req), req.To != ""

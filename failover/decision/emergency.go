@@ -16,6 +16,7 @@ func decideOperatorsChoice(f *facts.Facts, o *topology.Override) failover.Decisi
 		ID: diagnosis.NewID(f), Cluster: f.Snapshot.Cluster, Kind: failover.KindFailover, From: f.PrimaryAddr, To: o.Primary,
 		Reason: o.String() + " while there was no leader", Replicas: diagnosis.ReplicaAddrs(f, f.PrimaryAddr),
 		At: f.Snapshot.TakenAt, Positions: !f.UsesGTID, Forced: true, Chosen: true, ByHand: true, By: o.By,
+		Durability: f.Policy.Durability,
 	}
 	return failover.Decision{Intent: in, Message: fmt.Sprintf("%s: %s; completing that failover", in.Cluster, in.Reason)}
 }

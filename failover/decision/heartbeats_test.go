@@ -366,7 +366,7 @@ func TestARestartWithoutSyncedCommitsIsRecordedAsAPossibleLoss(t *testing.T) {
 		})
 		v := Examine(&b.c)
 		in, _ := OutageOf(&b.c, &v)
-		if (in != nil && (&failover.Recovery{Intent: *in}).Loss(policy.Async).HasLoss) != unsynced {
+		if (in != nil && (&failover.Recovery{Intent: *in}).Loss().HasLoss) != unsynced {
 			t.Errorf("unsynced: %v, the outage is %+v", unsynced, in)
 		}
 	}

@@ -206,7 +206,7 @@ func TestTheLossAfterThePromotionOfAnIncompleteReplicaIsNeverExact(t *testing.T)
 	b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: failover.HistoryShortened}}
 	r := failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, Lost: append(promotion.LostTransactions(&b.c),
 		failover.LostPart{Saved: &failover.SavedPart{Transactions: 30, IsComplete: true}})}
-	if got := r.Loss(b.c.Policy.Durability).Summary; !strings.HasPrefix(got, "at least 30") {
+	if got := r.Loss().Summary; !strings.HasPrefix(got, "at least 30") {
 		t.Errorf("the loss is %q", got)
 	}
 }
@@ -244,4 +244,36 @@ func TestReplicasBelowAFilterLackRows(t *testing.T) {
 	chain().change("a", filter).record(t) // no replica is meant to have these rows
 	skips := with(func(st *topology.State) { st.Sources[0].Filters = "ignore_db=shop" })
 	primary("a").replica("b", skips).replica("c", under("b")).replica("d", under("b"), skips).record(t, "c")
+}
+
+func TestNoSymptomIsNeededToProtectALastCopy(t *testing.T) {
+	lacks := func(instance, primary string, reason failover.IncompleteReason) func(*failover.Case) {
+		return func(c *failover.Case) {
+			c.Incomplete = append(c.Incomplete, failover.Incomplete{Instance: at(instance), Primary: at(primary), Reason: reason})
+		}
+	}
+	broken := func() *build { return primary("a").replica("c").replica("b", failedBy(1236, 0)) }
+	for name, b := range map[string]*build{
+		"an unsynced former primary": broken().with(func(c *failover.Case) {
+			c.Last = &failover.Recovery{Intent: failover.Intent{From: at("b"), WasUnsynced: true}}
+		}),
+		"a former primary whose log was closed": broken().with(lacks("a", "b", failover.LogWasClosed)),
+		"a primary that was below a filter":     broken().with(lacks("a", "c", failover.SourceWasFiltered)),
+		"both lack rows of each other": broken().with(lacks("b", "a", failover.LogWasClosed)).
+			with(lacks("a", "b", failover.LogWasClosed)),
+		"a truncated log as the second reason": broken().with(lacks("b", "a", failover.SourceWasFiltered)).
+			change("b", func(st *topology.State) { st.LogTruncated = true }).
+			with(func(c *failover.Case) { c.Incomplete, _ = facts.IncompleteInstances(c) }).
+			change("b", func(st *topology.State) { st.LogTruncated = false }),
+	} {
+		b.policy(func(p *policy.Policy) { p.Clone.Command = "copy" })
+		request := failover.RejoinRequest{Instance: at("b"), Clone: true}
+		if _, no := repair.PlanRejoin(&b.c, request); no == nil || no.Rule != "last_copy" {
+			t.Errorf("%s: b is cloned: %v", name, no)
+		}
+		request.AllowDataLoss = true
+		if _, no := repair.PlanRejoin(&b.c, request); no != nil {
+			t.Errorf("%s: %v", name, no)
+		}
+	}
 }

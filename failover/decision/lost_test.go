@@ -37,17 +37,17 @@ func TestTheNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 		"semi-sync, others have lost some":  {[]failover.LostPart{saved, {Message: "1 transaction that c:3306 has lost"}}, 0, policy.SemiSync, false, "5 transactions", true},
 	} {
 		r := failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: "a:3306", To: "b:3306",
-			Forced: tc.forced},
+			Forced: tc.forced, Durability: tc.durability},
 			Outcome: failover.Succeeded, Lost: tc.lost, LostCount: tc.known}
-		if got := r.Loss(tc.durability); got.Summary != tc.want || got.HasLoss != tc.some {
+		if got := r.Loss(); got.Summary != tc.want || got.HasLoss != tc.some {
 			t.Errorf("%s: %+v, want %q", name, got, tc.want)
 		}
-		if got := r.DescribeLoss(tc.durability); !strings.HasPrefix(got, tc.want) ||
+		if got := r.DescribeLoss(); !strings.HasPrefix(got, tc.want) ||
 			len(tc.lost) > 0 && !strings.Contains(got, tc.lost[len(tc.lost)-1].Message) {
 			t.Errorf("%s: %q", name, got)
 		}
 		_, final := r.SavedCount()
-		if got := r.DescribeLoss(tc.durability); final && strings.Contains(got, "read 90ms ago") {
+		if got := r.DescribeLoss(); final && strings.Contains(got, "read 90ms ago") {
 			t.Errorf("%s: an estimate stands next to the final number: %q", name, got)
 		}
 	}
@@ -56,7 +56,7 @@ func TestTheNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 func TestAFailoverThatNeverRanHasNoLoss(t *testing.T) {
 	r := failover.Recovery{Intent: failover.Intent{Kind: failover.KindSuppressed, From: "a:3306", To: "b:3306"},
 		Outcome: failover.Aborted}
-	if got := r.DescribeLoss(policy.Async); got != "" {
+	if got := r.DescribeLoss(); got != "" {
 		t.Errorf("%q", got)
 	}
 }

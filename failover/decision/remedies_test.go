@@ -175,3 +175,39 @@ func TestALaggingReplicaDoesNotHideWhyThereIsNoFailover(t *testing.T) {
 		t.Errorf("%+v", w)
 	}
 }
+
+func TestABinaryLogConsumerIsNotAPossiblePrimary(t *testing.T) {
+	b := three().kill("c").change("a", func(st *topology.State) { st.ReadOnly, st.Replicas = true, nil })
+	b.c.Snapshot.Route, b.inst("c").State = topology.Route{}, nil
+	if _, no := routing.Adopt(&b.c); !strings.HasPrefix(no.Remedy, "start c:3306") {
+		t.Errorf("c is not connected: %+v", no)
+	}
+	b.change("a", func(st *topology.State) { st.Replicas = []topology.Addr{at("b"), at("c")} })
+	if _, no := routing.Adopt(&b.c); no.Subject != at("a") || no.Command == "" {
+		t.Errorf("c reads the binary log of a: %+v", no)
+	}
+}
+
+func TestTheAdviceForAServerIDKeepsTheRelayLog(t *testing.T) {
+	b := primary("a").replica("b", has("0-1-100", "0-1-90")).kill("a").change("b", func(st *topology.State) {
+		st.ServerID, st.Sources[0].IO, st.Sources[0].SQL = 1, topology.ThreadNo, topology.ThreadNo
+	})
+	if w := Examine(&b.c).Writes; !strings.Contains(w.LastResort, "server_id=") || strings.Contains(w.LastResort, "START") {
+		t.Errorf("%+v", w)
+	}
+}
+
+func TestARecoveryRecordsItsDurability(t *testing.T) {
+	b := three().kill("a")
+	if in := Examine(&b.c).Decision.Intent; in.Durability != b.c.Policy.Durability {
+		t.Errorf("durability %q, want %q", in.Durability, b.c.Policy.Durability)
+	}
+}
+
+func TestARecoveryRecordsWhyItChoseItsTarget(t *testing.T) {
+	b := three().downtime("b").kill("a")
+	got := strings.Join(Examine(&b.c).Decision.Intent.Evidence, "\n")
+	if !strings.Contains(got, "candidate 1 was c:3306: ") || !strings.Contains(got, "candidate 2 was b:3306: refused") {
+		t.Error(got)
+	}
+}

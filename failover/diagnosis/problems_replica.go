@@ -203,6 +203,9 @@ func protectRelayLogs(f *facts.Facts, found []hit) []hit {
 // again. MariaDB discards the relay log of a GTID replica if both threads were stopped.
 func startMayDeleteLastCopy(f *facts.Facts, i *topology.Instance) bool {
 	src, _ := facts.StoppedChannel(i)
+	if src == nil {
+		return false
+	}
 	isApplied := !src.Received.Empty() && i.State.Executed.Contains(src.Received) // empty after a restart
 	if facts.ClusterFlavor(f) != "mariadb" || !src.GTID || src.IO != topology.ThreadNo || src.SQL != topology.ThreadNo ||
 		isApplied {

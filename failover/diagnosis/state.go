@@ -80,7 +80,7 @@ func StoppedSince(f *facts.Facts, p failover.Possible) time.Time {
 func Warnings(f *facts.Facts, v *failover.Verdict) (list []string) {
 	for n := range f.Case.Losses {
 		r := &f.Case.Losses[n]
-		if loss := r.Loss(f.Policy.Durability); loss.HasLoss {
+		if loss := r.Loss(); loss.HasLoss {
 			list = append(list, fmt.Sprintf("%s lost %s in %s %s. See `remora recoveries %s`, then run `remora ack %s`.",
 				f.Snapshot.Cluster, loss.Summary, r.Intent.Kind, r.Intent.ID, r.Intent.ID, f.Snapshot.Cluster))
 		}

@@ -151,7 +151,8 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 	return facts.Instruction{}
 }
 
-// newServerIDAction gives a replica a server_id of its own.
+// newServerIDAction gives a replica a server_id of its own. If starting replication could delete the
+// relay log, it leaves that to the failover.
 func newServerIDAction(f *facts.Facts, i *topology.Instance) facts.Instruction {
 	id := uint32(1_000_000) // far from the numbers that people choose
 	for _, o := range f.Members() {
@@ -159,8 +160,13 @@ func newServerIDAction(f *facts.Facts, i *topology.Instance) facts.Instruction {
 			id = o.State.ServerID + 1
 		}
 	}
-	start := map[bool]string{true: "START SLAVE", false: "START REPLICA"}[i.State.Flavor == "mariadb"]
-	statement := fmt.Sprintf("SET GLOBAL server_id=%d; %s", id, start)
+	statement := fmt.Sprintf("SET GLOBAL server_id=%d", id)
+	switch {
+	case i.State.Flavor != "mariadb":
+		statement += "; START REPLICA"
+	case !startMayDeleteLastCopy(f, i):
+		statement += "; START SLAVE"
+	}
 	return facts.Instruct("Run `%s` on %s. Then set the new server_id in that server's option file.", statement,
 		i.Addr).WithSQL(f, statement, i.Addr)
 }

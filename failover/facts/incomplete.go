@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -24,20 +25,47 @@ func IncompleteInstances(c *failover.Case, unsettled ...topology.Addr) (list []f
 		list = append(list, x)
 	}
 	for _, i := range f.Members() {
-		recorded := slices.ContainsFunc(list, func(x failover.Incomplete) bool {
-			return x.Instance == i.Addr && x.Primary == f.PrimaryAddr
-		})
-		if recorded || i == f.Primary || i.State == nil || slices.Contains(unsettled, i.Addr) {
+		if i == f.Primary || i.State == nil || slices.Contains(unsettled, i.Addr) {
 			continue
 		}
-		reason := whyLacksRows(f, i)
-		if reason == "" || reason == failover.OwnTransactionsSkipped && RowsMayDiffer(f, i.Addr, f.PrimaryAddr) != nil {
-			continue
+		for _, reason := range newReasons(f, i, list) {
+			list, changed = append(list, failover.Incomplete{Instance: i.Addr, Primary: f.PrimaryAddr,
+				Since: c.Snapshot.TakenAt, Reason: reason}), true
 		}
-		list, changed = append(list, failover.Incomplete{Instance: i.Addr, Primary: f.PrimaryAddr, Since: c.Snapshot.TakenAt,
-			Reason: reason}), true
 	}
 	return list, changed
+}
+
+// newReasons returns what the list does not yet say about an instance. One reason for missing rows
+// is enough. A reason for additional rows is always recorded, because a clone would delete them.
+func newReasons(f *Facts, i *topology.Instance, list []failover.Incomplete) []failover.IncompleteReason {
+	var reasons []failover.IncompleteReason
+	for _, x := range list {
+		if x.Instance == i.Addr && x.Primary == f.PrimaryAddr {
+			reasons = append(reasons, x.Reason)
+		}
+	}
+	recorded := len(reasons)
+	if reason := whyLacksRows(f, i); recorded == 0 && reason != "" &&
+		(reason != failover.OwnTransactionsSkipped || RowsMayDiffer(f, i.Addr, f.PrimaryAddr) == nil) {
+		reasons = append(reasons, reason)
+	}
+	if reason := whyHasOwnRows(f, i); reason != "" && !slices.Contains(reasons, reason) {
+		reasons = append(reasons, reason)
+	}
+	return reasons[recorded:]
+}
+
+// whyHasOwnRows returns the reason why an instance may have rows that the primary lacks; empty if
+// there is none.
+func whyHasOwnRows(f *Facts, i *topology.Instance) failover.IncompleteReason {
+	switch {
+	case i.Fresh() && i.State.LogTruncated:
+		return failover.LogWasTruncated
+	case i.Fresh() && HasReusedGTIDs(i.State), whyIncomplete(f) != "" && HasLostTransactions(f, i):
+		return failover.HistoryShortened
+	}
+	return ""
 }
 
 // whyLacksRows returns the reason why an instance may lack rows; empty if there is none.
@@ -114,21 +142,17 @@ func HasLostTransactions(f *Facts, i *topology.Instance) bool {
 // RowsMayDiffer says that one of two instances may lack rows of the other, though their GTIDs do
 // not show it; nil if nothing suggests that.
 func RowsMayDiffer(f *Facts, a, b topology.Addr) *failover.Incomplete {
-	lacks := func(i, primary topology.Addr) *failover.Incomplete {
-		for n := range f.Case.Incomplete {
-			if x := &f.Case.Incomplete[n]; x.Instance == i && x.Primary == primary && !x.Cloned {
-				return x
-			}
-		}
-		return nil
-	}
-	for _, x := range f.Case.Incomplete {
-		one, other := lacks(a, x.Primary), lacks(b, x.Primary)
-		if (one == nil) != (other == nil) {
-			if one != nil {
-				return one
-			}
-			return other
+	return cmp.Or(LacksRowsOf(f, a, b), LacksRowsOf(f, b, a))
+}
+
+// LacksRowsOf returns a record by which instance `a` may lack rows that `b` has; nil if there is
+// none.
+func LacksRowsOf(f *Facts, a, b topology.Addr) *failover.Incomplete {
+	for n, x := range f.Case.Incomplete {
+		if x.Instance == a && !x.Cloned && !slices.ContainsFunc(f.Case.Incomplete, func(o failover.Incomplete) bool {
+			return o.Instance == b && o.Primary == x.Primary && !o.Cloned
+		}) {
+			return &f.Case.Incomplete[n]
 		}
 	}
 	return nil
@@ -144,10 +168,7 @@ func MayLackRowsOf(f *Facts, a, primary topology.Addr) *failover.Incomplete {
 			return &f.Case.Incomplete[n]
 		}
 	}
-	if x := RowsMayDiffer(f, a, primary); x != nil && x.Instance == a {
-		return x
-	}
-	return nil
+	return LacksRowsOf(f, a, primary)
 }
 
 // describeRowDifference says why an instance may lack rows of the primary; empty if nothing
@@ -160,11 +181,6 @@ func describeRowDifference(f *Facts, a topology.Addr) string {
 	if x.Reason == failover.OwnTransactionsSkipped && x.Instance == a {
 		return fmt.Sprintf("%s is missing transactions that primary %s has. On %s, %s", a, f.PrimaryAddr, a, x.Reason)
 	}
-	where := x.Primary
-	if x.Reason == failover.OwnTransactionsSkipped || x.Reason == failover.LogWasTruncated ||
-		x.Reason == failover.SourceWasFiltered {
-		where = x.Instance
-	}
 	return fmt.Sprintf("the rows on %s may differ from those on primary %s even though the GTIDs match. On %s, %s "+
-		"(detected %s)", a, f.PrimaryAddr, where, x.Reason, f.Ago(x.Since))
+		"(detected %s)", a, f.PrimaryAddr, x.Origin(), x.Reason, f.Ago(x.Since))
 }

@@ -180,9 +180,11 @@ func (ch *Choice) refuseLoss() {
 		lost = nil // reported, but no reason for a refusal
 	}
 	start := fmt.Sprintf("start primary %s", ch.PrimaryAddr)
+	if holder, _ := facts.LostByPrimary(ch.Facts); holder != nil {
+		start = fmt.Sprintf("restore the lost transactions on primary %s from a backup", ch.PrimaryAddr)
+	}
 	if ch.Request.Open {
-		start = fmt.Sprintf("start primary %s. To accept the loss of its transactions instead, set `ignore: true` for "+
-			"the server in `policy.servers`", ch.PrimaryAddr)
+		start += ". To accept the loss of its transactions instead, set `ignore: true` for the server in `policy.servers`"
 	}
 	change := changeOf(ch.Request)
 	if ch.Unread == ch.PrimaryAddr { // a relay log is lost, and only the primary has it all

@@ -15,66 +15,6 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// refuseLastCopy refuses to delete the data of an instance that may have the only copy of rows
-// which Remora cannot identify or save.
-func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest) *failover.Refusal {
-	if holder, lost := facts.LostByPrimary(f); holder != nil {
-		return &failover.Refusal{Rule: "last_copy", Subject: holder.Addr,
-			Message: fmt.Sprintf("primary %s has lost %s that %s still has", f.PrimaryAddr, phrase.Count(lost.Count(),
-				"transaction"),
-				holder.Addr),
-			Remedy: fmt.Sprintf("promote a replica with `remora failover %s`", f.Snapshot.Cluster)}
-	}
-	x := facts.RowsMayDiffer(f, i.Addr, f.PrimaryAddr)
-	var why string
-	switch {
-	case !r.Clone || r.AllowDataLoss:
-		return nil
-	case facts.HasLostTransactions(f, i) || x != nil && x.Reason == failover.HistoryShortened:
-		why = "the primary lost transactions, or a GTID history was reset"
-	case facts.HasReusedGTIDs(i.State):
-		why = "it lost transactions and then reused their GTIDs for new transactions"
-	case x != nil && x.Instance == i.Addr && x.Reason == failover.LogWasTruncated:
-		why = x.Reason.String()
-	case mayBeAheadOfItsLog(f, i, x):
-		why = "it did not flush every commit to disk while it was the primary, so its data may no longer match its " +
-			"GTID position (see sync_binlog)"
-	case hasUnexplainedRows(f, i):
-		why = "it is a former primary whose data conflicts with new transactions, even though it has no errant GTIDs"
-	default:
-		return nil
-	}
-	return &failover.Refusal{Rule: "last_copy", Subject: i.Addr,
-		Message: fmt.Sprintf("%s may have the only copy of some rows: %s", i.Addr, why),
-		Remedy: "back up the instance, or verify that the primary has all rows. Then repeat the command with " +
-			"--allow-data-loss"}
-}
-
-// mayBeAheadOfItsLog says that the tables of a former primary may contain transactions that a crash
-// has removed from its binary log. `x` is what is recorded about its rows, or nil.
-func mayBeAheadOfItsLog(f *facts.Facts, i *topology.Instance, x *failover.Incomplete) bool {
-	src := i.State.Source()
-	hasLostOwn := x != nil && x.Instance == i.Addr && x.Reason == failover.OwnTransactionsSkipped
-	return wasUnsynced(f, i) &&
-		(hasLostOwn || facts.WasPrimary(f, i) && (!i.State.Lost.Empty() || src != nil && src.SQLErrno != 0))
-}
-
-// wasUnsynced says that an instance does not sync its commits to disk, or did not when it failed as
-// the primary. Its restart may have changed the setting.
-func wasUnsynced(f *facts.Facts, i *topology.Instance) bool {
-	was := func(r failover.Recovery) bool { return r.Intent.From == i.Addr && r.Intent.WasUnsynced }
-	return i.State.MayLoseCommits || f.Case.Last != nil && was(*f.Case.Last) || slices.ContainsFunc(f.Case.Losses, was)
-}
-
-// hasUnexplainedRows says that replication on a former primary has found a row or a GTID that no
-// errant transaction explains. For example, a restored server has used GTIDs a second time.
-func hasUnexplainedRows(f *facts.Facts, i *topology.Instance) bool {
-	const duplicateKey, outOfOrder = 1062, topology.OutOfOrderGTID
-	src := i.State.Source()
-	return src != nil && (src.SQLErrno == duplicateKey || src.SQLErrno == outOfOrder) && facts.WasPrimary(f, i) &&
-		extraTransactions(f, i).Empty()
-}
-
 // FailureReportedFor is how long Remora reports a failed rejoin.
 const FailureReportedFor = 24 * time.Hour
 
@@ -424,16 +364,10 @@ func autoClone(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	leaves := i.State.IsReplica() && f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr)) == nil
 	wanted := f.Policy.Rejoin == policy.RejoinClone && f.UsesGTID && needed && !leaves &&
 		facts.IsFullyReadOnly(i.State) && f.Downtime(i.Addr) == nil && len(f.ReplicasOf(i.Addr)) == 0 &&
-		isSaved(f, i.Addr, extra) && (f.UnfinishedClone(i.Addr) != nil || !mayHaveLastCopy(f, i))
+		isSaved(f, i.Addr, extra) && (f.UnfinishedClone(i.Addr) != nil ||
+		refuseLastCopy(f, i, failover.RejoinRequest{Clone: true}) == nil)
 	if !wanted {
 		return failover.Step{}, false
 	}
 	return cloneStep(f, i), true
-}
-
-// mayHaveLastCopy is stricter than the refusal of an operator's clone. A former primary that did
-// not sync its commits can have rows that no sidecar has seen in its binary log.
-func mayHaveLastCopy(f *facts.Facts, i *topology.Instance) bool {
-	return wasUnsynced(f, i) && facts.WasPrimary(f, i) ||
-		refuseLastCopy(f, i, failover.RejoinRequest{Clone: true}) != nil
 }

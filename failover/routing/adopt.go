@@ -89,20 +89,32 @@ func refuseReadOnly(f *facts.Facts) *failover.Refusal {
 		Message: fmt.Sprintf("no instance in cluster %s is writable%s", f.Snapshot.Cluster, facts.ForeignSourcesNote(f)),
 		Remedy: "run `SET GLOBAL read_only=0` on the primary. If Remora has not discovered the primary, add it to the " +
 			"cluster's seeds with `remora config apply`"}
-	if down, ok := xslices.Find(f.Members(), func(i *topology.Instance) bool { return !i.Fresh() }); ok {
+	if down, ok := xslices.Find(possiblePrimaries(f), func(i *topology.Instance) bool { return !i.Fresh() }); ok {
 		r.Remedy = fmt.Sprintf("start %s, which is unreachable and may be the primary. If you cannot, promote a replica "+
-			"manually as described in docs/how-to/emergency.md", down.Addr)
+			"manually as described in docs/how-to/emergency.md. If it is not a server of this cluster, add a rule with "+
+			"`ignore: true` to policy.servers", down.Addr)
 	} else if r.Subject != "" {
 		r.Remedy, r.Command = adviseReadOnlyPrimary(f, f.Snapshot.Instance(r.Subject))
 	}
 	return r
 }
 
+// possiblePrimaries leaves out the addresses that have never answered and that are connected to
+// another instance as replicas, such as binary log consumers.
+func possiblePrimaries(f *facts.Facts) []*topology.Instance {
+	return xslices.Filter(f.Members(), func(i *topology.Instance) bool {
+		return i.State != nil || !slices.ContainsFunc(f.Members(), func(source *topology.Instance) bool {
+			return source.Fresh() && slices.Contains(source.State.Replicas, i.Addr) &&
+				f.Snapshot.SourceOf(source.Addr) != i.Addr
+		})
+	})
+}
+
 // adviseReadOnlyPrimary advises to make the source of all replicas writable, unless it has lost
 // transactions that one of them has.
 func adviseReadOnlyPrimary(f *facts.Facts, top *topology.Instance) (remedy, command string) {
 	var errant []topology.Addr
-	for _, i := range f.Members() {
+	for _, i := range possiblePrimaries(f) {
 		switch received := i.State.Received(); {
 		case i == top || top.State.HasApplied(received):
 		case top.State.HasApplied(facts.DropOrigin(received, i.State)):
@@ -121,15 +133,15 @@ func adviseReadOnlyPrimary(f *facts.Facts, top *topology.Instance) (remedy, comm
 // readOnlyPrimary returns the instance without a source from which all others replicate; "" if
 // there is none.
 func readOnlyPrimary(f *facts.Facts) topology.Addr {
-	if slices.ContainsFunc(f.Members(), func(i *topology.Instance) bool { return !i.Fresh() }) {
+	if slices.ContainsFunc(possiblePrimaries(f), func(i *topology.Instance) bool { return !i.Fresh() }) {
 		return ""
 	}
-	top, ok := xslices.Find(f.Members(), func(i *topology.Instance) bool { return !i.State.IsReplica() })
+	top, ok := xslices.Find(possiblePrimaries(f), func(i *topology.Instance) bool { return !i.State.IsReplica() })
 	// A single server can be a former primary that nobody knows of any more.
-	if !ok || len(f.Members()) < 2 || top.State.Executed.Empty() {
+	if !ok || len(possiblePrimaries(f)) < 2 || top.State.Executed.Empty() {
 		return ""
 	}
-	if slices.ContainsFunc(f.Members(), func(i *topology.Instance) bool {
+	if slices.ContainsFunc(possiblePrimaries(f), func(i *topology.Instance) bool {
 		return i != top && !f.Snapshot.ReplicatesFrom(i.Addr, top.Addr)
 	}) {
 		return ""

@@ -109,8 +109,6 @@ func (n *fakeNode) Recover(_ context.Context, _ string, r api.RecoveryRequest) (
 	return api.RecoveryReply{Recovery: r.ID}, n.refused
 }
 
-func (n *fakeNode) Durability(string) policy.Durability { return policy.Async }
-
 func (n *fakeNode) Recoveries() []failover.Recovery {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -11,7 +11,6 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
 )
 
 func (a *app) recoveriesCommand() *cobra.Command {
@@ -40,7 +39,7 @@ steps.`, Example: `  remora recoveries main-16 --report > incident.md
 			}
 			if len(args) == 0 {
 				return a.give(append([]failover.Recovery{}, list...), func(p *page) {
-					viewRecoveries(p, list, durabilities(ctx, f, list))
+					viewRecoveries(p, list)
 				})
 			}
 			r, err := findRecovery(list, args[0])
@@ -62,23 +61,6 @@ steps.`, Example: `  remora recoveries main-16 --report > incident.md
 	c.Flags().StringVar(&format, "report", "", "with an ID: print an incident report in markdown or html")
 	c.Flags().Lookup("report").NoOptDefVal = "markdown"
 	return c
-}
-
-// durabilities returns the durability of each cluster that may have lost transactions. It is empty
-// for a cluster whose status cannot be read.
-func durabilities(ctx context.Context, f *fleet, list []failover.Recovery) map[string]policy.Durability {
-	of := map[string]policy.Durability{}
-	for i := range list {
-		name := list[i].Intent.Cluster
-		if _, isKnown := of[name]; isKnown || !list[i].MayHaveLost() {
-			continue
-		}
-		of[name] = ""
-		if s, err := clusterStatus(ctx, f, name); err == nil {
-			of[name] = s.Clusters[0].Durability
-		}
-	}
-	return of
 }
 
 // reportRecovery prints the report about a recovery.

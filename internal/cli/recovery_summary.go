@@ -7,7 +7,6 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -23,12 +22,8 @@ type recoverySummary struct {
 
 // summarize returns the summary of a recovery. The status of the cluster may be nil.
 func summarize(r *failover.Recovery, c *api.ClusterStatus) recoverySummary {
-	var d policy.Durability
-	if c != nil {
-		d = c.Durability
-	}
-	return recoverySummary{Cause: phrase.Sentence(r.Intent.Reason), Writes: r.Interruption(), Lost: r.DescribeLoss(d),
-		Now: nowWords(r, c), some: r.Loss(d).HasLoss}
+	return recoverySummary{Cause: phrase.Sentence(r.Intent.Reason), Writes: r.Interruption(), Lost: r.DescribeLoss(),
+		Now: nowWords(r, c), some: r.Loss().HasLoss}
 }
 
 // nowWords say what remains to be done after the last recovery of a cluster.

@@ -52,7 +52,8 @@ Before it changes data, the command shows the steps and asks for confirmation. I
 	flags := c.Flags()
 	flags.BoolVar(&r.Discard, "discard", false, "revert the transactions that the primary does not have")
 	flags.BoolVar(&r.Clone, "clone", false, "replace all data on the instance with a fresh copy")
-	flags.BoolVar(&r.AllowDataLoss, "allow-data-loss", false, "continue even if the errant transactions cannot be saved")
+	flags.BoolVar(&r.AllowDataLoss, "allow-data-loss", false,
+		"continue even if the instance may have data that Remora cannot save")
 	flags.BoolVar(&r.Restored, "restored", false, "confirm that the instance's data is complete")
 	flags.BoolVar(&r.DryRun, "dry-run", false, "show the steps without changing anything")
 	flags.BoolVar(&yes, "yes", false, "do not ask for confirmation")

@@ -8,11 +8,10 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
 )
 
 // viewRecoveries lists the history, newest first. `durability` is by cluster.
-func viewRecoveries(p *page, list []failover.Recovery, durability map[string]policy.Durability) {
+func viewRecoveries(p *page, list []failover.Recovery) {
 	if len(list) == 0 {
 		p.say(0, plain, "There have been no failovers or switchovers.")
 		return
@@ -26,7 +25,7 @@ func viewRecoveries(p *page, list []failover.Recovery, durability map[string]pol
 			ack = r.Acknowledged.By
 		}
 		var lost any = ""
-		if loss := r.Loss(durability[r.Intent.Cluster]); loss.HasLoss {
+		if loss := r.Loss(); loss.HasLoss {
 			lost = cell{loss.Summary, bad}
 		}
 		t.add(r.Intent.ID, r.Intent.Cluster, kind(&r.Intent), fromTo(&r.Intent, r.To), p.instant(r.Intent.At),
@@ -141,6 +140,8 @@ func stepTable(started time.Time, steps []failover.StepResult) *table {
 
 func stepOutcome(s failover.StepResult) cell {
 	switch {
+	case s.Step.OnlyWaits:
+		return cell{"waited: " + s.Step.Reason, warn}
 	case s.Error == "":
 		return cell{"done", good}
 	case s.Step.Optional:

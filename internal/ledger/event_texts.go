@@ -11,7 +11,6 @@ import (
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -136,7 +135,7 @@ func endedEvent(r *failover.Recovery) event.Event {
 		x.Message += " Writes were unavailable for " + took + "."
 	}
 	if len(r.Lost) > 0 {
-		x.Details["lost"] = phrase.Clip(strings.Join(r.Loss(policy.Async).Details, "; "), keptMessage)
+		x.Details["lost"] = phrase.Clip(strings.Join(r.Loss().Details, "; "), keptMessage)
 		x.Message += " Lost: " + x.Details["lost"] + "."
 	}
 	return x

@@ -271,7 +271,7 @@ func isWriteBehindBackup(line sqltext.Row) bool {
 // list.
 func isStuckInCommit(line sqltext.Row) bool {
 	state := strings.ToLower(line["State"])
-	return line["Command"] == "Query" && isSlow(line) && !waitsForLock(line) &&
+	return isSlow(line) && !waitsForLock(line) &&
 		(strings.Contains(state, "commit") || state == "query end" || strings.Contains(state, "free space"))
 }
 

@@ -252,8 +252,10 @@ func TestCommitsOfClientsThatHangAreRecognised(t *testing.T) {
 		{"Waiting for someone to free space", "60", true},
 		{"Commit", "2", false}, {"Sending data", "600", false}, {"Waiting for commit lock", "9", false},
 	} {
-		if got := isStuckInCommit(sqltext.Row{"Command": "Query", "State": tc.state, "Time": tc.seconds}); got != tc.want {
-			t.Errorf("%q for %s s: %t", tc.state, tc.seconds, got)
+		for _, command := range []string{"Query", "Execute"} {
+			if got := isStuckInCommit(sqltext.Row{"Command": command, "State": tc.state, "Time": tc.seconds}); got != tc.want {
+				t.Errorf("%s in state %q for %s s: %t", command, tc.state, tc.seconds, got)
+			}
 		}
 	}
 }

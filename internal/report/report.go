@@ -10,7 +10,6 @@ import (
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
 )
 
 // around is how long before and after a recovery other events belong to its timeline.
@@ -18,10 +17,9 @@ const around = 10 * time.Minute
 
 // Incident is everything that a report is made from.
 type Incident struct {
-	Recovery   failover.Recovery
-	Durability policy.Durability
-	Proxies    []string      // the nodes with a ProxySQL
-	Events     []event.Event // all that are kept
+	Recovery failover.Recovery
+	Proxies  []string      // the nodes with a ProxySQL
+	Events   []event.Event // all that are kept
 }
 
 // Report is the content of a report. All texts are plain, and all times UTC.
@@ -79,7 +77,7 @@ func New(in *Incident) *Report {
 	add("Old primary", string(i.From))
 	add("Primary now", string(r.To))
 	add("Writes impossible", in.writes())
-	add("Lost", in.Recovery.DescribeLoss(in.Durability))
+	add("Lost", in.Recovery.DescribeLoss())
 	add("Finding", string(i.Code))
 	if a := r.Acknowledged; a != nil {
 		add("Acknowledged", strings.TrimSuffix(fmt.Sprintf("%s UTC by %s: %s", a.At.UTC().Format(time.DateTime), a.By,
@@ -118,7 +116,7 @@ func (in *Incident) summary() []string {
 	if w := in.writes(); w != "" {
 		list = append(list, "Writes were unavailable for "+w+".")
 	}
-	if lost := in.Recovery.DescribeLoss(in.Durability); lost != "" {
+	if lost := in.Recovery.DescribeLoss(); lost != "" {
 		list = append(list, "Lost: "+lost+".")
 	}
 	return list

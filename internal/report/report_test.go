@@ -17,7 +17,8 @@ func incident() *Incident {
 	after := func(ms int) time.Time { return at.Add(time.Duration(ms) * time.Millisecond) }
 	return &Incident{
 		Recovery: failover.Recovery{
-			Intent: failover.Intent{ID: "main-16", Cluster: "main", Kind: failover.KindFailover, From: "a:3306", To: "b:3306",
+			Intent: failover.Intent{Durability: policy.SemiSync,
+				ID: "main-16", Cluster: "main", Kind: failover.KindFailover, From: "a:3306", To: "b:3306",
 				Reason: "primary a:3306 is dead", Code: "DeadMaster", Evidence: []string{"n1: <script>alert(1)</script> | refused"},
 				At: at, LastWritable: after(-300)},
 			Outcome: failover.Succeeded, To: "b:3306", RoutedAt: after(500), EndedAt: after(900), WritesOpenedAt: after(600),
@@ -26,7 +27,7 @@ func incident() *Incident {
 			Hooks: []failover.HookResult{{Hook: policy.OnFailure, Number: 1, Command: "page", Exit: 1, Output: "no\nnetwork",
 				Error: "exit code 1", Started: after(950), Node: "n1"}},
 		},
-		Durability: policy.SemiSync, Proxies: []string{"n1", "n2"},
+		Proxies: []string{"n1", "n2"},
 		Events: []event.Event{
 			{At: at.Add(-time.Hour), Cluster: "main", By: "bob", Message: "Too old."},
 			{At: at.Add(-time.Minute), Cluster: "main", By: "ann (token ops)", Message: "Ended the downtime for a:3306."},

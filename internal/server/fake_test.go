@@ -19,7 +19,6 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -125,8 +124,6 @@ func (n *fakeNode) Topology(cluster string) (topology.Snapshot, bool, error) {
 func (n *fakeNode) Recover(_ context.Context, cluster string, r api.RecoveryRequest) (api.RecoveryReply, error) {
 	return n.recovery, n.note(cluster, r)
 }
-
-func (n *fakeNode) Durability(string) policy.Durability { return policy.Async }
 
 func (n *fakeNode) Recoveries() []failover.Recovery { _ = n.note("recoveries"); return n.recoveries }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/remora-ha/remora/failover"
 )
 
-func recordOf(node Node, r *failover.Recovery) api.RecoveryRecord {
-	return api.RecoveryRecord{Recovery: *r, Writes: r.Interruption(), Loss: r.Loss(node.Durability(r.Intent.Cluster))}
+func recordOf(r *failover.Recovery) api.RecoveryRecord {
+	return api.RecoveryRecord{Recovery: *r, Writes: r.Interruption(), Loss: r.Loss()}
 }
 
 // selectRecoveries returns the records that a query asks for: `cluster` and `limit`.
@@ -28,7 +28,7 @@ func selectRecoveries(node Node, query url.Values) ([]api.RecoveryRecord, error)
 	var list []api.RecoveryRecord
 	for i := range all {
 		if len(list) < limit && (cluster == "" || all[i].Intent.Cluster == cluster) {
-			list = append(list, recordOf(node, &all[i]))
+			list = append(list, recordOf(&all[i]))
 		}
 	}
 	return list, nil

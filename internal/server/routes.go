@@ -170,7 +170,7 @@ func (s *server) fleetRoutes() []route {
 		{"GET /v1/recoveries/{id}/report", access.Read, s.orLocally(s.patience, s.report)},
 		{"GET /v1/recoveries/{id}", access.Read, onLeader(s, func(r *http.Request, _ none) (any, error) {
 			rec, err := s.recovery(r)
-			return recordOf(node, &rec), err
+			return recordOf(&rec), err
 		})},
 	}
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/access"
@@ -62,7 +61,7 @@ func (s *server) report(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
-	in := report.Incident{Recovery: rec, Durability: s.node.Durability(rec.Intent.Cluster)}
+	in := report.Incident{Recovery: rec}
 	for _, n := range s.node.Status().Nodes {
 		if !n.Witness {
 			in.Proxies = append(in.Proxies, n.Name)
@@ -172,8 +171,6 @@ type Queries interface {
 	// the observations of this node.
 	Topology(cluster string) (s topology.Snapshot, alone bool, err error)
 	Recoveries() []failover.Recovery
-	// Durability returns that of the policy of a cluster, or "" if the cluster is not configured.
-	Durability(cluster string) policy.Durability
 	Examine(ctx context.Context, cluster string) (diagnostics.Report, error)
 	// Events returns the events in the ledger of this node, and a channel that is closed when the
 	// ledger changes.

@@ -98,18 +98,14 @@ func findings(d *Data, add func(...any)) {
 }
 
 func recoveries(d *Data, add func(...any)) {
-	durability := map[string]policy.Durability{}
-	for n := range d.Clusters {
-		durability[d.Clusters[n].Name] = d.Clusters[n].Durability
-	}
 	for _, r := range d.Recoveries {
 		var took *topology.Duration
 		if x := r.Interruption(); x != nil {
 			took = &x.Took
 		}
-		in, lost := &r.Intent, r.KnownLoss(durability[r.Intent.Cluster])
+		in, lost := &r.Intent, r.KnownLoss()
 		add(in.ID, in.Cluster, text(in.Kind), text(r.Outcome), text(in.From), text(r.To), text(in.Code), in.Reason,
-			text(in.By), instant(in.At), instant(r.EndedAt), seconds(took), min(lost, math.MaxInt64), r.MayHaveLost(),
+			text(in.By), instant(in.At), instant(r.EndedAt), seconds(took), min(lost, math.MaxInt64), r.Loss().HasLoss,
 			r.Acknowledged != nil, text(r.Error))
 	}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/metric"
 	"github.com/remora-ha/remora/sidecar/publish"
@@ -84,7 +83,7 @@ func Metrics(current func() *Term) metric.Collector {
 // status.
 func (ctl *Controller) sendMetrics(send metric.Send, history []failover.Recovery) {
 	v, c := ctl.LastVerdict(), ctl.CaseOf(nil)
-	sendRecoveries(send, ctl.cluster, c.Policy.Durability, history)
+	sendRecoveries(send, ctl.cluster, history)
 	for _, p := range diagnosis.Possibilities {
 		send(clusterWrites, metric.Bool(p == v.Writes.Possible), ctl.cluster, string(p))
 	}
@@ -136,15 +135,15 @@ func sendInstance(send metric.Send, s *topology.Snapshot, i *topology.Instance) 
 }
 
 // sendRecoveries sends what the history of a cluster contains.
-func sendRecoveries(send metric.Send, cluster string, d policy.Durability, history []failover.Recovery) {
+func sendRecoveries(send metric.Send, cluster string, history []failover.Recovery) {
 	last, lost, lossy := map[failover.Kind]time.Time{}, uint64(0), 0
 	for n := range history {
 		r := &history[n]
 		if r.Outcome != failover.Aborted || r.Intent.Kind == failover.KindOutage {
 			last[r.Intent.Kind] = r.EndedAt
 		}
-		if r.Acknowledged == nil && r.Loss(d).HasLoss {
-			lost, lossy = lost+r.KnownLoss(d), lossy+1
+		if r.Acknowledged == nil && r.Loss().HasLoss {
+			lost, lossy = lost+r.KnownLoss(), lossy+1
 		}
 	}
 	for kind, at := range last {

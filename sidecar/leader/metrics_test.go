@@ -56,9 +56,9 @@ func TestTheMetricsShowEveryLossThatTheHistoryShows(t *testing.T) {
 		"never acknowledged to a client":      {policy.SemiSync, saved, 0, 0},
 	} {
 		got := map[*metric.Metric]float64{}
-		sendRecoveries(func(m *metric.Metric, v float64, _ ...string) { got[m] = v }, "main", tt.durability,
-			[]failover.Recovery{{Intent: failover.Intent{Kind: failover.KindFailover}, Outcome: failover.Succeeded,
-				Lost: []failover.LostPart{tt.part}}})
+		sendRecoveries(func(m *metric.Metric, v float64, _ ...string) { got[m] = v }, "main",
+			[]failover.Recovery{{Intent: failover.Intent{Kind: failover.KindFailover, Durability: tt.durability},
+				Outcome: failover.Succeeded, Lost: []failover.LostPart{tt.part}}})
 		if got[losses] != tt.losses || got[lostTransactions] != tt.transactions {
 			t.Errorf("%s: %v losses, %v transactions", name, got[losses], got[lostTransactions])
 		}

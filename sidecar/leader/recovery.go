@@ -304,7 +304,8 @@ func (r *recovery) endProxyWait() {
 func (r *recovery) record(res failover.StepResult) {
 	r.mu.Lock()
 	last := len(r.steps) - 1
-	same := last >= 0 && r.steps[last].Step.Reason == res.Step.Reason && r.steps[last].Step.String() == res.Step.String()
+	same := last >= 0 && r.steps[last].Step.String() == res.Step.String() &&
+		phrase.WithoutDurations(r.steps[last].Step.Reason) == phrase.WithoutDurations(res.Step.Reason)
 	again := same && r.steps[last].Error != "" && !res.Step.OnlyWaits
 	goesOn := same && res.Step.OnlyWaits || again &&
 		phrase.WithoutDurations(r.steps[last].Error) == phrase.WithoutDurations(res.Error)

@@ -2958,6 +2958,8 @@ export interface components {
              *     start of the failover.
              */
             last_writable?: string;
+            /** @description Durability is the durability setting of the policy when the recovery started. */
+            durability?: string;
             /** @description WasUnsynced says that From did not sync its commits to disk before a failover. */
             was_unsynced?: boolean;
             /**

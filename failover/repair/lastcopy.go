@@ -1,0 +1,74 @@
+package repair
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// refuseLastCopy refuses to delete the data of an instance that may have the only copy of rows
+// which Remora cannot identify or save.
+func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest) *failover.Refusal {
+	if holder, lost := facts.LostByPrimary(f); holder != nil {
+		return &failover.Refusal{Rule: "last_copy", Subject: holder.Addr,
+			Message: fmt.Sprintf("primary %s has lost %s that %s still has", f.PrimaryAddr, phrase.Count(lost.Count(),
+				"transaction"),
+				holder.Addr),
+			Remedy: fmt.Sprintf("promote a replica with `remora failover %s`", f.Snapshot.Cluster)}
+	}
+	why := whyLastCopy(f, i)
+	if !r.Clone || r.AllowDataLoss || why == "" {
+		return nil
+	}
+	return &failover.Refusal{Rule: "last_copy", Subject: i.Addr,
+		Message: fmt.Sprintf("%s may have the only copy of some rows: %s", i.Addr, why),
+		Remedy: "back up the instance, or verify that the primary has all rows. Then repeat the command with " +
+			"--allow-data-loss"}
+}
+
+// whyLastCopy returns the reason why an instance may have rows that the primary lacks and that no
+// GTID identifies; empty if there is none. It does not depend on a replication error, because a
+// crash can leave such rows without any symptom.
+func whyLastCopy(f *facts.Facts, i *topology.Instance) string {
+	isRecorded := func(reason failover.IncompleteReason) bool {
+		return slices.ContainsFunc(f.Case.Incomplete, func(x failover.Incomplete) bool {
+			return x.Instance == i.Addr && x.Reason == reason && !x.Cloned
+		})
+	}
+	switch lacking := facts.LacksRowsOf(f, f.PrimaryAddr, i.Addr); {
+	case facts.HasLostTransactions(f, i) || isRecorded(failover.HistoryShortened):
+		return "the primary lost transactions, or a GTID history was reset"
+	case facts.HasReusedGTIDs(i.State):
+		return "it lost transactions and then reused their GTIDs for new transactions"
+	case i.State.LogTruncated || isRecorded(failover.LogWasTruncated):
+		return failover.LogWasTruncated.String()
+	case lacking != nil:
+		return fmt.Sprintf("primary %s may lack them. On %s, %s", f.PrimaryAddr, lacking.Origin(), lacking.Reason)
+	case wasUnsynced(f, i) && (facts.WasPrimary(f, i) || isRecorded(failover.OwnTransactionsSkipped)):
+		return "it is a former primary that did not flush every commit to disk, so a crash may have left rows that " +
+			"its GTID position does not show (see sync_binlog)"
+	case hasUnexplainedRows(f, i):
+		return "it is a former primary whose data conflicts with new transactions, even though it has no errant GTIDs"
+	}
+	return ""
+}
+
+// wasUnsynced says that an instance does not sync its commits to disk, or did not when it failed as
+// the primary. Its restart may have changed the setting.
+func wasUnsynced(f *facts.Facts, i *topology.Instance) bool {
+	was := func(r failover.Recovery) bool { return r.Intent.From == i.Addr && r.Intent.WasUnsynced }
+	return i.State.MayLoseCommits || f.Case.Last != nil && was(*f.Case.Last) || slices.ContainsFunc(f.Case.Losses, was)
+}
+
+// hasUnexplainedRows says that replication on a former primary has found a row or a GTID that no
+// errant transaction explains. For example, a restored server has used GTIDs a second time.
+func hasUnexplainedRows(f *facts.Facts, i *topology.Instance) bool {
+	const duplicateKey, outOfOrder = 1062, topology.OutOfOrderGTID
+	src := i.State.Source()
+	return src != nil && (src.SQLErrno == duplicateKey || src.SQLErrno == outOfOrder) && facts.WasPrimary(f, i) &&
+		extraTransactions(f, i).Empty()
+}
