@@ -249,7 +249,8 @@ func TestReplicasBelowAFilterLackRows(t *testing.T) {
 func TestNoSymptomIsNeededToProtectALastCopy(t *testing.T) {
 	lacks := func(instance, primary string, reason failover.IncompleteReason) func(*failover.Case) {
 		return func(c *failover.Case) {
-			c.Incomplete = append(c.Incomplete, failover.Incomplete{Instance: at(instance), Primary: at(primary), Reason: reason})
+			c.Incomplete = append(c.Incomplete,
+				failover.Incomplete{Instance: at(instance), Primary: at(primary), Reason: reason})
 		}
 	}
 	broken := func() *build { return primary("a").replica("c").replica("b", failedBy(1236, 0)) }

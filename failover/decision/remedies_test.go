@@ -192,7 +192,8 @@ func TestTheAdviceForAServerIDKeepsTheRelayLog(t *testing.T) {
 	b := primary("a").replica("b", has("0-1-100", "0-1-90")).kill("a").change("b", func(st *topology.State) {
 		st.ServerID, st.Sources[0].IO, st.Sources[0].SQL = 1, topology.ThreadNo, topology.ThreadNo
 	})
-	if w := Examine(&b.c).Writes; !strings.Contains(w.LastResort, "server_id=") || strings.Contains(w.LastResort, "START") {
+	if w := Examine(&b.c).Writes; !strings.Contains(w.LastResort, "server_id=") ||
+		strings.Contains(w.LastResort, "START") {
 		t.Errorf("%+v", w)
 	}
 }

@@ -151,8 +151,8 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 	return facts.Instruction{}
 }
 
-// newServerIDAction gives a replica a server_id of its own. If starting replication could delete the
-// relay log, it leaves that to the failover.
+// newServerIDAction gives a replica a server_id of its own. If starting replication could delete
+// the relay log, it leaves that to the failover.
 func newServerIDAction(f *facts.Facts, i *topology.Instance) facts.Instruction {
 	id := uint32(1_000_000) // far from the numbers that people choose
 	for _, o := range f.Members() {

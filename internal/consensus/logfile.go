@@ -40,9 +40,8 @@ type logStore struct {
 	// waiting is the number of writes that wait for the disk.
 	waiting atomic.Int32
 
-	// broken is closed when bbolt has panicked, see [logStore.access].
-	broken   chan struct{}
-	breaking sync.Once
+	mu       sync.Mutex // held during each bbolt operation
+	panicked error      // the first panic of bbolt
 
 	end   sync.Once
 	ended chan struct{}
@@ -62,35 +61,19 @@ func guard(op func() error) (err error) {
 	return op()
 }
 
-// access runs a bbolt operation. After a panic, bbolt may keep its locks forever, so all other
-// operations then fail instead of waiting. They may still be running: after an error, the caller
-// must not read what `op` writes.
+// access runs one bbolt operation at a time, and none after a panic. A panic can leave bbolt's
+// locks held, and an operation that waits for them would keep Raft from stopping.
 func (s *logStore) access(op func() error) error {
-	done := make(chan error, 1)
-	select {
-	case <-s.broken:
-	default:
-		go func() { done <- guard(op) }()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.panicked != nil {
+		return s.panicked
 	}
-	select {
-	case err := <-done:
-		if errors.Is(err, ErrDamagedDir) {
-			_ = s.report(err)
-			s.breaking.Do(func() { close(s.broken) })
-		}
-		return err
-	case <-s.broken:
-		return ErrDamagedDir
+	err := guard(op)
+	if errors.Is(err, ErrDamagedDir) {
+		s.panicked = err
 	}
-}
-
-// index returns the result of a bbolt operation that reads a log index.
-func (s *logStore) index(op func() (uint64, error)) (uint64, error) {
-	var i uint64
-	if err := s.access(func() (err error) { i, err = op(); return err }); err != nil {
-		return 0, err
-	}
-	return i, nil
+	return err
 }
 
 // fault returns the known problem with the file; nil: none. It ignores a full disk after the end of
@@ -196,10 +179,16 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 }
 
 // FirstIndex implements raft.LogStore.
-func (s *logStore) FirstIndex() (uint64, error) { return s.index(s.BoltStore.FirstIndex) }
+func (s *logStore) FirstIndex() (i uint64, err error) {
+	err = s.access(func() error { i, err = s.BoltStore.FirstIndex(); return err })
+	return i, err
+}
 
 // LastIndex implements raft.LogStore.
-func (s *logStore) LastIndex() (uint64, error) { return s.index(s.BoltStore.LastIndex) }
+func (s *logStore) LastIndex() (i uint64, err error) {
+	err = s.access(func() error { i, err = s.BoltStore.LastIndex(); return err })
+	return i, err
+}
 
 // StoreLog implements raft.LogStore.
 func (s *logStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }

@@ -112,7 +112,7 @@ func (s *openedStores) close() error {
 	if s.log == nil || errors.Is(s.log.fault(), ErrDamagedDir) {
 		return nil // the failed operation may still lock a damaged file, which is closed when the process ends
 	}
-	return guard(s.log.Close)
+	return s.log.access(s.log.Close)
 }
 
 // openLog opens the log, which locks the directory.
@@ -130,7 +130,7 @@ func openLog(cfg Config) (*logStore, error) {
 	case !isNew && info.Size() == 0:
 		return nil, &FileError{Path: path, Err: fmt.Errorf("%w: the file is empty", ErrDamagedDir)}
 	}
-	s := &logStore{path: path, log: cfg.Log, damaged: func() {}, ended: make(chan struct{}), broken: make(chan struct{})}
+	s := &logStore{path: path, log: cfg.Log, damaged: func() {}, ended: make(chan struct{})}
 	err = guard(func() (err error) {
 		s.BoltStore, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: lockWait}})
 		return err
