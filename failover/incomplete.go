@@ -1,6 +1,8 @@
 package failover
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
@@ -11,8 +13,11 @@ import (
 // numbers, or the primary stopped logging.
 type Incomplete struct {
 	Instance topology.Addr `json:"instance"`
-	// Primary is the server whose rows may be missing.
-	Primary topology.Addr `json:"primary"`
+	// Primary is the server whose rows may be missing. It is empty once that server has been cloned
+	// or forgotten.
+	Primary topology.Addr `json:"primary,omitempty"`
+	// FoundOn is the server that Reason describes, if Instance and Primary no longer name it.
+	FoundOn topology.Addr `json:"found_on,omitempty"`
 	// Since is when Remora recorded this.
 	Since time.Time `json:"since"`
 	// Reason says how Remora found it.
@@ -25,9 +30,39 @@ type Incomplete struct {
 // Origin returns the server that the reason describes.
 func (x *Incomplete) Origin() topology.Addr {
 	if x.Reason == OwnTransactionsSkipped || x.Reason == LogWasTruncated || x.Reason == SourceWasFiltered {
-		return x.Instance
+		return cmp.Or(x.FoundOn, x.Instance)
 	}
-	return x.Primary
+	return cmp.Or(x.FoundOn, x.Primary)
+}
+
+// Affects says that, by the list, an instance lacks the same rows as the instance of this record.
+func (x *Incomplete) Affects(list []Incomplete, a topology.Addr) bool {
+	return slices.ContainsFunc(list, func(o Incomplete) bool {
+		return o.Instance == a && !o.Cloned && o.Primary == x.Primary && o.Reason == x.Reason && o.Origin() == x.Origin()
+	})
+}
+
+// RowsLacking returns the records by which instance `a` may lack rows that `b` has.
+func RowsLacking(list []Incomplete, a, b topology.Addr) (lacking []Incomplete) {
+	for _, x := range list {
+		if x.Instance == a && !x.Cloned && !x.Affects(list, b) {
+			lacking = append(lacking, x)
+		}
+	}
+	return lacking
+}
+
+// AfterCopy returns a new list in which instance `a` has exactly the rows of `source`.
+func AfterCopy(list []Incomplete, a, source topology.Addr) []Incomplete {
+	after := slices.Clone(list)
+	for n, x := range list {
+		after[n].Cloned = x.Cloned || x.Instance == a && !x.Affects(list, source)
+	}
+	for _, x := range RowsLacking(list, source, a) {
+		x.Instance, x.FoundOn = a, x.Origin()
+		after = append(after, x)
+	}
+	return after
 }
 
 // IncompleteReason says why an instance may lack rows.

@@ -260,6 +260,11 @@ func TestNoSymptomIsNeededToProtectALastCopy(t *testing.T) {
 		}),
 		"a former primary whose log was closed": broken().with(lacks("a", "b", failover.LogWasClosed)),
 		"a primary that was below a filter":     broken().with(lacks("a", "c", failover.SourceWasFiltered)),
+		"both were below other filters": broken().with(lacks("a", "c", failover.SourceWasFiltered)).
+			with(lacks("b", "c", failover.SourceWasFiltered)),
+		"the primary was restored while no sidecar ran": broken().change("b", func(st *topology.State) {
+			st.Sources[0].IOError = "requested to start from GTID 0-1-100, which is not in the master's binlog"
+		}),
 		"both lack rows of each other": broken().with(lacks("b", "a", failover.LogWasClosed)).
 			with(lacks("a", "b", failover.LogWasClosed)),
 		"a truncated log as the second reason": broken().with(lacks("b", "a", failover.SourceWasFiltered)).
@@ -276,5 +281,47 @@ func TestNoSymptomIsNeededToProtectALastCopy(t *testing.T) {
 		if _, no := repair.PlanRejoin(&b.c, request); no != nil {
 			t.Errorf("%s: %v", name, no)
 		}
+	}
+}
+
+func TestARelayLogWithTheLastCopyIsNotDiscarded(t *testing.T) {
+	for received, isKept := range map[string]bool{"0-1-100": false, "0-1-105": true} {
+		b := primary("b").orphan("a").replica("c", under("a"), has(received, "0-1-90")).kill("a")
+		repairs := failover.Stage(repair.Repairs(&b.c)).String()
+		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("c")})
+		if strings.Contains(repairs, "repoint c") == isKept || (no != nil) != isKept {
+			t.Errorf("received %s: repairs %q, refusal %v", received, repairs, no)
+		}
+		if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("c"), AllowDataLoss: true}); no != nil {
+			t.Error(no)
+		}
+	}
+}
+
+func TestAClosedBinaryLogIsRecordedDespiteAnEarlierRecordAndPreventsAClone(t *testing.T) {
+	b := primary("a").replica("b").change("a", func(st *topology.State) { st.LogClosed = true })
+	b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: failover.SourceWasFiltered,
+		Cloned: true}}
+	b.record(t, "b")
+	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true}); no == nil ||
+		no.Rule != "primary" {
+		t.Errorf("b is cloned: %v", no)
+	}
+}
+
+func TestAReplicaBelowAFilterIsNoDonor(t *testing.T) {
+	b := primary("a").replica("b", has("0-1-90", "0-1-90")).replica("c").kill("a")
+	b.c.Incomplete = []failover.Incomplete{{Instance: at("c"), Primary: at("a"), Reason: failover.SourceWasFiltered}}
+	if ch := promotion.Choose(facts.FactsOf(&b.c), promotion.Criteria{Kind: failover.KindFailover}); ch.Donor != nil {
+		t.Errorf("the donor is %s", ch.Donor.Addr())
+	}
+}
+
+func TestTheAdviceForAReadOnlyPrimaryNamesAReplicaThatHasMore(t *testing.T) {
+	b := primary("a").replica("b", has("0-1-105", "0-1-105")).
+		change("a", func(st *topology.State) { st.ReadOnly = true }).
+		policy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyNever })
+	if w := Examine(&b.c).Writes; !strings.Contains(w.Remedy, "b:3306 has transactions") {
+		t.Errorf("%+v", w)
 	}
 }

@@ -42,7 +42,7 @@ func manualOpening(f *facts.Facts) facts.Instruction {
 		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster),
 			"Run `SET GLOBAL read_only=0` on %s, or end the pause with COMMAND.", f.PrimaryAddr)
 	case rules == policy.ReadOnlyNever, rules == policy.ReadOnlyRestarted && facts.SetReadOnlyManually(f) != "":
-		return makeWritable(f, "If nobody made the primary read-only on purpose, run")
+		return makeWritable(f, warnOfReplicaAhead(f)+"If nobody made the primary read-only on purpose, run")
 	case f.Downtime(f.PrimaryAddr) != nil:
 		return facts.InstructCommand(fmt.Sprintf("remora downtime end %s %s", f.Snapshot.Cluster, f.PrimaryAddr.ShellWord()),
 			"End the downtime: COMMAND.")
@@ -101,4 +101,17 @@ func openingDespiteOthers(f *facts.Facts) facts.Instruction {
 		return makeWritable(f, "If you do not need the transactions that exist only on the replicas, run")
 	}
 	return facts.Instruction{}
+}
+
+// warnOfReplicaAhead names an instance that has transactions which the primary wrote and no longer
+// has; empty if there is none. The text ends with a space.
+func warnOfReplicaAhead(f *facts.Facts) string {
+	st := f.Primary.State
+	for _, i := range otherInstances(f) {
+		if i.State != nil && !facts.KeepOrigin(facts.ExtraBeyond(st, i.State), st).Empty() {
+			return fmt.Sprintf("First check whether the primary has lost data, because %s has transactions that the "+
+				"primary wrote and no longer reports. If so, fail over instead. ", i.Addr)
+		}
+	}
+	return ""
 }

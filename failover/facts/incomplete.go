@@ -36,8 +36,8 @@ func IncompleteInstances(c *failover.Case, unsettled ...topology.Addr) (list []f
 	return list, changed
 }
 
-// newReasons returns what the list does not yet say about an instance. One reason for missing rows
-// is enough. A reason for additional rows is always recorded, because a clone would delete them.
+// newReasons returns what the list does not yet say about an instance. An earlier reason must not
+// hide a later one, because each has other consequences.
 func newReasons(f *Facts, i *topology.Instance, list []failover.Incomplete) []failover.IncompleteReason {
 	var reasons []failover.IncompleteReason
 	for _, x := range list {
@@ -46,8 +46,8 @@ func newReasons(f *Facts, i *topology.Instance, list []failover.Incomplete) []fa
 		}
 	}
 	recorded := len(reasons)
-	if reason := whyLacksRows(f, i); recorded == 0 && reason != "" &&
-		(reason != failover.OwnTransactionsSkipped || RowsMayDiffer(f, i.Addr, f.PrimaryAddr) == nil) {
+	if reason := whyLacksRows(f, i); reason != "" && !slices.Contains(reasons, reason) &&
+		(reason != failover.OwnTransactionsSkipped || recorded == 0 && RowsMayDiffer(f, i.Addr, f.PrimaryAddr) == nil) {
 		reasons = append(reasons, reason)
 	}
 	if reason := whyHasOwnRows(f, i); reason != "" && !slices.Contains(reasons, reason) {
@@ -148,12 +148,8 @@ func RowsMayDiffer(f *Facts, a, b topology.Addr) *failover.Incomplete {
 // LacksRowsOf returns a record by which instance `a` may lack rows that `b` has; nil if there is
 // none.
 func LacksRowsOf(f *Facts, a, b topology.Addr) *failover.Incomplete {
-	for n, x := range f.Case.Incomplete {
-		if x.Instance == a && !x.Cloned && !slices.ContainsFunc(f.Case.Incomplete, func(o failover.Incomplete) bool {
-			return o.Instance == b && o.Primary == x.Primary && !o.Cloned
-		}) {
-			return &f.Case.Incomplete[n]
-		}
+	if list := failover.RowsLacking(f.Case.Incomplete, a, b); len(list) > 0 {
+		return &list[0]
 	}
 	return nil
 }
@@ -164,7 +160,8 @@ func LacksRowsOf(f *Facts, a, b topology.Addr) *failover.Incomplete {
 func MayLackRowsOf(f *Facts, a, primary topology.Addr) *failover.Incomplete {
 	for n, x := range f.Case.Incomplete {
 		if x.Instance == a && x.Primary == primary &&
-			(x.Reason == failover.LogWasFiltered || x.Reason == failover.LogWasClosed) {
+			(x.Reason == failover.LogWasFiltered || x.Reason == failover.LogWasClosed ||
+				x.Reason == failover.SourceWasFiltered) {
 			return &f.Case.Incomplete[n]
 		}
 	}

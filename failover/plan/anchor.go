@@ -76,6 +76,10 @@ func WrongSourceReason(f *facts.Facts, i *topology.Instance) string {
 		return fmt.Sprintf(". Remora cannot repoint the replica, because it uses `binlog_format=STATEMENT` "+
 			"and cannot apply row events from primary %s. Set `binlog_format=ROW` on the replica", f.PrimaryAddr)
 	}
+	if repair.HasLastCopyInRelayLog(f, i) {
+		return ". Remora will not repoint the replica, because its relay log may contain transactions that the primary " +
+			"does not have. " + phrase.Capitalize(repair.KeepRelayLog(f, i))
+	}
 	if f.UsesGTID {
 		return ""
 	}

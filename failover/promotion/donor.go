@@ -2,8 +2,10 @@ package promotion
 
 import (
 	"math"
+	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 )
@@ -83,7 +85,11 @@ func (s *selection) PickDonor(x *Candidate, sources []*Candidate) *Candidate {
 // not matter if its log has GTIDs.
 func (s *selection) serves(donor *Candidate, x *Candidate) bool {
 	logs := donor.St.LogBin && donor.St.LogReplicaUpdates && (donor.St.GTIDMode == "ON" || !donor.Refused("gtid"))
-	return logs && !donor.Refused("sql_error") && !donor.Refused("filters") && !donor.Refused("binlog_filters") &&
+	isBelowFilter := slices.ContainsFunc(s.Case.Incomplete, func(r failover.Incomplete) bool {
+		return r.Instance == donor.Addr() && r.Primary == s.PrimaryAddr && r.Reason == failover.SourceWasFiltered
+	})
+	return logs && !isBelowFilter &&
+		!donor.Refused("sql_error") && !donor.Refused("filters") && !donor.Refused("binlog_filters") &&
 		!facts.Delayed(donor.St) && donor.errant.Empty() && s.Compatible(donor.St, x.St) &&
 		facts.LacksForever(s.Facts, donor.St, x.St).Empty()
 }

@@ -2,6 +2,7 @@ package repair
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
@@ -35,9 +36,8 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 // crash can leave such rows without any symptom.
 func whyLastCopy(f *facts.Facts, i *topology.Instance) string {
 	isRecorded := func(reason failover.IncompleteReason) bool {
-		return slices.ContainsFunc(f.Case.Incomplete, func(x failover.Incomplete) bool {
-			return x.Instance == i.Addr && x.Reason == reason && !x.Cloned
-		})
+		return slices.ContainsFunc(failover.RowsLacking(f.Case.Incomplete, i.Addr, f.PrimaryAddr),
+			func(x failover.Incomplete) bool { return x.Reason == reason })
 	}
 	switch lacking := facts.LacksRowsOf(f, f.PrimaryAddr, i.Addr); {
 	case facts.HasLostTransactions(f, i) || isRecorded(failover.HistoryShortened):
@@ -51,6 +51,9 @@ func whyLastCopy(f *facts.Facts, i *topology.Instance) string {
 	case wasUnsynced(f, i) && (facts.WasPrimary(f, i) || isRecorded(failover.OwnTransactionsSkipped)):
 		return "it is a former primary that did not flush every commit to disk, so a crash may have left rows that " +
 			"its GTID position does not show (see sync_binlog)"
+	case wasAheadOfSource(f, i):
+		return "its source refused it because it had transactions that the source does not know, for example after a " +
+			"restore of the source"
 	case hasUnexplainedRows(f, i):
 		return "it is a former primary whose data conflicts with new transactions, even though it has no errant GTIDs"
 	}
@@ -71,4 +74,30 @@ func hasUnexplainedRows(f *facts.Facts, i *topology.Instance) bool {
 	src := i.State.Source()
 	return src != nil && (src.SQLErrno == duplicateKey || src.SQLErrno == outOfOrder) && facts.WasPrimary(f, i) &&
 		extraTransactions(f, i).Empty()
+}
+
+// unknownToSource matches the texts of error 1236 with which MariaDB and MySQL refuse a replica
+// that has more transactions than its source.
+var unknownToSource = regexp.MustCompile(`is not in the master's binlog|has more GTIDs than`)
+
+// wasAheadOfSource says that a replica had transactions that its source lacked, and that they are
+// not errant. The error stays visible even after the source has reused their GTIDs.
+func wasAheadOfSource(f *facts.Facts, i *topology.Instance) bool {
+	src := i.State.Source()
+	return src != nil && unknownToSource.MatchString(src.IOError) && extraTransactions(f, i).Empty()
+}
+
+// HasLastCopyInRelayLog says that a replica of a former primary has more than the current primary,
+// and has not applied all of it. A repoint deletes the relay log, and Remora can save only
+// transactions that were applied.
+func HasLastCopyInRelayLog(f *facts.Facts, i *topology.Instance) bool {
+	return f.UsesGTID && f.Primary.Fresh() && i.State.IsReplica() && f.Snapshot.SourceOf(i.Addr) != f.PrimaryAddr &&
+		!i.State.HasApplied(i.State.Received()) && !hasAllOf(f, f.Primary, i)
+}
+
+// KeepRelayLog says how to rejoin a replica for which [HasLastCopyInRelayLog] is true.
+func KeepRelayLog(f *facts.Facts, i *topology.Instance) string {
+	return fmt.Sprintf("copy the relay log files first. Then either let the SQL thread apply them, so that Remora can "+
+		"save the transactions, or discard them with `remora rejoin %s %s --allow-data-loss`", f.Snapshot.Cluster,
+		i.Addr.ShellWord())
 }

@@ -44,12 +44,8 @@ func PlanRejoin(c *failover.Case, r failover.RejoinRequest) ([]failover.Step, *f
 			Remedy: "run the rejoin with --clone to copy the data again. If you restored the data yourself, use --restored",
 		}
 	}
-	if r.Clone && CloneWouldWait(f, i) {
-		return nil, &failover.Refusal{Rule: "primary", Subject: f.PrimaryAddr,
-			Message: fmt.Sprintf("MySQL cannot clone from primary %s while commits wait for a semi-sync replica",
-				f.PrimaryAddr),
-			Remedy: "start another replica. Alternatively, to allow writes without any replica, " +
-				phrase.Clause(ReleaseForClone(f).Text)}
+	if no := refuseCloneFromPrimary(f, i); no != nil && r.Clone {
+		return nil, no
 	}
 	if no := refuseLastCopy(f, i, r); no != nil && (r.Clone || r.Discard) {
 		return nil, no
@@ -64,6 +60,23 @@ func PlanRejoin(c *failover.Case, r failover.RejoinRequest) ([]failover.Step, *f
 		return rejoinByPosition(f, i, r)
 	}
 	return rejoinByGTID(f, i, r)
+}
+
+// refuseCloneFromPrimary refuses a clone that cannot succeed in the current state of the primary.
+func refuseCloneFromPrimary(f *facts.Facts, i *topology.Instance) *failover.Refusal {
+	if f.Primary.State.LogClosed {
+		return &failover.Refusal{Rule: "primary", Subject: f.PrimaryAddr,
+			Message: fmt.Sprintf("primary %s has closed its binary log, so a copy would miss its next writes", f.PrimaryAddr),
+			Remedy:  "first repair the primary as described in docs/how-to/after-failover.md#replicas-that-lack-rows"}
+	}
+	if CloneWouldWait(f, i) {
+		return &failover.Refusal{Rule: "primary", Subject: f.PrimaryAddr,
+			Message: fmt.Sprintf("MySQL cannot clone from primary %s while commits wait for a semi-sync replica",
+				f.PrimaryAddr),
+			Remedy: "start another replica. Alternatively, to allow writes without any replica, " +
+				phrase.Clause(ReleaseForClone(f).Text)}
+	}
+	return nil
 }
 
 // CloneWouldWait says that MySQL's CLONE would delete the data of an instance and then wait for the
@@ -96,6 +109,10 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 		return refuse("last_copy", phrase.Clause(CloneWithoutSaving(f, i).Text),
 			"Remora cannot revert or save the errant transactions %s, because %s has purged them from its binary logs",
 			facts.ClipSet(gone), i.Addr)
+	}
+	if HasLastCopyInRelayLog(f, i) && !r.AllowDataLoss {
+		return refuse("last_copy", KeepRelayLog(f, i), "the relay log on %s may contain transactions that primary %s "+
+			"does not have, and a rejoin would delete it", i.Addr, f.PrimaryAddr)
 	}
 	var steps []failover.Step
 	if !extra.Empty() { // also if a file has these GTIDs: only a new one is certain to have this content
@@ -161,9 +178,7 @@ func trustData(c *failover.Case, a topology.Addr) *failover.Case {
 	trusted := *c
 	trusted.Clonings = slices.DeleteFunc(slices.Clone(c.Clonings),
 		func(x failover.Cloning) bool { return x.Instance == a })
-	trusted.Incomplete = slices.DeleteFunc(slices.Clone(c.Incomplete), func(x failover.Incomplete) bool {
-		return x.Instance == a || x.Primary == a
-	})
+	trusted.Incomplete = failover.AfterCopy(c.Incomplete, a, c.Snapshot.Route.Writer)
 	trusted.Heartbeats.Replicas, trusted.ServerTests = nil, nil
 	return &trusted
 }
@@ -365,7 +380,7 @@ func autoClone(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	wanted := f.Policy.Rejoin == policy.RejoinClone && f.UsesGTID && needed && !leaves &&
 		facts.IsFullyReadOnly(i.State) && f.Downtime(i.Addr) == nil && len(f.ReplicasOf(i.Addr)) == 0 &&
 		isSaved(f, i.Addr, extra) && (f.UnfinishedClone(i.Addr) != nil ||
-		refuseLastCopy(f, i, failover.RejoinRequest{Clone: true}) == nil)
+		refuseLastCopy(f, i, failover.RejoinRequest{Clone: true}) == nil && !HasLastCopyInRelayLog(f, i))
 	if !wanted {
 		return failover.Step{}, false
 	}

@@ -236,7 +236,7 @@ func couldReleaseCommits(f *facts.Facts, i *topology.Instance) bool {
 // transactions and can apply what the primary writes.
 func canFollowPrimary(f *facts.Facts, i *topology.Instance) bool {
 	return f.Covers(f.Primary.State, i.State) && !facts.RefusesRows(f.Primary.State, i.State) &&
-		!facts.SkipsOwnTransactions(f.Primary.State, i.State) &&
+		!facts.SkipsOwnTransactions(f.Primary.State, i.State) && !HasLastCopyInRelayLog(f, i) &&
 		(facts.RowsMayDiffer(f, i.Addr, f.PrimaryAddr) == nil || f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr))
 }
 

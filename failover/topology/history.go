@@ -124,6 +124,9 @@ func (s *State) withLost(o *State) *State {
 		return s
 	}
 	known := s.Lost.Union(o.Lost.SubtractCertain(s.Received()))
+	if s.sameRun(o) && !s.IsReplica() && !s.Writable() && !o.Writable() {
+		known = known.Union(o.Lost.Intersect(o.Executed)) // GTIDs that were used again, see [History.lost]
+	}
 	if known.Equal(s.Lost) {
 		return s
 	}

@@ -221,3 +221,12 @@ func TestMergeKeepsWhatAnySidecarKnowsAboutTheRunOfAServer(t *testing.T) {
 		}
 	}
 }
+
+func TestANewSidecarDoesNotHideReusedGTIDs(t *testing.T) {
+	fresh := State{Boot: "1", ReadOnly: true, Executed: gtid.MustParse("0-1-110")}
+	informed := fresh
+	informed.Lost = gtid.MustParse("0-1-(96..100)")
+	if got := fresh.withLost(&informed).Lost; !got.Equal(informed.Lost) {
+		t.Errorf("lost: %s", got)
+	}
+}

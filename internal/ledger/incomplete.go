@@ -10,32 +10,34 @@ import (
 func (r *RecordIncomplete) cluster() string { return r.Cluster }
 
 func (r *RecordIncomplete) change(_ *State, c *Cluster, _ entry) Result {
-	c.Incomplete = filtered(r.Incomplete, func(x failover.Incomplete) bool {
-		return !c.knows(x.Instance) || !c.knows(x.Primary)
-	})
+	c.Incomplete = filtered(r.Incomplete, func(x failover.Incomplete) bool { return !c.knows(x.Instance) })
 	return Result{}
 }
 
 // afterClone returns the list of incomplete instances after an instance got a copy of the writer's
 // data.
-func (c Cluster) afterClone(a topology.Addr) (list []failover.Incomplete) {
-	for _, x := range c.Incomplete {
-		switch {
-		case x.Primary == a:
-			continue // the rows that the others lack do not exist any more
-		case x.Instance == a:
-			x.Cloned = !c.lacksRowsOf(c.Route.Writer, x.Primary)
-		case x.Instance == c.Route.Writer && !x.Cloned && !slices.ContainsFunc(c.Incomplete,
-			func(o failover.Incomplete) bool { return o.Instance == a && o.Primary == x.Primary }):
-			list = append(list, failover.Incomplete{Instance: a, Primary: x.Primary, Since: x.Since, Reason: x.Reason})
-		}
-		list = append(list, x)
+func (c Cluster) afterClone(a topology.Addr) []failover.Incomplete {
+	if a == c.Route.Writer {
+		return c.Incomplete
 	}
-	return list
+	return c.withoutDataOf(a, failover.AfterCopy(c.Incomplete, a, c.Route.Writer))
 }
 
-func (c Cluster) lacksRowsOf(a, primary topology.Addr) bool {
-	return slices.ContainsFunc(c.Incomplete, func(x failover.Incomplete) bool {
-		return x.Instance == a && x.Primary == primary && !x.Cloned
-	})
+// withoutDataOf updates a list after the former data of an instance have left the cluster. A record
+// stays as long as any other server may have the missing rows.
+func (c Cluster) withoutDataOf(gone topology.Addr, list []failover.Incomplete) (kept []failover.Incomplete) {
+	for _, x := range list {
+		hasRows := func(a topology.Addr) bool {
+			_, isServer := c.Server(a) // not a binary log consumer
+			return a != gone && (isServer || a == c.Route.Writer || a == x.Primary) && !x.Affects(list, a)
+		}
+		if !slices.ContainsFunc(c.Instances, hasRows) {
+			continue
+		}
+		if x.Primary == gone {
+			x.Primary, x.FoundOn = "", x.Origin()
+		}
+		kept = append(kept, x)
+	}
+	return kept
 }

@@ -38,3 +38,29 @@ func TestACloneIsCompleteAgain(t *testing.T) {
 		})
 	}
 }
+
+// The writer is a, and b was the primary before it.
+func TestARecordStaysWhileAnyServerHasTheRows(t *testing.T) {
+	record := func(instance topology.Addr, reason failover.IncompleteReason) failover.Incomplete {
+		return failover.Incomplete{Instance: instance, Primary: b, Reason: reason}
+	}
+	for name, tt := range map[string]struct {
+		before []failover.Incomplete
+		stays  bool
+	}{
+		"the writer has them": {[]failover.Incomplete{record(c, failover.LogWasClosed)}, true},
+		"the writer lacks other rows": {[]failover.Incomplete{record(c, failover.SourceWasFiltered),
+			record(a, failover.SourceWasFiltered)}, true},
+		"only b had them": {[]failover.Incomplete{record(c, failover.LogWasClosed), record(a, failover.LogWasClosed)}, false},
+	} {
+		cl := Cluster{Instances: []topology.Addr{a, b, c}, Route: topology.Route{Writer: a}, Incomplete: tt.before}
+		for _, after := range [][]failover.Incomplete{cl.afterClone(b), cl.withoutDataOf(b, tt.before)} {
+			if (len(failover.RowsLacking(after, c, a)) > 0) != tt.stays || !tt.stays && len(after) > 0 {
+				t.Errorf("%s: %+v", name, after)
+			}
+		}
+		if after := cl.afterClone(c); len(failover.RowsLacking(after, c, a))+len(failover.RowsLacking(after, a, c)) > 0 {
+			t.Errorf("%s: the clone differs from the writer: %+v", name, after)
+		}
+	}
+}

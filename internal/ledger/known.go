@@ -54,7 +54,7 @@ func (f *Forget) change(s *State, c *Cluster, e entry) Result {
 		return c.refuseRunning()
 	}
 	c.Instances = slices.Concat(c.Instances[:i], c.Instances[i+1:])
-	c.Incomplete = filtered(c.Incomplete, func(x failover.Incomplete) bool { return x.Primary == f.Addr })
+	c.Incomplete = c.withoutDataOf(f.Addr, c.Incomplete)
 	c.Servers = withoutAddr(c.Servers, f.Addr)
 	c.Manual, c.Properties = withoutManual(c.Manual, f.Addr), withoutProperties(c.Properties, f.Addr)
 	// Clonings stay: the instance may return with incomplete data.

@@ -104,10 +104,8 @@ func (d *dataCloner) cloneBegun(a topology.Addr) bool {
 // mayBeIncomplete says whether the data of an instance are incomplete after a clone, or may lack
 // rows.
 func (d *dataCloner) mayBeIncomplete(a topology.Addr) bool {
-	return d.cloneBegun(a) || slices.ContainsFunc(d.raft.State().Clusters[d.cluster].Incomplete,
-		func(x failover.Incomplete) bool {
-			return !x.Cloned && (x.Instance == a || x.Primary == a)
-		})
+	c := d.raft.State().Clusters[d.cluster]
+	return d.cloneBegun(a) || !slices.Equal(c.Incomplete, failover.AfterCopy(c.Incomplete, a, c.Route.Writer))
 }
 
 // copyData copies all data with the command of the policy, or with the clone function of the

@@ -2832,8 +2832,13 @@ export interface components {
         Incomplete: {
             /** @description Instance is the address of the server, as host:port. */
             instance: string;
-            /** @description Primary is the server whose rows may be missing. */
-            primary: string;
+            /**
+             * @description Primary is the server whose rows may be missing. It is empty once that server has been cloned
+             *     or forgotten.
+             */
+            primary?: string;
+            /** @description FoundOn is the server that Reason describes, if Instance and Primary no longer name it. */
+            found_on?: string;
             /**
              * Format: date-time
              * @description Since is when Remora recorded this.
