@@ -107,7 +107,7 @@ func (s *Sidecar) Rejoin(ctx context.Context, cluster string, r api.RejoinReques
 // steps that are not committed yet.
 func (s *Sidecar) Recoveries() []failover.Recovery {
 	list := []failover.Recovery{}
-	for name, cl := range s.ports.Consensus.State().Clusters {
+	for name, cl := range s.ports.Consensus.LastKnown().Clusters {
 		if r := s.openRecovery(name, cl); r != nil {
 			list = append(list, *r)
 		}

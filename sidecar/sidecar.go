@@ -152,7 +152,7 @@ func (s *Sidecar) peer(name string) leader.Peer { return s.ports.Peer(s.greeter.
 // voters returns the nodes that are not agents. Before the ledger is loaded, they come from the
 // file.
 func (s *Sidecar) voters() []ledger.Node {
-	if state := s.ports.Consensus.State(); state.Fleet != "" {
+	if state := s.ports.Consensus.LastKnown(); state.Fleet != "" {
 		return state.NodesWith(ledger.Voter, ledger.Joining, ledger.Absent)
 	}
 	return xslices.Map(s.cfg.Nodes, func(n config.Node) ledger.Node {

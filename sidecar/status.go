@@ -21,7 +21,7 @@ import (
 // knows the ledger, itself and its own views of the instances, but nothing about other nodes.
 func (s *Sidecar) Status() api.Status {
 	stats := s.ports.Consensus.Stats()
-	state := s.ports.Consensus.State()
+	state := s.ports.Consensus.LastKnown()
 	st := api.Status{
 		Node: s.cfg.Node, Version: s.version, Leader: stats.Leader, Term: stats.Term, Index: state.Index, TakenAt: time.Now(),
 		Format: state.Version,
@@ -73,7 +73,7 @@ func controllerOf(t *leader.Term, cluster string) *leader.Controller {
 
 // clusterDetails returns the status of a cluster with what is too much for the status of thousands.
 func (s *Sidecar) clusterDetails(name string, t *leader.Term) api.ClusterStatus {
-	cs := s.clusterStatus(name, s.ports.Consensus.State().Clusters[name], t)
+	cs := s.clusterStatus(name, s.ports.Consensus.LastKnown().Clusters[name], t)
 	if ctl := controllerOf(t, name); ctl != nil {
 		cs.Proxies = ctl.CaseOf(nil).Snapshot.Proxies
 		if cs.Recovery != nil {
@@ -145,7 +145,7 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		Findings: []failover.Finding{}, FailoverBlockers: []failover.Refusal{},
 		Failover:   s.Specs().Clusters[name].Policy.Failover,
 		Durability: s.Specs().Clusters[name].Policy.Durability, Last: lastRecovery(cl), Downtimes: running(cl.Downtimes, now),
-		Observed: s.observes(name), Paused: s.ports.Consensus.State().PauseOf(name).Current(now),
+		Observed: s.observes(name), Paused: s.ports.Consensus.LastKnown().PauseOf(name).Current(now),
 	}
 	var warnings []string
 	c := failover.Case{Snapshot: topology.Snapshot{Route: cl.Route}}
@@ -188,7 +188,7 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 
 // dataCenterOf returns the data center that the policy of a cluster names for an instance.
 func (s *Sidecar) dataCenterOf(cluster string, a topology.Addr) string {
-	policy := s.ports.Consensus.State().PolicyOf(cluster, time.Now())
+	policy := s.ports.Consensus.LastKnown().PolicyOf(cluster, time.Now())
 	return policy.Server(a).DataCenter
 }
 
@@ -204,7 +204,7 @@ func (s *Sidecar) seen(cluster string, now time.Time) []topology.Instance {
 func (s *Sidecar) Topology(cluster string) (snapshot topology.Snapshot, alone bool, err error) {
 	d, err := s.controller(cluster)
 	if errors.Is(err, api.ErrNotLeader) {
-		now, cl := time.Now(), s.ports.Consensus.State().Clusters[cluster]
+		now, cl := time.Now(), s.ports.Consensus.LastKnown().Clusters[cluster]
 		route := cl.Route
 		route.Cluster, route.Instances = cluster, cl.Instances
 		return topology.Snapshot{Cluster: cluster, TakenAt: now, Observers: []string{s.cfg.Node}, Route: route,

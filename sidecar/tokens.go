@@ -7,7 +7,7 @@ import (
 )
 
 // Tokens returns the API tokens in this node's ledger.
-func (s *Sidecar) Tokens() []ledger.Token { return s.ports.Consensus.State().Tokens }
+func (s *Sidecar) Tokens() []ledger.Token { return s.ports.Consensus.LastKnown().Tokens }
 
 // CreateToken adds an API token to the ledger.
 func (s *Sidecar) CreateToken(ctx context.Context, t ledger.Token) error {

@@ -135,7 +135,8 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 			phrase.List(xslices.Map(missing, func(n api.NodeStatus) string { return n.Name })) +
 			". If this fleet has run before, see docs/how-to/emergency.md."
 	} else if s.Index == 0 {
-		action += " No sidecar has any fleet data. If all voters have lost their data, see `remora fleet restore`, " +
+		action += " No sidecar has any fleet data, which is normal during the first start. " +
+			"If all voters have lost their data, see `remora fleet restore`, " +
 			"or restart all sidecars to start a new fleet. A new fleet has only the settings from the configuration " +
 			"file, so repeat `remora config apply` and `remora manage` afterwards."
 	}

@@ -24,6 +24,7 @@ type Node struct {
 	stream  *stream
 	trans   *transport
 	stores  *openedStores
+	stored  func() *ledger.State // see [Node.LastKnown]
 	terms   chan Term
 	// asking limits the number of requests that wait for Raft, see [Node.ask].
 	asking        chan struct{}
@@ -67,12 +68,14 @@ func Start(cfg Config) (n *Node, err error) {
 
 func (n *Node) startRaft(notify chan<- bool) error {
 	conf, s := n.cfg.raft(notify), n.stores
+	logs, _ := s.logsAfterSnapshot() // Raft reads them too, and reports the error
 	err := guard(func() (err error) {
 		n.raft, err = raft.NewRaft(conf, n.machine, s.Logs, s.Stable, s.Snapshots, n.trans)
 		return err
 	})
 	switch trouble := s.trouble(); {
 	case err == nil:
+		n.stored = n.replayLater(logs)
 		return nil
 	case trouble != nil:
 		return fmt.Errorf("cannot start Raft: %w", trouble)

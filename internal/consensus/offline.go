@@ -45,27 +45,21 @@ func (d *Dir) State() (*ledger.State, error) {
 	if d.stores == nil {
 		return nil, &FileError{Path: d.cfg.Dir, Err: ErrDamagedDir}
 	}
-	m, from := newMachine(d.cfg.decode), uint64(0)
+	m := newMachine(d.cfg.decode)
 	snapshots, err := d.stores.Snapshots.List()
 	if err != nil {
 		return nil, err
 	}
 	if len(snapshots) > 0 {
-		meta, content, err := d.stores.Snapshots.Open(snapshots[0].ID)
+		_, content, err := d.stores.Snapshots.Open(snapshots[0].ID)
 		if err != nil {
 			return nil, err
 		}
 		if err := errors.Join(m.Restore(content), content.Close()); err != nil {
 			return nil, err
 		}
-		from = meta.Index
 	}
-	last, err := d.stores.Logs.LastIndex()
-	var logs []*raft.Log
-	for i := from + 1; i <= last && err == nil; i++ {
-		logs = append(logs, &raft.Log{})
-		err = d.stores.Logs.GetLog(i, logs[len(logs)-1])
-	}
+	logs, err := d.stores.logsAfterSnapshot()
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the Raft log in %s: %w", d.cfg.Dir, err)
 	}

@@ -125,6 +125,8 @@ type Commands interface {
 type Consensus interface {
 	// State returns the local ledger. Callers must not change it.
 	State() *ledger.State
+	// LastKnown returns the ledger to show to operators, see [consensus.Node.LastKnown].
+	LastKnown() *ledger.State
 	// Watch returns the local ledger and a channel that is closed when the ledger changes.
 	Watch() (*ledger.State, <-chan struct{})
 	// Terms delivers the terms of this node as leader. The local ledger is current when a term

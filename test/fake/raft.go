@@ -164,3 +164,6 @@ func (r *Raft) Found(context.Context, []consensus.Peer) error { return nil }
 func (r *Raft) Relocate(_, _ string) {}
 
 func (r *Raft) Withdraw() {}
+
+// LastKnown returns the same as State.
+func (r *Raft) LastKnown() *ledger.State { return r.State() }

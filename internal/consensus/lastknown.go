@@ -1,0 +1,56 @@
+package consensus
+
+import (
+	"sync"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/remora-ha/remora/internal/ledger"
+)
+
+// LastKnown is like [Node.State], but also covers the time between a restart and the first contact
+// with a leader. Raft has then loaded only its snapshot, which can be months old, so LastKnown adds
+// the stored log. The last entries may be uncommitted: never change a server or a route because of
+// this state.
+func (n *Node) LastKnown() *ledger.State {
+	if n.raft.CommitIndex() > 0 {
+		return n.State()
+	}
+	return n.stored()
+}
+
+// replayLater returns a function that returns the state after the entries. It applies them when it
+// is first called, to keep restarts fast.
+func (n *Node) replayLater(logs []*raft.Log) func() *ledger.State {
+	snapshot := n.State()
+	if len(logs) == 0 || logs[0].Index != n.raft.AppliedIndex()+1 { // Raft has loaded another snapshot
+		return n.State
+	}
+	return sync.OnceValue(func() *ledger.State {
+		m := newMachine(n.cfg.decode)
+		m.publish(snapshot)
+		m.ApplyBatch(logs)
+		return m.current.Load().state
+	})
+}
+
+// logsAfterSnapshot returns the entries that the newest snapshot does not contain.
+func (s *Stores) logsAfterSnapshot() (logs []*raft.Log, err error) {
+	snapshots, err := s.Snapshots.List()
+	if err != nil {
+		return nil, err
+	}
+	next := uint64(1)
+	if len(snapshots) > 0 {
+		next = snapshots[0].Index + 1
+	}
+	last, err := s.Logs.LastIndex()
+	for ; next <= last && err == nil; next++ {
+		logs = append(logs, &raft.Log{})
+		err = s.Logs.GetLog(next, logs[len(logs)-1])
+	}
+	if err != nil {
+		return nil, err
+	}
+	return logs, nil
+}

@@ -1,0 +1,37 @@
+package consensus
+
+import (
+	"testing"
+	"time"
+)
+
+func TestANodeShowsItsWholeLedgerAfterARestartWithoutAQuorum(t *testing.T) {
+	for _, hasSnapshot := range []bool{false, true} {
+		c := newCluster(t, 3, nil).onDisk().start()
+		leader, _ := c.leader()
+		commit := func(n int) { // the leadership may move on a busy machine
+			_, changed := leader.Watch()
+			c.apply(discover(n))
+			select {
+			case <-changed:
+			case <-time.After(patience):
+				t.Fatal("the entry was not applied")
+			}
+		}
+		commit(1)
+		if hasSnapshot {
+			if err := leader.raft.Snapshot().Error(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		commit(2)
+		name, want := leader.cfg.Name, leader.State().Index
+		for _, p := range c.peers {
+			c.stop(p.ID)
+		}
+		n := c.start(name).nodes[name]
+		if got := n.LastKnown().Index; got < want || n.State().Index >= want {
+			t.Errorf("snapshot %t: it shows index %d and acts on %d, after %d", hasSnapshot, got, n.State().Index, want)
+		}
+	}
+}
