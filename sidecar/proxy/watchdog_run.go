@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
@@ -81,8 +82,10 @@ func RunWatchdog(ctx context.Context, cfg WatchdogConfig, log *slog.Logger) erro
 	if err != nil {
 		return fmt.Errorf("watchdog: proxysql.tls: %w", err)
 	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
 	admin := proxysql.New(proxysql.Config{Addr: cfg.Admin, User: cfg.User, Password: password, TLS: encryption,
-		Timeout: watchdogStatement}, nil, nil)
+		LatestLogin: followPassword(ctx, cfg, password), Timeout: watchdogStatement}, nil, nil)
 	defer admin.Close()
 	if cfg.Confirmer != nil {
 		defer cfg.Confirmer.Disconnect()
@@ -99,6 +102,22 @@ func RunWatchdog(ctx context.Context, cfg WatchdogConfig, log *slog.Logger) erro
 		log.Info("watchdog started", "file", cfg.LeaseFile, "grace", cfg.Grace, "proxysql", cfg.Admin)
 	}
 	return w.run(ctx, cfg)
+}
+
+// followPassword returns the current login for ProxySQL. It reads the password in the background
+// until ctx ends, so that a disk that hangs cannot delay a fence. It keeps the last password if the
+// file cannot be read.
+func followPassword(ctx context.Context, cfg WatchdogConfig, first string) func() (user, password string) {
+	var current atomic.Pointer[string]
+	current.Store(&first)
+	go func() {
+		for ; ctx.Err() == nil; async.Sleep(ctx, time.Second) {
+			if password, err := cfg.Password.Read(); err == nil && password != "" {
+				current.Store(&password)
+			}
+		}
+	}()
+	return func() (string, string) { return cfg.User, *current.Load() }
 }
 
 func (w *Watchdog) run(ctx context.Context, cfg WatchdogConfig) error {

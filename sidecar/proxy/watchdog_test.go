@@ -19,6 +19,7 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/proxysql"
+	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -531,6 +532,23 @@ func TestALoginThatTakesMoreThanHalfALeaseCausesNoFence(t *testing.T) {
 		g.ReadLease = func() (lease.Record, error) { return record, err }
 		if _, _ = g.runFor(t, time.Minute, WatchdogConfig{}); g.fences() != 0 {
 			t.Errorf("fenced although the servers are healthy:\n%s", g.log)
+		}
+	})
+}
+
+func TestTheWatchdogFollowsItsPasswordFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "password")
+	synctest.Test(t, func(t *testing.T) {
+		login := followPassword(t.Context(), WatchdogConfig{Password: config.Secret{File: file}}, "old")
+		for _, step := range []struct{ content, want string }{{"", "old"}, {"new\n", "new"}} {
+			synctest.Wait()
+			if err := os.WriteFile(file, []byte(step.content), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			fake.AdvanceTime(2 * time.Second)
+			if _, got := login(); got != step.want {
+				t.Errorf("with %q in the file, the password is %q", step.content, got)
+			}
 		}
 	})
 }
