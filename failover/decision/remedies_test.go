@@ -10,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
@@ -210,5 +211,15 @@ func TestARecoveryRecordsWhyItChoseItsTarget(t *testing.T) {
 	got := strings.Join(Examine(&b.c).Decision.Intent.Evidence, "\n")
 	if !strings.Contains(got, "candidate 1 was c:3306: ") || !strings.Contains(got, "candidate 2 was b:3306: refused") {
 		t.Error(got)
+	}
+}
+
+func TestTheStatusNamesTheStepThatBlocksARecovery(t *testing.T) {
+	b := three().kill("a").begin()
+	step := plan.Remaining(&b.c)[0][0]
+	b.c.RepairAttempts = []failover.RepairAttempt{{Step: step.String(), Instance: step.Target, Count: 2,
+		Last: b.c.Snapshot.TakenAt, Error: "access denied"}}
+	if w := Examine(&b.c).Writes; !strings.Contains(w.Cause, "keeps failing: access denied") {
+		t.Errorf("%+v", w)
 	}
 }

@@ -81,8 +81,12 @@ func Warnings(f *facts.Facts, v *failover.Verdict) (list []string) {
 	for n := range f.Case.Losses {
 		r := &f.Case.Losses[n]
 		if loss := r.Loss(); loss.HasLoss {
-			list = append(list, fmt.Sprintf("%s lost %s in %s %s. See `remora recoveries %s`, then run `remora ack %s`.",
-				f.Snapshot.Cluster, loss.Summary, r.Intent.Kind, r.Intent.ID, r.Intent.ID, f.Snapshot.Cluster))
+			what := "lost " + loss.Summary
+			if r.KnownLoss() == 0 {
+				what = "may have lost transactions"
+			}
+			list = append(list, fmt.Sprintf("%s %s in %s %s. See `remora recoveries %s`, then run `remora ack %s`.",
+				f.Snapshot.Cluster, what, r.Intent.Kind, r.Intent.ID, r.Intent.ID, f.Snapshot.Cluster))
 		}
 	}
 	for _, x := range v.Findings {

@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
@@ -75,7 +76,7 @@ func explainWrites(f *facts.Facts) failover.Writes {
 		r := NoRoute(f)
 		return impossible(phrase.Sentence(r.Message), facts.Instruction{Text: phrase.Sentence(r.Remedy), Command: r.Command})
 	case in != nil && !in.Regroups() && !f.Routed():
-		return impossible(fmt.Sprintf("The %s from %s to %s is in progress.", in.Kind, in.From, in.To),
+		return impossible(fmt.Sprintf("The %s from %s to %s is in progress.%s", in.Kind, in.From, in.To, failingStep(f)),
 			cmp.Or(hungProxyAction(f), correctLogIn(f, in.To), waitingAction(f)))
 	case NeedsFailover(f):
 		return writesBeforeFailover(f)
@@ -91,6 +92,20 @@ func explainWrites(f *facts.Facts) failover.Writes {
 			ReadOnlyWords(f.Primary.State), why), manualOpening(f))
 	}
 	return writesToWritable(f)
+}
+
+// failingStep is a sentence, after a space, about a step that keeps the open recovery from
+// continuing; empty if there is none.
+func failingStep(f *facts.Facts) string {
+	for _, t := range f.Case.RepairAttempts {
+		if !t.Failed() || t.Count < 2 || t.Last.Before(f.RecoveryStart()) {
+			continue
+		}
+		if stages := plan.RemainingStages(f); len(stages) > 0 && slices.ContainsFunc(stages[0], t.AppliesTo) {
+			return " " + phrase.Sentence(fmt.Sprintf("the step %q keeps failing: %s", t.Step, t.Error))
+		}
+	}
+	return ""
 }
 
 // writesToWritable is the answer for a primary that is not read-only. Commits that wait also take
