@@ -217,9 +217,13 @@ func (r *run) switchover(ctx context.Context, to *component) output {
 	sleep(ctx, time.Until(r.lastSwitchover.Add(2*shortestTerm)))
 	defer func() { r.lastSwitchover = time.Now() }()
 	var plan dryRun
-	if _, err := r.ask(ctx, &plan, append(slices.Clone(args), "--dry-run")...); err == nil &&
+	const refused = 3 // exit code
+	if out, err := r.ask(ctx, &plan, append(slices.Clone(args), "--dry-run")...); err == nil &&
 		len(plan.Disconnects)+len(plan.Transactions) > 0 {
 		r.note("the dry run predicts errors: %v %v", plan.Disconnects, plan.Transactions)
+		defer r.end(ctx, r.beginEffect(unhealthy))
+	} else if out.code != 0 && out.code != refused && r.env.ProxySQL == clusteredProxySQL {
+		r.note("the dry run got no answer; docs/how-to/proxysql-cluster.md predicts errors")
 		defer r.end(ctx, r.beginEffect(unhealthy))
 	}
 	return r.remora(ctx, args...)
