@@ -265,6 +265,8 @@ func TestNoSymptomIsNeededToProtectALastCopy(t *testing.T) {
 		"the primary was restored while no sidecar ran": broken().change("b", func(st *topology.State) {
 			st.Sources[0].IOError = "requested to start from GTID 0-1-100, which is not in the master's binlog"
 		}),
+		"both have parts of a lost history": broken().with(lacks("a", "c", failover.HistoryShortened)).
+			with(lacks("b", "c", failover.HistoryShortened)),
 		"both lack rows of each other": broken().with(lacks("b", "a", failover.LogWasClosed)).
 			with(lacks("a", "b", failover.LogWasClosed)),
 		"a truncated log as the second reason": broken().with(lacks("b", "a", failover.SourceWasFiltered)).
@@ -323,5 +325,19 @@ func TestTheAdviceForAReadOnlyPrimaryNamesAReplicaThatHasMore(t *testing.T) {
 		policy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyNever })
 	if w := Examine(&b.c).Writes; !strings.Contains(w.Remedy, "b:3306 has transactions") {
 		t.Errorf("%+v", w)
+	}
+}
+
+func TestARelayLogWithoutALastCopyDoesNotPreventARejoin(t *testing.T) {
+	missed := func(received, executed string) *build {
+		return primary("b").orphan("a").replica("c", under("a"), has(received, executed)).kill("a")
+	}
+	for name, b := range map[string]*build{
+		"saved and reverted":                missed("0-1-105", "0-1-100").rescued("c", "0-1-105", ""),
+		"an errant transaction and backlog": missed("0-1-100", "0-1-90,1-3-1"),
+	} {
+		if repair.HasLastCopyInRelayLog(facts.FactsOf(&b.c), b.inst("c")) {
+			t.Error(name)
+		}
 	}
 }

@@ -36,8 +36,11 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 // crash can leave such rows without any symptom.
 func whyLastCopy(f *facts.Facts, i *topology.Instance) string {
 	isRecorded := func(reason failover.IncompleteReason) bool {
-		return slices.ContainsFunc(failover.RowsLacking(f.Case.Incomplete, i.Addr, f.PrimaryAddr),
-			func(x failover.Incomplete) bool { return x.Reason == reason })
+		return slices.ContainsFunc(f.Case.Incomplete, func(x failover.Incomplete) bool {
+			// Each replica may have kept another part of the history that their primary lost.
+			return x.Instance == i.Addr && x.Reason == reason && !x.Cloned &&
+				(reason == failover.HistoryShortened || !x.Affects(f.Case.Incomplete, f.PrimaryAddr))
+		})
 	}
 	switch lacking := facts.LacksRowsOf(f, f.PrimaryAddr, i.Addr); {
 	case facts.HasLostTransactions(f, i) || isRecorded(failover.HistoryShortened):
@@ -87,17 +90,21 @@ func wasAheadOfSource(f *facts.Facts, i *topology.Instance) bool {
 	return src != nil && unknownToSource.MatchString(src.IOError) && extraTransactions(f, i).Empty()
 }
 
-// HasLastCopyInRelayLog says that a replica of a former primary has more than the current primary,
-// and has not applied all of it. A repoint deletes the relay log, and Remora can save only
-// transactions that were applied.
+// HasLastCopyInRelayLog says that a replica of a former primary has received transactions that it
+// has not applied, and that are neither on the primary nor saved. A repoint deletes the relay log,
+// and Remora can save only transactions that were applied.
 func HasLastCopyInRelayLog(f *facts.Facts, i *topology.Instance) bool {
-	return f.UsesGTID && f.Primary.Fresh() && i.State.IsReplica() && f.Snapshot.SourceOf(i.Addr) != f.PrimaryAddr &&
-		!i.State.HasApplied(i.State.Received()) && !hasAllOf(f, f.Primary, i)
+	st := i.State
+	if !f.UsesGTID || !f.Primary.Fresh() || !st.IsReplica() || f.Snapshot.SourceOf(i.Addr) == f.PrimaryAddr {
+		return false
+	}
+	only := facts.DropOrigin(st.MissingFrom(st.Received(), f.Primary.State.Received().Union(st.Executed)), f.Primary.State)
+	return !only.Empty() && !isSaved(f, i.Addr, only)
 }
 
 // KeepRelayLog says how to rejoin a replica for which [HasLastCopyInRelayLog] is true.
 func KeepRelayLog(f *facts.Facts, i *topology.Instance) string {
-	return fmt.Sprintf("copy the relay log files first. Then either let the SQL thread apply them, so that Remora can "+
-		"save the transactions, or discard them with `remora rejoin %s %s --allow-data-loss`", f.Snapshot.Cluster,
-		i.Addr.ShellWord())
+	return fmt.Sprintf("if the SQL thread is running, wait until it has applied the transactions, so that Remora can "+
+		"save them. Otherwise copy the relay log files, read them with mysqlbinlog, and then run "+
+		"`remora rejoin %s %s --allow-data-loss`", f.Snapshot.Cluster, i.Addr.ShellWord())
 }

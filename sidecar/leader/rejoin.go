@@ -207,7 +207,7 @@ func (j *rejoiner) rejoinSteps(ctx context.Context, r api.RejoinRequest, steps [
 		}
 	}
 	// The server has other data now, so make a new plan as soon as it can be read.
-	plain := failover.RejoinRequest{Instance: r.Instance, By: r.By}
+	plain := failover.RejoinRequest{Instance: r.Instance, By: r.By, AllowDataLoss: r.AllowDataLoss}
 	ctx, cancel := context.WithTimeout(ctx, rejoinSettle)
 	defer cancel()
 	for {
