@@ -17,6 +17,9 @@ func (s *Sidecar) Events() (log *ledger.Events, changed <-chan struct{}) {
 	return state.Events, changed
 }
 
+// LastKnownEvents also returns the events that a restarted node has stored but not yet applied.
+func (s *Sidecar) LastKnownEvents() *ledger.Events { return s.ports.Consensus.LastKnown().Events }
+
 // TestWebhook sends a test event to a webhook.
 func (s *Sidecar) TestWebhook(ctx context.Context, name string) error {
 	if s.leading() == nil {

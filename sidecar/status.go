@@ -139,13 +139,13 @@ func describeProxies(ns *api.NodeStatus, proxies map[string]topology.Proxy) {
 }
 
 func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) api.ClusterStatus {
-	desired, now := cl.Desired(), time.Now()
+	desired, now, state := cl.Desired(), time.Now(), s.ports.Consensus.LastKnown()
 	cs := api.ClusterStatus{
 		Name: name, Epoch: desired.Epoch, Primary: desired.Writer, Mode: desired.Mode, Recovery: s.openRecovery(name, cl),
 		Findings: []failover.Finding{}, FailoverBlockers: []failover.Refusal{},
 		Failover:   s.Specs().Clusters[name].Policy.Failover,
 		Durability: s.Specs().Clusters[name].Policy.Durability, Last: lastRecovery(cl), Downtimes: running(cl.Downtimes, now),
-		Observed: s.observes(name), Paused: s.ports.Consensus.LastKnown().PauseOf(name).Current(now),
+		Observed: s.Specs().Observes(state, name), Paused: state.PauseOf(name).Current(now),
 	}
 	var warnings []string
 	c := failover.Case{Snapshot: topology.Snapshot{Route: cl.Route}}

@@ -223,3 +223,12 @@ func TestTheStatusNamesTheStepThatBlocksARecovery(t *testing.T) {
 		t.Errorf("%+v", w)
 	}
 }
+
+func TestAVoterOfTheReplacedFleetMustNotSimplyBeStarted(t *testing.T) {
+	b := three()
+	p := b.proxyOf("s2")
+	p.Absent, p.Silent, p.LeaseExpired = true, true, true
+	if w := Examine(&b.c).Writes; !strings.Contains(w.Remedy, "remora node reset") || w.Command != "" {
+		t.Errorf("%+v", w)
+	}
+}

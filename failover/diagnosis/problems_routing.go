@@ -169,6 +169,9 @@ var routingProblems = []Problem{
 			switch {
 			case p.Conflict != "" || p.Epoch >= want && !p.RoutesNothing() || isApplying(f, p) || p.IsStartingAgent():
 				return ""
+			case p.Absent:
+				return fmt.Sprintf("%s has not joined since the fleet was recovered. Do not start its sidecar before you "+
+					"have run `remora node reset` there", p.Node)
 			case p.Override != nil:
 				return p.Override.String() + ". The leader has not recorded this manual override yet"
 			case p.CutoffMethod != "":

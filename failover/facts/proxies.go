@@ -56,6 +56,10 @@ func ClosedProxy(f *Facts, p topology.Proxy) (cause string, action Instruction) 
 		return Instruct("Restart ProxySQL on %s.", p.Node).withService(p, "restart", "proxysql")
 	}
 	switch {
+	case p.Absent: // with their old data, two such nodes would form a second fleet
+		return fmt.Sprintf("%s has not joined since the fleet was recovered.", p.Node),
+			Instruct("If %s is lost, make sure that its ProxySQL is stopped, and run `remora node remove %[1]s --force`. "+
+				"Otherwise run `remora node reset` there before you start its sidecar.", p.Node)
 	case p.ProcessEnded:
 		return fmt.Sprintf("ProxySQL on %s is not running.", p.Node),
 			Instruct("Start ProxySQL on %s.", p.Node).withService(p, "start", "proxysql")

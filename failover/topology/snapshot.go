@@ -154,6 +154,8 @@ type Proxy struct {
 	// time. So it has fenced its proxy, unless the servers confirm its route. If the proxy hung at the
 	// last report, LeaseExpired stays false until an operator confirms that the proxy is fenced.
 	LeaseExpired bool `json:"lease_expired,omitempty"`
+	// Absent says that the node was a voter before the fleet was recovered, and has not joined since.
+	Absent bool `json:"absent,omitempty"`
 	// CanConfirm says that the node can keep a route without the leader while the servers confirm it.
 	// It is false after an operator has confirmed that the proxy is fenced.
 	CanConfirm bool `json:"can_confirm,omitempty"`

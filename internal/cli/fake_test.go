@@ -377,3 +377,5 @@ func (n *fakeNode) Upgrade(_ context.Context, r api.UpgradeRequest) (api.Upgrade
 func (n *fakeNode) Move(_ context.Context, _ string, r api.MoveRequest) (api.MoveReply, error) {
 	return api.MoveReply{Moves: r.Moves}, n.refused
 }
+
+func (n *fakeNode) LastKnownEvents() *ledger.Events { log, _ := n.Events(); return log }

@@ -165,6 +165,8 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 		failovers = cell{"· failover: not by Remora", warn}
 	case c.Paused != nil:
 		failovers = cell{"· failover: paused", warn}
+	case s.Leader == "":
+		failovers = cell{"· failover: needs a leader", warn}
 	case c.Failover != policy.Automatic:
 		failovers.tone = warn
 	}

@@ -396,3 +396,5 @@ func (n *fakeNode) ClusterOf(topology.Addr) string { return "main" }
 func (n *fakeNode) RouteOf(topology.Addr) (topology.Route, error) {
 	return n.snapshot.Snapshot.Route, n.err
 }
+
+func (n *fakeNode) LastKnownEvents() *ledger.Events { log, _ := n.Events(); return log }

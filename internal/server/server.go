@@ -36,7 +36,7 @@ func (s *server) events(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		s.fail(w, r, err)
 	case !wantsStream(r):
-		s.writeToUser(w, http.StatusOK, selectEvents(&q, log))
+		s.writeToUser(w, http.StatusOK, selectEvents(&q, s.node.LastKnownEvents()))
 	case s.admitStream(w, r):
 		defer s.streams.add(r, -1)
 		feed := &eventFeed{node: s.node, q: q, began: time.Now()}
@@ -67,8 +67,7 @@ func (s *server) report(w http.ResponseWriter, r *http.Request) {
 			in.Proxies = append(in.Proxies, n.Name)
 		}
 	}
-	log, _ := s.node.Events()
-	in.Events, _ = log.After(0)
+	in.Events, _ = s.node.LastKnownEvents().After(0)
 	var b bytes.Buffer
 	content, write := "text/markdown; charset=utf-8", report.New(&in).Markdown
 	if format == "html" {
@@ -175,6 +174,8 @@ type Queries interface {
 	// Events returns the events in the ledger of this node, and a channel that is closed when the
 	// ledger changes.
 	Events() (log *ledger.Events, changed <-chan struct{})
+	// LastKnownEvents is for lists, not for streams: after a restart, some may be uncommitted.
+	LastKnownEvents() *ledger.Events
 	// Tokens returns the API tokens in the ledger of this node, with the hashes of their secrets.
 	Tokens() []ledger.Token
 }

@@ -231,6 +231,7 @@ func (e *Evidence) Proxies(cluster string, state *ledger.State, now time.Duratio
 		willFence := (isObserved || !slices.Contains(n.Holds, cluster)) && !p.Override.DisablesFencing()
 		p.Node, p.LeaseExpired = n.Name, left <= 0 && (fenced || willFence && (!p.Hung || p.CutoffMethod != ""))
 		p.Silent, p.CanConfirm, p.Agent = e.IsSilent(n.Name, now), !fenced, n.Role == ledger.Agent
+		p.Absent = n.Role == ledger.Absent
 		list = append(list, p)
 	}
 	return list

@@ -4527,6 +4527,8 @@ export interface components {
              *     last report, LeaseExpired stays false until an operator confirms that the proxy is fenced.
              */
             lease_expired?: boolean;
+            /** @description Absent says that the node was a voter before the fleet was recovered, and has not joined since. */
+            absent?: boolean;
             /**
              * @description CanConfirm says that the node can keep a route without the leader while the servers confirm it.
              *     It is false after an operator has confirmed that the proxy is fenced.
