@@ -231,4 +231,9 @@ func TestAVoterOfTheReplacedFleetMustNotSimplyBeStarted(t *testing.T) {
 	if w := Examine(&b.c).Writes; !strings.Contains(w.Remedy, "remora node reset") || w.Command != "" {
 		t.Errorf("%+v", w)
 	}
+	p.Epoch, p.Seen = 0, time.Time{}
+	if got := toJSON(Examine(&b.c).Findings); !strings.Contains(got, "node reset") ||
+		strings.Contains(got, "start the sidecar") {
+		t.Error(got)
+	}
 }

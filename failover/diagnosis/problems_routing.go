@@ -170,8 +170,7 @@ var routingProblems = []Problem{
 			case p.Conflict != "" || p.Epoch >= want && !p.RoutesNothing() || isApplying(f, p) || p.IsStartingAgent():
 				return ""
 			case p.Absent:
-				return fmt.Sprintf("%s has not joined since the fleet was recovered. Do not start its sidecar before you "+
-					"have run `remora node reset` there", p.Node)
+				return fmt.Sprintf("%s has not joined since the fleet was recovered", p.Node)
 			case p.Override != nil:
 				return p.Override.String() + ". The leader has not recorded this manual override yet"
 			case p.CutoffMethod != "":
@@ -275,7 +274,12 @@ func proxies(words func(*facts.Facts, topology.Proxy) string) func(*facts.Facts)
 		var found []hit
 		for _, p := range f.Snapshot.Proxies {
 			if sentence := words(f, p); sentence != "" {
-				found = append(found, hit{node: p.Node, sentence: sentence})
+				h := hit{node: p.Node, sentence: sentence}
+				if p.Absent {
+					_, action := facts.ClosedProxy(f, p)
+					h.remedy = action.Text
+				}
+				found = append(found, h)
 			}
 		}
 		return found

@@ -253,7 +253,8 @@ var PromotionRules = []promotionRule{
 			Name: "unlisted", Title: "A sidecar is not reporting and may not know about SUBJECT",
 			Meaning: "A sidecar is not reporting, and may not have added this instance to its ProxySQL. That " +
 				"ProxySQL would not notice the promotion, and could keep sending writes to the old primary.",
-			Remedy: "start that sidecar. If you cannot, stop its ProxySQL and run `remora node confirm-fenced NODE`",
+			Remedy: "start that sidecar (after `remora fleet recover`, first run `remora node reset` there). " +
+				"If you cannot, stop its ProxySQL and run `remora node confirm-fenced NODE`",
 		},
 		Check: "promotion rule", find: unlisted,
 	},
