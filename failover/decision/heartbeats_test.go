@@ -294,6 +294,7 @@ func TestWhatTheProxiesExperience(t *testing.T) {
 		{"one cannot connect to it", fails(topology.ServerFailure{Server: at("a"), Writer: true}, 1), failover.WritesPartly, "remora switchover main --to b:3306", true},
 		{"one shuns a reader", fails(topology.ServerFailure{Server: at("b"), Shunned: true}, 1), failover.WritesPossible, "", true},
 		{"one shuns a dead reader", fails(topology.ServerFailure{Server: at("b"), Shunned: true}, 1).kill("b"), failover.WritesPossible, "", false},
+		{"no sidecar can connect either", fails(topology.ServerFailure{Server: at("a"), Writer: true}, 1).freeze("a", 0), failover.WritesUnknown, "", true},
 		{"all shun a reader", fails(topology.ServerFailure{Server: at("b"), Shunned: true}, 3), failover.WritesPossible, "", false},
 	}
 	for _, tt := range tests {

@@ -341,3 +341,66 @@ func TestARelayLogWithoutALastCopyDoesNotPreventARejoin(t *testing.T) {
 		}
 	}
 }
+
+func TestNoCloneWhileThePrimaryKeepsItsFilters(t *testing.T) {
+	for filters, isRefused := range map[string]bool{"binlog_ignore_db=shop": true, "": false} {
+		b := primary("a").replica("b").change("a", func(st *topology.State) { st.BinlogFilters = filters }).
+			policy(func(p *policy.Policy) { p.Clone.Command, p.Rejoin = "copy", policy.RejoinClone })
+		b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: failover.LogWasFiltered}}
+		if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true}); (no != nil) != isRefused {
+			t.Errorf("filters %q: %v", filters, no)
+		}
+		b.c.Clonings = []failover.Cloning{{Instance: at("b"), Donor: at("a")}}
+		steps := repair.Repairs(&b.c)
+		if slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Act == failover.Clone }) == isRefused {
+			t.Errorf("filters %q: the repairs are %v", filters, steps)
+		}
+	}
+}
+
+func TestAResetHistoryIsRestoredOnlyIfTheDatabasesExist(t *testing.T) {
+	for name, tt := range map[string]struct {
+		databases []string
+		listed    time.Duration // after the last reading of the primary
+		isAdvised bool
+	}{
+		"a reset":              {[]string{"mysql", "shop"}, time.Second, true},
+		"an interrupted clone": {[]string{"mysql"}, time.Second, false},
+		"an old list":          {[]string{"mysql", "shop"}, -time.Second, false},
+	} {
+		b := primary("a").replica("b").onMySQL().kill("a").change("b", func(st *topology.State) {
+			st.Executed, st.Sources[0].Forgotten = gtid.Set{}, true
+		})
+		b.c.ServerTests = []failover.ServerTest{{Instance: at("a"), Databases: []string{"mysql", "shop"}},
+			{Instance: at("b"), Databases: tt.databases, ListedAt: b.inst("a").ReadAt.Add(tt.listed)}}
+		w := diagnosis.ClientWrites(facts.FactsOf(&b.c))
+		if strings.Contains(w.LastResort, "gtid_purged") != tt.isAdvised || w.Command != "" {
+			t.Errorf("%s: %+v", name, w)
+		}
+	}
+}
+
+func TestAFailoverThatLosesItsLastCandidateHasARemedy(t *testing.T) {
+	b := primary("a").replica("b").kill("a").begin().pass(10*time.Second).
+		change("b", func(st *topology.State) { st.BinlogFilters = "binlog_ignore_db=shop" })
+	for n := range b.c.Snapshot.Proxies {
+		b.c.Snapshot.Proxies[n].ProcessEnded = true
+	}
+	if w := diagnosis.ClientWrites(facts.FactsOf(&b.c)); w.LastResort != "remora failover main --to b:3306" {
+		t.Errorf("%#v", w)
+	}
+}
+
+func TestARollbackLosesOnlyWhatThePrimaryHadNotFlushed(t *testing.T) {
+	for _, tt := range []struct {
+		isUnsynced, isLoss bool
+		uptime             time.Duration
+	}{{true, true, time.Second}, {false, false, time.Second}, {true, false, time.Hour}} {
+		b := primary("a").replica("b").change("a", func(st *topology.State) { st.Uptime = topology.Duration(tt.uptime) })
+		b.c.Intent = &failover.Intent{Kind: failover.KindFailover, From: at("a"), To: at("b"),
+			At: b.c.Snapshot.TakenAt.Add(-time.Minute), WasUnsynced: tt.isUnsynced}
+		if lost := promotion.LostDespiteRollback(&b.c); (len(lost) > 0) != tt.isLoss {
+			t.Errorf("%+v: %v", tt, lost)
+		}
+	}
+}

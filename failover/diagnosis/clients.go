@@ -174,7 +174,8 @@ func switchoverAdvice(f *facts.Facts, to topology.Addr, condition, options strin
 
 // GetsReads says that a proxy sends reads to an instance, and can use it.
 func GetsReads(c *failover.Case, a topology.Addr) bool {
-	if i := c.Snapshot.Instance(a); i != nil && i.Reach == topology.Down {
+	// A server that is shutting down refuses new connections, but still answers on the existing ones.
+	if i := c.Snapshot.Instance(a); i != nil && i.Reach == topology.Down && facts.FactsOf(c).Dead(a) {
 		return false
 	}
 	isRouted := c.Snapshot.Route.Serves(a)

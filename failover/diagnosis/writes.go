@@ -178,7 +178,7 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 				"instead.", a)
 		}
 		if forcedFailoverAdvice(f, "") == (facts.Instruction{}) {
-			r = r.Else(makePromotable(f))
+			r = r.Else(makePromotable(f, held))
 		}
 	case isAboutCandidate && forcedFailoverAdvice(f, "") != (facts.Instruction{}):
 		r, condition = facts.Instruction{}, "To fail over anyway"
@@ -244,7 +244,10 @@ func withMeasuredFailure(f *facts.Facts, w failover.Writes) failover.Writes {
 	if measured.Possible == failover.WritesPossible { // that proxy is not in service
 		return w
 	}
-	w.Possible, w.Affected = measured.Possible, measured.Affected
+	// If no sidecar can connect, nothing suggests that the other proxies can write.
+	if measured.Possible != failover.WritesPartly || f.Primary == nil || f.Primary.Reach != topology.Down {
+		w.Possible, w.Affected = measured.Possible, measured.Affected
+	}
 	w.Cause += " " + phrase.Sentence(describeProxyFailure(p, failureAt(p, f.PrimaryAddr, true)))
 	if w.Remedy == "" || isStuck(f) && (w.Possible != failover.WritesImpossible || outOfConnections(f) ||
 		isSchemaError(failureAt(p, f.PrimaryAddr, true).Errno)) {

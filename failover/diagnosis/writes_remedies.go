@@ -28,7 +28,15 @@ func waitingAction(f *facts.Facts) facts.Instruction {
 	if command := stages[0][0].Command; command != "" {
 		return r.Else(facts.InstructCommand(command, "To stop waiting and accept the possible data loss, run COMMAND."))
 	}
-	return r
+	ch := promotion.Choose(f, promotion.CurrentRequest(f))
+	if stages[0][0].Act != failover.Drain || len(ch.Refusals) == 0 || !f.Dead(f.PrimaryAddr) ||
+		!f.Snapshot.Instance(f.Case.Intent.To).Fresh() {
+		return r
+	}
+	// The last candidate was refused after the failover had started.
+	promotion.CompleteRefusals(f.Snapshot.Cluster, ch.Refusals)
+	return facts.Instruct("No replica can be promoted: %s. Start primary %s.", MainReason(ch.Refusals).Title,
+		f.PrimaryAddr).Else(cmp.Or(forcedFailoverAdvice(f, "If that is not possible"), makePromotable(f, ch.Refusals)))
 }
 
 // forcedFailoverAdvice returns the command for a forced failover and its cost, after a condition.
@@ -68,7 +76,7 @@ func correctLogIn(f *facts.Facts, to topology.Addr) facts.Instruction {
 // withoutCandidateAction is the action if the primary hangs or has lost transactions, and not even
 // a forced failover is possible. `usual` is the remedy of the refusal.
 func withoutCandidateAction(f *facts.Facts, usual facts.Instruction) facts.Instruction {
-	switch r := makePromotable(f); {
+	switch r := makePromotable(f, HeldBack(f)); {
 	case facts.CannotCommit(f):
 		return facts.Instruct("Check the disk of %s.", f.PrimaryAddr).Else(cmp.Or(r, usual))
 	case r != (facts.Instruction{}):
@@ -79,8 +87,8 @@ func withoutCandidateAction(f *facts.Facts, usual facts.Instruction) facts.Instr
 
 // makePromotable says how to get a candidate if not even a forced failover is possible. It
 // ignores the refusals that force overrides, because their repair would not help.
-func makePromotable(f *facts.Facts) facts.Instruction {
-	for _, no := range HeldBack(f) {
+func makePromotable(f *facts.Facts, refusals []failover.Refusal) facts.Instruction {
+	for _, no := range refusals {
 		if no.Overridable || promotion.CheckOf(no.Rule) == "" {
 			continue
 		}
@@ -100,8 +108,10 @@ func repairWithoutPrimary(f *facts.Facts, no failover.Refusal) facts.Instruction
 		return facts.Instruct("If that is not possible, enable log_bin and log_replica_updates on %s, and restart that "+
 			"server.", no.Subject)
 	case !f.Snapshot.Instance(no.Subject).Fresh(), no.Remedy == "",
-		slices.Contains([]string{"clone", "forgotten", "purged", "indirect", "stopped"}, no.Rule): // these need the primary
+		slices.Contains([]string{"clone", "purged", "indirect", "stopped"}, no.Rule): // these need the primary
 		return facts.Instruction{}
+	case no.Rule == "forgotten":
+		return restoreHistoryAction(f, f.Snapshot.Instance(no.Subject))
 	case no.Rule == "server_id":
 		r := newServerIDAction(f, f.Snapshot.Instance(no.Subject))
 		r.Text = "If that is not possible, " + phrase.Clause(r.Text) + "."
@@ -122,6 +132,24 @@ func repairWithoutPrimary(f *facts.Facts, no failover.Refusal) facts.Instruction
 	}
 	return facts.Instruct("If that is not possible, fix the replication error on %s, and start its SQL thread.",
 		no.Subject)
+}
+
+// restoreHistoryAction says how to give a MySQL replica the GTIDs of its applied relay log back. An
+// interrupted clone also removes GTIDs, but drops the databases first. So the result is empty unless
+// the replica had all databases after the primary failed.
+func restoreHistoryAction(f *facts.Facts, i *topology.Instance) facts.Instruction {
+	here, primary := f.LastTest(i.Addr), f.LastTest(f.PrimaryAddr)
+	applied := i.State.Received().Subtract(i.State.Executed)
+	if !f.Dead(f.PrimaryAddr) || applied.Empty() || here == nil || primary == nil || len(primary.Databases) == 0 ||
+		!here.ListedAt.After(f.Primary.ReadAt) || slices.ContainsFunc(primary.Databases, func(name string) bool {
+		return !slices.Contains(here.Databases, name)
+	}) {
+		return facts.Instruction{}
+	}
+	statement := fmt.Sprintf(`SET GLOBAL gtid_purged="+%s"`, applied)
+	return facts.Instruct("If that is not possible, verify that %s still has all its rows. Remora has only checked that "+
+		"its databases exist. Then run `%s` there, which lets Remora promote it.", i.Addr, statement).
+		WithSQL(f, statement, i.Addr)
 }
 
 // stuckPrimaryAction is the action for a primary that is alive and cannot be read.

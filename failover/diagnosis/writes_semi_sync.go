@@ -131,6 +131,9 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 			(src == nil || len(stops) == 0 || !repair.NeedsRepairByHand(f, i, stops)) {
 			continue
 		}
+		if facts.KeepsFilteringLog(f, i.Addr) {
+			return facts.Instruct("%s must be rebuilt by cloning, but %s.", i.Addr, repair.RemoveLogFilters(f))
+		}
 		if repair.CloneWouldWait(f, i) {
 			return facts.Instruct("%s must be rebuilt by cloning, but a clone cannot start while commits wait for a "+
 				"semi-sync acknowledgement. To allow commits without an acknowledgement,",

@@ -168,6 +168,14 @@ func MayLackRowsOf(f *Facts, a, primary topology.Addr) *failover.Incomplete {
 	return LacksRowsOf(f, a, primary)
 }
 
+// KeepsFilteringLog says that the primary still has the binary log filters because of which an
+// instance lacks rows. A copy of its data would be incomplete again after the next write.
+func KeepsFilteringLog(f *Facts, a topology.Addr) bool {
+	return f.Primary.State.BinlogFilters != "" && slices.ContainsFunc(f.Case.Incomplete, func(x failover.Incomplete) bool {
+		return x.Instance == a && x.Primary == f.PrimaryAddr && x.Reason == failover.LogWasFiltered && !x.Cloned
+	})
+}
+
 // describeRowDifference says why an instance may lack rows of the primary; empty if nothing
 // suggests that.
 func describeRowDifference(f *Facts, a topology.Addr) string {

@@ -131,6 +131,19 @@ func MissingReplicas(c *failover.Case, primary topology.Addr) []topology.Addr {
 	return left
 }
 
+// LostDespiteRollback describes what may be lost although the old primary stays the primary: the
+// commits that it had not flushed before a restart. What the replicas lack is no loss then.
+func LostDespiteRollback(c *failover.Case) []failover.LostPart {
+	in, from := c.Intent, c.Snapshot.Instance(c.Intent.From)
+	if !from.Fresh() || !in.WasUnsynced && !from.State.MayLoseCommits && from.State.Lost.Empty() {
+		return nil
+	}
+	if part := unknownLoss(facts.FactsOf(c), in); part.IsUncounted && in.Kind == failover.KindFailover {
+		return []failover.LostPart{part}
+	}
+	return nil
+}
+
 // unknownLoss says which writes of the old primary are unknown, because they came after its last
 // reading; empty if there are none.
 func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {

@@ -69,6 +69,12 @@ func refuseCloneFromPrimary(f *facts.Facts, i *topology.Instance) *failover.Refu
 			Message: fmt.Sprintf("primary %s has closed its binary log, so a copy would miss its next writes", f.PrimaryAddr),
 			Remedy:  "first repair the primary as described in docs/how-to/after-failover.md#replicas-that-lack-rows"}
 	}
+	if facts.KeepsFilteringLog(f, i.Addr) {
+		return &failover.Refusal{Rule: "primary", Subject: f.PrimaryAddr,
+			Message: fmt.Sprintf("primary %s still has binary log filters (%s), so a copy would miss its next writes",
+				f.PrimaryAddr, f.Primary.State.BinlogFilters),
+			Remedy: RemoveLogFilters(f)}
+	}
 	if CloneWouldWait(f, i) {
 		return &failover.Refusal{Rule: "primary", Subject: f.PrimaryAddr,
 			Message: fmt.Sprintf("MySQL cannot clone from primary %s while commits wait for a semi-sync replica",
@@ -77,6 +83,12 @@ func refuseCloneFromPrimary(f *facts.Facts, i *topology.Instance) *failover.Refu
 				phrase.Clause(ReleaseForClone(f).Text)}
 	}
 	return nil
+}
+
+// RemoveLogFilters says how to make the primary log all databases without a failover.
+func RemoveLogFilters(f *facts.Facts) string {
+	return fmt.Sprintf("first remove binlog_do_db and binlog_ignore_db from the option file of %s, and restart that "+
+		"server while the cluster is paused", f.PrimaryAddr)
 }
 
 // CloneWouldWait says that MySQL's CLONE would delete the data of an instance and then wait for the
@@ -379,10 +391,15 @@ func autoClone(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	leaves := i.State.IsReplica() && f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr)) == nil
 	wanted := f.Policy.Rejoin == policy.RejoinClone && f.UsesGTID && needed && !leaves &&
 		facts.IsFullyReadOnly(i.State) && f.Downtime(i.Addr) == nil && len(f.ReplicasOf(i.Addr)) == 0 &&
-		isSaved(f, i.Addr, extra) && (f.UnfinishedClone(i.Addr) != nil ||
-		refuseLastCopy(f, i, failover.RejoinRequest{Clone: true}) == nil && !HasLastCopyInRelayLog(f, i))
-	if !wanted {
+		mayDeleteData(f, i, extra)
+	if !wanted || refuseCloneFromPrimary(f, i) != nil {
 		return failover.Step{}, false
 	}
 	return cloneStep(f, i), true
+}
+
+// mayDeleteData says that Remora has found nothing that exists only on an instance.
+func mayDeleteData(f *facts.Facts, i *topology.Instance, extra gtid.Set) bool {
+	return isSaved(f, i.Addr, extra) && (f.UnfinishedClone(i.Addr) != nil ||
+		refuseLastCopy(f, i, failover.RejoinRequest{Clone: true}) == nil && !HasLastCopyInRelayLog(f, i))
 }

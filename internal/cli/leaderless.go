@@ -109,6 +109,10 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 	if !ok {
 		return s, false
 	}
+	var empty []string
+	if s.Leader == "" { // otherwise the other answers may be from before the first election
+		empty = withoutLedger(answers, s.Index)
+	}
 	s.Leader, s.Nodes = "", slices.Clone(s.Nodes)
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
@@ -127,7 +131,7 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 			}
 		}
 	}
-	cause, action := whyLeaderless(s.Nodes, withoutLedger(answers, s.Index), s.Node)
+	cause, action := whyLeaderless(s.Nodes, empty, s.Node)
 	if missing := xslices.Filter(s.Nodes, func(n api.NodeStatus) bool { return n.Role == "unknown" }); s.Index == 0 &&
 		len(missing) > 0 {
 		cause = "The fleet has not started yet. A new fleet needs all of its sidecars."

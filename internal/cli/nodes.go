@@ -257,7 +257,11 @@ func (e *unansweredError) next() string {
 
 func (e *unansweredError) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: no sidecar responded:", e.what)
+	outcome := "responded"
+	if slices.ContainsFunc(e.attempts, func(t attempt) bool { return errors.As(t.err, new(*api.Error)) }) {
+		outcome = "could complete the request"
+	}
+	fmt.Fprintf(&b, "%s: no sidecar %s:", e.what, outcome)
 	for _, t := range e.attempts {
 		fmt.Fprintf(&b, "\n- %s: %s", t.node, strings.TrimPrefix(t.why(), t.node+": "))
 	}

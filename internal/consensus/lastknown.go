@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"sort"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -8,15 +9,36 @@ import (
 	"github.com/remora-ha/remora/internal/ledger"
 )
 
-// LastKnown is like [Node.State], but also covers the time between a restart and the first contact
-// with a leader. Raft has then loaded only its snapshot, which can be months old, so LastKnown adds
+// LastKnown is like [Node.State], but also covers the time after a restart until Raft has applied
+// its log. Without a leader, it loads only its snapshot, which can be months old, so LastKnown adds
 // the stored log. The last entries may be uncommitted: never change a server or a route because of
 // this state.
 func (n *Node) LastKnown() *ledger.State {
-	if n.raft.CommitIndex() > 0 {
-		return n.State()
+	if state := n.State(); n.raft.CommitIndex() > 0 && n.hasReplayed(state) {
+		return state
 	}
 	return n.stored()
+}
+
+// entryID identifies an entry of the log.
+type entryID struct{ index, term uint64 }
+
+func commandIDs(logs []*raft.Log) (ids []entryID) {
+	for _, log := range logs {
+		if log.Type == raft.LogCommand {
+			ids = append(ids, entryID{log.Index, log.Term})
+		}
+	}
+	return ids
+}
+
+// hasReplayed says that a state contains all commands that were stored at the start, except those
+// that a leader has replaced. An earlier state could contain a revoked token, for example.
+func (n *Node) hasReplayed(state *ledger.State) bool {
+	next := sort.Search(len(n.storedIDs), func(i int) bool { return n.storedIDs[i].index > state.Index })
+	var log raft.Log
+	return next == len(n.storedIDs) || n.stores.Logs.GetLog(n.storedIDs[next].index, &log) != nil ||
+		log.Term != n.storedIDs[next].term
 }
 
 // replayLater returns a function that returns the state after the entries. It applies them when it

@@ -35,3 +35,23 @@ func TestANodeShowsItsWholeLedgerAfterARestartWithoutAQuorum(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLastKnownStateNeverGoesBackWhileTheLogIsApplied(t *testing.T) {
+	c := newCluster(t, 1, nil).onDisk().start()
+	leader, _ := c.leader()
+	for n := range 200 {
+		c.apply(discover(n))
+	}
+	name, want := leader.cfg.Name, leader.State().Index
+	c.stop(name)
+	n := c.start(name).nodes[name]
+	for deadline := time.Now().Add(patience); n.State().Index < want; {
+		if got := n.LastKnown().Index; got < want || time.Now().After(deadline) {
+			t.Fatalf("it shows index %d and acts on %d, after %d", got, n.State().Index, want)
+		}
+	}
+	c.apply(discover(200))
+	if got := n.LastKnown().Index; got <= want {
+		t.Errorf("it still shows index %d after a new command", got)
+	}
+}

@@ -26,6 +26,8 @@ type Node struct {
 	stores  *openedStores
 	stored  func() *ledger.State // see [Node.LastKnown]
 	terms   chan Term
+	// storedIDs are the commands that `stored` applies, in order.
+	storedIDs []entryID
 	// asking limits the number of requests that wait for Raft, see [Node.ask].
 	asking        chan struct{}
 	applying      atomic.Int32 // open calls of Apply
@@ -75,7 +77,7 @@ func (n *Node) startRaft(notify chan<- bool) error {
 	})
 	switch trouble := s.trouble(); {
 	case err == nil:
-		n.stored = n.replayLater(logs)
+		n.stored, n.storedIDs = n.replayLater(logs), commandIDs(logs)
 		return nil
 	case trouble != nil:
 		return fmt.Errorf("cannot start Raft: %w", trouble)

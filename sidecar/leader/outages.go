@@ -35,7 +35,7 @@ func (o *outages) note(ctx context.Context, c *failover.Case, v *failover.Verdic
 	case in != nil: // the first finding of a new leader may be incomplete
 		in.At, in.LastWritable = o.open.Intent.At, o.open.Intent.LastWritable
 		o.open = &ledger.Decline{Intent: *in, Error: why}
-	case o.open != nil && v.State.EndsOutage():
+	case o.open != nil && v.State.EndsOutage() && c.Snapshot.Instance(c.Snapshot.Route.Writer).Fresh():
 		if !isRepeated(c, &o.open.Intent) { // otherwise the history has the failover that a hook stopped
 			o.record(ctx, c, o.open)
 		}

@@ -237,20 +237,19 @@ func (r *recovery) commandOf(c *failover.Case, step failover.Step, steps []failo
 	case failover.RollBack:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: failover.RolledBack, To: step.Target, Steps: steps,
-			Error:           r.failureReason(step),
+			Error: r.failureReason(step), Lost: promotion.LostDespiteRollback(c),
 			MissingReplicas: promotion.MissingReplicas(c, step.Target), PendingHooks: dueHooks(c, failover.RolledBack),
 		}
 	case failover.Conclude:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: failover.Succeeded, To: c.Intent.To, Steps: steps,
-			Lost:            promotion.LostTransactions(c),
+			Lost: promotion.LostTransactions(c), LostCount: promotion.LostCount(c),
 			MissingReplicas: promotion.MissingReplicas(c, c.Intent.To), PendingHooks: dueHooks(c, failover.Succeeded),
 			Error: plan.NewPrimaryDeath(c),
 		}
 	}
 	if cmd.Conclude != nil {
 		cmd.Conclude.WritesHeldAt, cmd.Conclude.WritesOpenedAt = diagnosis.WriteInterruption(c)
-		cmd.Conclude.LostCount = promotion.LostCount(c)
 	}
 	return cmd
 }

@@ -281,14 +281,15 @@ func (r *run) perform(ctx context.Context, step Step, c *component) error {
 	return err
 }
 
-// endsProcess are the actions after which a process has only what it has written to its disk.
-var endsProcess = []string{"kill", "stop", "restart", "break-config"}
+// needsStoredRoute are the actions after which a sidecar or its watchdog knows the route only from
+// the disk.
+var needsStoredRoute = []string{"kill", "stop", "restart", "break-config", "freeze"}
 
 func (r *run) begin(step Step, c *component) *episode {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e := &episode{step: step, target: c, effect: actions[step.Action].effect, begin: time.Now()}
-	if r.env.NoDataDir && c != nil && c.kind == sidecar && slices.Contains(endsProcess, step.Action) {
+	if r.env.NoDataDir && c != nil && c.kind == sidecar && slices.Contains(needsStoredRoute, step.Action) {
 		e.effect |= actions["replace-disk"].effect // without a stored route, it must fence its proxy
 	}
 	if step.Action == "change-password" && step.Text == lab.RemoraUser.Name {
