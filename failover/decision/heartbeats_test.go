@@ -109,7 +109,7 @@ func TestAServerThatLacksDataGetsNoReadsAndIsNotPromoted(t *testing.T) {
 	for name, b := range map[string]*build{
 		"a gap in the heartbeats": three().measured("b", 0, 3),
 		"the primary's server_id": primary("a").replica("b", with(func(st *topology.State) { st.ServerID = 1 })).replica("c"),
-		"a forgotten relay log":   primary("a").replica("b", with(func(st *topology.State) { st.Sources[0].Forgotten = true })).replica("c"),
+		"a forgotten relay log":   primary("a").replica("b", with(func(st *topology.State) { st.Sources[0].Forgotten = st.Executed })).replica("c"),
 	} {
 		if v := Examine(&b.c); !hasFinding(&v, "ReplicaIncomplete") && !hasFinding(&v, "DuplicateServerID") ||
 			v.State == failover.StateHealthy {

@@ -355,21 +355,28 @@ func TestNoCloneWhileThePrimaryKeepsItsFilters(t *testing.T) {
 		if slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Act == failover.Clone }) == isRefused {
 			t.Errorf("filters %q: the repairs are %v", filters, steps)
 		}
+		b.kill("a").inst("a").State = nil // the sidecars have restarted since
+		if steps := repair.Repairs(&b.c); len(steps) > 0 {
+			t.Errorf("without a primary, the repairs are %v", steps)
+		}
 	}
 }
 
 func TestAResetHistoryIsRestoredOnlyIfTheDatabasesExist(t *testing.T) {
+	all := func(s gtid.Set) gtid.Set { return s }
 	for name, tt := range map[string]struct {
 		databases []string
 		listed    time.Duration // after the last reading of the primary
+		known     func(gtid.Set) gtid.Set
 		isAdvised bool
 	}{
-		"a reset":              {[]string{"mysql", "shop"}, time.Second, true},
-		"an interrupted clone": {[]string{"mysql"}, time.Second, false},
-		"an old list":          {[]string{"mysql", "shop"}, -time.Second, false},
+		"a reset":               {[]string{"mysql", "shop"}, time.Second, all, true},
+		"a part of the history": {[]string{"mysql", "shop"}, time.Second, gtid.Set.Ends, false},
+		"an interrupted clone":  {[]string{"mysql"}, time.Second, all, false},
+		"an old list":           {[]string{"mysql", "shop"}, -time.Second, all, false},
 	} {
 		b := primary("a").replica("b").onMySQL().kill("a").change("b", func(st *topology.State) {
-			st.Executed, st.Sources[0].Forgotten = gtid.Set{}, true
+			st.Executed, st.Sources[0].Forgotten = gtid.Set{}, tt.known(st.Executed)
 		})
 		b.c.ServerTests = []failover.ServerTest{{Instance: at("a"), Databases: []string{"mysql", "shop"}},
 			{Instance: at("b"), Databases: tt.databases, ListedAt: b.inst("a").ReadAt.Add(tt.listed)}}
@@ -381,13 +388,15 @@ func TestAResetHistoryIsRestoredOnlyIfTheDatabasesExist(t *testing.T) {
 }
 
 func TestAFailoverThatLosesItsLastCandidateHasARemedy(t *testing.T) {
-	b := primary("a").replica("b").kill("a").begin().pass(10*time.Second).
-		change("b", func(st *topology.State) { st.BinlogFilters = "binlog_ignore_db=shop" })
+	b := primary("a").replica("b").kill("a").begin().pass(10*time.Second).change("b", func(st *topology.State) {
+		st.BinlogFilters, st.Sources[0].IO = "binlog_ignore_db=shop", topology.ThreadNo
+	})
 	for n := range b.c.Snapshot.Proxies {
-		b.c.Snapshot.Proxies[n].ProcessEnded = true
+		p := &b.c.Snapshot.Proxies[n]
+		p.Epoch, p.Mode = b.c.Intent.Epoch, topology.Fenced
 	}
 	if w := diagnosis.ClientWrites(facts.FactsOf(&b.c)); w.LastResort != "remora failover main --to b:3306" {
-		t.Errorf("%#v", w)
+		t.Errorf("%#v; the plan is %v", w, Examine(&b.c).Plan)
 	}
 }
 
@@ -396,7 +405,8 @@ func TestARollbackLosesOnlyWhatThePrimaryHadNotFlushed(t *testing.T) {
 		isUnsynced, isLoss bool
 		uptime             time.Duration
 	}{{true, true, time.Second}, {false, false, time.Second}, {true, false, time.Hour}} {
-		b := primary("a").replica("b").change("a", func(st *topology.State) { st.Uptime = topology.Duration(tt.uptime) })
+		b := primary("a").replica("b").semiSync(1).
+			change("a", func(st *topology.State) { st.Uptime = topology.Duration(tt.uptime) })
 		b.c.Intent = &failover.Intent{Kind: failover.KindFailover, From: at("a"), To: at("b"),
 			At: b.c.Snapshot.TakenAt.Add(-time.Minute), WasUnsynced: tt.isUnsynced}
 		if lost := promotion.LostDespiteRollback(&b.c); (len(lost) > 0) != tt.isLoss {

@@ -134,17 +134,21 @@ func repairWithoutPrimary(f *facts.Facts, no failover.Refusal) facts.Instruction
 		no.Subject)
 }
 
-// restoreHistoryAction says how to give a MySQL replica the GTIDs of its applied relay log back. An
+// restoreHistoryAction says how to give a MySQL replica the GTIDs back that it had applied. An
 // interrupted clone also removes GTIDs, but drops the databases first. So the result is empty unless
 // the replica had all databases after the primary failed.
 func restoreHistoryAction(f *facts.Facts, i *topology.Instance) facts.Instruction {
 	here, primary := f.LastTest(i.Addr), f.LastTest(f.PrimaryAddr)
-	applied := i.State.Received().Subtract(i.State.Executed)
-	if !f.Dead(f.PrimaryAddr) || applied.Empty() || here == nil || primary == nil || len(primary.Databases) == 0 ||
+	if !f.Dead(f.PrimaryAddr) || f.Primary.State == nil || here == nil || primary == nil || len(primary.Databases) == 0 ||
 		!here.ListedAt.After(f.Primary.ReadAt) || slices.ContainsFunc(primary.Databases, func(name string) bool {
 		return !slices.Contains(here.Databases, name)
 	}) {
 		return facts.Instruction{}
+	}
+	applied := i.State.Source().Forgotten
+	restored := i.State.Executed.Union(applied)
+	if missing := f.Primary.State.Executed.Subtract(restored); !missing.Equal(missing.NewerThan(restored)) {
+		return facts.Instruction{} // with a gap, all other servers would look diverged
 	}
 	statement := fmt.Sprintf(`SET GLOBAL gtid_purged="+%s"`, applied)
 	return facts.Instruct("If that is not possible, verify that %s still has all its rows. Remora has only checked that "+

@@ -36,7 +36,7 @@ func DescribeMissingData(f *Facts, a topology.Addr) string {
 // DescribeForgotten says that a replica does not count as executed what it has applied.
 func DescribeForgotten(i *topology.Instance) string {
 	src := i.State.Source()
-	return phrase.When(src != nil && src.Forgotten,
+	return phrase.When(src != nil && !src.Forgotten.Empty(),
 		"some transactions that %s applied are no longer in its GTID set. Either its GTID history was "+
 			"reset or its data was deleted", i.Addr)
 }

@@ -138,7 +138,7 @@ func LostDespiteRollback(c *failover.Case) []failover.LostPart {
 	if !from.Fresh() || !in.WasUnsynced && !from.State.MayLoseCommits && from.State.Lost.Empty() {
 		return nil
 	}
-	if part := unknownLoss(facts.FactsOf(c), in); part.IsUncounted && in.Kind == failover.KindFailover {
+	if part := lossByRestart(from, in); part.Message != "" {
 		return []failover.LostPart{part}
 	}
 	return nil
@@ -148,7 +148,6 @@ func LostDespiteRollback(c *failover.Case) []failover.LostPart {
 // reading; empty if there are none.
 func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 	from := f.Snapshot.Instance(in.From)
-	restartedAfter := func(t time.Time) bool { return !t.IsZero() && !from.State.StartedBefore(t, from.ReadAt) }
 	switch {
 	case f.Policy.Durability == policy.SemiSync && !in.Forced:
 		return failover.LostPart{}
@@ -160,8 +159,15 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 		return failover.LostPart{IsEstimate: true,
 			Message: fmt.Sprintf("%s was last seen %s before the %s started, and may have committed more writes after "+
 				"that", in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
-	case restartedAfter(in.At), restartedAfter(in.LastWritable), !from.State.Lost.Empty(),
-		in.Code == facts.CodePrimaryLostTransactions:
+	}
+	return lossByRestart(from, in)
+}
+
+// lossByRestart says that the old primary has restarted or lost transactions; empty if it has not.
+func lossByRestart(from *topology.Instance, in *failover.Intent) failover.LostPart {
+	restartedAfter := func(t time.Time) bool { return !t.IsZero() && !from.State.StartedBefore(t, from.ReadAt) }
+	if restartedAfter(in.At) || restartedAfter(in.LastWritable) || !from.State.Lost.Empty() ||
+		in.Code == facts.CodePrimaryLostTransactions {
 		return failover.LostPart{IsUncounted: true, Message: fmt.Sprintf(
 			"%s restarted and may have lost acknowledged transactions that were not flushed to disk", in.From)}
 	}

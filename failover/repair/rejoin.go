@@ -392,7 +392,7 @@ func autoClone(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	wanted := f.Policy.Rejoin == policy.RejoinClone && f.UsesGTID && needed && !leaves &&
 		facts.IsFullyReadOnly(i.State) && f.Downtime(i.Addr) == nil && len(f.ReplicasOf(i.Addr)) == 0 &&
 		mayDeleteData(f, i, extra)
-	if !wanted || refuseCloneFromPrimary(f, i) != nil {
+	if !wanted || !f.Primary.Fresh() || refuseCloneFromPrimary(f, i) != nil {
 		return failover.Step{}, false
 	}
 	return cloneStep(f, i), true

@@ -161,9 +161,8 @@ type Source struct {
 	// on MySQL, Gtid_IO_Pos on MariaDB.
 	Received gtid.Set `json:"received"`
 
-	// Forgotten says that the replica has applied its whole relay log, but does not count all of it
-	// as executed (MySQL).
-	Forgotten bool `json:"forgotten,omitempty"`
+	// Forgotten are transactions that the replica has applied but no longer counts as executed (MySQL).
+	Forgotten gtid.Set `json:"forgotten,omitzero"`
 
 	// Lag is Seconds_Behind_Source (Seconds_Behind_Master). Nil: the server does not know it.
 	Lag *Duration `json:"lag,omitempty"`

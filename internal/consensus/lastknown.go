@@ -1,7 +1,7 @@
 package consensus
 
 import (
-	"sort"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -20,32 +20,31 @@ func (n *Node) LastKnown() *ledger.State {
 	return n.stored()
 }
 
-// entryID identifies an entry of the log.
-type entryID struct{ index, term uint64 }
-
-func commandIDs(logs []*raft.Log) (ids []entryID) {
+func commandIndexes(logs []*raft.Log) (indexes []uint64) {
 	for _, log := range logs {
 		if log.Type == raft.LogCommand {
-			ids = append(ids, entryID{log.Index, log.Term})
+			indexes = append(indexes, log.Index)
 		}
 	}
-	return ids
+	return indexes
 }
 
 // hasReplayed says that a state contains all commands that were stored at the start, except those
 // that a leader has replaced. An earlier state could contain a revoked token, for example.
 func (n *Node) hasReplayed(state *ledger.State) bool {
-	next := sort.Search(len(n.storedIDs), func(i int) bool { return n.storedIDs[i].index > state.Index })
-	var log raft.Log
-	return next == len(n.storedIDs) || n.stores.Logs.GetLog(n.storedIDs[next].index, &log) != nil ||
-		log.Term != n.storedIDs[next].term
+	next, _ := slices.BinarySearch(n.storedCommands, state.Index+1)
+	if next == len(n.storedCommands) || n.stores.log == nil {
+		return true
+	}
+	cut := n.stores.log.removedFrom.Load()
+	return cut != 0 && cut <= n.storedCommands[next]
 }
 
 // replayLater returns a function that returns the state after the entries. It applies them when it
 // is first called, to keep restarts fast.
 func (n *Node) replayLater(logs []*raft.Log) func() *ledger.State {
 	snapshot := n.State()
-	if len(logs) == 0 || logs[0].Index != n.raft.AppliedIndex()+1 { // Raft has loaded another snapshot
+	if len(logs) == 0 || logs[0].Index != n.raft.AppliedIndex()+1 { // Raft is already applying them
 		return n.State
 	}
 	return sync.OnceValue(func() *ledger.State {
@@ -62,10 +61,13 @@ func (s *Stores) logsAfterSnapshot() (logs []*raft.Log, err error) {
 	if err != nil {
 		return nil, err
 	}
-	next := uint64(1)
-	if len(snapshots) > 0 {
-		next = snapshots[0].Index + 1
+	if len(snapshots) == 0 {
+		return s.logsFrom(1)
 	}
+	return s.logsFrom(snapshots[0].Index + 1)
+}
+
+func (s *Stores) logsFrom(next uint64) (logs []*raft.Log, err error) {
 	last, err := s.Logs.LastIndex()
 	for ; next <= last && err == nil; next++ {
 		logs = append(logs, &raft.Log{})

@@ -37,6 +37,8 @@ type logStore struct {
 	damaged func()
 	// truncated is set after the end of the log was removed, until the new entries are written.
 	truncated atomic.Bool
+	// removedFrom is the lowest index at which the end of the log was removed; 0: never.
+	removedFrom atomic.Uint64
 	// waiting is the number of writes that wait for the disk.
 	waiting atomic.Int32
 
@@ -213,6 +215,7 @@ func (s *logStore) DeleteRange(from, to uint64) error {
 	err = s.write(false, func() error { return s.BoltStore.DeleteRange(from, to) })
 	if err == nil && to >= last {
 		s.truncated.Store(true)
+		s.removedFrom.Store(min(from, cmp.Or(s.removedFrom.Load(), from)))
 	}
 	return err
 }

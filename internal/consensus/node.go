@@ -26,8 +26,8 @@ type Node struct {
 	stores  *openedStores
 	stored  func() *ledger.State // see [Node.LastKnown]
 	terms   chan Term
-	// storedIDs are the commands that `stored` applies, in order.
-	storedIDs []entryID
+	// storedCommands are the indexes of the commands that `stored` applies, in order.
+	storedCommands []uint64
 	// asking limits the number of requests that wait for Raft, see [Node.ask].
 	asking        chan struct{}
 	applying      atomic.Int32 // open calls of Apply
@@ -77,7 +77,10 @@ func (n *Node) startRaft(notify chan<- bool) error {
 	})
 	switch trouble := s.trouble(); {
 	case err == nil:
-		n.stored, n.storedIDs = n.replayLater(logs), commandIDs(logs)
+		if next := n.raft.AppliedIndex() + 1; len(logs) == 0 || next < logs[0].Index {
+			logs, _ = s.logsFrom(next) // Raft loads an older snapshot if the newest one is damaged
+		}
+		n.stored, n.storedCommands = n.replayLater(logs), commandIndexes(logs)
 		return nil
 	case trouble != nil:
 		return fmt.Errorf("cannot start Raft: %w", trouble)

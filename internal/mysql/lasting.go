@@ -19,6 +19,9 @@ type lasting struct {
 	forgotten     gtid.Set
 	forgottenAt   time.Time
 	unlistedSince time.Time
+	// executed is the last GTID set before a reset, in the run of the server that boot names.
+	executed gtid.Set
+	boot     string
 }
 
 // note sets Forgotten and Unlisted in a reading.
@@ -27,12 +30,15 @@ func (l *lasting) note(now time.Time, r *dialect.Reading) {
 	for _, c := range r.Channels {
 		received = received.Union(c.Received)
 	}
+	if st := r.State; st.Boot != l.boot || st.Executed.Contains(l.executed) || st.Executed.Contains(received) {
+		l.executed, l.boot = st.Executed, st.Boot
+	}
 	if l.forgotten = l.forgotten.Subtract(r.State.Executed).Intersect(received); l.forgotten.Empty() {
 		l.forgotten, l.forgottenAt = forgotten(r), now
 	}
 	if !l.forgotten.Empty() && now.Sub(l.forgottenAt) >= lastsFor {
 		for n := range r.State.Sources {
-			r.State.Sources[n].Forgotten = true
+			r.State.Sources[n].Forgotten = l.forgotten.Union(l.executed.Subtract(r.State.Executed))
 		}
 	}
 	switch {

@@ -24,7 +24,7 @@ func TestADrainDoesNotInventAHistory(t *testing.T) {
 	p, _ := prober(t, addr(next), testConfig())
 	eventually(t, "the probe to notice it", func() (bool, string) {
 		v := probeWithin(t, p, time.Second)
-		return v.State.Source() != nil && v.State.Source().Forgotten, fmt.Sprintf("%+v", v.State.Source())
+		return v.State.Source() != nil && !v.State.Source().Forgotten.Empty(), fmt.Sprintf("%+v", v.State.Source())
 	})
 	err := servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Drain, Target: addr(next),
 		Wait: topology.Duration(2 * time.Second)})
@@ -90,4 +90,23 @@ func TestReplicasThatReconnectAreNoUnknownClients(t *testing.T) {
 		}
 		return overcounted >= 2, fmt.Sprint(overcounted, " readings")
 	})
+}
+
+func TestOnlyAppliedTransactionsCountAsForgotten(t *testing.T) {
+	const u = "00000000-0000-0000-0000-00000000000a:"
+	var l lasting
+	now := time.Now()
+	read := func(received, executed string, applier topology.Thread) string {
+		c := dialect.Channel{ApplierState: "Replica has read all relay log; waiting for more updates"}
+		c.GTID, c.SQL, c.Received = true, applier, gtid.MustParse(u+received)
+		st := &topology.State{Flavor: "mysql", Executed: gtid.MustParse(u + executed), Sources: make([]topology.Source, 1)}
+		now = now.Add(lastsFor)
+		l.note(now, &dialect.Reading{State: st, Channels: []dialect.Channel{c}})
+		return st.Source().Forgotten.String()
+	}
+	read("5-6", "1-6", topology.ThreadYes)
+	read("5-8", "8", topology.ThreadYes) // after the reset
+	if got := read("5-20", "8", topology.ThreadNo); got != u+"1-7" {
+		t.Errorf("forgotten: %s", got)
+	}
 }

@@ -63,7 +63,16 @@ func (a *actor) checkSemiSync(r *dialect.Reading, plan *failover.SemiSyncPlan) e
 // succeeds.
 func (a *actor) endCommitWaits(ctx context.Context, _ failover.Step) error {
 	if text := a.session.dialect.Texts().NoChange; text != "" {
-		return a.do(ctx, sqltext.Plain("%s", text))
+		// Without an acknowledgement, not even KILL ends this statement. It changes no data, so it is
+		// not stored as lost, which would block all later acts on the primary.
+		err := a.allowed(ctx)
+		if err == nil {
+			err = a.session.Exec(ctx, text)
+		}
+		if err != nil {
+			return a.fail(sqltext.Plain("%s", text), err)
+		}
+		return nil
 	}
 	list, err := a.processes(ctx, a.session)
 	if err != nil {

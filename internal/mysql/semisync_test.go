@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -276,4 +277,30 @@ func TestAReceiverThatAnOperatorIsStoppingIsNotRestarted(t *testing.T) {
 			return look(t, replica).Source().IO == topology.ThreadYes, "it is not running"
 		})
 	}
+}
+
+// The statement of the release then waits too, and KILL does not end it.
+func TestAReleaseWithoutAnAcknowledgementCanBeRepeated(t *testing.T) {
+	only(t, lab.MySQL, "on MariaDB the release writes nothing")
+	top := startReplication(t, lab.Spec{Servers: 2, Server: lab.ServerOptions{SemiSync: true, SemiSyncTimeout: time.Hour}})
+	s, primary, replica := servers(t, testConfig()), top.Servers[0], top.Servers[1]
+	must(t, replica.Exec(testContext(t), "SET GLOBAL rpl_semi_sync_replica_enabled=0"))
+	must(t, replica.StopReceiver(testContext(t)))
+	must(t, replica.StartReceiver(testContext(t)))
+	ctx, conn, told := testContext(t), sessionOf(t, primary, lab.AppUser), make(chan error, 1)
+	go func() {
+		_, err := conn.ExecContext(ctx, "INSERT INTO lab.writes VALUES (1, 1)")
+		told <- err
+	}()
+	waits(t, primary)
+	release := failover.Step{Act: failover.ReleaseCommits, Target: addr(primary)}
+	short, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if s.Do(short, release) == nil {
+		t.Fatal("the release succeeded without an acknowledgement")
+	}
+	must(t, s.Do(ctx, failover.Step{Act: failover.SetSemiSync, Target: addr(replica),
+		SemiSync: &failover.SemiSyncPlan{Replica: true}}))
+	must(t, s.Do(ctx, release))
+	must(t, <-told)
 }

@@ -132,8 +132,10 @@ func (s *Servers) as(ctx context.Context, op string, addr topology.Addr,
 	if err := s.admit(a); err != nil {
 		return err
 	}
-	if err := a.endLostStatements(ctx); err != nil {
-		return err
+	if failover.Act(op) != failover.ReleaseCommits { // a lost statement may be among the waiting commits
+		if err := a.endLostStatements(ctx); err != nil {
+			return err
+		}
 	}
 	defer a.cleanUp(ctx)
 	return act(ctx, a)

@@ -189,7 +189,8 @@ func sameSemiSync(x, y topology.SemiSync) bool {
 
 func sameSource(x, y *topology.Source) bool {
 	return x.Channel == y.Channel && x.Addr == y.Addr && sameThreads(x, y) &&
-		x.NeverConnected == y.NeverConnected && x.Delay == y.Delay && x.GTID == y.GTID && x.Forgotten == y.Forgotten &&
+		x.NeverConnected == y.NeverConnected && x.Delay == y.Delay && x.GTID == y.GTID &&
+		x.Forgotten.Equal(y.Forgotten) &&
 		x.Filters == y.Filters && x.SourceID == y.SourceID && x.Heartbeat == y.Heartbeat && similarLags(x.Lag, y.Lag) &&
 		(x.Silence == nil) == (y.Silence == nil) && !isSilent(x) && !isSilent(y)
 }

@@ -103,10 +103,15 @@ func freezeUnsent(t *testing.T, ctx context.Context, f *fleet.Fleet, p *lab.Serv
 		beyond = 1 // what waits for an acknowledgement does not count as executed there
 	}
 	// A client may also wait for a transaction that was received just before the receivers stopped.
-	// Restart them briefly. Otherwise it is never acknowledged and blocks all later ones.
+	// Restart them until it commits. Otherwise it blocks all later ones.
 	running := false
 	eventually(t, ctx, "a client to wait for the acknowledgement of what no replica received", func() (bool, string) {
 		if running {
+			pos, err := p.Position(ctx)
+			must(t, err)
+			if lastOf(t, ctx, p, pos, beyond).Equal(alone) {
+				return false, "nothing commits, although the receivers run"
+			}
 			must(t, each(ctx, others, (*lab.Server).StopReceiver))
 			running = false
 		}

@@ -4801,11 +4801,8 @@ export interface components {
              *     on MySQL, Gtid_IO_Pos on MariaDB.
              */
             received: string;
-            /**
-             * @description Forgotten says that the replica has applied its whole relay log, but does not count all of it
-             *     as executed (MySQL).
-             */
-            forgotten?: boolean;
+            /** @description Forgotten are transactions that the replica has applied but no longer counts as executed (MySQL). */
+            forgotten?: string;
             /** @description Lag is Seconds_Behind_Source (Seconds_Behind_Master). Nil: the server does not know it. */
             lag?: string;
             /**
