@@ -347,7 +347,8 @@ func TestNoCloneWhileThePrimaryKeepsItsFilters(t *testing.T) {
 		b := primary("a").replica("b").change("a", func(st *topology.State) { st.BinlogFilters = filters }).
 			policy(func(p *policy.Policy) { p.Clone.Command, p.Rejoin = "copy", policy.RejoinClone })
 		b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: failover.LogWasFiltered}}
-		if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true}); (no != nil) != isRefused {
+		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true})
+		if (no != nil) != isRefused {
 			t.Errorf("filters %q: %v", filters, no)
 		}
 		b.c.Clonings = []failover.Cloning{{Instance: at("b"), Donor: at("a")}}

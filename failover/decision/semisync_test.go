@@ -382,3 +382,26 @@ func TestAReplicaGetsNoReadsWhileARepairRestartsItsReceiver(t *testing.T) {
 		t.Error("a proxy that does not answer blocks the repair")
 	}
 }
+
+// A backup may have blocked all earlier attempts to repoint the only replica that is left.
+func TestARepairThatCommitsWaitForEndsLocksAndIsNotGivenUp(t *testing.T) {
+	for name, tt := range map[string]struct {
+		blocked, delay time.Duration
+		want           bool
+	}{
+		"commits are blocked":    {time.Minute, 0, true},
+		"a short wait":           {time.Second, 0, false},
+		"the replica is delayed": {time.Minute, time.Hour, false},
+	} {
+		b := blockedFor(tt.blocked, policy.BlockedWait, "b").semi("a", func(s *topology.SemiSync) { s.Clients = 0 })
+		src := &b.c.Snapshot.State(at("c")).Sources[0]
+		src.Addr, src.IO, src.Delay = at("b"), topology.ThreadNo, topology.Duration(tt.delay)
+		move := failover.Step{Act: failover.Repoint, Target: at("c"), Source: at("a")}
+		b.c.RepairAttempts = []failover.RepairAttempt{{Step: move.String(), Instance: at("c"), Count: 100,
+			First: noon.Add(-time.Minute), Last: noon.Add(-time.Minute), Error: "timed out"}}
+		steps := repair.Repairs(&b.c)
+		if got := len(steps) > 0 && steps[0].BlocksWrites && repair.Due(&b.c, steps[0]); got != tt.want {
+			t.Errorf("%s: the repairs are %+v", name, steps)
+		}
+	}
+}

@@ -135,8 +135,8 @@ func repairWithoutPrimary(f *facts.Facts, no failover.Refusal) facts.Instruction
 }
 
 // restoreHistoryAction says how to give a MySQL replica the GTIDs back that it had applied. An
-// interrupted clone also removes GTIDs, but drops the databases first. So the result is empty unless
-// the replica had all databases after the primary failed.
+// interrupted clone also removes GTIDs, but drops the databases first. So the result is empty
+// unless the replica had all databases after the primary failed.
 func restoreHistoryAction(f *facts.Facts, i *topology.Instance) facts.Instruction {
 	here, primary := f.LastTest(i.Addr), f.LastTest(f.PrimaryAddr)
 	if !f.Dead(f.PrimaryAddr) || f.Primary.State == nil || here == nil || primary == nil || len(primary.Databases) == 0 ||

@@ -64,6 +64,8 @@ func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instru
 		switch src, stops := facts.StoppedChannel(i); {
 		case !i.Fresh():
 			away = append(away, i.Addr)
+		case len(stops) == 0 && repair.LeftBehind(f, i.Addr, f.Snapshot.SourceOf(i.Addr)):
+			other = append(other, i.Addr) // starting replication from the old source would not help
 		case src != nil && len(stops) == 0:
 			stopped = append(stopped, i.Addr)
 		case src != nil:

@@ -41,6 +41,7 @@ func WantedRepairs(f *facts.Facts) []failover.Step {
 	var steps []failover.Step
 	add := func(s failover.Step, wanted bool) {
 		if wanted {
+			s.BlocksWrites = commitsWaitFor(f, s)
 			steps = append(steps, s)
 		}
 	}
@@ -74,6 +75,18 @@ func WantedRepairs(f *facts.Facts) []failover.Step {
 		settings = heartbeatRepair(f)
 	}
 	return slices.DeleteFunc(append(steps, settings...), func(s failover.Step) bool { return undoesMove(f, s) })
+}
+
+// commitsWaitFor says that commits are blocked, and that a repair connects a replica that could
+// acknowledge them. Repairs after a replication error keep their limit of attempts.
+func commitsWaitFor(f *facts.Facts, s failover.Step) bool {
+	if s.Act != failover.Repoint && s.Act != failover.StartReplica || f.Snapshot.Resolve(s.Source) != f.PrimaryAddr ||
+		BlockedCommits(f) == "" || lastsFor(f, BlockedCode, f.PrimaryAddr) < StalledFor {
+		return false
+	}
+	st, tried := f.Snapshot.State(s.Target), facts.LastTry(f, s)
+	return f.Policy.Durability == policy.SemiSync && st.IsReplica() && !st.MultiSource() && facts.CanAcknowledge(st) &&
+		len(facts.StoppedBy(st.Source())) == 0 && (tried == nil || tried.Solution == "")
 }
 
 // undoesMove says that a repair would disturb an operator's move, or start a replica that an

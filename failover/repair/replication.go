@@ -97,7 +97,7 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 	case facts.StoppedManually(src) && (stoppedByRecovery(f, i) || f.Manual(i.Addr).Action == failover.MoveStart):
 		return whyNotFollow(f, i, source)
 	case facts.StoppedManually(src) && f.Policy.Repair.Stopped != policy.StoppedStart:
-		return "it was stopped manually and will stay stopped, because `repair.stopped` is set to `leave`"
+		return describeLeftStopped(f, i)
 	case facts.StoppedManually(src) && stoppedFor(f, i) < f.Policy.Repair.Grace.D():
 		return describeGrace(f)
 	case len(stops) > 0 && !f.Policy.Repair.BrokenReplication:
@@ -113,6 +113,14 @@ func WhyNotRestart(f *facts.Facts, i *topology.Instance, src *topology.Source) s
 		return "the replica does not use GTID positioning"
 	}
 	return whyNotFollow(f, i, source)
+}
+
+// describeLeftStopped explains why replication that stopped without an error is not started.
+func describeLeftStopped(f *facts.Facts, i *topology.Instance) string {
+	if LeftBehind(f, i.Addr, f.Snapshot.SourceOf(i.Addr)) {
+		return "the last failover or switchover could not repoint this replica to the primary"
+	}
+	return "it was stopped manually and will stay stopped, because `repair.stopped` is set to `leave`"
 }
 
 // describeGrace says when Remora starts replication that somebody stopped a moment ago.

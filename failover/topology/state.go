@@ -161,7 +161,7 @@ type Source struct {
 	// on MySQL, Gtid_IO_Pos on MariaDB.
 	Received gtid.Set `json:"received"`
 
-	// Forgotten are transactions that the replica has applied but no longer counts as executed (MySQL).
+	// Forgotten are transactions that the replica applied but no longer counts as executed (MySQL).
 	Forgotten gtid.Set `json:"forgotten,omitzero"`
 
 	// Lag is Seconds_Behind_Source (Seconds_Behind_Master). Nil: the server does not know it.

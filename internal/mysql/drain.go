@@ -82,7 +82,7 @@ func (a *actor) drainFailed(ctx context.Context, r *dialect.Reading, c dialect.C
 // stopReceivers stops the running IO threads, and reads the state again. It starts their SQL
 // threads first.
 func (a *actor) stopReceivers(ctx context.Context, r *dialect.Reading) (*dialect.Reading, error) {
-	if a.becomesPrimary { // another session's STOP that waits for a lock also blocks this one
+	if a.blocksWrites { // another session's STOP that waits for a lock also blocks this one
 		defer a.endLockHolders(ctx)()
 	}
 	receiving := false
@@ -110,7 +110,7 @@ func (a *actor) stopReceivers(ctx context.Context, r *dialect.Reading) (*dialect
 // apply everything immediately.
 func (a *actor) removeDelay(ctx context.Context, r *dialect.Reading) (*dialect.Reading, error) {
 	for _, c := range slices.Clone(r.Channels) {
-		if !a.becomesPrimary || c.Delay == 0 || r.IsFailedSecondary(&c) {
+		if !a.blocksWrites || c.Delay == 0 || r.IsFailedSecondary(&c) {
 			continue
 		}
 		for _, st := range a.session.dialect.RemoveDelay(c) {

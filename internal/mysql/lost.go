@@ -116,7 +116,11 @@ func (a *actor) cleanUp(ctx context.Context) {
 // endLostStatements ends the sessions that earlier acts have left on the server, and waits until
 // they are gone from the process list.
 func (a *actor) endLostStatements(ctx context.Context) error {
-	for _, s := range a.lost.at(a.addr) {
+	lost := a.lost.at(a.addr)
+	if a.blocksWrites && len(lost) > 0 { // STOP SLAVE ignores KILL while an applier waits for a lock
+		defer a.endLockHolders(ctx)()
+	}
+	for _, s := range lost {
 		killed := false
 		for delay := strayPoll; ; delay = min(2*delay, pollMost) {
 			there, err := a.sessionExists(ctx, s)

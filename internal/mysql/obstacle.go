@@ -68,7 +68,7 @@ func (w *applierWatch) check(ctx context.Context, r *dialect.Reading) {
 		w.locked++
 		holders := lockHolders(list, open, w.a.cfg.User, w.a.cfg.ReplicationUser)
 		w.obstacle = fmt.Sprintf("the SQL thread is blocked (%s); %s", wait, holderWords(holders, open))
-		if w.a.becomesPrimary && w.locked > 1 {
+		if w.a.blocksWrites && w.locked > 1 {
 			err = w.endHolders(ctx, holders)
 		}
 	}

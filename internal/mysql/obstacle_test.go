@@ -184,3 +184,28 @@ func TestALockBehindAnotherStopDoesNotBlockTheNextPrimary(t *testing.T) {
 		t.Errorf("it executed %s of %s", st.Executed, written)
 	}
 }
+
+// With parallel appliers, MariaDB's STOP SLAVE ignores KILL while it waits for a lock.
+func TestALockBehindACancelledStopDoesNotBlockWrites(t *testing.T) {
+	for _, act := range []failover.Act{failover.Drain, failover.Repoint} {
+		t.Run(string(act), func(t *testing.T) {
+			top := startReplication(t, lab.Spec{Servers: 3})
+			leastPrivileges(t, top)
+			s, replica := servers(t, testConfig()), top.Servers[1]
+			if look(t, replica).Flavor == "mariadb" {
+				must(t, replica.Exec(testContext(t), "STOP SLAVE", "SET GLOBAL slave_parallel_threads=4", "START SLAVE"))
+			}
+			write(t, top.Primary(), 1)
+			hasWritten(t, replica, 1)
+			behind(t, top, []string{"FLUSH TABLES WITH READ LOCK"}, "INSERT INTO lab.writes (writer, seq) VALUES (1, 2)")
+			step := failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(top.Servers[2])}
+			short, cancel := context.WithTimeout(testContext(t), time.Second)
+			defer cancel()
+			if s.Do(short, step) == nil {
+				t.Skip("the lock does not block a change of the source in this version")
+			}
+			step.Act, step.BlocksWrites = act, true
+			must(t, s.Do(testContext(t), step))
+		})
+	}
+}

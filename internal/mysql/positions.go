@@ -47,8 +47,7 @@ func (s *Servers) Locate(ctx context.Context, step failover.Step) (found failove
 	ctx, cancel := context.WithTimeout(ctx, step.Limit())
 	defer cancel()
 	found.Target = step.Target
-	err = s.as(ctx, string(step.Act), step.Target, func(ctx context.Context, a *actor) error {
-		a.becomesPrimary = step.BlocksWrites
+	err = s.forStep(ctx, step, func(ctx context.Context, a *actor) error {
 		var rest remainder
 		if step.Source != "" {
 			rest = func(at topology.Coordinates) (string, bool, error) { return s.remainderOfSource(ctx, step, at) }

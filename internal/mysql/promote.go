@@ -25,7 +25,7 @@ func (a *actor) promote(ctx context.Context, step failover.Step) error {
 	if err == nil {
 		err = a.removeSources(ctx, r, a.stopIdle)
 	}
-	if client.ErrorNumber(err) == client.LockedForBackup && a.becomesPrimary {
+	if client.ErrorNumber(err) == client.LockedForBackup && a.blocksWrites {
 		err = a.endBackup(ctx, err)
 	}
 	if err == nil {
@@ -93,7 +93,7 @@ func (a *actor) detach(ctx context.Context, _ failover.Step) error {
 		return err
 	}
 	err = a.removeSources(ctx, r, a.stopBoth)
-	if client.ErrorNumber(err) == client.LockedForBackup && a.becomesPrimary {
+	if client.ErrorNumber(err) == client.LockedForBackup && a.blocksWrites {
 		return a.endBackup(ctx, err)
 	}
 	return err

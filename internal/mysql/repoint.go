@@ -135,11 +135,14 @@ func (a *actor) mayRepoint(r *dialect.Reading, source topology.Addr) error {
 // removesDelay says whether the act removes the delay of a channel, because the server will become
 // the primary.
 func (a *actor) removesDelay(c *dialect.Channel) bool {
-	return a.becomesPrimary && c != nil && c.Delay > 0
+	return a.blocksWrites && c != nil && c.Delay > 0
 }
 
 // startReplica starts the stopped threads of the replication from step.Source.
 func (a *actor) startReplica(ctx context.Context, step failover.Step) error {
+	if step.BlocksWrites {
+		defer a.endLockHolders(ctx)()
+	}
 	r, err := a.read(ctx)
 	if err != nil {
 		return err

@@ -96,15 +96,19 @@ func (s *Servers) Do(ctx context.Context, step failover.Step) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, step.Limit())
 	defer cancel()
-	return s.as(ctx, string(step.Act), step.Target, func(ctx context.Context, a *actor) error {
-		a.becomesPrimary = step.BlocksWrites
-		return act(a, ctx, step)
-	})
+	return s.forStep(ctx, step, func(ctx context.Context, a *actor) error { return act(a, ctx, step) })
 }
 
-// as connects to a server and calls act. It ends with Close.
+// as is forStep for an operation that is not part of a plan.
 func (s *Servers) as(ctx context.Context, op string, addr topology.Addr,
+	act func(context.Context, *actor) error) error {
+	return s.forStep(ctx, failover.Step{Act: failover.Act(op), Target: addr}, act)
+}
+
+// forStep connects to the target of a step and calls act. It ends with Close.
+func (s *Servers) forStep(ctx context.Context, step failover.Step,
 	act func(context.Context, *actor) error) (err error) {
+	op, addr := string(step.Act), step.Target
 	if s.ctx.Err() != nil {
 		return &Error{Op: op, Addr: addr, Err: errors.New("the sidecar is shutting down")}
 	}
@@ -114,7 +118,7 @@ func (s *Servers) as(ctx context.Context, op string, addr topology.Addr,
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
 	a := &actor{op: op, addr: addr, cfg: s.cfg.current(), confirm: s.Confirm, getsPasswords: s.MayReceivePasswords,
-		lost:     &s.lost,
+		lost: &s.lost, blocksWrites: step.BlocksWrites,
 		settings: &s.settings, log: s.log.With("act", op, "instance", string(addr))}
 	if a.session = s.spare.take(addr); a.session == nil {
 		if err := a.connect(ctx); err != nil {
@@ -122,7 +126,7 @@ func (s *Servers) as(ctx context.Context, op string, addr topology.Addr,
 		}
 	}
 	defer func() {
-		if err != nil || ctx.Err() != nil || !keepsSession(failover.Act(op)) {
+		if err != nil || ctx.Err() != nil || !keepsSession(step.Act) {
 			a.session.Close()
 			return
 		}
@@ -132,7 +136,7 @@ func (s *Servers) as(ctx context.Context, op string, addr topology.Addr,
 	if err := s.admit(a); err != nil {
 		return err
 	}
-	if failover.Act(op) != failover.ReleaseCommits { // a lost statement may be among the waiting commits
+	if step.Act != failover.ReleaseCommits { // a lost statement may be among the waiting commits
 		if err := a.endLostStatements(ctx); err != nil {
 			return err
 		}
@@ -165,20 +169,20 @@ func (s *Servers) admit(a *actor) error {
 // actor executes one act on one server. It has many methods because the steps of most acts are
 // parts of others, and all of them use the same session, permission and log.
 type actor struct {
-	op             string
-	addr           topology.Addr
-	cfg            *Config
-	log            *slog.Logger
-	confirm        func(context.Context) error
-	getsPasswords  func(topology.Addr) bool
-	session        *session
-	lost           *lostStatements
-	hasLost        bool // a statement was not answered
-	settings       *settings
-	becomesPrimary bool              // the server will become the primary, so it may end sessions
-	planned        bool              // the act is part of a planned change, so commits may finish
-	enableAcks     sqltext.Statement // has to be executed if the server does not become read-only
-	restart        sqltext.Statement // starts the replication that the act has stopped for a setting
+	op            string
+	addr          topology.Addr
+	cfg           *Config
+	log           *slog.Logger
+	confirm       func(context.Context) error
+	getsPasswords func(topology.Addr) bool
+	session       *session
+	lost          *lostStatements
+	hasLost       bool // a statement was not answered
+	settings      *settings
+	blocksWrites  bool              // writes wait for the server, so it may end sessions
+	planned       bool              // the act is part of a planned change, so commits may finish
+	enableAcks    sqltext.Statement // has to be executed if the server does not become read-only
+	restart       sqltext.Statement // starts the replication that the act has stopped for a setting
 }
 
 // actSession makes an act independent of the server's defaults for new sessions: literals have the

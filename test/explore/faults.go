@@ -64,10 +64,15 @@ func powerOff(ctx context.Context, r *run, c call) (undo, error) {
 
 func fillDisk(_ context.Context, r *run, c call) (undo, error) {
 	return func(ctx context.Context) error {
-		if r.has(c.component, exclusive) {
-			return errors.New("its disk may be stalled")
+		if slices.ContainsFunc(r.inForce(), func(e *episode) bool {
+			return e.target == c.component && e.step.Action == "stall-disk"
+		}) {
+			return errors.New("its disk is stalled")
 		}
-		err := c.disk.Free()
+		err := c.disk.Free() // a stopped server needs the space to start
+		if r.has(c.component, exclusive) {
+			return errors.New("another fault controls its process")
+		}
 		if c.kind == server { // a server looks for space only once a minute, and administrators do not wait
 			err = errors.Join(err, c.Kill())
 			r.start(ctx, c.Process)

@@ -4183,8 +4183,8 @@ export interface components {
             semi_sync?: components["schemas"]["SemiSyncPlan"];
             /**
              * @description BlocksWrites says that writes wait for Target, which becomes the primary or has to acknowledge
-             *     (CatchUp, Drain, Locate, Promote, Repoint). Then its replication delay is removed, and sessions
-             *     are ended that block its applier or the stop of replication.
+             *     (CatchUp, Drain, Locate, Promote, Repoint, StartReplica). Then its replication delay is removed,
+             *     and sessions are ended that block its applier or the stop of replication.
              */
             blocks_writes?: boolean;
             /** @description Optional steps may fail: the recovery continues, and a repair does the rest later. */
@@ -4801,7 +4801,7 @@ export interface components {
              *     on MySQL, Gtid_IO_Pos on MariaDB.
              */
             received: string;
-            /** @description Forgotten are transactions that the replica has applied but no longer counts as executed (MySQL). */
+            /** @description Forgotten are transactions that the replica applied but no longer counts as executed (MySQL). */
             forgotten?: string;
             /** @description Lag is Seconds_Behind_Source (Seconds_Behind_Master). Nil: the server does not know it. */
             lag?: string;
