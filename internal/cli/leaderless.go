@@ -109,10 +109,7 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 	if !ok {
 		return s, false
 	}
-	var empty []string
-	if s.Leader == "" { // otherwise the other answers may be from before the first election
-		empty = withoutLedger(answers, s.Index)
-	}
+	empty := withoutLedger(answers, &s)
 	s.Leader, s.Nodes = "", slices.Clone(s.Nodes)
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
@@ -155,10 +152,11 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 	return s, true
 }
 
-// withoutLedger names the nodes that have no ledger although another one has, with the given index.
-func withoutLedger(answers []nodeAnswer, newest uint64) (nodes []string) {
+// withoutLedger names the nodes that have no ledger although the newest answer has one. If that
+// answer names a leader, the others may be from before the first election, so the result is empty.
+func withoutLedger(answers []nodeAnswer, newest *api.Status) (nodes []string) {
 	for _, a := range answers {
-		if a.err == nil && a.status.Index == 0 && newest > 0 {
+		if a.err == nil && a.status.Index == 0 && newest.Index > 0 && newest.Leader == "" {
 			nodes = append(nodes, a.status.Node)
 		}
 	}

@@ -186,3 +186,13 @@ func TestAMajorityWithoutDataNeedsARecovery(t *testing.T) {
 		}
 	}
 }
+
+func TestAnswersFromBeforeTheFirstElectionNeedNoRecovery(t *testing.T) {
+	r1, r2, r3 := alone("r1"), alone("r2"), alone("r3")
+	r1.Index, r2.Index, r3.Index, r3.Leader = 0, 0, 7, "r3"
+	s, _ := leaderless([]nodeAnswer{{node: "r1:3030", status: r1}, {node: "r2:3030", status: r2},
+		{node: "r3:3030", status: r3}})
+	if w := s.Clusters[0].Writes; strings.Contains(w.Remedy, "run `remora fleet recover`") {
+		t.Error(w)
+	}
+}
