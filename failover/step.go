@@ -46,8 +46,8 @@ type Step struct {
 	// SemiSync says how to set semi-sync on Target (Promote, Repoint, SetSemiSync).
 	SemiSync *SemiSyncPlan `json:"semi_sync,omitempty"`
 	// BlocksWrites says that writes wait for Target, which becomes the primary or has to acknowledge
-	// (CatchUp, Drain, Locate, Promote, Repoint, StartReplica). Then its replication delay is removed,
-	// and sessions are ended that block its applier or the stop of replication.
+	// (CatchUp, Drain, Locate, Promote, Repoint, StartReplica). Then sessions are ended that block its
+	// applier or the stop of replication. Drain and Repoint also remove its replication delay.
 	BlocksWrites bool `json:"blocks_writes,omitempty"`
 	// Events are those of the old primary (Promote), of which the disabled ones stay disabled; nil:
 	// unknown. With SetWritable, the events are enabled again that were enabled before. The history

@@ -397,6 +397,9 @@ func TestARepairThatCommitsWaitForEndsLocksAndIsNotGivenUp(t *testing.T) {
 		src := &b.c.Snapshot.State(at("c")).Sources[0]
 		src.Addr, src.IO, src.Delay = at("b"), topology.ThreadNo, topology.Duration(tt.delay)
 		move := failover.Step{Act: failover.Repoint, Target: at("c"), Source: at("a")}
+		if first := repair.Repairs(&b.c); len(first) > 0 && first[0].BlocksWrites {
+			t.Errorf("%s: the first attempt may end sessions", name)
+		}
 		b.c.RepairAttempts = []failover.RepairAttempt{{Step: move.String(), Instance: at("c"), Count: 100,
 			First: noon.Add(-time.Minute), Last: noon.Add(-time.Minute), Error: "timed out"}}
 		steps := repair.Repairs(&b.c)

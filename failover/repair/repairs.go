@@ -78,7 +78,8 @@ func WantedRepairs(f *facts.Facts) []failover.Step {
 }
 
 // commitsWaitFor says that commits are blocked, and that a repair connects a replica that could
-// acknowledge them. Repairs after a replication error keep their limit of attempts.
+// acknowledge them. The first attempt ends no sessions, because it or another replica may be
+// enough. Repairs after a replication error keep their limit of attempts.
 func commitsWaitFor(f *facts.Facts, s failover.Step) bool {
 	if s.Act != failover.Repoint && s.Act != failover.StartReplica || f.Snapshot.Resolve(s.Source) != f.PrimaryAddr ||
 		BlockedCommits(f) == "" || lastsFor(f, BlockedCode, f.PrimaryAddr) < StalledFor {
@@ -86,7 +87,8 @@ func commitsWaitFor(f *facts.Facts, s failover.Step) bool {
 	}
 	st, tried := f.Snapshot.State(s.Target), facts.LastTry(f, s)
 	return f.Policy.Durability == policy.SemiSync && st.IsReplica() && !st.MultiSource() && facts.CanAcknowledge(st) &&
-		len(facts.StoppedBy(st.Source())) == 0 && (tried == nil || tried.Solution == "")
+		len(facts.StoppedBy(st.Source())) == 0 && tried.Failed() && tried.Solution == "" &&
+		!facts.HasIDOfPrimary(f, f.Snapshot.Instance(s.Target))
 }
 
 // undoesMove says that a repair would disturb an operator's move, or start a replica that an

@@ -238,6 +238,7 @@ func (a *actor) endLockHolders(ctx context.Context) (stop func()) {
 		defer close(done)
 		other.session = nil
 		defer func() { other.session.Close() }()
+		spared := slices.Clone(a.keep())
 		for locked := 0; async.Sleep(ctx, a.cfg.KillAfter.D()); {
 			if other.session == nil && other.connect(ctx) != nil {
 				return
@@ -251,7 +252,8 @@ func (a *actor) endLockHolders(ctx context.Context) (stop func()) {
 			}) {
 				locked = 0
 			}
-			if suspects := lockSuspects(applicationSessions(list, a.keep())); locked > 1 && len(suspects) > 0 {
+			if suspects := lockSuspects(applicationSessions(list, spared)); locked > 1 && len(suspects) > 0 {
+				spared = append(spared, suspects[0][0].user) // if the lock remains, another account holds it
 				if _, err := other.end(ctx, other.session, suspects[0]); err != nil {
 					return
 				}

@@ -4183,8 +4183,8 @@ export interface components {
             semi_sync?: components["schemas"]["SemiSyncPlan"];
             /**
              * @description BlocksWrites says that writes wait for Target, which becomes the primary or has to acknowledge
-             *     (CatchUp, Drain, Locate, Promote, Repoint, StartReplica). Then its replication delay is removed,
-             *     and sessions are ended that block its applier or the stop of replication.
+             *     (CatchUp, Drain, Locate, Promote, Repoint, StartReplica). Then sessions are ended that block its
+             *     applier or the stop of replication. Drain and Repoint also remove its replication delay.
              */
             blocks_writes?: boolean;
             /** @description Optional steps may fail: the recovery continues, and a repair does the rest later. */
