@@ -200,3 +200,28 @@ func TestValidateReportsEachInvalidKey(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+// ProxySQL shuns a replica whose IO thread is still connecting, and ends the reads on it.
+func TestAWithdrawnReaderReturnsOnlyWhenItReplicates(t *testing.T) {
+	for name, tt := range map[string]struct {
+		isConnecting bool
+		dead         []string
+		want         bool
+	}{
+		"connected":       {false, nil, true},
+		"connecting":      {true, nil, false},
+		"no other reader": {true, []string{"c"}, true},
+	} {
+		b := primary("a").replica("b").replica("c").kill(tt.dead...).
+			policy(func(p *policy.Policy) { p.Readers.Writer = policy.WriterNever })
+		b.c.Snapshot.Route.Readers = []topology.Reader{{Addr: at("b"), Leaving: true}, {Addr: at("c")}}
+		if tt.isConnecting {
+			b.c.Snapshot.State(at("b")).Sources[0].IO = topology.ThreadConnecting
+		}
+		for _, route := range []topology.Route{{Readers: routing.ReadersOf(&b.c)}, routing.RouteTo(&b.c, at("a"))} {
+			if route.Serves(at("b")) != tt.want {
+				t.Errorf("%s: the readers are %v", name, route.Readers)
+			}
+		}
+	}
+}

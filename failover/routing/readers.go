@@ -27,10 +27,25 @@ func ReadersOf(c *failover.Case, repairs ...failover.Step) []topology.Reader {
 			stopped = append(stopped, s.Target)
 		}
 	}
-	if list := eligibleReaders(f, f.PrimaryAddr, stopped...); slices.ContainsFunc(list, isServing) {
-		return list
+	return uninterruptedReaders(f, f.PrimaryAddr, stopped...)
+}
+
+// uninterruptedReaders sends no new reads to the replicas that will be stopped, or to those that
+// were withdrawn and have not reconnected yet. It uses them anyway if no other reader remains.
+func uninterruptedReaders(f *facts.Facts, writer topology.Addr, stopped ...topology.Addr) []topology.Reader {
+	var connecting []topology.Addr
+	for _, r := range f.Snapshot.Route.Readers {
+		src := f.Snapshot.State(r.Addr).Source()
+		if r.Leaving && src != nil && src.IO != topology.ThreadYes && !f.Dead(writer) {
+			connecting = append(connecting, r.Addr)
+		}
 	}
-	return eligibleReaders(f, f.PrimaryAddr)
+	for _, withdrawn := range [][]topology.Addr{slices.Concat(connecting, stopped), connecting} {
+		if list := eligibleReaders(f, writer, withdrawn...); slices.ContainsFunc(list, isServing) {
+			return list
+		}
+	}
+	return eligibleReaders(f, writer)
 }
 
 func isServing(r topology.Reader) bool { return !r.Leaving }
@@ -69,7 +84,7 @@ func RouteTo(c *failover.Case, writer topology.Addr) topology.Route {
 	f := facts.FactsOf(c)
 	known := xslices.Map(f.Snapshot.Instances, func(i topology.Instance) topology.Addr { return i.Addr })
 	return topology.Route{
-		Cluster: f.Snapshot.Cluster, Writer: writer, Mode: topology.Open, Readers: eligibleReaders(f, writer),
+		Cluster: f.Snapshot.Cluster, Writer: writer, Mode: topology.Open, Readers: uninterruptedReaders(f, writer),
 		Replication: ReplicationOf(c, writer), Instances: topology.SortAddrs(known), At: f.Snapshot.TakenAt,
 	}
 }
