@@ -58,10 +58,11 @@ type Admin struct {
 	easing        map[string]bool // the clusters that are being switched over, see AllowSessionMoves
 	insertIDsRead time.Time       // when insertIDs was last read
 	// insertIDs: an application uses LAST_INSERT_ID() in a later statement, or this is still unknown.
-	insertIDs    bool
-	warned       map[string]string      // the last logged warning of each cluster
-	lastReadings map[string]lastReading // by cluster
-	refused      map[refusal]bool       // operations that ProxySQL refused, see refusal
+	insertIDs         bool
+	hasReadStatements bool                   // a reading of insertIDs has succeeded
+	warned            map[string]string      // the last logged warning of each cluster
+	lastReadings      map[string]lastReading // by cluster
+	refused           map[refusal]bool       // operations that ProxySQL refused, see refusal
 }
 
 // New returns an Admin, which connects at the first use. onBreak is called at once, from a

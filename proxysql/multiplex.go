@@ -41,7 +41,7 @@ var easedTo = map[string]string{insertDelay: "0", insertTimeout: "100"}
 func (a *Admin) findInsertIDs(ctx context.Context) error {
 	rows, err := a.query(ctx, statement{"read statements", "SELECT COUNT(*) " + insertIDDigests})
 	if err == nil && len(rows) == 1 {
-		a.insertIDs = ints(rows[0])[0] > 0
+		a.insertIDs, a.hasReadStatements = ints(rows[0])[0] > 0, true
 	}
 	return err
 }
@@ -62,6 +62,11 @@ func (a *Admin) AllowSessionMoves(ctx context.Context, cluster string, on bool) 
 		return false, err
 	}
 	defer end()
+	if on && !a.hasReadStatements {
+		if err := a.findInsertIDs(ctx); err != nil {
+			return false, err
+		}
+	}
 	if on {
 		a.easing[cluster] = true
 	} else {

@@ -73,3 +73,16 @@ func TestEaseLetsInsertingSessionsChangeServers(t *testing.T) {
 		ease("main", false, false)
 	})
 }
+
+// The periodic reading of the statements may have failed, and the next one is minutes away.
+func TestASwitchoverReadsTheStatementsIfTheyAreUnknown(t *testing.T) {
+	onProxies(t, func(t *testing.T, b *bench) {
+		b.apply(t, route(1, "db1:3306", topology.Open))
+		b.admin.cfg.QueryRule = true
+		for _, on := range []bool{true, false} {
+			if eased, err := b.admin.AllowSessionMoves(within(t), "main", on); err != nil || eased != on {
+				t.Errorf("requested: %v, eased: %v, error: %v", on, eased, err)
+			}
+		}
+	})
+}
