@@ -60,6 +60,7 @@ type Admin struct {
 	// insertIDs: an application uses LAST_INSERT_ID() in a later statement, or this is still unknown.
 	insertIDs         bool
 	hasReadStatements bool                   // a reading of insertIDs has succeeded
+	statementsRetried time.Time              // when a switchover last tried that reading
 	warned            map[string]string      // the last logged warning of each cluster
 	lastReadings      map[string]lastReading // by cluster
 	refused           map[refusal]bool       // operations that ProxySQL refused, see refusal

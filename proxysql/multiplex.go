@@ -30,6 +30,9 @@ const (
 	insertIDError = "remora: a switchover is in progress, and LAST_INSERT_ID() is not available on the new primary; " +
 		"retry the transaction"
 	insertIDsEvery = 10 * time.Minute // how often the statements of all applications are read
+	// insertIDsRetry is the shortest time between two additional readings. They may be slow, and would
+	// delay the routes of the switchover.
+	insertIDsRetry = 30 * time.Second
 )
 
 // easedTo are the values during a switchover. A session returns its connection immediately after an
@@ -62,7 +65,8 @@ func (a *Admin) AllowSessionMoves(ctx context.Context, cluster string, on bool) 
 		return false, err
 	}
 	defer end()
-	if on && !a.hasReadStatements {
+	if on && !a.hasReadStatements && time.Since(a.statementsRetried) > insertIDsRetry {
+		a.statementsRetried = time.Now()
 		if err := a.findInsertIDs(ctx); err != nil {
 			return false, err
 		}

@@ -84,5 +84,9 @@ func TestASwitchoverReadsTheStatementsIfTheyAreUnknown(t *testing.T) {
 				t.Errorf("requested: %v, eased: %v, error: %v", on, eased, err)
 			}
 		}
+		b.admin.insertIDs, b.admin.hasReadStatements = true, false // as if this reading had failed too
+		if eased, err := b.admin.AllowSessionMoves(within(t), "main", true); err != nil || eased {
+			t.Errorf("the statements were read again at once: %v", err)
+		}
 	})
 }
