@@ -501,6 +501,7 @@ policy:
     # replication.
     ring: leave
     # Remora tries one repair this many times within `window`. Then it reports RepairFailing.
+    # The limit does not apply to connecting a replica while commits wait for an acknowledgement.
     attempts: 5
     # The attempts are counted within this time.
     window: 10m

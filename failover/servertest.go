@@ -26,6 +26,8 @@ type ServerTest struct {
 	Write string `json:"write,omitempty"`
 	// Accounts are the names of the users that can log in, sorted. Empty: they were not read.
 	Accounts []string `json:"accounts,omitempty"`
+	// HasOldAccounts says that this test could not read the accounts, so they are from an earlier one.
+	HasOldAccounts bool `json:"has_old_accounts,omitempty"`
 	// Databases are the names of the databases at ListedAt, sorted. Empty: they were never read.
 	Databases []string `json:"databases,omitempty"`
 	// ListedAt is when the databases were listed.

@@ -397,6 +397,51 @@ func TestThePrimaryIsComparedWithAllServersForTheAccountsOfClients(t *testing.T)
 	}
 }
 
+func TestARefusedUserIsNamedAlthoughNoServerAcceptsIt(t *testing.T) {
+	for _, tt := range []struct {
+		accounts []string
+		isNamed  bool
+		remedy   string
+	}{
+		{[]string{"remora"}, true, "ALTER USER"},
+		{[]string{"remora", "web"}, true, "ALTER USER"},
+		{[]string{"remora", "web"}, true, "network"}, // shop may be obsolete
+		{[]string{"", "remora"}, false, "network"},
+		{[]string{"remora", "shop", "web"}, false, "network"},
+		{nil, false, "network"},
+	} {
+		b := three().test("a", failover.ServerTest{Accounts: tt.accounts}).proxy("s1", func(p *topology.Proxy) {
+			p.Users = []string{"shop", "web"}
+			p.Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Shunned: true}}
+		})
+		w := Examine(&b.c).Writes
+		if strings.Contains(w.Cause, "log in as shop") != tt.isNamed || !strings.Contains(w.Remedy, tt.remedy) {
+			t.Errorf("%q: %+v", tt.accounts, w)
+		}
+	}
+}
+
+func TestWritesAreUnknownIfAFailoverMayHaveLockedOutAUser(t *testing.T) {
+	for _, tt := range []struct {
+		old     []string // the accounts of the old primary
+		isStale bool     // those of the new one
+		want    failover.Possible
+	}{
+		{nil, false, failover.WritesUnknown},
+		{nil, true, failover.WritesPossible},
+		{[]string{"remora"}, false, failover.WritesPossible},
+	} {
+		b := three().test("a", failover.ServerTest{Accounts: []string{"remora"}, HasOldAccounts: tt.isStale}).
+			test("c", failover.ServerTest{Accounts: tt.old}).
+			proxy("s1", func(p *topology.Proxy) { p.Users = []string{"shop"} }).
+			last(&failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: at("c")}, To: at("a"),
+				Outcome: failover.Succeeded, EndedAt: noon})
+		if w := Examine(&b.c).Writes; w.Possible != tt.want {
+			t.Errorf("%+v: %s", tt, w)
+		}
+	}
+}
+
 func TestANewPrimaryThatRefusesAUserIsReportedBeforeAProxyFails(t *testing.T) {
 	for _, tt := range []struct {
 		ago      time.Duration

@@ -36,7 +36,8 @@ var clientProblems = []Problem{
 	{
 		Code: "ApplicationCannotLogIn", Priority: broken, Title: "An application user cannot log in to SUBJECT",
 		Meaning: "A ProxySQL user can log in to the primary but not to one of the other servers. The server that " +
-			"rejects the login receives no reads, and Remora prefers other candidates for promotion.",
+			"rejects the login receives no reads, and Remora prefers other candidates for promotion. If Remora had to " +
+			"promote such a server, the finding names the new primary.",
 		Remedy: "Create or unlock the account on the server that rejects the login, or load the authentication plugin " +
 			"that the account uses.",
 		match: func(f *facts.Facts) []hit {
@@ -65,9 +66,17 @@ func usersLeftBehind(f *facts.Facts) string {
 // users, if other writes hang, or if the host of a proxy cannot reach the primary.
 func writesBeforeMeasurement(f *facts.Facts) failover.Writes {
 	const measuredAfter = 15 * time.Second
-	if users := usersLeftBehind(f); users != "" && f.Snapshot.TakenAt.Sub(facts.LastRecoveryEnd(f)) <= measuredAfter {
-		return withRemedy(failover.Writes{Possible: failover.WritesUnknown, Cause: phrase.Sentence(users),
-			Affected: "Clients that log in as one of the rejected users"}, repairAccount(f))
+	var from topology.Addr
+	if in, last := f.Case.Intent, f.Case.Last; in != nil {
+		from = in.From
+	} else if last != nil && f.Snapshot.TakenAt.Sub(facts.LastRecoveryEnd(f)) <= measuredAfter {
+		from = last.Intent.From
+	}
+	if from != "" {
+		if users := facts.DescribeUsersAtRisk(f, from, f.PrimaryAddr); users != "" {
+			return withRemedy(failover.Writes{Possible: failover.WritesUnknown, Cause: phrase.Sentence(users),
+				Affected: "Clients that log in as one of the rejected users"}, repairAccount(f))
+		}
 	}
 	if h := &f.Case.Heartbeats; h.Primary == f.PrimaryAddr && h.LockedWrites > 0 {
 		return withRemedy(failover.Writes{Possible: failover.WritesUnknown, Affected: "Clients that write to a locked table",
@@ -131,9 +140,6 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 		return "", facts.Instruction{}
 	}
 	cause = phrase.Sentence(describeProxyFailure(p, x))
-	if users := facts.DescribeRefusedUsers(f, f.PrimaryAddr); users != "" {
-		return cause + " " + phrase.Sentence(users), repairAccount(f)
-	}
 	if x.Lagged {
 		return cause, facts.Instruct("Set max_replication_lag to 0 for the writer hostgroup in ProxySQL on %s.", p.Node)
 	}
@@ -144,10 +150,19 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 		}
 		return cause, action
 	}
-	if x.Errno != 0 {
-		return cause, facts.Instruct("Check stats_mysql_errors in ProxySQL on %s.", p.Node)
+	if users := facts.DescribeRefusedUsers(f, f.PrimaryAddr); users != "" {
+		return cause + " " + phrase.Sentence(users), repairAccount(f)
 	}
-	action = facts.Instruct("Check the ProxySQL error log and the network between %s and %s.", p.Node, f.PrimaryAddr)
+	// No server is known to accept these users. They may be obsolete, so the other advice stays.
+	if users := facts.DescribeUsersWithoutAccount(f, f.PrimaryAddr); users != "" {
+		cause += " " + phrase.Sentence(users)
+		action = facts.Instruct("If applications still need the account, %s.", phrase.Clause(repairAccount(f).Text))
+	}
+	if x.Errno != 0 {
+		return cause, action.Then(facts.Instruct("Check stats_mysql_errors in ProxySQL on %s.", p.Node))
+	}
+	action = action.Then(facts.Instruct("Check the ProxySQL error log and the network between %s and %s.", p.Node,
+		f.PrimaryAddr))
 	if ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover}); f.Primary.Fresh() && ch.Ok() &&
 		!slices.Contains(facts.SidecarsCutOff(f, ch.Best.Inst), p.Node) {
 		action = action.Then(switchoverAdvice(f, ch.Best.Addr(), "If that takes too long", ""))

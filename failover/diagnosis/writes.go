@@ -296,7 +296,7 @@ func writesThroughProxies(f *facts.Facts) failover.Writes {
 	switch {
 	case silent > 0 && silent == len(causes):
 		w.Possible, w.Affected = failover.WritesUnknown, "Possibly clients that use the proxy on "+phrase.List(nodes)
-		if open := len(inService) - silent; open > 0 {
+		if open := len(inService) - silent; open > 0 && writesBeforeMeasurement(f).Possible == failover.WritesPossible {
 			w.Cause += fmt.Sprintf(" Clients can write through ProxySQL on %s.", others(open))
 		}
 	case len(causes) > 0 && len(causes) == len(inService):

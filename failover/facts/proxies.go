@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // DescribeRefusedUsers names the users of the proxies that can log in to the primary but not to an
@@ -30,24 +30,51 @@ func DescribeRefusedUsers(f *Facts, a topology.Addr) string {
 // CompareAccounts names the users of the proxies that can log in to the model but not to an
 // instance.
 func CompareAccounts(f *Facts, a, model topology.Addr) string {
-	here := f.Tested(a)
-	i := slices.IndexFunc(f.Case.ServerTests, func(t failover.ServerTest) bool { return t.Instance == model })
-	if here == nil || len(here.Accounts) == 0 || i < 0 {
+	here, there := f.Tested(a), f.LastTest(model)
+	if here == nil || len(here.Accounts) == 0 || there == nil {
 		return ""
 	}
-	refused := map[string]bool{}
-	for _, user := range f.Case.ServerTests[i].Accounts {
+	return describeRefusal(a, xslices.Filter(there.Accounts, func(user string) bool {
 		// Proxies report their users only when they have a route. Until then every account counts, if
 		// the primary can take the reads.
 		isUsed := f.PrimaryAddr == "" && f.Policy.Readers.Writer != policy.WriterNever ||
 			slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool { return slices.Contains(p.Users, user) })
-		if isUsed && !slices.Contains(here.Accounts, user) {
-			refused[user] = true
+		return isUsed && !slices.Contains(here.Accounts, user)
+	}))
+}
+
+// DescribeUsersAtRisk names the users of the proxies that a change of the primary may have locked
+// out. If the accounts of the old primary are unknown, it assumes that all users worked there.
+func DescribeUsersAtRisk(f *Facts, from, to topology.Addr) string {
+	if old := f.LastTest(from); old != nil && len(old.Accounts) > 0 {
+		return CompareAccounts(f, to, from)
+	}
+	return DescribeUsersWithoutAccount(f, to)
+}
+
+// DescribeUsersWithoutAccount names the users of the proxies that have no usable account on an
+// instance; empty if there are none, or if that is unknown. Some of them may no longer be in use.
+func DescribeUsersWithoutAccount(f *Facts, a topology.Addr) string {
+	t := f.Tested(a)
+	// The anonymous account matches every name, for example with PAM.
+	if t == nil || len(t.Accounts) == 0 || t.HasOldAccounts || slices.Contains(t.Accounts, "") {
+		return ""
+	}
+	users := map[string]bool{}
+	for _, p := range f.Snapshot.Proxies {
+		for _, user := range p.Users {
+			users[user] = true
 		}
 	}
-	return phrase.When(len(refused) > 0,
-		"ProxySQL cannot log in as %s on %s. The account may be missing, locked or expired, or its "+
-			"authentication plugin may not be loaded", phrase.List(slices.Sorted(maps.Keys(refused))), a)
+	refused := slices.DeleteFunc(slices.Sorted(maps.Keys(users)),
+		func(user string) bool { return slices.Contains(t.Accounts, user) })
+	return describeRefusal(a, refused)
+}
+
+func describeRefusal(a topology.Addr, users []string) string {
+	const maxLength = 200 // agents supply these names
+	return phrase.When(len(users) > 0, "ProxySQL cannot log in as %s on %s. The account may be missing, locked or "+
+		"expired, or its authentication plugin may not be loaded", phrase.Clip(phrase.List(users), maxLength), a)
 }
 
 // ClosedProxy returns the reason why a proxy does not send writes to the primary, and what to do.

@@ -145,9 +145,14 @@ func TestOnlyAccountsThatCanLogInAreUsable(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 1})
 	p := top.Primary()
 	must(t, p.Exec(testContext(t), "CREATE USER works@`%`", "CREATE USER locked@`%` ACCOUNT LOCK"))
-	accounts := servers(t, testConfig()).Test(testContext(t), addr(p), false).Accounts
-	if !slices.Contains(accounts, "works") || slices.Contains(accounts, "locked") {
-		t.Errorf("%q", accounts)
+	s := servers(t, testConfig())
+	for role, accounts := range map[string][]string{
+		"leader":   s.Test(testContext(t), addr(p), false).Accounts,
+		"follower": s.Login(testContext(t), addr(p), false).Accounts,
+	} {
+		if !slices.Contains(accounts, "works") || slices.Contains(accounts, "locked") {
+			t.Errorf("%s: %q", role, accounts)
+		}
 	}
 }
 

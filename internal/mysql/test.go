@@ -28,7 +28,8 @@ func (s *Servers) Test(ctx context.Context, addr topology.Addr, replication bool
 	return s.test(ctx, addr, replication, true)
 }
 
-// Login only checks the accounts.
+// Login only checks the accounts. It also lists those of applications, because a follower may
+// become the leader when the primary can no longer be read.
 func (s *Servers) Login(ctx context.Context, addr topology.Addr, replication bool) failover.ServerTest {
 	return s.test(ctx, addr, replication, false)
 }
@@ -39,8 +40,9 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 		if replication {
 			found.Replication, found.Untested = a.replicationLogIn(ctx)
 		}
+		found.Accounts = a.usableAccounts(ctx)
 		if writes {
-			found.Accounts, found.Privileged = a.usableAccounts(ctx), a.privilegedSessions(ctx)
+			found.Privileged = a.privilegedSessions(ctx)
 			found.Databases, found.Write = a.databases(ctx), a.writesFail(ctx)
 			found.Purged = a.purged(ctx)
 		}

@@ -153,11 +153,10 @@ func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed 
 	note(t.refused, now.Instance, now.Login, now.At)
 	before := t.last[now.Instance]
 	if !writes {
-		now.Write, now.Accounts, now.Privileged = before.Write, before.Accounts, before.Privileged
-		now.Purged = before.Purged
+		now.Write, now.Privileged, now.Purged = before.Write, before.Privileged, before.Purged
 	}
 	if now.Accounts == nil { // those of a dead primary show which users the new one needs
-		now.Accounts = before.Accounts
+		now.Accounts, now.HasOldAccounts = before.Accounts, before.Accounts != nil
 	}
 	now.CompareDatabases(&before, time.Now())
 	if account && now.Login == "" {
@@ -244,8 +243,8 @@ func (t *Accounts) testNow(ctx context.Context, cluster string) {
 	running.Wait()
 }
 
-// testUntested tests those of the servers whose accounts were never read. In a large fleet it tests
-// none, because the logins would delay its start.
+// testUntested tests those of the servers whose databases were never listed. In a large fleet it
+// tests none, because the logins would delay its start.
 func (t *Accounts) testUntested(ctx context.Context, cluster string, servers []topology.Addr) {
 	if t.Observer.Sharing.Load() {
 		return
@@ -253,7 +252,7 @@ func (t *Accounts) testUntested(ctx context.Context, cluster string, servers []t
 	var running sync.WaitGroup
 	t.mu.Lock()
 	for _, a := range servers {
-		if last := t.last[a]; last.Accounts == nil && last.ListedAt.IsZero() && last.Login == "" {
+		if last := t.last[a]; last.ListedAt.IsZero() && last.Login == "" {
 			running.Go(func() { t.test(ctx, cluster, a, true) })
 		}
 	}

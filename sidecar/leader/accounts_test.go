@@ -99,3 +99,12 @@ func TestARefusedAccountIsTestedAgainWhenAProbeLogsIn(t *testing.T) {
 		}
 	}
 }
+
+func TestANewLeaderKnowsTheAccountsOfADeadPrimary(t *testing.T) {
+	var found Accounts
+	found.keep(failover.ServerTest{Instance: fake.A, Accounts: []string{"shop"}}, false, false) // as a follower
+	found.keep(failover.ServerTest{Instance: fake.A}, false, true)
+	if got := found.last[fake.A]; !slices.Equal(got.Accounts, []string{"shop"}) || !got.HasOldAccounts {
+		t.Errorf("%+v", got)
+	}
+}

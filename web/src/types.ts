@@ -4060,6 +4060,8 @@ export interface components {
             write?: string;
             /** @description Accounts are the names of the users that can log in, sorted. Empty: they were not read. */
             accounts?: string[];
+            /** @description HasOldAccounts says that this test could not read the accounts, so they are from an earlier one. */
+            has_old_accounts?: boolean;
             /** @description Databases are the names of the databases at ListedAt, sorted. Empty: they were never read. */
             databases?: string[];
             /**
