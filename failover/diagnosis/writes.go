@@ -286,7 +286,7 @@ func writesThroughProxies(f *facts.Facts) failover.Writes {
 		}
 		if cause != "" {
 			causes, nodes = append(causes, cause), append(nodes, p.Node)
-			if (p.LeaseExpired || p.Seen.IsZero()) && !p.ProcessEnded && p.CutoffMethod == "" && !p.NeverReached && !p.Hung {
+			if mayBeOpen(p) {
 				silent++
 			}
 			actions = actions.Then(action)
@@ -305,6 +305,11 @@ func writesThroughProxies(f *facts.Facts) failover.Writes {
 		w.Possible, w.Affected = failover.WritesPartly, "Clients that use the proxy on "+phrase.List(nodes)
 	}
 	return w
+}
+
+// mayBeOpen reports whether the sidecar is silent and nothing shows that its proxy blocks writes.
+func mayBeOpen(p topology.Proxy) bool {
+	return (p.LeaseExpired || p.Seen.IsZero()) && !p.ProcessEnded && p.CutoffMethod == "" && !p.NeverReached && !p.Hung
 }
 
 func others(n int) string {
