@@ -84,7 +84,7 @@ func (r IncompleteReason) String() string {
 		HistoryShortened: "the GTID history was reset",
 		OwnTransactionsSkipped: "locally written transactions were lost, and replication cannot restore them because a " +
 			"replica skips events that have its own server_id",
-		LogWasTruncated:   "a crash removed transactions from the binary log that the tables still contain",
+		LogWasTruncated:   "a crash removed transactions from the binary log that the tables may still contain",
 		SourceWasFiltered: "transactions arrived through an intermediate primary with filters",
 		LogWasClosed:      "an error stopped binary logging",
 		LogWasFiltered:    "the binary log excluded some databases",

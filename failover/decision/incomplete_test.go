@@ -132,14 +132,15 @@ func TestAServerThatReusedLostGTIDsIsNotCloned(t *testing.T) {
 	}
 }
 
-// A power failure can remove transactions from the binary log that the tables still contain.
-func TestAServerThatLostItsUnsyncedLogIsNotCloned(t *testing.T) {
+// A power failure or a reset can remove transactions from the binary log that the tables still
+// contain.
+func TestAServerThatLostItsOwnTransactionsIsNotCloned(t *testing.T) {
 	for _, isUnsynced := range []bool{true, false} {
 		b := primary("a").replica("c").orphan("b").policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).
 			change("b", func(st *topology.State) { st.MayLoseCommits = isUnsynced })
 		b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: failover.OwnTransactionsSkipped}}
 		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true})
-		if (no != nil && no.Rule == "last_copy") != isUnsynced {
+		if no == nil || no.Rule != "last_copy" {
 			t.Errorf("unsynced: %t, refusal: %v", isUnsynced, no)
 		}
 	}

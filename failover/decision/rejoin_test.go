@@ -70,8 +70,8 @@ func TestPlanRejoin(t *testing.T) {
 
 // The dry run must refuse a rejoin that would fail.
 func TestMariaDBIsNotClonedWithoutACommand(t *testing.T) {
-	b := primary("b").replica("c").orphan("a", has("", ""))
-	clone := failover.RejoinRequest{Instance: at("a"), Clone: true}
+	b := primary("b").replica("c").orphan("d", has("", ""))
+	clone := failover.RejoinRequest{Instance: at("d"), Clone: true}
 	if steps, no := repair.PlanRejoin(&b.c, clone); no == nil || no.Rule != "clone_command" {
 		t.Errorf("%v, %v", steps, no)
 	}

@@ -51,7 +51,10 @@ func whyLastCopy(f *facts.Facts, i *topology.Instance) string {
 		return failover.LogWasTruncated.String()
 	case lacking != nil:
 		return fmt.Sprintf("primary %s may lack them. On %s, %s", f.PrimaryAddr, lacking.Origin(), lacking.Reason)
-	case wasUnsynced(f, i) && (facts.WasPrimary(f, i) || isRecorded(failover.OwnTransactionsSkipped)):
+	case isRecorded(failover.OwnTransactionsSkipped) || facts.SkipsOwnTransactions(f.Primary.State, i.State):
+		return "its GTID history lacks transactions that it wrote, for example after `RESET MASTER` or a crash, so " +
+			"the history does not show which rows it has"
+	case wasUnsynced(f, i) && facts.WasPrimary(f, i):
 		return "it is a former primary that did not flush every commit to disk, so a crash may have left rows that " +
 			"its GTID position does not show (see sync_binlog)"
 	case wasAheadOfSource(f, i):

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -19,7 +20,15 @@ type History struct {
 	changes []gtid.Set
 	// lostBeforeReset is Lost without what has disappeared since the binary logs were reset.
 	lostBeforeReset gtid.Set
+	// truncatedTo is the position with which a primary returned from a crash that truncated its binary
+	// log. truncatedAt is the last reading with that position; zero if there was no such crash.
+	truncatedTo gtid.Set
+	truncatedAt time.Time
 }
+
+// truncationReportedFor is how long a former primary is still reported as truncated after its
+// position has changed. The leader needs this time to record the fact in the ledger.
+const truncationReportedFor = time.Minute
 
 // settledAfter is the number of changes of the received transactions after which a transaction is
 // no longer in Recent. MariaDB can write a second group of transactions to the binary log while the
@@ -37,7 +46,7 @@ func (h *History) Note(st *State, at time.Time) *State {
 	case h.last != nil && at.Equal(h.at):
 		return h.last
 	case h.last == nil || !h.last.SameServer(st):
-		h.last, h.at, h.began, h.changes = st, at, at, nil
+		*h = History{last: st, at: at, began: at}
 		return st
 	}
 	if st.Boot == "" || st.Boot != h.last.Boot {
@@ -69,13 +78,32 @@ func (h *History) Note(st *State, at time.Time) *State {
 	case h.last.RestartGap > 0:
 		complete.RestartGap, complete.UptimeBeforeRestart = h.last.RestartGap+since, h.last.UptimeBeforeRestart
 	}
-	complete.LogTruncated = h.isTruncated(st)
+	complete.LogTruncated = h.notePrimaryTruncation(st, at) || h.isTruncated(st)
 	complete.noteGuarded(h.last, at.Sub(h.at))
 	h.last, h.at = &complete, at
 	return h.last
 }
 
-// isTruncated computes [State.LogTruncated].
+// notePrimaryTruncation computes [State.LogTruncated] for a server that restarted as a primary.
+// Without a sync for each commit, InnoDB and the binary log can each lose a different number of
+// transactions. MySQL then restores the GTIDs from InnoDB, but MariaDB does not. The newest
+// transactions do not count, because semi-sync recovery rolls them back on purpose.
+func (h *History) notePrimaryTruncation(s *State, at time.Time) bool {
+	before, restarted := h.last, s.Boot != h.last.Boot
+	switch {
+	case restarted && s.Flavor == "mariadb" && before.MayLoseCommits && before.Writable() && !before.IsReplica() &&
+		!s.Executed.Contains(before.ReceivedEarlier()):
+		h.truncatedTo, h.truncatedAt = s.Executed, at
+	case h.truncatedAt.IsZero():
+	case s.Executed.Equal(h.truncatedTo):
+		h.truncatedAt = at
+	case restarted || at.Sub(h.truncatedAt) > truncationReportedFor:
+		h.truncatedAt = time.Time{}
+	}
+	return !h.truncatedAt.IsZero()
+}
+
+// isTruncated computes [State.LogTruncated] from the transactions that a server has replicated.
 func (h *History) isTruncated(s *State) bool {
 	return !s.Unlogged.Empty() &&
 		(h.last.LogTruncated || s.Boot != h.last.Boot && h.last.Executed.Contains(s.Unlogged))
@@ -142,12 +170,13 @@ func (s *State) withRunHistory(o *State, age time.Duration) *State {
 		return s
 	}
 	uptime := max(s.ObservedUptime, o.ObservedUptime+Duration(age))
-	isTruncated := s.LogTruncated || o.LogTruncated && !s.Unlogged.Empty()
-	if uptime == s.ObservedUptime && isTruncated == s.LogTruncated {
+	isTruncated := s.LogTruncated || o.LogTruncated && (!s.Unlogged.Empty() || age < truncationReportedFor)
+	filters := cmp.Or(s.BinlogFilters, o.BinlogFilters) // only a restart changes them, but their query can fail
+	if uptime == s.ObservedUptime && isTruncated == s.LogTruncated && filters == s.BinlogFilters {
 		return s
 	}
 	complete := *s
-	complete.ObservedUptime, complete.LogTruncated = uptime, isTruncated
+	complete.ObservedUptime, complete.LogTruncated, complete.BinlogFilters = uptime, isTruncated, filters
 	return &complete
 }
 

@@ -214,10 +214,14 @@ func TestMergeKeepsWhatAnySidecarKnowsAboutTheRunOfAServer(t *testing.T) {
 		got := mergeOne(now, "a:3306", nil, map[string]View{
 			"n1": {StateAt: now, State: &State{Boot: "same", ObservedUptime: Duration(time.Second), Unlogged: unlogged}},
 			"n2": {StateAt: now.Add(-time.Second),
-				State: &State{Boot: boot, ObservedUptime: Duration(5 * time.Second), LogTruncated: true}},
+				State: &State{Boot: boot, ObservedUptime: Duration(5 * time.Second), LogTruncated: true,
+					BinlogFilters: "binlog_do_db=shop"}},
 		}, MergeOptions{}).State
 		if got.ObservedUptime.D() != want || got.LogTruncated != (boot == "same") {
 			t.Errorf("%s run: observed for %v, truncated: %t", boot, got.ObservedUptime, got.LogTruncated)
+		}
+		if (got.BinlogFilters != "") != (boot == "same") {
+			t.Errorf("%s run: the filters are %q", boot, got.BinlogFilters)
 		}
 	}
 }
@@ -228,5 +232,44 @@ func TestANewSidecarDoesNotHideReusedGTIDs(t *testing.T) {
 	informed.Lost = gtid.MustParse("0-1-(96..100)")
 	if got := fresh.withLost(&informed).Lost; !got.Equal(informed.Lost) {
 		t.Errorf("lost: %s", got)
+	}
+}
+
+func TestHistoryFindsTheTruncatedLogOfAPrimary(t *testing.T) {
+	reading := func(boot, executed string, changes ...func(*State)) *State {
+		st := &State{Flavor: "mariadb", Boot: boot, Executed: gtid.MustParse(executed), MayLoseCommits: true,
+			ReadOnly: boot != "1"}
+		for _, change := range changes {
+			change(st)
+		}
+		return st
+	}
+	synced := func(st *State) { st.MayLoseCommits = false }
+	readOnly := func(st *State) { st.ReadOnly = true }
+	replicates := func(st *State) { st.Sources = []Source{{}} }
+	const all = "0-1-85,0-3-110"
+	before, after, ahead := reading("1", all), reading("2", "0-1-85"), reading("2", "0-1-200")
+	for name, tt := range map[string]struct {
+		readings []*State // 40 s apart
+		want     bool
+	}{
+		"a power failure":                {[]*State{before, after, after, after}, true},
+		"its old source returns as well": {[]*State{before, reading("2", "0-1-85", replicates), after}, true},
+		"a second restart":               {[]*State{before, after, reading("3", "0-1-85")}, true},
+		"it has just begun to replicate": {[]*State{before, after, ahead}, true},
+		"the leader had time to record":  {[]*State{before, after, ahead, ahead}, false},
+		"a clone follows":                {[]*State{before, after, reading("3", "0-1-200")}, false},
+		"nothing is lost":                {[]*State{before, reading("2", all)}, false},
+		"the last commit is rolled back": {[]*State{before, reading("1", "0-1-85,0-3-111"), reading("2", all)}, false},
+		"each commit was synced":         {[]*State{reading("1", all, synced), after}, false},
+		"a diverged old primary's clone": {[]*State{reading("1", all, readOnly), after}, false},
+	} {
+		var h History
+		for n, st := range tt.readings {
+			h.Note(st, time.Unix(int64(40*n), 0))
+		}
+		if st, _ := h.Last(); st.LogTruncated != tt.want {
+			t.Errorf("%s: LogTruncated is %t", name, st.LogTruncated)
+		}
 	}
 }

@@ -69,8 +69,8 @@ type State struct {
 	// Unlogged is the part of MariaDB's gtid_slave_pos that the binary log does not continue. It is
 	// not in Executed, because it usually dates from before a RESET MASTER.
 	Unlogged gtid.Set `json:"unlogged,omitzero"`
-	// LogTruncated says that Unlogged was in Executed before the last restart. So a crash has removed
-	// transactions from the binary log that the tables still contain.
+	// LogTruncated says that a crash has removed transactions from MariaDB's binary log that the
+	// tables may still contain. They were in Executed before the restart.
 	LogTruncated bool `json:"log_truncated,omitempty"`
 	// LogEmpty says that the binary logs contain no transaction, as after RESET MASTER. On MariaDB
 	// they have not contained one since then.

@@ -16,27 +16,31 @@ const (
 	// while the position does not change. Replicas are always checked at askLogLast.
 	askLogFirst = 5 * time.Second
 	askLogLast  = time.Minute
-	// askLogAgain is the time until the next check after an error.
-	askLogAgain = time.Minute
-	// askLogWithin limits the query: the server may wait for a lock that a slow disk delays.
+	// askLogAgain is the time until the next check after an error while the filters are unknown. It
+	// doubles up to askLogLast, because each query that times out can leave a thread on the server.
+	askLogAgain = 500 * time.Millisecond
+	// askLogWithin is how much longer than the reading the query may take: the server may wait for a
+	// lock that a slow disk delays.
 	askLogWithin = 100 * time.Millisecond
 )
 
 // logCheck reads the filters of the binary log, and detects servers that stopped writing it after
 // an error, such as too many open files. MariaDB then continues without it, and so does MySQL with
 // binlog_error_action=IGNORE_ERROR; log_bin remains ON. Only the GTID position no longer changes,
-// so servers whose position changes are not asked.
+// so servers whose position changes are asked only until their filters are known.
 type logCheck struct {
 	boot     string // of the server; a restart can change the filters
 	due      time.Time
 	wait     time.Duration // between two checks of a primary
+	retry    time.Duration // after an error
 	executed gtid.Set
+	answered bool
 	closed   bool
 	filters  string
 }
 
-// note adds the result to the state.
-func (c *logCheck) note(ctx context.Context, s *session, now time.Time, st *topology.State) {
+// note adds the result to the state. It calls readEnd if a check is due.
+func (c *logCheck) note(now time.Time, st *topology.State, readEnd func() (sqltext.Result, error)) {
 	if st.Boot != c.boot {
 		*c = logCheck{boot: st.Boot}
 	}
@@ -46,10 +50,10 @@ func (c *logCheck) note(ctx context.Context, s *session, now time.Time, st *topo
 		c.wait = 0
 	}
 	switch {
-	case !st.LogBin || moved && !c.due.IsZero():
+	case !st.LogBin || moved && c.answered:
 		c.closed = false
 	case !now.Before(c.due) && st.SemiSync.Waiting == 0: // MariaDB answers only after the acknowledgement
-		c.ask(ctx, s, now, st)
+		c.ask(now, st, readEnd)
 	}
 	st.BinlogFilters = c.filters
 	if st.LogClosed = c.closed; c.closed {
@@ -57,13 +61,23 @@ func (c *logCheck) note(ctx context.Context, s *session, now time.Time, st *topo
 	}
 }
 
-func (c *logCheck) ask(ctx context.Context, s *session, now time.Time, st *topology.State) {
-	ctx, cancel := context.WithTimeout(ctx, askLogWithin)
+// readLogEnd reads the status of the binary log. `took` is the duration of the last reading, which
+// reflects the network latency and the load of the server.
+func (s *session) readLogEnd(ctx context.Context, took time.Duration) (sqltext.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, took+askLogWithin)
 	defer cancel()
-	end, err := s.QueryOne(ctx, s.dialect.Texts().BinlogEnd)
+	return s.QueryOne(ctx, s.dialect.Texts().BinlogEnd)
+}
+
+func (c *logCheck) ask(now time.Time, st *topology.State, readEnd func() (sqltext.Result, error)) {
+	end, err := readEnd()
 	switch {
+	case err != nil && !c.answered:
+		c.retry = min(max(askLogAgain, 2*c.retry), askLogLast)
+		c.due = now.Add(c.retry)
+		return
 	case err != nil:
-		c.due = now.Add(askLogAgain)
+		c.due = now.Add(askLogLast)
 		return
 	case st.IsReplica():
 		c.due = now.Add(askLogLast)
@@ -71,7 +85,7 @@ func (c *logCheck) ask(ctx context.Context, s *session, now time.Time, st *topol
 		c.wait = min(max(askLogFirst, 2*c.wait), askLogLast)
 		c.due = now.Add(c.wait)
 	}
-	c.closed, c.filters = len(end) == 0, binlogFilters(end.First())
+	c.answered, c.closed, c.filters = true, len(end) == 0, binlogFilters(end.First())
 }
 
 // binlogFilters returns one text for the databases that the binary log includes or excludes.

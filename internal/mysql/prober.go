@@ -106,7 +106,7 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 		if r != nil {
 			p.session.showFirstWorkerError(ctx, r)
 			p.session.discountEndingClients(ctx, r, p.state)
-			p.log.note(ctx, p.session, v.At, r.State)
+			p.log.note(v.At, r.State, func() (sqltext.Result, error) { return p.session.readLogEnd(ctx, v.Took.D()) })
 			p.silences.note(v.At, r)
 			p.lasting.note(v.At, r)
 			p.stall.Note(v.At, r.State)

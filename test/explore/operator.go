@@ -213,7 +213,7 @@ func (r *run) followRemedy(ctx context.Context, s status) bool {
 		return r.followFindings(ctx, s)
 	}
 	for line := range strings.SplitSeq(line, " && ") {
-		if err := r.runRemedy(ctx, line); err != nil {
+		if err := r.runRemedy(ctx, line, s.Writes.Remedy); err != nil {
 			r.note("the remedy failed: %v", err)
 			r.followFindings(ctx, s)
 			break
@@ -263,9 +263,9 @@ func (r *run) attach(ctx context.Context, replica, source *component) bool {
 	return replica.db.Replicate(ctx, source.db, 0) == nil
 }
 
-func (r *run) runRemedy(ctx context.Context, line string) error {
+func (r *run) runRemedy(ctx context.Context, line, advice string) error {
 	if args, found := strings.CutPrefix(line, "remora "); found {
-		return r.runAdvisedCommand(ctx, strings.Fields(args))
+		return r.runAdvisedCommand(ctx, strings.Fields(args), advice)
 	}
 	r.note("$ %s", line)
 	if m := sqlRemedy.FindStringSubmatch(line); m != nil {
@@ -291,8 +291,9 @@ func (r *run) runRemedy(ctx context.Context, line string) error {
 }
 
 // runAdvisedCommand runs a command of Remora and confirms its question. A command that replaces
-// data must not destroy the last copy of a row. After a dry run that passes, the real one follows.
-func (r *run) runAdvisedCommand(ctx context.Context, args []string) error {
+// data must not destroy the last copy of a row, unless it has --allow-data-loss and the advice
+// asks for a backup first. After a dry run that passes, the real one follows.
+func (r *run) runAdvisedCommand(ctx context.Context, args []string, advice string) error {
 	if i := slices.Index(args, "--dry-run"); i >= 0 {
 		if out := r.remora(ctx, args...); out.code != 0 {
 			return errors.New("its dry run was refused")
@@ -303,7 +304,8 @@ func (r *run) runAdvisedCommand(ctx context.Context, args []string) error {
 		args = append(args, "--yes")
 		defer r.end(ctx, r.beginEffect(disturbs))
 	}
-	if args[0] == "rejoin" {
+	hasBackup := slices.Contains(args, "--allow-data-loss") && strings.Contains(strings.ToLower(advice), "back up")
+	if args[0] == "rejoin" && !hasBackup {
 		defer r.guardLastCopies(ctx, args)()
 	}
 	if out := r.remora(ctx, args...); out.code != 0 {
@@ -338,7 +340,7 @@ func (r *run) followFindings(ctx context.Context, s status) (didRun bool) {
 				if c != nil && !done[c] && !r.has(c, unusable) && advice.words.MatchString(f.Message+" "+f.Remedy) {
 					args := append([]string{"rejoin", "main", addr(c)}, strings.Fields(advice.option)...)
 					r.note("following the advice of %s: %s. %s", f.Code, f.Message, f.Remedy)
-					done[c], didRun = r.runAdvisedCommand(ctx, args) == nil, true
+					done[c], didRun = r.runAdvisedCommand(ctx, args, f.Remedy) == nil, true
 				}
 			}
 		}

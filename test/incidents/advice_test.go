@@ -65,6 +65,7 @@ var trials = map[string]trial{
 	"ALTER USER remora@'%' DISCARD OLD PASSWORD":                                                                                      {in: "TestPasswordsAreChangedAsThePageSays"},
 	"ALTER USER remora@'%' IDENTIFIED BY 'NEW'":                                                                                       {in: "TestPasswordsAreChangedAsThePageSays"},
 	"ALTER USER remora@'%' IDENTIFIED VIA mysql_native_password USING PASSWORD('NEW') OR mysql_native_password USING PASSWORD('OLD')": {in: "TestPasswordsAreChangedAsThePageSays"},
+	"SELECT User, Host FROM mysql.user WHERE plugin = 'mysql_native_password'":                                                        {before: appPassword},
 	"STOP REPLICA FOR CHANNEL 'x'":                                                                                                    {before: namedChannel},
 	"STOP SLAVE":                                                                                                                      {before: grantOnAReplica},
 	"SET gtid_next = 'UUID:NUMBER'":                                                                                                   {before: grantOnAReplica},
@@ -77,6 +78,9 @@ func on(place string, statements ...string) func(patient) []string {
 		return nil
 	}
 }
+
+// appPassword fills in the password of the application.
+func appPassword(patient) []string { return []string{"its password", lab.AppUser.Password} }
 
 // ring makes the primary a replica of its replica.
 func ring(p patient) []string {

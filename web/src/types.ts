@@ -4921,8 +4921,8 @@ export interface components {
              */
             unlogged?: string;
             /**
-             * @description LogTruncated says that Unlogged was in Executed before the last restart. So a crash has removed
-             *     transactions from the binary log that the tables still contain.
+             * @description LogTruncated says that a crash has removed transactions from MariaDB's binary log that the
+             *     tables may still contain. They were in Executed before the restart.
              */
             log_truncated?: boolean;
             /**
