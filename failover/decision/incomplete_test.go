@@ -416,3 +416,10 @@ func TestARollbackLosesOnlyWhatThePrimaryHadNotFlushed(t *testing.T) {
 		}
 	}
 }
+
+func TestALostTailMattersOnlyIfThePrimaryLacksIt(t *testing.T) {
+	for tail, want := range map[string][]string{"0-1-(91..100)": nil, "0-2-(101..110)": {"b"}} {
+		primary("a").replica("c").orphan("b").
+			change("b", func(st *topology.State) { st.LostTail = gtid.MustParse(tail) }).record(t, want...)
+	}
+}

@@ -60,12 +60,19 @@ func newReasons(f *Facts, i *topology.Instance, list []failover.Incomplete) []fa
 // there is none.
 func whyHasOwnRows(f *Facts, i *topology.Instance) failover.IncompleteReason {
 	switch {
-	case i.Fresh() && i.State.LogTruncated:
+	case i.Fresh() && HasUnloggedRows(f, i.State):
 		return failover.LogWasTruncated
 	case i.Fresh() && HasReusedGTIDs(i.State), whyIncomplete(f) != "" && HasLostTransactions(f, i):
 		return failover.HistoryShortened
 	}
 	return ""
+}
+
+// HasUnloggedRows says that a crash may have left rows on a server that its binary log does not
+// show. If the primary has the same transactions, the server can replicate them again and
+// acknowledge commits. A conflict then stops its SQL thread.
+func HasUnloggedRows(f *Facts, st *topology.State) bool {
+	return st.LogTruncated || !f.Primary.State.Executed.Contains(st.LostTail)
 }
 
 // whyLacksRows returns the reason why an instance may lack rows; empty if there is none.
@@ -83,7 +90,7 @@ func whySkips(f *Facts, i *topology.Instance) failover.IncompleteReason {
 		SkipsOwnTransactions(f.Primary.State, i.State) {
 		return failover.OwnTransactionsSkipped
 	}
-	if i.Fresh() && i.State.LogTruncated {
+	if i.Fresh() && HasUnloggedRows(f, i.State) {
 		return failover.LogWasTruncated
 	}
 	if i.Fresh() && isBelowFilter(f, i) {

@@ -47,7 +47,7 @@ func whyLastCopy(f *facts.Facts, i *topology.Instance) string {
 		return "the primary lost transactions, or a GTID history was reset"
 	case facts.HasReusedGTIDs(i.State):
 		return "it lost transactions and then reused their GTIDs for new transactions"
-	case i.State.LogTruncated || isRecorded(failover.LogWasTruncated):
+	case facts.HasUnloggedRows(f, i.State) || isRecorded(failover.LogWasTruncated):
 		return failover.LogWasTruncated.String()
 	case lacking != nil:
 		return fmt.Sprintf("primary %s may lack them. On %s, %s", f.PrimaryAddr, lacking.Origin(), lacking.Reason)

@@ -120,9 +120,9 @@ func adviseReadOnlyPrimary(f *facts.Facts, top *topology.Instance) (remedy, comm
 		case top.State.HasApplied(facts.DropOrigin(received, i.State)):
 			errant = append(errant, i.Addr)
 		default:
-			return fmt.Sprintf("do not make %s writable, because it lacks transactions that its replica %s has. Its "+
-				"most recent writes may be on no server. Promote the most advanced replica manually as described in "+
-				"docs/how-to/emergency.md", top.Addr, i.Addr), ""
+			return fmt.Sprintf("do not make %s writable, because it lacks transactions that its replica %s has. The "+
+				"most recent writes may be lost, or may exist only in the tables of %[1]s, so keep a copy of its data. "+
+				"Promote the most advanced replica manually as described in docs/how-to/emergency.md", top.Addr, i.Addr), ""
 		}
 	}
 	return fmt.Sprintf("%s is not a replica, and it has every transaction that the other instances have%s. "+

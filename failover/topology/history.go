@@ -20,15 +20,13 @@ type History struct {
 	changes []gtid.Set
 	// lostBeforeReset is Lost without what has disappeared since the binary logs were reset.
 	lostBeforeReset gtid.Set
-	// truncatedTo is the position with which a primary returned from a crash that truncated its binary
-	// log. truncatedAt is the last reading with that position; zero if there was no such crash.
-	truncatedTo gtid.Set
-	truncatedAt time.Time
+	// resumed is when a server with a LostTail first executed transactions again; zero if it has not.
+	resumed time.Time
 }
 
-// truncationReportedFor is how long a former primary is still reported as truncated after its
-// position has changed. The leader needs this time to record the fact in the ledger.
-const truncationReportedFor = time.Minute
+// lostTailKeptFor is how long LostTail is still reported after the position of the server has
+// changed. The leader needs this time to record the fact in the ledger.
+const lostTailKeptFor = time.Minute
 
 // settledAfter is the number of changes of the received transactions after which a transaction is
 // no longer in Recent. MariaDB can write a second group of transactions to the binary log while the
@@ -78,32 +76,36 @@ func (h *History) Note(st *State, at time.Time) *State {
 	case h.last.RestartGap > 0:
 		complete.RestartGap, complete.UptimeBeforeRestart = h.last.RestartGap+since, h.last.UptimeBeforeRestart
 	}
-	complete.LogTruncated = h.notePrimaryTruncation(st, at) || h.isTruncated(st)
+	complete.LogTruncated, complete.LostTail = h.isTruncated(st), h.noteLostTail(st, at)
 	complete.noteGuarded(h.last, at.Sub(h.at))
 	h.last, h.at = &complete, at
 	return h.last
 }
 
-// notePrimaryTruncation computes [State.LogTruncated] for a server that restarted as a primary.
-// Without a sync for each commit, InnoDB and the binary log can each lose a different number of
-// transactions. MySQL then restores the GTIDs from InnoDB, but MariaDB does not. The newest
-// transactions do not count, because semi-sync recovery rolls them back on purpose.
-func (h *History) notePrimaryTruncation(s *State, at time.Time) bool {
+// noteLostTail computes [State.LostTail].
+func (h *History) noteLostTail(s *State, at time.Time) gtid.Set {
 	before, restarted := h.last, s.Boot != h.last.Boot
-	switch {
-	case restarted && s.Flavor == "mariadb" && before.MayLoseCommits && before.Writable() && !before.IsReplica() &&
-		!s.Executed.Contains(before.ReceivedEarlier()):
-		h.truncatedTo, h.truncatedAt = s.Executed, at
-	case h.truncatedAt.IsZero():
-	case s.Executed.Equal(h.truncatedTo):
-		h.truncatedAt = at
-	case restarted || at.Sub(h.truncatedAt) > truncationReportedFor:
-		h.truncatedAt = time.Time{}
+	if restarted && !before.Executed.Contains(s.Executed) { // it has been cloned or rejoined meanwhile
+		return gtid.Set{}
 	}
-	return !h.truncatedAt.IsZero()
+	if restarted && s.Flavor == "mariadb" && before.MayLoseCommits && before.Writable() && !before.IsReplica() {
+		h.resumed = time.Time{}
+		if before.SemiSync.SourceEnabled { // crash recovery may roll back unacknowledged commits on purpose
+			return before.ReceivedEarlier().Subtract(s.Executed)
+		}
+		return before.Executed.Subtract(s.Executed)
+	}
+	switch {
+	case before.LostTail.Empty():
+	case h.resumed.IsZero() && !s.Executed.Equal(before.Executed):
+		h.resumed = at
+	case !h.resumed.IsZero() && at.Sub(h.resumed) > lostTailKeptFor:
+		return gtid.Set{}
+	}
+	return before.LostTail
 }
 
-// isTruncated computes [State.LogTruncated] from the transactions that a server has replicated.
+// isTruncated computes [State.LogTruncated].
 func (h *History) isTruncated(s *State) bool {
 	return !s.Unlogged.Empty() &&
 		(h.last.LogTruncated || s.Boot != h.last.Boot && h.last.Executed.Contains(s.Unlogged))
@@ -170,13 +172,19 @@ func (s *State) withRunHistory(o *State, age time.Duration) *State {
 		return s
 	}
 	uptime := max(s.ObservedUptime, o.ObservedUptime+Duration(age))
-	isTruncated := s.LogTruncated || o.LogTruncated && (!s.Unlogged.Empty() || age < truncationReportedFor)
+	isTruncated := s.LogTruncated || o.LogTruncated && !s.Unlogged.Empty()
+	tail := s.LostTail
+	if !o.LostTail.Empty() && age < lostTailKeptFor {
+		tail = tail.Union(o.LostTail)
+	}
 	filters := cmp.Or(s.BinlogFilters, o.BinlogFilters) // only a restart changes them, but their query can fail
-	if uptime == s.ObservedUptime && isTruncated == s.LogTruncated && filters == s.BinlogFilters {
+	if uptime == s.ObservedUptime && isTruncated == s.LogTruncated && filters == s.BinlogFilters &&
+		tail.Equal(s.LostTail) {
 		return s
 	}
 	complete := *s
-	complete.ObservedUptime, complete.LogTruncated, complete.BinlogFilters = uptime, isTruncated, filters
+	complete.ObservedUptime, complete.LogTruncated = uptime, isTruncated
+	complete.BinlogFilters, complete.LostTail = filters, tail
 	return &complete
 }
 

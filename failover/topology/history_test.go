@@ -245,8 +245,10 @@ func TestHistoryFindsTheTruncatedLogOfAPrimary(t *testing.T) {
 		return st
 	}
 	synced := func(st *State) { st.MayLoseCommits = false }
+	semiSync := func(st *State) { st.SemiSync.SourceEnabled = true }
 	readOnly := func(st *State) { st.ReadOnly = true }
 	replicates := func(st *State) { st.Sources = []Source{{}} }
+	saved := func(st *State) { st.LostTail = gtid.MustParse("0-3-110") }
 	const all = "0-1-85,0-3-110"
 	before, after, ahead := reading("1", all), reading("2", "0-1-85"), reading("2", "0-1-200")
 	for name, tt := range map[string]struct {
@@ -257,10 +259,13 @@ func TestHistoryFindsTheTruncatedLogOfAPrimary(t *testing.T) {
 		"its old source returns as well": {[]*State{before, reading("2", "0-1-85", replicates), after}, true},
 		"a second restart":               {[]*State{before, after, reading("3", "0-1-85")}, true},
 		"it has just begun to replicate": {[]*State{before, after, ahead}, true},
-		"the leader had time to record":  {[]*State{before, after, ahead, ahead}, false},
+		"the leader had time to record":  {[]*State{before, after, ahead, ahead, ahead}, false},
 		"a clone follows":                {[]*State{before, after, reading("3", "0-1-200")}, false},
+		"only the last commit is lost":   {[]*State{before, reading("1", "0-1-85,0-3-111"), reading("2", all)}, true},
+		"this sidecar missed the rejoin": {[]*State{before, ahead}, false},
+		"a saved reading has the result": {[]*State{reading("2", "0-1-85", saved), after}, true},
 		"nothing is lost":                {[]*State{before, reading("2", all)}, false},
-		"the last commit is rolled back": {[]*State{before, reading("1", "0-1-85,0-3-111"), reading("2", all)}, false},
+		"the last commit is rolled back": {[]*State{before, reading("1", "0-1-85,0-3-111", semiSync), reading("2", all)}, false},
 		"each commit was synced":         {[]*State{reading("1", all, synced), after}, false},
 		"a diverged old primary's clone": {[]*State{reading("1", all, readOnly), after}, false},
 	} {
@@ -268,8 +273,8 @@ func TestHistoryFindsTheTruncatedLogOfAPrimary(t *testing.T) {
 		for n, st := range tt.readings {
 			h.Note(st, time.Unix(int64(40*n), 0))
 		}
-		if st, _ := h.Last(); st.LogTruncated != tt.want {
-			t.Errorf("%s: LogTruncated is %t", name, st.LogTruncated)
+		if st, _ := h.Last(); st.LostTail.Empty() == tt.want {
+			t.Errorf("%s: LostTail is %q", name, st.LostTail)
 		}
 	}
 }

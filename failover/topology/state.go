@@ -69,9 +69,13 @@ type State struct {
 	// Unlogged is the part of MariaDB's gtid_slave_pos that the binary log does not continue. It is
 	// not in Executed, because it usually dates from before a RESET MASTER.
 	Unlogged gtid.Set `json:"unlogged,omitzero"`
-	// LogTruncated says that a crash has removed transactions from MariaDB's binary log that the
-	// tables may still contain. They were in Executed before the restart.
+	// LogTruncated says that Unlogged was in Executed before the last restart. So a crash has removed
+	// transactions from the binary log that the tables still contain.
 	LogTruncated bool `json:"log_truncated,omitempty"`
+	// LostTail are the last transactions of a MariaDB primary that did not sync its commits, if its
+	// binary log lacks them after a restart. Its tables may still contain their rows. MySQL restores
+	// such GTIDs from InnoDB.
+	LostTail gtid.Set `json:"lost_tail,omitzero"`
 	// LogEmpty says that the binary logs contain no transaction, as after RESET MASTER. On MariaDB
 	// they have not contained one since then.
 	LogEmpty bool `json:"log_empty,omitempty"`

@@ -84,13 +84,17 @@ func without(primaries []topology.Addr, saved map[topology.Addr]savedReading) []
 	})
 }
 
-// primaries returns the primaries of all clusters, according to the ledger.
+// primaries returns the primaries of all clusters, according to the ledger. It includes the last
+// failed primary if that may return with a truncated binary log.
 func (o *Monitor) primaries() []topology.Addr {
 	clusters := o.ledger.State().Clusters
 	list := make([]topology.Addr, 0, len(clusters))
 	for _, cl := range clusters {
 		if cl.Route.Writer != "" {
 			list = append(list, cl.Route.Writer)
+		}
+		if last := cl.Last(); last != nil && last.Intent.WasUnsynced {
+			list = append(list, last.Intent.From)
 		}
 	}
 	return list

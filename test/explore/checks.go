@@ -280,7 +280,7 @@ var lossFindings = []string{"OldPrimaryDiverged", "PrimaryHistoryShortened", "Er
 
 // lossWarning is how a fleet without a ledger reports a loss. It has no primary, and so no such
 // findings.
-const lossWarning = "most recent writes may be on no server"
+const lossWarning = "most recent writes may be lost"
 
 // exactLoss matches the words of a recovery that knows the number of lost transactions.
 var exactLoss = regexp.MustCompile(`^(\d+) transactions?$`)
@@ -295,8 +295,9 @@ func (h *history) checkDurability(holder string, rows rowSet, isPromised bool) (
 	detail := fmt.Sprintf("%s lacks %d acknowledged rows; db%d acknowledged the first at %s", holder,
 		len(lost), lost[0].server, h.clock(lost[0].done))
 	isReported := slices.ContainsFunc(h.samples, func(s sample) bool {
-		return s.at.After(lost[0].done) && (strings.Contains(s.Writes.Remedy, lossWarning) ||
-			slices.ContainsFunc(s.Findings, func(f finding) bool { return slices.Contains(lossFindings, f.Code) }))
+		return s.at.After(lost[len(lost)-1].done) && strings.Contains(s.Writes.Remedy, lossWarning) ||
+			s.at.After(lost[0].done) &&
+				slices.ContainsFunc(s.Findings, func(f finding) bool { return slices.Contains(lossFindings, f.Code) })
 	})
 	recorded, isExact := 0, true
 	for _, r := range h.records {

@@ -304,7 +304,8 @@ func (r *run) runAdvisedCommand(ctx context.Context, args []string, advice strin
 		args = append(args, "--yes")
 		defer r.end(ctx, r.beginEffect(disturbs))
 	}
-	hasBackup := slices.Contains(args, "--allow-data-loss") && strings.Contains(strings.ToLower(advice), "back up")
+	hasBackup := slices.Contains(args, "--allow-data-loss") && strings.Contains(strings.ToLower(advice), "back up") &&
+		slices.ContainsFunc(args, func(a string) bool { return r.serverAt(a) != nil && strings.Contains(advice, a) })
 	if args[0] == "rejoin" && !hasBackup {
 		defer r.guardLastCopies(ctx, args)()
 	}

@@ -4921,10 +4921,16 @@ export interface components {
              */
             unlogged?: string;
             /**
-             * @description LogTruncated says that a crash has removed transactions from MariaDB's binary log that the
-             *     tables may still contain. They were in Executed before the restart.
+             * @description LogTruncated says that Unlogged was in Executed before the last restart. So a crash has removed
+             *     transactions from the binary log that the tables still contain.
              */
             log_truncated?: boolean;
+            /**
+             * @description LostTail are the last transactions of a MariaDB primary that did not sync its commits, if its
+             *     binary log lacks them after a restart. Its tables may still contain their rows. MySQL restores
+             *     such GTIDs from InnoDB.
+             */
+            lost_tail?: string;
             /**
              * @description LogEmpty says that the binary logs contain no transaction, as after RESET MASTER. On MariaDB
              *     they have not contained one since then.

@@ -5,7 +5,9 @@ steps:
   - stop-receiver replicas
   - sql db0 SET GLOBAL sync_binlog=0
   - wait 3s
-  - power-off db0 for 8s
+  - power-off db0 for 12s
+  - wait 3s
+  - restart sidecars
   - and settle
   - wait 3s
   - expect-finding db0 ReplicaIncomplete
