@@ -57,7 +57,11 @@ type usage struct {
 	errno       int
 	isCertain   bool // otherwise only statements have failed, `failed` so far
 	failed      int
+	isNew       bool // it has just joined the hostgroup, so there is no reading to compare with
 }
+
+// hasEvidence says that the failures are not just a few mistyped statements.
+func (u usage) hasEvidence() bool { return u.isCertain || u.failed >= leastErrors }
 
 // experience compares consecutive statistics to find the servers that fail for clients. A status
 // alone proves nothing: ProxySQL shows a server as shunned until a client needs it again.
@@ -95,17 +99,17 @@ func (e *experience) note(now time.Time, reading map[poolKey]counters) {
 		case queries > 0 || u.isLagged || now.Sub(u.last) > failureLasts:
 			u = usage{}
 		}
-		u.counters = c
+		u.counters, u.isNew = c, !isKnown
 		next[key] = u
 	}
 	e.of, e.at = next, now
 }
 
 // interval returns the time until the next reading. It does not grow because of one slow reading,
-// or while a new failure needs confirmation: an incident also makes ProxySQL slow.
+// or while a new server or failure needs confirmation: an incident also makes ProxySQL slow.
 func (e *experience) interval() time.Duration {
 	for _, u := range e.of {
-		if u.isCertain && e.at.Sub(u.since) < failingFor {
+		if u.isNew || u.hasEvidence() && e.at.Sub(u.since) < failingFor {
 			return experienceEvery
 		}
 	}
@@ -115,7 +119,7 @@ func (e *experience) interval() time.Duration {
 // failures returns the servers of a route that fail in its hostgroups.
 func (e *experience) failures(route topology.Route, hg Hostgroups) (list []topology.ServerFailure) {
 	add := func(hostgroup int, a topology.Addr) {
-		if u := e.of[poolKey{hostgroup, a}]; u.last.Sub(u.since) >= failingFor && (u.isCertain || u.failed >= leastErrors) {
+		if u := e.of[poolKey{hostgroup, a}]; u.last.Sub(u.since) >= failingFor && u.hasEvidence() {
 			list = append(list, topology.ServerFailure{Server: a, Writer: hostgroup == hg.Writer, Shunned: u.isShunned,
 				Lagged: u.isLagged, Errno: u.errno})
 		}

@@ -57,3 +57,16 @@ func TestSlowStatisticsDoNotDelayTheReportOfAFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestASlowProxyReportsFailingStatementsOnANewWriterQuickly(t *testing.T) {
+	e := experience{took: [3]time.Duration{time.Second, time.Second, time.Second}}
+	start := time.Unix(1000, 0)
+	e.note(start.Add(-time.Second), map[poolKey]counters{{10, "a:3306"}: {}})
+	for n, now := 1, start; len(e.failures(topology.Route{Writer: "b:3306"}, Hostgroups{Writer: 10})) == 0; n++ {
+		if now.Sub(start) > 2*time.Second {
+			t.Fatalf("reading %d comes only after %v", n, now.Sub(start))
+		}
+		e.note(now, map[poolKey]counters{{10, "b:3306"}: {queries: 10 * n, errors: map[int]int{1146: 10 * n}}})
+		now = now.Add(e.interval())
+	}
+}

@@ -561,3 +561,14 @@ func TestAForcedFailoverDoesNotRelyOnAcknowledgementsOfTheOldPrimary(t *testing.
 		t.Errorf("commits would wait: %v", steps)
 	}
 }
+
+func TestTheAdviceToForceAFailoverNamesADatabaseThatHasDisappeared(t *testing.T) {
+	b := primary("a").replica("b").semiSync(1).kill("a")
+	b.c.ServerTests = []failover.ServerTest{
+		{Instance: at("a"), Databases: []string{"mysql", "shop"}},
+		{Instance: at("b"), Databases: []string{"mysql"}, Dropped: map[string]time.Time{"shop": noon}},
+	}
+	if got := Examine(&b.c).Writes.Remedy; !strings.Contains(got, `database "shop" has disappeared from b:3306`) {
+		t.Error(got)
+	}
+}

@@ -58,6 +58,9 @@ func forcedFailoverAdvice(f *facts.Facts, condition string) facts.Instruction {
 		promotion.CompleteRefusals(f.Snapshot.Cluster, to.Refusals)
 		cost += ". " + to.Refusals[0].Title
 	}
+	if name := facts.VanishedDatabase(f, to.Addr()); name != "" {
+		cost += fmt.Sprintf(". First check why database %q has disappeared from %s", name, to.Addr())
+	}
 	return facts.InstructCommand(fmt.Sprintf("remora failover %s --to %s", f.Snapshot.Cluster, to.Addr().ShellWord()),
 		"%s, run COMMAND. %s.", condition, cost)
 }

@@ -85,6 +85,22 @@ func describeDroppedDatabase(f *Facts, a topology.Addr) string {
 	return ""
 }
 
+// VanishedDatabase names a database that has disappeared from a replica, and that the primary had
+// at its last test; empty if there is none. The primary may have dropped it after that test, so
+// this justifies a warning but no refusal.
+func VanishedDatabase(f *Facts, a topology.Addr) string {
+	here, primary := f.LastTest(a), f.LastTest(f.PrimaryAddr)
+	if here == nil || primary == nil {
+		return ""
+	}
+	for _, name := range primary.Databases {
+		if _, isDropped := here.Dropped[name]; isDropped && !slices.Contains(here.Databases, name) {
+			return name
+		}
+	}
+	return ""
+}
+
 // ownTransactionsLost returns the transactions that a read-only server once wrote, that a source
 // has, and that the server has lost, for example in a power failure, and has not passed since.
 func ownTransactionsLost(source, st *topology.State) gtid.Set {
