@@ -78,6 +78,8 @@ func TestAProxyIsPrepared(t *testing.T) {
 				if took := time.Since(began); took < c.least || took > c.most {
 					t.Errorf("it took %v", took)
 				}
+				// Another proxy may need the longest possible time.
+				async.Sleep(t.Context(), time.Until(began.Add(proxy.MaxSessionWait+time.Second)))
 				if !f.local.Preparing.IsPreparing("main") {
 					t.Error("the proxy is set back before the switchover begins")
 				}

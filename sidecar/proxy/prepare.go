@@ -28,7 +28,11 @@ const (
 	// transactionPoll is the interval at which open transactions are counted while writes are paused.
 	transactionPoll = 5 * time.Millisecond
 	// PreparationTimeout is how long ProxySQL stays prepared for a switchover that has not started.
-	PreparationTimeout = 5 * time.Second
+	// The leader first waits up to 16.5 s for the slowest proxy, and then up to 5 s for the replicas.
+	PreparationTimeout = 25 * time.Second
+	// preparedAfterStart replaces that limit when the switchover starts. ProxySQL also stays prepared
+	// until the switchover has ended.
+	preparedAfterStart = 5 * time.Second
 )
 
 // Preparations contains the clusters whose switchover is about to start. It is safe for concurrent
@@ -63,6 +67,15 @@ func (p *Preparations) extend(cluster string, by time.Duration) {
 	p.until[cluster] = time.Now().Add(by)
 }
 
+// noteStart shortens the preparation of a cluster whose switchover has started.
+func (p *Preparations) noteStart(cluster string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if end := time.Now().Add(preparedAfterStart); p.until[cluster].After(end) {
+		p.until[cluster] = end
+	}
+}
+
 // IsPreparing reports whether the switchover of a cluster is about to start.
 func (p *Preparations) IsPreparing(cluster string) bool {
 	p.mu.Lock()
@@ -72,10 +85,9 @@ func (p *Preparations) IsPreparing(cluster string) bool {
 
 // Prepare lets the sessions of ProxySQL change servers during a switchover that is about to start.
 // It returns when they can, or when more waiting does not help. Writes continue meanwhile. If no
-// switchover starts, the reconciler soon reverts the preparation.
+// switchover starts, the reconciler reverts the preparation after PreparationTimeout.
 func (p *Local) Prepare(ctx context.Context, cluster string) error {
-	p.Preparing.extend(cluster, MaxSessionWait+PreparationTimeout)
-	defer p.Preparing.extend(cluster, PreparationTimeout)
+	p.Preparing.extend(cluster, PreparationTimeout)
 	eased, err := p.Admin.AllowSessionMoves(ctx, cluster, true)
 	p.Preparing.setEased(cluster, eased)
 	if err != nil || !eased {

@@ -248,8 +248,11 @@ func (k *reconciler) readReaders(ctx context.Context) time.Duration {
 // prepare prepares ProxySQL for a switchover and reverts this afterwards, see [Local.Prepare]. If
 // that fails, the switchover disconnects more sessions, but it is still safe.
 func (k *reconciler) prepare(ctx context.Context, in *failover.Intent) {
-	on := k.Preparing.IsPreparing(k.cluster) || in != nil && in.Kind == failover.KindSwitchover && k.prepared != nil &&
-		*k.prepared
+	isSwitching := in != nil && in.Kind == failover.KindSwitchover
+	if isSwitching {
+		k.Preparing.noteStart(k.cluster)
+	}
+	on := k.Preparing.IsPreparing(k.cluster) || isSwitching && k.prepared != nil && *k.prepared
 	// Do not send this request to a ProxySQL that does not answer.
 	if k.prepared != nil && *k.prepared == on || ctx.Err() != nil || !k.applied || k.lastCheckFailed {
 		return

@@ -170,6 +170,7 @@ var (
 	recoverRemedy  = regexp.MustCompile("run `remora fleet recover` on node(\\d)")
 	rejoinVoter    = regexp.MustCompile(`Start or reconnect the sidecar on node(\d)`)
 	attachRemedy   = regexp.MustCompile(`If (\S+) is the primary, make (\S+) a replica of it`)
+	promoteRemedy  = regexp.MustCompile(`Do not make (\S+) writable, .* Promote the most advanced replica manually`)
 	unknownPrimary = regexp.MustCompile(`Start (\S+), which is unreachable and may be the primary`)
 	serviceRemedy  = regexp.MustCompile(`^ssh (\S+) systemctl (?:start|restart) (remora|proxysql)$`)
 )
@@ -233,6 +234,13 @@ func (r *run) followFleetRemedy(ctx context.Context, s status) bool {
 	if m := attachRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
 		return r.attach(ctx, r.serverAt(m[2]), r.serverAt(m[1]))
 	}
+	if m := promoteRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
+		r.note("following docs/how-to/emergency.md#fail-over-by-hand")
+		if err := r.failOverByHand(ctx, r.serverAt(m[1])); err != nil {
+			r.note("the remedy failed: %v", err)
+		}
+		return true
+	}
 	if m := recoverRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
 		r.recoverFleet(ctx, r.resolve("sidecar" + m[1])[0])
 		return true
@@ -250,6 +258,40 @@ func (r *run) followFleetRemedy(ctx context.Context, s status) bool {
 		return true
 	}
 	return false
+}
+
+// failOverByHand stops the old primary, and promotes the replica with the most rows.
+func (r *run) failOverByHand(ctx context.Context, old *component) error {
+	if old == nil {
+		return errors.New("the old primary is not known")
+	}
+	if err := r.perform(ctx, Step{Action: "stop"}, old); err != nil {
+		return err
+	}
+	replicas := slices.DeleteFunc(slices.Clone(r.servers), func(c *component) bool { return r.has(c, unusable) })
+	var best *component
+	most := -1
+	for _, c := range replicas {
+		if rows, err := readRows(ctx, c); err == nil && len(rows) > most {
+			best, most = c, len(rows)
+		}
+	}
+	if best == nil {
+		return errors.New("no replica can be read")
+	}
+	if err := execute(ctx, best, "STOP REPLICA", "RESET REPLICA ALL", "SET GLOBAL read_only=0"); err != nil {
+		return err
+	}
+	for _, c := range replicas {
+		if c != best {
+			r.attach(ctx, c, best)
+		}
+	}
+	for _, node := range r.healthyNodes() {
+		r.note("%s", r.cliOn(ctx, r.sidecars[node], commandTimeout, "proxy", "open", "main", "--primary", addr(best),
+			"--yes"))
+	}
+	return nil
 }
 
 // attach makes a server a replica by hand, and reports whether that has worked.
