@@ -103,7 +103,7 @@ func (p *Local) Prepare(ctx context.Context, cluster string) error {
 		// Wait first, so that CountPinnedSessions finds all sessions that have executed nothing since
 		// AllowSessionMoves.
 		if async.Sleep(ctx, wait); ctx.Err() != nil {
-			return nil
+			return nil //nolint:nilerr // ProxySQL is prepared; only the wait has ended early
 		}
 		stay, err := p.Admin.CountPinnedSessions(ctx, p.Specs().Clusters[cluster].Hostgroups, least)
 		// One count misses a session that is just executing a statement.
