@@ -143,6 +143,9 @@ func TestAServerThatLostItsOwnTransactionsIsNotCloned(t *testing.T) {
 		if no == nil || no.Rule != "last_copy" {
 			t.Errorf("unsynced: %t, refusal: %v", isUnsynced, no)
 		}
+		if _, no := repair.PlanRejoin(&b.emptied("b").c, failover.RejoinRequest{Instance: at("b"), Clone: true}); no != nil {
+			t.Errorf("an interrupted clone cannot be repeated: %v", no)
+		}
 	}
 }
 

@@ -51,7 +51,8 @@ func whyLastCopy(f *facts.Facts, i *topology.Instance) string {
 		return failover.LogWasTruncated.String()
 	case lacking != nil:
 		return fmt.Sprintf("primary %s may lack them. On %s, %s", f.PrimaryAddr, lacking.Origin(), lacking.Reason)
-	case isRecorded(failover.OwnTransactionsSkipped) || facts.SkipsOwnTransactions(f.Primary.State, i.State):
+	case f.UnfinishedClone(i.Addr) == nil && // a clone deletes the history together with the data
+		(isRecorded(failover.OwnTransactionsSkipped) || facts.SkipsOwnTransactions(f.Primary.State, i.State)):
 		return "its GTID history lacks transactions that it wrote, for example after `RESET MASTER` or a crash, so " +
 			"the history does not show which rows it has"
 	case wasUnsynced(f, i) && facts.WasPrimary(f, i):
