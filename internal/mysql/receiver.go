@@ -11,9 +11,13 @@ import (
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
 
-// killedThreadTimeout is the time for a killed IO thread to end, or to reach the point where the
-// signal of STOP wakes it.
-const killedThreadTimeout = 5 * time.Millisecond
+// A killed IO thread needs time to end, or to reach the point where the signal of STOP wakes it. On
+// a busy host that takes several time slices. A missed signal costs two seconds if the source
+// hangs, but only a few round trips if it responds.
+const (
+	killedThreadTimeout      = 100 * time.Millisecond
+	killedThreadShortTimeout = 5 * time.Millisecond
+)
 
 // stop sends a statement that stops the receiver of c, without waiting for a source that does not
 // answer.
@@ -22,15 +26,16 @@ const killedThreadTimeout = 5 * time.Millisecond
 // STOP would interrupt this with a signal, but sends it too early. So stop kills the thread first:
 // when STOP is executed, the thread has ended, or the signal interrupts it.
 func (a *actor) stop(ctx context.Context, r *dialect.Reading, c dialect.Channel, st sqltext.Statement) error {
-	if a.session.dialect.KillReceiverFirst(r) && c.IO == topology.ThreadYes {
-		a.killReceiver(ctx)
-	}
+	a.killReceiver(ctx, r, c, killedThreadTimeout)
 	return a.do(ctx, st)
 }
 
-// killReceiver kills the IO thread if there is only one, and gives it time to end. It ignores
-// errors, because STOP will return them.
-func (a *actor) killReceiver(ctx context.Context) {
+// killReceiver kills the IO thread if it is the only one and could delay STOP, and gives it time to
+// end. It ignores errors, because STOP will return them.
+func (a *actor) killReceiver(ctx context.Context, r *dialect.Reading, c dialect.Channel, timeout time.Duration) {
+	if !a.session.dialect.KillReceiverFirst(r) || c.IO != topology.ThreadYes {
+		return
+	}
 	list, err := a.processes(ctx, a.session)
 	if err != nil {
 		return
@@ -44,7 +49,7 @@ func (a *actor) killReceiver(ctx context.Context) {
 	if len(receivers) != 1 || a.do(ctx, a.session.dialect.Kill(uint64(receivers[0]))) != nil {
 		return
 	}
-	for deadline := time.Now().Add(killedThreadTimeout); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); {
 		r, err := a.session.read(ctx)
 		if err != nil || len(r.Channels) == 0 || r.Channels[0].IO != topology.ThreadYes ||
 			!async.Sleep(ctx, time.Millisecond) {

@@ -52,7 +52,8 @@ func (a *actor) stopBoth(ctx context.Context, r *dialect.Reading, c dialect.Chan
 // primary.
 func (a *actor) stopIdle(ctx context.Context, r *dialect.Reading, c dialect.Channel) error {
 	if c.IO == topology.ThreadYes && !c.PartialTransaction && c.AppliedAll() && r.State.HasApplied(c.Received) {
-		return a.stop(ctx, r, c, a.session.dialect.Stop(c.Channel))
+		a.killReceiver(ctx, r, c, killedThreadShortTimeout)
+		return a.do(ctx, a.session.dialect.Stop(c.Channel))
 	}
 	return a.stopBoth(ctx, r, c)
 }
