@@ -73,8 +73,7 @@ func explainWrites(f *facts.Facts) failover.Writes {
 	in := f.Case.Intent
 	switch {
 	case f.PrimaryAddr == "":
-		r := NoRoute(f)
-		return impossible(phrase.Sentence(r.Message), facts.Instruction{Text: phrase.Sentence(r.Remedy), Command: r.Command})
+		return writesWithoutRoute(f)
 	case in != nil && !in.Regroups() && !f.Routed():
 		return impossible(fmt.Sprintf("The %s from %s to %s is in progress.%s", in.Kind, in.From, in.To, failingStep(f)),
 			cmp.Or(hungProxyAction(f), correctLogIn(f, in.To), waitingAction(f)))
@@ -92,6 +91,22 @@ func explainWrites(f *facts.Facts) failover.Writes {
 			ReadOnlyWords(f.Primary.State), why), manualOpening(f))
 	}
 	return writesToWritable(f)
+}
+
+// writesWithoutRoute is the answer for a cluster whose primary Remora does not know. Remora does
+// not change its proxies, so they may still send writes to a server.
+func writesWithoutRoute(f *facts.Facts) failover.Writes {
+	r := NoRoute(f)
+	w := impossible(phrase.Sentence(r.Message), facts.Instruction{Text: phrase.Sentence(r.Remedy), Command: r.Command})
+	if p, ok := xslices.Find(f.Snapshot.Proxies, func(p topology.Proxy) bool {
+		i := f.Snapshot.Instance(f.Snapshot.Resolve(p.Writer))
+		return p.Writer != "" && (p.Mode == "" || p.Mode == topology.Open) &&
+			(i == nil || i.Reach != topology.Down && (!i.Fresh() || i.State.Writable()))
+	}); ok {
+		w.Possible = failover.WritesUnknown
+		w.Cause += fmt.Sprintf(" ProxySQL on %s sends writes to %s, but Remora cannot fail over.", p.Node, p.Writer)
+	}
+	return w
 }
 
 // failingStep is a sentence, after a space, about a step that keeps the open recovery from

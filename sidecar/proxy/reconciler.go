@@ -226,20 +226,23 @@ func (k *reconciler) keep(ctx context.Context, want topology.Route) time.Duratio
 	k.fenced = notFenced
 	switch {
 	case want.Epoch == 0: // no route was agreed yet, so ProxySQL is not changed
-		return k.readReaders(ctx)
+		return k.readUnmanaged(ctx)
 	case k.differs(want):
 		return k.apply(ctx, want)
 	}
 	return k.look(ctx)
 }
 
-// readReaders reports which servers get reads from rows that no route has written.
-func (k *reconciler) readReaders(ctx context.Context) time.Duration {
+// readUnmanaged reports which servers get reads and writes from rows that no route has written.
+func (k *reconciler) readUnmanaged(ctx context.Context) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, k.Config.ProxySQL.Timeout.D())
 	defer cancel()
 	if p, err := k.Admin.Observe(ctx, topology.Route{Cluster: k.cluster}, k.hostgroups()); err == nil {
 		now := k.States.Of(k.cluster)
-		now.Readers = p.Readers
+		now.Readers, now.Writer = p.Readers, ""
+		if p.Mode == topology.Open {
+			now.Mode, now.Writer = "", p.Writer // an earlier fence is gone
+		}
 		k.States.set(k.cluster, now)
 	}
 	return k.untilLook()
