@@ -73,6 +73,7 @@ const (
 	HistoryShortened       IncompleteReason = "history_shortened"
 	OwnTransactionsSkipped IncompleteReason = "own_transactions_skipped"
 	LogWasTruncated        IncompleteReason = "log_truncated"
+	PrimaryLogWasTruncated IncompleteReason = "primary_log_truncated"
 	SourceWasFiltered      IncompleteReason = "source_filtered"
 	LogWasClosed           IncompleteReason = "log_closed"
 	LogWasFiltered         IncompleteReason = "log_filtered"
@@ -80,13 +81,15 @@ const (
 
 // String says what happened, as part of a sentence.
 func (r IncompleteReason) String() string {
+	const truncated = "a crash removed transactions from the binary log that the tables may still contain"
 	return map[IncompleteReason]string{
 		HistoryShortened: "the GTID history was reset",
 		OwnTransactionsSkipped: "locally written transactions were lost, and replication cannot restore them because a " +
 			"replica skips events that have its own server_id",
-		LogWasTruncated:   "a crash removed transactions from the binary log that the tables may still contain",
-		SourceWasFiltered: "transactions arrived through an intermediate primary with filters",
-		LogWasClosed:      "an error stopped binary logging",
-		LogWasFiltered:    "the binary log excluded some databases",
+		LogWasTruncated:        truncated,
+		PrimaryLogWasTruncated: truncated,
+		SourceWasFiltered:      "transactions arrived through an intermediate primary with filters",
+		LogWasClosed:           "an error stopped binary logging",
+		LogWasFiltered:         "the binary log excluded some databases",
 	}[r]
 }

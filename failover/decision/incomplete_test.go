@@ -426,3 +426,14 @@ func TestALostTailMattersOnlyIfThePrimaryLacksIt(t *testing.T) {
 			change("b", func(st *topology.State) { st.LostTail = gtid.MustParse(tail) }).record(t, want...)
 	}
 }
+
+func TestAllReplicasMayLackTheRowsThatThePrimaryLostFromItsLog(t *testing.T) {
+	crashed := func(uptime time.Duration, readOnly bool) *build {
+		return three().kill("c").change("a", func(st *topology.State) {
+			st.LostTail, st.Uptime, st.ReadOnly = gtid.MustParse("0-1-(101..110)"), topology.Duration(uptime), readOnly
+		})
+	}
+	crashed(time.Minute, false).record(t, "b", "c")
+	crashed(time.Minute, true).record(t)     // a failover may follow
+	crashed(1000*time.Hour, false).record(t) // it crashed before its promotion
+}

@@ -237,3 +237,44 @@ func TestAVoterOfTheReplacedFleetMustNotSimplyBeStarted(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestALossCanBeAcceptedIfNoReplicaCanApplyTheTransactions(t *testing.T) {
+	for errno, isOffered := range map[int]bool{0: false, topology.OutOfOrderGTID: false, 1146: true, 1062: true} {
+		b := primary("a").replica("b", has("0-1-100", "0-1-90"), threads(topology.ThreadNo, topology.ThreadNo)).
+			change("a", func(st *topology.State) {
+				st.ReadOnly, st.Uptime, st.Executed = true, topology.Duration(time.Minute), gtid.MustParse("0-1-95")
+			})
+		if src := source(b.inst("b")); errno != 0 {
+			src.SQLErrno, src.SQLError = errno, "it failed"
+		}
+		w := Examine(&b.c).Writes
+		if strings.Contains(w.LastResort, "read_only=0") != isOffered || strings.Contains(w.Command, "read_only=0") ||
+			errno != 0 && w.LastResort == "" {
+			t.Errorf("error %d: %+v", errno, w)
+		}
+	}
+}
+
+func TestAClusterWithoutARouteHasNoOutageWhileAProxyUsesAWritableServer(t *testing.T) {
+	for writer, want := range map[topology.Addr]failover.Possible{
+		"": failover.WritesImpossible, at("b"): failover.WritesImpossible, at("c"): failover.WritesImpossible,
+		at("a"): failover.WritesUnknown, at("undiscovered"): failover.WritesUnknown,
+	} {
+		b := primary("a").replica("b").orphan("c").kill("b")
+		b.c.Snapshot.Route = topology.Route{Cluster: "main"}
+		b.c.Snapshot.Proxies = []topology.Proxy{{Node: "n1"}, {Node: "n2", Writer: writer}}
+		if w := Examine(&b.c).Writes; w.Possible != want || w.Remedy == "" {
+			t.Errorf("writer %q: %+v", writer, w)
+		}
+	}
+}
+
+func TestACloneIsTheLastResortIfCommitsWaitAndTheOtherReplicaIsDown(t *testing.T) {
+	b := primary("a").replica("b", sqlError("no table"), threads(topology.ThreadNo, topology.ThreadNo)).replica("c").
+		semiSync(1).kill("c").policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).
+		change("a", func(st *topology.State) { st.SemiSync.Clients, st.SemiSync.WaitsWithoutReplicas = 0, true })
+	source(b.inst("b")).SQLErrno = 1146
+	if w := Examine(&b.c).Writes; w.Command != "" || w.LastResort != "remora rejoin main b:3306 --clone" {
+		t.Errorf("%#v", w)
+	}
+}

@@ -83,9 +83,21 @@ func withoutCandidateAction(f *facts.Facts, usual facts.Instruction) facts.Instr
 	case facts.CannotCommit(f):
 		return facts.Instruct("Check the disk of %s.", f.PrimaryAddr).Else(cmp.Or(r, usual))
 	case r != (facts.Instruction{}):
-		return facts.Instruct("Restore the lost transactions on %s from a backup.", f.PrimaryAddr).Else(r)
+		return facts.Instruct("Restore the lost transactions on %s from a backup.", f.PrimaryAddr).Else(r).
+			Else(acceptLoss(f, r))
 	}
 	return usual
+}
+
+// acceptLoss says how to keep a primary whose lost transactions are on a replica that cannot apply
+// them. It is empty if `repair` has a command that saves them.
+func acceptLoss(f *facts.Facts, repair facts.Instruction) facts.Instruction {
+	holder, _ := facts.LostByPrimary(f)
+	if holder == nil || repair.Command != "" || holder.State.Source() == nil || holder.State.Source().SQLErrno == 0 {
+		return facts.Instruction{}
+	}
+	return makeWritable(f, "If that fails too, and you accept that the most recent writes may be lost, read "+
+		"docs/how-to/after-failover.md#accept-a-loss, and then run")
 }
 
 // makePromotable says how to get a candidate if not even a forced failover is possible. It

@@ -32,7 +32,7 @@ func writesThatWait(f *facts.Facts) failover.Writes {
 		return failover.Writes{Possible: failover.WritesPossible}
 	}
 	causes, actions := whyNoAcknowledgement(f)
-	wait := "Commits are waiting for a semi-sync acknowledgement. No data has been lost."
+	wait := "Commits are waiting for a semi-sync acknowledgement. Waiting does not lose data."
 	if f.Policy.Durability == policy.SemiSync && f.Policy.SemiSync.Manage &&
 		f.Policy.SemiSync.Blocked == policy.BlockedDegrade {
 		wait = phrase.Sentence("commits are waiting for a semi-sync acknowledgement; " + repair.BlockedResolution(f))
@@ -99,6 +99,8 @@ func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instru
 		"Reconnect %s to the primary. See the findings for the cause.")
 	if len(stopped)+len(away) == 0 {
 		actions = actions.Then(restoreReplicaAction(f)).Else(replaceWaitingPrimary(f))
+	} else if len(stopped) == 0 { // the unreachable servers may not return
+		actions = actions.Else(restoreReplicaAction(f))
 	}
 	return causes, actions
 }

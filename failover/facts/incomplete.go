@@ -77,7 +77,7 @@ func HasUnloggedRows(f *Facts, st *topology.State) bool {
 
 // whyLacksRows returns the reason why an instance may lack rows; empty if there is none.
 func whyLacksRows(f *Facts, i *topology.Instance) failover.IncompleteReason {
-	if reason := whyIncomplete(f); reason != "" && (f.Primary.State.LogClosed || HasLostTransactions(f, i)) {
+	if reason := whyIncomplete(f); reason != "" && (reason != failover.HistoryShortened || HasLostTransactions(f, i)) {
 		return reason
 	}
 	return whySkips(f, i)
@@ -134,10 +134,17 @@ func whyIncomplete(f *Facts) failover.IncompleteReason {
 		return ""
 	case st.LogClosed:
 		return failover.LogWasClosed
+	case !st.LostTail.Empty() && RestartedAsPrimary(f): // as a replica, it could have received them again
+		return failover.PrimaryLogWasTruncated
 	case !st.Lost.Empty():
 		return failover.HistoryShortened
 	}
 	return ""
+}
+
+// RestartedAsPrimary says that the primary has restarted since it became the primary.
+func RestartedAsPrimary(f *Facts) bool {
+	return f.Primary.ReadAt.Add(-f.Primary.State.Uptime.D()).After(LocalTime(f, f.Snapshot.Route.Began()))
 }
 
 // HasLostTransactions says that an instance has transactions that the primary has lost. It would

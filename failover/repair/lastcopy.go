@@ -43,7 +43,8 @@ func whyLastCopy(f *facts.Facts, i *topology.Instance) string {
 		})
 	}
 	switch lacking := facts.LacksRowsOf(f, f.PrimaryAddr, i.Addr); {
-	case facts.HasLostTransactions(f, i) || isRecorded(failover.HistoryShortened):
+	case facts.HasLostTransactions(f, i) || isRecorded(failover.HistoryShortened) ||
+		isRecorded(failover.PrimaryLogWasTruncated):
 		return "the primary lost transactions, or a GTID history was reset"
 	case facts.HasReusedGTIDs(i.State):
 		return "it lost transactions and then reused their GTIDs for new transactions"

@@ -242,7 +242,7 @@ func WhyNotOpen(f *facts.Facts) string {
 // WhyLeftReadOnly is WhyNotOpen without a pause. All other instances must be known to be read-only,
 // and must have nothing that the writer may have lost.
 func WhyLeftReadOnly(f *facts.Facts) string {
-	hand, st, routed := facts.SetReadOnlyManually(f), f.Primary.State, facts.LocalTime(f, f.Snapshot.Route.Began())
+	hand, st := facts.SetReadOnlyManually(f), f.Primary.State
 	switch rules := f.Policy.Repair.ReadOnlyPrimary; {
 	case rules == policy.ReadOnlyNever:
 		return "`repair.read_only_primary` is set to `never` in the policy"
@@ -255,7 +255,7 @@ func WhyLeftReadOnly(f *facts.Facts) string {
 	case st.IsReplica() && (f.CoPrimary == nil || st.MultiSource()):
 		// In a ring, the source is one of the instances that are checked below.
 		return fmt.Sprintf("it replicates from %s", f.Snapshot.SourceOf(f.PrimaryAddr))
-	case st.IsReplica() && st.Flavor == "mariadb" && f.Primary.ReadAt.Add(-st.Uptime.D()).After(routed):
+	case st.IsReplica() && st.Flavor == "mariadb" && facts.RestartedAsPrimary(f):
 		// MariaDB skips its own transactions in a ring, and still counts them as executed.
 		return "the primary restarted in a replication ring, so its GTID position does not prove that its data is complete"
 	}

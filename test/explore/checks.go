@@ -278,8 +278,7 @@ func (h *history) cannotConfirmRoute(node int, from, to time.Time) bool {
 // lossFindings are the findings that tell an operator about transactions that the primary lacks.
 var lossFindings = []string{"OldPrimaryDiverged", "PrimaryHistoryShortened", "ErrantGTIDStructureWarning"}
 
-// lossWarning is how a fleet without a ledger reports a loss. It has no primary, and so no such
-// findings.
+// lossWarning is how a remedy reports a loss before the operator makes a server writable by hand.
 const lossWarning = "most recent writes may be lost"
 
 // exactLoss matches the words of a recovery that knows the number of lost transactions.
