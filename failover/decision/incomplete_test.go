@@ -271,6 +271,8 @@ func TestNoSymptomIsNeededToProtectALastCopy(t *testing.T) {
 		}),
 		"both have parts of a lost history": broken().with(lacks("a", "c", failover.HistoryShortened)).
 			with(lacks("b", "c", failover.HistoryShortened)),
+		"both have parts of a truncated log": broken().with(lacks("a", "c", failover.PrimaryLogWasTruncated)).
+			with(lacks("b", "c", failover.PrimaryLogWasTruncated)),
 		"both lack rows of each other": broken().with(lacks("b", "a", failover.LogWasClosed)).
 			with(lacks("a", "b", failover.LogWasClosed)),
 		"a truncated log as the second reason": broken().with(lacks("b", "a", failover.SourceWasFiltered)).

@@ -37,14 +37,11 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 func whyLastCopy(f *facts.Facts, i *topology.Instance) string {
 	isRecorded := func(reason failover.IncompleteReason) bool {
 		return slices.ContainsFunc(f.Case.Incomplete, func(x failover.Incomplete) bool {
-			// Each replica may have kept another part of the history that their primary lost.
-			return x.Instance == i.Addr && x.Reason == reason && !x.Cloned &&
-				(reason == failover.HistoryShortened || !x.Affects(f.Case.Incomplete, f.PrimaryAddr))
+			return x.Instance == i.Addr && x.Reason == reason && !x.Cloned && !x.Affects(f.Case.Incomplete, f.PrimaryAddr)
 		})
 	}
 	switch lacking := facts.LacksRowsOf(f, f.PrimaryAddr, i.Addr); {
-	case facts.HasLostTransactions(f, i) || isRecorded(failover.HistoryShortened) ||
-		isRecorded(failover.PrimaryLogWasTruncated):
+	case facts.HasLostTransactions(f, i) || mayHoldLostHistory(f, i):
 		return "the primary lost transactions, or a GTID history was reset"
 	case facts.HasReusedGTIDs(i.State):
 		return "it lost transactions and then reused their GTIDs for new transactions"
@@ -112,4 +109,13 @@ func KeepRelayLog(f *facts.Facts, i *topology.Instance) string {
 	return fmt.Sprintf("if the SQL thread is running, wait until it has applied the transactions, so that Remora can "+
 		"save them. Otherwise copy the relay log files, read them with mysqlbinlog, and then run "+
 		"`remora rejoin %s %s --allow-data-loss`", f.Snapshot.Cluster, i.Addr.ShellWord())
+}
+
+// mayHoldLostHistory says that a primary of the instance has lost a part of its history. Each
+// replica may have kept another part, so a failover to one of them does not change this.
+func mayHoldLostHistory(f *facts.Facts, i *topology.Instance) bool {
+	return slices.ContainsFunc(f.Case.Incomplete, func(x failover.Incomplete) bool {
+		return x.Instance == i.Addr && !x.Cloned &&
+			(x.Reason == failover.HistoryShortened || x.Reason == failover.PrimaryLogWasTruncated)
+	})
 }
