@@ -32,6 +32,7 @@ func (o *outages) note(ctx context.Context, c *failover.Case, v *failover.Verdic
 		o.open = nil // the history will contain the recovery
 	case in != nil && o.open == nil:
 		o.open = &ledger.Decline{Intent: *in, Error: why}
+	case in != nil && hidesLoss(in, &o.open.Intent):
 	case in != nil: // the first finding of a new leader may be incomplete
 		in.At, in.LastWritable = o.open.Intent.At, o.open.Intent.LastWritable
 		o.open = &ledger.Decline{Intent: *in, Error: why}
@@ -46,13 +47,19 @@ func (o *outages) note(ctx context.Context, c *failover.Case, v *failover.Verdic
 // record commits an outage. If the last one ended shortly before, both become one entry. Otherwise
 // a server that crashes again and again would remove older recoveries from the history.
 func (o *outages) record(ctx context.Context, c *failover.Case, cmd *ledger.Decline) {
-	if last := o.lastOf(&cmd.Intent); last != nil && cmd.Intent.At.Sub(last.EndedAt) < detectAgain {
+	if last := o.lastOf(&cmd.Intent); last != nil && cmd.Intent.At.Sub(last.EndedAt) < detectAgain &&
+		!hidesLoss(&cmd.Intent, &last.Intent) {
 		cmd.Replaces, cmd.Intent.At, cmd.Intent.LastWritable = last.Intent.ID, last.Intent.At, last.Intent.LastWritable
 	}
 	cmd.Intent.ID = c.NextID
 	if _, err := o.proposer.Commit(ctx, ledger.Command{Decline: cmd}); err != nil {
 		o.log.Warn("outage not recorded", "primary", cmd.Intent.From, "error", err)
 	}
+}
+
+// hidesLoss says that only the earlier of two outages reports a possible loss of commits.
+func hidesLoss(later, earlier *failover.Intent) bool {
+	return earlier.Code == failover.CodeRestartedUnsynced && later.Code != earlier.Code
 }
 
 // lastOf returns the newest record of the same kind and primary. It ignores the other records of

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -121,6 +122,37 @@ func TestAPauseSuppressesAFailoverUntilItEnds(t *testing.T) {
 				}
 				if list := s.main().Recoveries; len(list) != 2 || list[1].Intent.Kind != failover.KindFailover {
 					t.Errorf("the history after the pause: %+v", list)
+				}
+			})
+		})
+	}
+}
+
+func TestALaterOutageDoesNotHideAPossibleLoss(t *testing.T) {
+	for name, opens := range map[string]bool{"writes resumed in between": true, "the outage continued": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newStage(t, policy.Hooks{})
+				c := s.cfg.Clusters["main"]
+				c.Policy.Repair.ReadOnlyPrimary = policy.ReadOnlyNever
+				s.cfg.Clusters["main"], s.unsynced = c, true
+				withoutFailovers(s)
+				s.lead(1)
+				for _, change := range []func(){
+					func() { s.down[fake.A] = true },
+					func() { s.down[fake.A], s.open[fake.A], s.born = false, false, time.Now() },
+					func() { s.open[fake.A] = opens },
+					func() { s.down[fake.A] = true },
+					func() { s.down[fake.A], s.open[fake.A] = false, true },
+				} {
+					s.mu.Lock()
+					change()
+					s.mu.Unlock()
+					fake.AdvanceTime(10 * time.Second)
+				}
+				if list := s.main().Recoveries; !slices.ContainsFunc(list,
+					func(r failover.Recovery) bool { return r.Loss().HasLoss }) {
+					t.Errorf("the history is %+v", list)
 				}
 			})
 		})

@@ -31,22 +31,23 @@ type stage struct {
 	fixture
 	t *testing.T
 
-	mu      sync.Mutex
-	stopped map[topology.Addr]bool // replicas whose two threads are stopped
-	down    map[topology.Addr]bool
-	idle    map[topology.Addr]bool                          // replicas whose receiver thread is stopped
-	source  map[topology.Addr]topology.Addr                 // source of each replica
-	open    map[topology.Addr]bool                          // writable servers
-	lag     topology.Duration                               // of all replicas
-	has     map[topology.Addr]string                        // GTID set of servers that differ from the others
-	born    time.Time                                       // when all servers started; zero: just now
-	mysql   bool                                            // MySQL, which has a clone function, instead of MariaDB
-	purged  bool                                            // binary logs with extra transactions were purged
-	acts    []string                                        // executed steps
-	also    func(failover.Step) error                       // called for each step; nil: does nothing
-	ran     []string                                        // command lines in the order of their start
-	env     map[string][]string                             // environment of each command line
-	reply   func(line string) (hooks.Result, time.Duration) // result and duration of a command
+	mu       sync.Mutex
+	stopped  map[topology.Addr]bool // replicas whose two threads are stopped
+	down     map[topology.Addr]bool
+	idle     map[topology.Addr]bool                          // replicas whose receiver thread is stopped
+	source   map[topology.Addr]topology.Addr                 // source of each replica
+	open     map[topology.Addr]bool                          // writable servers
+	lag      topology.Duration                               // of all replicas
+	has      map[topology.Addr]string                        // GTID set of servers that differ from the others
+	born     time.Time                                       // when all servers started; zero: just now
+	unsynced bool                                            // the servers do not sync their commits
+	mysql    bool                                            // MySQL, which has a clone function, instead of MariaDB
+	purged   bool                                            // binary logs with extra transactions were purged
+	acts     []string                                        // executed steps
+	also     func(failover.Step) error                       // called for each step; nil: does nothing
+	ran      []string                                        // command lines in the order of their start
+	env      map[string][]string                             // environment of each command line
+	reply    func(line string) (hooks.Result, time.Duration) // result and duration of a command
 
 	hasDuringReset string // the transactions of a server in the middle of Discard
 }
@@ -96,6 +97,7 @@ func (s *stage) probe(a topology.Addr) topology.View {
 		Flavor: "mariadb", Version: "10.11.6-MariaDB", ServerID: uint32(a[0]), Machine: string(a), Boot: "1", ReadOnly: !s.open[a], LogBin: true, LogReplicaUpdates: true,
 		BinlogFormat: "ROW", GTIDMode: "ON", GTIDStrict: true, Executed: gtid.MustParse("0-1-100"),
 	}
+	st.MayLoseCommits = s.unsynced
 	if !s.born.IsZero() {
 		st.Uptime = topology.Duration(time.Since(s.born))
 	}
