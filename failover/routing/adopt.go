@@ -132,22 +132,24 @@ func adviseReadOnlyPrimary(f *facts.Facts, top *topology.Instance) (remedy, comm
 }
 
 // readOnlyPrimary returns the instance without a source from which all others replicate; "" if
-// there is none.
+// there is none. It ignores instances that are only behind it, such as a former primary.
 func readOnlyPrimary(f *facts.Facts) topology.Addr {
-	if slices.ContainsFunc(possiblePrimaries(f), func(i *topology.Instance) bool { return !i.Fresh() }) {
-		return ""
-	}
-	top, ok := xslices.Find(possiblePrimaries(f), func(i *topology.Instance) bool { return !i.State.IsReplica() })
+	all := possiblePrimaries(f)
 	// A single server can be a former primary that nobody knows of any more.
-	if !ok || len(possiblePrimaries(f)) < 2 || top.State.Executed.Empty() {
+	if len(all) < 2 || slices.ContainsFunc(all, func(i *topology.Instance) bool { return !i.Fresh() }) {
 		return ""
 	}
-	if slices.ContainsFunc(possiblePrimaries(f), func(i *topology.Instance) bool {
-		return i != top && !f.Snapshot.ReplicatesFrom(i.Addr, top.Addr)
-	}) {
-		return ""
+	for _, top := range all {
+		isRival := func(i *topology.Instance) bool {
+			isBehind := !i.State.Executed.Empty() && top.State.HasApplied(i.State.Received()) &&
+				!i.State.HasApplied(top.State.Executed) && !i.State.IsReplica()
+			return i != top && !f.Snapshot.ReplicatesFrom(i.Addr, top.Addr) && !isBehind
+		}
+		if !top.State.IsReplica() && !top.State.Executed.Empty() && !slices.ContainsFunc(all, isRival) {
+			return top.Addr
+		}
 	}
-	return top.Addr
+	return ""
 }
 
 // refuseUnreadable explains why an instance that is neither readable nor down prevents a route.
