@@ -568,7 +568,8 @@ func TestTheAdviceToForceAFailoverNamesADatabaseThatHasDisappeared(t *testing.T)
 		{Instance: at("a"), Databases: []string{"mysql", "shop"}},
 		{Instance: at("b"), Databases: []string{"mysql"}, Dropped: map[string]time.Time{"shop": noon}},
 	}
-	if got := Examine(&b.c).Writes.Remedy; !strings.Contains(got, `database "shop" has disappeared from b:3306`) {
+	if got := Examine(&b.c).Writes; !strings.Contains(got.Remedy, `database "shop" has disappeared from b:3306`) ||
+		got.LastResort != "" {
 		t.Error(got)
 	}
 }

@@ -278,3 +278,36 @@ func TestACloneIsTheLastResortIfCommitsWaitAndTheOtherReplicaIsDown(t *testing.T
 		t.Errorf("%#v", w)
 	}
 }
+
+func TestAFormerPrimaryHidesTheReadOnlyPrimaryOnlyIfItIsNotBehind(t *testing.T) {
+	for old, isNamed := range map[string]bool{"a:1-100": true, "a:1-101": false, "a:1-100,b:1-5": false} {
+		b := primary("b").replica("c").orphan("a").
+			oracle(map[string]string{"a": old, "b": "a:1-100,b:1-5", "c": "a:1-100,b:1-5"}).
+			change("b", func(st *topology.State) { st.ReadOnly = true })
+		b.c.Snapshot.Route = topology.Route{}
+		if _, no := routing.Adopt(&b.c); (no.Subject == at("b")) != isNamed || (no.Command != "") != isNamed {
+			t.Errorf("%s: %+v", old, no)
+		}
+	}
+}
+
+func TestACandidateWithAllDatabasesIsPreferred(t *testing.T) {
+	for ofPrimary, want := range map[string]string{"mysql shop": "c", "": "c", "mysql": "b"} {
+		b := three().kill("a")
+		b.c.ServerTests = []failover.ServerTest{{Instance: at("a"), Databases: strings.Fields(ofPrimary)},
+			{Instance: at("b"), Databases: []string{"mysql"}}, {Instance: at("c"), Databases: []string{"mysql", "shop"}}}
+		if in := Examine(&b.c).Decision.Intent; in == nil || in.To != at(want) {
+			t.Errorf("the primary had %q: %+v", ofPrimary, in)
+		}
+	}
+}
+
+func TestTheStatusNamesAReplicaWithTheDatabaseThatClientsMiss(t *testing.T) {
+	b := three()
+	b.c.ServerTests = []failover.ServerTest{{Instance: at("a"), At: noon, Databases: []string{"mysql"}},
+		{Instance: at("c"), At: noon, Databases: []string{"mysql", "shop"}}}
+	b.c.Snapshot.Proxies[0].Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Errno: 1146}}
+	if w := Examine(&b.c).Writes; w.Command != "remora switchover main --to c:3306" {
+		t.Errorf("%#v", w)
+	}
+}

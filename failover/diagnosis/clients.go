@@ -144,11 +144,7 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 		return cause, facts.Instruct("Set max_replication_lag to 0 for the writer hostgroup in ProxySQL on %s.", p.Node)
 	}
 	if isSchemaError(x.Errno) {
-		action = facts.Instruct("Restore the missing database or table on %s.", f.PrimaryAddr)
-		if last := f.Case.Last; last != nil {
-			action = action.Then(switchBackAdvice(f, last.Intent.From))
-		}
-		return cause, action
+		return cause, facts.Instruct("Restore the missing database or table on %s.", f.PrimaryAddr).Then(switchBackAdvice(f))
 	}
 	if users := facts.DescribeRefusedUsers(f, f.PrimaryAddr); users != "" {
 		return cause + " " + phrase.Sentence(users), repairAccount(f)
@@ -170,13 +166,22 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 	return cause, action
 }
 
-// switchBackAdvice returns the switchover to an old primary, with --force if that is necessary. It
-// is empty if no switchover is possible.
-func switchBackAdvice(f *facts.Facts, to topology.Addr) facts.Instruction {
+// switchBackAdvice returns the switchover to the old primary, or to a replica with a database that
+// the primary lacks. It adds --force if that is necessary. It is empty if no switchover works.
+func switchBackAdvice(f *facts.Facts) facts.Instruction {
 	for _, isForced := range []bool{false, true} {
-		ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover, Target: to, Forced: isForced})
-		if ch.Ok() {
-			return switchoverAdvice(f, to, "If the old primary still has the missing data", phrase.When(isForced, " --force"))
+		for _, i := range otherInstances(f) {
+			condition := "If the old primary still has the missing data"
+			if name, t := facts.MissingDatabase(f, f.PrimaryAddr, i.Addr), f.Tested(i.Addr); t != nil &&
+				slices.Contains(t.Databases, name) {
+				condition = fmt.Sprintf("If applications need database %q, which %s still has", name, i.Addr)
+			} else if f.Case.Last == nil || f.Case.Last.Intent.From != i.Addr {
+				continue
+			}
+			ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover, Target: i.Addr, Forced: isForced})
+			if ch.Ok() {
+				return switchoverAdvice(f, i.Addr, condition, phrase.When(isForced, " --force"))
+			}
 		}
 	}
 	return facts.Instruction{}

@@ -23,10 +23,12 @@ func WriteInterruption(c *failover.Case) (held, opened time.Time) {
 		}
 		all = all && p.Mode == topology.Open && p.Writer == in.To && p.WritesOpenedAt.After(in.At)
 	}
-	// The interruption has not ended while commits wait for a replica, or clients cannot log in.
+	// The interruption has not ended while commits wait for a replica, or clients cannot log in. After
+	// a failover they may also miss a database.
 	f := facts.FactsOf(c)
 	refusesUsers := facts.DescribeRefusedUsers(f, in.To)+facts.DescribeUsersAtRisk(f, in.From, in.To) != ""
-	if to := c.Snapshot.Instance(in.To); !all || refusesUsers || to.Fresh() &&
+	lacksData := in.Kind == failover.KindFailover && facts.MissingDatabase(f, in.To, in.From) != ""
+	if to := c.Snapshot.Instance(in.To); !all || refusesUsers || lacksData || to.Fresh() &&
 		to.State.SemiSync.WaitsWithoutLimit() &&
 		to.State.SemiSync.Clients < to.State.SemiSync.WaitCount &&
 		(len(promotion.MissingReplicas(c, in.To)) > 0 || len(f.ReplicasOf(in.To)) == 0) {

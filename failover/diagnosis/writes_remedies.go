@@ -49,7 +49,8 @@ func forcedFailoverAdvice(f *facts.Facts, condition string) facts.Instruction {
 	// To lose the last transactions is better than to lose whole tables.
 	to := ch.Best
 	if n := slices.IndexFunc(ch.All, func(x *promotion.Candidate) bool {
-		return ch.Eligible(x) && !x.Refused("filters") && !x.Refused("binlog_filters") && !x.Refused("incomplete")
+		return ch.Eligible(x) && !x.Refused("filters") && !x.Refused("binlog_filters") && !x.Refused("incomplete") &&
+			facts.VanishedDatabase(f, x.Addr()) == ""
 	}); n >= 0 {
 		to = ch.All[n]
 	}
@@ -58,11 +59,12 @@ func forcedFailoverAdvice(f *facts.Facts, condition string) facts.Instruction {
 		promotion.CompleteRefusals(f.Snapshot.Cluster, to.Refusals)
 		cost += ". " + to.Refusals[0].Title
 	}
-	if name := facts.VanishedDatabase(f, to.Addr()); name != "" {
-		cost += fmt.Sprintf(". First check why database %q has disappeared from %s", name, to.Addr())
+	command := fmt.Sprintf("remora failover %s --to %s", f.Snapshot.Cluster, to.Addr().ShellWord())
+	if name := facts.VanishedDatabase(f, to.Addr()); name != "" { // so it is not offered as the last resort
+		return facts.Instruct("%s, first check why database %q has disappeared from %s. Run `%s` only if no "+
+			"application needs that database. %s.", condition, name, to.Addr(), command, cost)
 	}
-	return facts.InstructCommand(fmt.Sprintf("remora failover %s --to %s", f.Snapshot.Cluster, to.Addr().ShellWord()),
-		"%s, run COMMAND. %s.", condition, cost)
+	return facts.InstructCommand(command, "%s, run COMMAND. %s.", condition, cost)
 }
 
 // correctLogIn is the action if the next primary refuses the leader's login, and no other sidecar

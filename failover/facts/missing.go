@@ -85,6 +85,27 @@ func describeDroppedDatabase(f *Facts, a topology.Addr) string {
 	return ""
 }
 
+// MissingDatabase names a database that `model` had at its last test and that instance `a` lacks;
+// empty if there is none. If the databases of the model are unknown, those of all servers count.
+// The difference may be intended, so it justifies no refusal.
+func MissingDatabase(f *Facts, a, model topology.Addr) string {
+	here, models := f.LastTest(a), f.Case.ServerTests
+	if here == nil || len(here.Databases) == 0 {
+		return ""
+	}
+	if t := f.LastTest(model); t != nil && len(t.Databases) > 0 {
+		models = []failover.ServerTest{*t}
+	}
+	for _, t := range models {
+		for _, name := range t.Databases {
+			if _, exists := slices.BinarySearch(here.Databases, name); !exists {
+				return name
+			}
+		}
+	}
+	return ""
+}
+
 // VanishedDatabase names a database that has disappeared from a replica, and that the primary had
 // at its last test; empty if there is none. The primary may have dropped it after that test, so
 // this justifies a warning but no refusal.

@@ -50,6 +50,7 @@ type Candidate struct {
 	backlog  uint64 // transactions that have arrived and are not applied yet
 	direct   bool   // replicates directly from the primary
 	resort   int    // 1: is in another data center, 2: in another region, as the last resort
+	lacks    string // a database of the primary that it does not have
 	Refusals []failover.Refusal
 	comparison
 }
@@ -171,6 +172,9 @@ func (s *selection) describe(x *Candidate) failover.Candidate {
 		c.Rank = append(c.Rank, words)
 	}
 	c.Rank = append(c.Rank, "version "+x.St.Version)
+	if x.lacks != "" {
+		c.Rank = append(c.Rank, fmt.Sprintf("lacks database %q", x.lacks))
+	}
 	if len(x.lost) > 0 {
 		c.Rank = append(c.Rank, topology.JoinAddrs(x.lost)+" would not be able to replicate from this candidate")
 	}

@@ -45,6 +45,7 @@ func Choose(f *facts.Facts, q Criteria) Choice {
 	}
 	for _, x := range s.All {
 		x.Refusals = append(x.Refusals, s.refusalsOf(x, outdatedness)...)
+		x.lacks = facts.MissingDatabase(f, x.Addr(), f.PrimaryAddr)
 	}
 	ch.judgeLag()
 	s.judgeUsability()
@@ -254,7 +255,7 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 			facts.FalseFirst(a.Inst != s.CoPrimary, b.Inst != s.CoPrimary),
 			cmp.Compare(promotionOrder[a.rule.Promotion], promotionOrder[b.rule.Promotion]),
 			facts.FalseFirst(Crosses(home, a.rule.DataCenter), Crosses(home, b.rule.DataCenter)),
-			cmp.Compare(len(a.lost), len(b.lost)),
+			facts.FalseFirst(a.lacks != "", b.lacks != ""), cmp.Compare(len(a.lost), len(b.lost)),
 			facts.FalseFirst(facts.ReleaseSeries(a.St) != series, facts.ReleaseSeries(b.St) != series),
 			facts.FalseFirst(a.St.BinlogFormat != format, b.St.BinlogFormat != format),
 			facts.FalseFirst(!a.direct, !b.direct),

@@ -60,9 +60,11 @@ type Controller struct {
 	hasRecorded    bool           // the last cycle recorded an override
 	lastOverridden string         // the node whose override was recorded last
 	// restUntil is the earliest time at which a report may start the next cycle.
-	restUntil     time.Time
-	awaitedEpoch  uint64 // see awaitsProxies; 0: each report starts a cycle
-	answeredEpoch uint64 // the last awaitedEpoch for which no proxy was behind
+	restUntil    time.Time
+	awaitedEpoch uint64 // see awaitsProxies; 0: each report starts a cycle
+	// testedRecovery is the ID of the last failover whose new primary was tested.
+	testedRecovery string
+	answeredEpoch  uint64 // the last awaitedEpoch for which no proxy was behind
 
 	refresher  *refresher
 	executor   *executor
@@ -220,6 +222,7 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *failover.Ca
 		if ctl.isCostly(c) && onlyAwaitsProxies(c, v.Plan) {
 			ctl.awaitedEpoch = max(c.Intent.Epoch, c.Snapshot.Route.Epoch)
 		}
+		ctl.testNewPrimary(ctx, c, v.Plan)
 		return ctl.recovery.advance(ctx, c, v.Plan)
 	case stateDiscovering, stateUninformed:
 		ctl.refresher.expectAnswer()
@@ -318,6 +321,19 @@ func (ctl *Controller) testReaders(ctx context.Context, c *failover.Case, route 
 		ctl.Tests.testUntested(ctx, ctl.cluster, servers)
 		c.ServerTests = ctl.Tests.of(&c.Snapshot)
 	}
+}
+
+// testNewPrimary updates the test of the new primary before a failover is concluded, so that its
+// record says whether clients can use that server. Clients do not wait for this.
+func (ctl *Controller) testNewPrimary(ctx context.Context, c *failover.Case, plan []failover.Stage) {
+	if c.Intent.Kind != failover.KindFailover || len(plan) == 0 || plan[0][0].Act != failover.Conclude ||
+		ctl.Tests.Observer.Sharing.Load() || !c.Snapshot.Instance(c.Intent.To).Fresh() ||
+		ctl.testedRecovery == c.Intent.ID || diagnosis.AwaitsWritableProxy(c, plan[0]) {
+		return
+	}
+	ctl.testedRecovery = c.Intent.ID
+	ctl.Tests.test(ctx, ctl.cluster, c.Intent.To, true)
+	c.ServerTests = ctl.Tests.of(&c.Snapshot)
 }
 
 // recordIncomplete commits which instances may lack rows, if that has changed.
