@@ -310,4 +310,8 @@ func TestTheStatusNamesAReplicaWithTheDatabaseThatClientsMiss(t *testing.T) {
 	if w := Examine(&b.c).Writes; w.Command != "remora switchover main --to c:3306" {
 		t.Errorf("%#v", w)
 	}
+	source(b.inst("c")).Filters = "replicate_do_db=shop"
+	if w := Examine(&b.c).Writes; w.Command != "" || !strings.Contains(w.Remedy, `c:3306 has database "shop"`) {
+		t.Errorf("a filtered replica: %#v", w)
+	}
 }

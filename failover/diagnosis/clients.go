@@ -166,25 +166,30 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 	return cause, action
 }
 
-// switchBackAdvice returns the switchover to the old primary, or to a replica with a database that
-// the primary lacks. It adds --force if that is necessary. It is empty if no switchover works.
-func switchBackAdvice(f *facts.Facts) facts.Instruction {
+// switchBackAdvice returns the switchover to the old primary, with --force if that is necessary.
+// Otherwise it names a replica with a database that the primary lacks. It may be empty.
+func switchBackAdvice(f *facts.Facts) (advice facts.Instruction) {
+	isPossible := func(to topology.Addr, isForced bool) bool {
+		ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover, Target: to, Forced: isForced})
+		return ch.Ok()
+	}
 	for _, isForced := range []bool{false, true} {
-		for _, i := range otherInstances(f) {
-			condition := "If the old primary still has the missing data"
-			if name, t := facts.MissingDatabase(f, f.PrimaryAddr, i.Addr), f.Tested(i.Addr); t != nil &&
-				slices.Contains(t.Databases, name) {
-				condition = fmt.Sprintf("If applications need database %q, which %s still has", name, i.Addr)
-			} else if f.Case.Last == nil || f.Case.Last.Intent.From != i.Addr {
-				continue
-			}
-			ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover, Target: i.Addr, Forced: isForced})
-			if ch.Ok() {
-				return switchoverAdvice(f, i.Addr, condition, phrase.When(isForced, " --force"))
-			}
+		if last := f.Case.Last; last != nil && isPossible(last.Intent.From, isForced) {
+			return switchoverAdvice(f, last.Intent.From, "If the old primary still has the missing data",
+				phrase.When(isForced, " --force"))
 		}
 	}
-	return facts.Instruction{}
+	for _, i := range otherInstances(f) {
+		name, t := facts.MissingDatabase(f, f.PrimaryAddr, i.Addr), f.Tested(i.Addr)
+		if t == nil || !slices.Contains(t.Databases, name) {
+			continue
+		}
+		advice = facts.Instruct("%s has database %q, which the primary lacks.", i.Addr, name)
+		if isPossible(i.Addr, false) {
+			return advice.Then(switchoverAdvice(f, i.Addr, "If that is the database that applications miss", ""))
+		}
+	}
+	return advice
 }
 
 func switchoverAdvice(f *facts.Facts, to topology.Addr, condition, options string) facts.Instruction {

@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // waitingAction is the action if the open failover has waited for others for some time.
@@ -47,13 +48,13 @@ func forcedFailoverAdvice(f *facts.Facts, condition string) facts.Instruction {
 		return facts.Instruction{}
 	}
 	// To lose the last transactions is better than to lose whole tables.
-	to := ch.Best
-	if n := slices.IndexFunc(ch.All, func(x *promotion.Candidate) bool {
-		return ch.Eligible(x) && !x.Refused("filters") && !x.Refused("binlog_filters") && !x.Refused("incomplete") &&
-			facts.VanishedDatabase(f, x.Addr()) == ""
-	}); n >= 0 {
-		to = ch.All[n]
-	}
+	whole := xslices.Filter(ch.All, func(x *promotion.Candidate) bool {
+		return ch.Eligible(x) && !x.Refused("filters") && !x.Refused("binlog_filters") && !x.Refused("incomplete")
+	})
+	unsuspected := xslices.Filter(whole, func(x *promotion.Candidate) bool {
+		return facts.VanishedDatabase(f, x.Addr()) == "" && (x == whole[0] || !x.Refused("delayed"))
+	})
+	to := slices.Concat(unsuspected, whole, []*promotion.Candidate{ch.Best})[0]
 	cost := "The most recent transactions may be lost"
 	if len(to.Refusals) > 0 {
 		promotion.CompleteRefusals(f.Snapshot.Cluster, to.Refusals)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -98,7 +99,8 @@ func MissingDatabase(f *Facts, a, model topology.Addr) string {
 	}
 	for _, t := range models {
 		for _, name := range t.Databases {
-			if _, exists := slices.BinarySearch(here.Databases, name); !exists {
+			// This prefix marks a directory that is no database, such as lost+found.
+			if _, exists := slices.BinarySearch(here.Databases, name); !exists && !strings.HasPrefix(name, "#mysql50#") {
 				return name
 			}
 		}

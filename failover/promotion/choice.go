@@ -255,9 +255,10 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 			facts.FalseFirst(a.Inst != s.CoPrimary, b.Inst != s.CoPrimary),
 			cmp.Compare(promotionOrder[a.rule.Promotion], promotionOrder[b.rule.Promotion]),
 			facts.FalseFirst(Crosses(home, a.rule.DataCenter), Crosses(home, b.rule.DataCenter)),
-			facts.FalseFirst(a.lacks != "", b.lacks != ""), cmp.Compare(len(a.lost), len(b.lost)),
+			cmp.Compare(len(a.lost), len(b.lost)),
 			facts.FalseFirst(facts.ReleaseSeries(a.St) != series, facts.ReleaseSeries(b.St) != series),
 			facts.FalseFirst(a.St.BinlogFormat != format, b.St.BinlogFormat != format),
+			facts.FalseFirst(a.lacks != "", b.lacks != ""),
 			facts.FalseFirst(!a.direct, !b.direct),
 			facts.FalseFirst(a.donor != nil, b.donor != nil), // fetching transactions takes time
 			cmp.Compare(a.fetch, b.fetch),

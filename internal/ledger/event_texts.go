@@ -132,7 +132,7 @@ func endedEvent(r *failover.Recovery) event.Event {
 	if w := r.Interruption(); w != nil {
 		took := phrase.Duration(w.Took.D())
 		x.Details["writes_impossible"] = took
-		x.Message += " Writes were unavailable for " + took + "."
+		x.Message += " Writes were unavailable for " + took + phrase.When(w.AtLeast, ", possibly longer") + "."
 	}
 	if len(r.Lost) > 0 {
 		x.Details["lost"] = phrase.Clip(strings.Join(r.Loss().Details, "; "), keptMessage)
