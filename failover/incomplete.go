@@ -8,9 +8,9 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// Incomplete says that an instance may lack rows of a primary, which its GTIDs do not show. Either
-// the history of the primary became shorter, so that replicas skip new transactions with known
-// numbers, or the primary stopped logging.
+// Incomplete says that an instance may lack rows of a primary, which its GTIDs do not show. For
+// example, the history of the primary became shorter, so that replicas skip new transactions with
+// known numbers, or the primary stopped logging.
 type Incomplete struct {
 	Instance topology.Addr `json:"instance"`
 	// Primary is the server whose rows may be missing. It is empty once that server has been cloned
@@ -77,6 +77,7 @@ const (
 	SourceWasFiltered      IncompleteReason = "source_filtered"
 	LogWasClosed           IncompleteReason = "log_closed"
 	LogWasFiltered         IncompleteReason = "log_filtered"
+	ErrantWasPromoted      IncompleteReason = "errant_promoted"
 )
 
 // String says what happened, as part of a sentence.
@@ -91,5 +92,6 @@ func (r IncompleteReason) String() string {
 		SourceWasFiltered:      "transactions arrived through an intermediate primary with filters",
 		LogWasClosed:           "an error stopped binary logging",
 		LogWasFiltered:         "the binary log excluded some databases",
+		ErrantWasPromoted:      "errant transactions were written before the promotion, and other servers can skip them",
 	}[r]
 }

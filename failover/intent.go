@@ -59,6 +59,9 @@ type Intent struct {
 	Replicas []topology.Addr `json:"replicas,omitempty"`
 	// OutsideSources are the sources of From that are not part of the cluster. To does not get them.
 	OutsideSources []topology.Addr `json:"outside_sources,omitempty"`
+	// LackingErrant are the instances that may never receive the errant transactions of To. They
+	// count as incomplete once the route is committed.
+	LackingErrant []topology.Addr `json:"lacking_errant,omitempty"`
 	// Positions says that the replicas use file and offset instead of GTID. Anchor is the position at
 	// which they follow To. It is nil until that is known, which is before To becomes writable.
 	Positions bool    `json:"positions,omitempty"`

@@ -24,6 +24,15 @@ func Decide(c *failover.Case, findings []failover.Finding) failover.Decision {
 }
 
 func decisionOf(f *facts.Facts, findings []failover.Finding) failover.Decision {
+	d := decideByState(f, findings)
+	if in := d.Intent; in != nil && len(in.LackingErrant) > 0 {
+		d.Loss = append(d.Loss, fmt.Sprintf("%s may never receive the errant transactions of %s. Remora will not use "+
+			"such a server for reads or a failover until you clone it", topology.JoinAddrs(in.LackingErrant), in.To))
+	}
+	return d
+}
+
+func decideByState(f *facts.Facts, findings []failover.Finding) failover.Decision {
 	switch c := f.Case; {
 	case c.Intent != nil:
 		return decideOpen(f)
@@ -140,7 +149,7 @@ func newIntent(f *facts.Facts, kind failover.Kind, ch *promotion.Choice, reason 
 		ID: diagnosis.NewID(f), Cluster: f.Snapshot.Cluster, Kind: kind,
 		From: f.PrimaryAddr, To: ch.Best.Addr(), Reason: reason, Replicas: diagnosis.ReplicaAddrs(f, f.PrimaryAddr),
 		At: f.Snapshot.TakenAt, Positions: !f.UsesGTID, OutsideSources: facts.OutsideSources(f),
-		Durability: f.Policy.Durability,
+		Durability: f.Policy.Durability, LackingErrant: repair.LackingErrant(f.Case, ch.Best.Addr()),
 	}
 	if req := f.Case.Request; req != nil {
 		in.Request, in.Forced, in.By, in.Chosen = req.ID, req.Force, byWhom(req), req.To != ""

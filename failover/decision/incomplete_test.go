@@ -439,3 +439,43 @@ func TestAllReplicasMayLackTheRowsThatThePrimaryLostFromItsLog(t *testing.T) {
 	crashed(time.Minute, true).record(t)     // a failover may follow
 	crashed(1000*time.Hour, false).record(t) // it crashed before its promotion
 }
+
+func TestAForcedPromotionNamesTheServersThatWouldSkipErrantTransactions(t *testing.T) {
+	errant := has("0-1-100", "0-1-100,0-2-91")
+	loose := with(func(st *topology.State) { st.GTIDStrict = false })
+	cluster := func() *build { return primary("a").replica("b", errant, loose).replica("c") }
+	harmless := cluster().rescued("b", "0-2-91", "")
+	harmless.c.Rescued[0].Transactions, harmless.c.Rescued[0].Idle = 0, 1
+	for name, tt := range map[string]struct {
+		b    *build
+		kind failover.Kind
+		want string
+	}{
+		"failover":                 {cluster().kill("a"), failover.KindFailover, "a c"},
+		"switchover":               {cluster(), failover.KindSwitchover, "a c"},
+		"a replica is down":        {cluster().replica("d").kill("d"), failover.KindSwitchover, "a c d"},
+		"its own replica has them": {cluster().replica("d", under("b"), errant, loose), failover.KindSwitchover, "a c"},
+		"an open failover":         {cluster().kill("a").begin(), failover.KindFailover, "a c"},
+		"they change no rows":      {harmless, failover.KindSwitchover, ""},
+		"the policy tolerates them": {cluster().policy(func(p *policy.Policy) { p.Errant = policy.ErrantTolerate }),
+			failover.KindSwitchover, ""},
+		"they have their own domain": {primary("a").replica("b", has("0-1-100", "0-1-100,2-2-5")), failover.KindSwitchover, ""},
+		"MySQL sends what is missing": {primary("a").replica("b").oracle(map[string]string{"a": "a:1-100", "b": "a:1-100,b:1"}),
+			failover.KindSwitchover, ""},
+	} {
+		c := &tt.b.ask(failover.Request{ID: "r", Kind: tt.kind, To: at("b"), Force: true}).c
+		d := Decide(c, diagnosis.Analyze(c))
+		if d.Intent == nil {
+			t.Errorf("%s: %s", name, d.Message)
+			continue
+		}
+		var got []string
+		for _, a := range d.Intent.LackingErrant {
+			got = append(got, a.Host())
+		}
+		warns := strings.Contains(strings.Join(d.Loss, ""), "may never receive the errant transactions of b:3306")
+		if strings.Join(got, " ") != tt.want || warns != (tt.want != "") {
+			t.Errorf("%s: got %q, want %q; the expected loss is %q", name, got, tt.want, d.Loss)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/repair"
 )
 
 // overrideIntent is the open intent as a forced failover changes it: with another target, and
@@ -37,5 +38,6 @@ func overrideIntent(f *facts.Facts) (*failover.Intent, *failover.Refusal) {
 	}
 	changed := *in
 	changed.To, changed.Forced, changed.Chosen, changed.By = ch.Best.Addr(), true, req.To != "", byWhom(req)
+	changed.LackingErrant = repair.LackingErrant(f.Case, changed.To)
 	return &changed, nil
 }

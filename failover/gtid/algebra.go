@@ -148,6 +148,17 @@ func (a Set) EntriesSharedWith(b Set) Set {
 	return Set{streams: out}
 }
 
+// SharesDomain says that both sets have a transaction in the same MariaDB domain.
+func (a Set) SharesDomain(b Set) bool {
+	for i, rest := 0, b.streams; i < len(a.streams); i++ {
+		var highest uint64
+		if highest, rest = lastOf(rest, &a.streams[i]); highest > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // NewerThan returns what a has of each server after the last transaction that b has of it. It omits
 // servers that b does not know.
 func (a Set) NewerThan(b Set) Set {

@@ -178,3 +178,22 @@ func TestSubtractCertainIsExactOnLinearHistories(t *testing.T) {
 		}
 	})
 }
+
+func TestSharesDomain(t *testing.T) {
+	const uuid = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-20"
+	for _, tt := range []struct {
+		a, b string
+		want bool
+	}{
+		{"0-2-(101)", "0-1-100", true},
+		{"1-2-5,3-2-7", "0-1-100,2-1-4,3-1-1", true},
+		{"1-2-5,3-2-7", "0-1-100,2-1-4,4-1-1", false},
+		{"0-2-5", "", false},
+		{uuid, uuid, false},
+	} {
+		a, b := gtid.MustParse(tt.a), gtid.MustParse(tt.b)
+		if a.SharesDomain(b) != tt.want || b.SharesDomain(a) != tt.want {
+			t.Errorf("%q and %q: want %t", tt.a, tt.b, tt.want)
+		}
+	}
+}

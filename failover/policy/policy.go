@@ -270,3 +270,8 @@ func Default() Policy {
 		Hooks:      Hooks{Timeout: d(10 * time.Second), Retry: d(10 * time.Second)},
 	}
 }
+
+// ToleratesErrant says that errant transactions do not prevent the promotion of a replica.
+func (p *Policy) ToleratesErrant() bool {
+	return p.Errant == ErrantTolerate || p.GTID == GTIDLastExecuted || p.GTID == GTIDDeclarative
+}

@@ -7,7 +7,6 @@ import (
 	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -104,6 +103,5 @@ func (s *selection) behind(o *Candidate, x *Candidate) string {
 
 // toleratesErrant says that errant transactions do not forbid a promotion.
 func toleratesErrant(f *facts.Facts, q Criteria) bool {
-	return f.Policy.Errant == policy.ErrantTolerate || q.Forced || f.Policy.GTID == policy.GTIDLastExecuted ||
-		f.Policy.GTID == policy.GTIDDeclarative
+	return q.Forced || f.Policy.ToleratesErrant()
 }

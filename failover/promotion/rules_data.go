@@ -87,7 +87,7 @@ func DelayOf(st *topology.State) topology.Duration {
 }
 
 func hasErrant(s *selection, x *Candidate) string {
-	return phrase.When(!toleratesErrant(s.Facts, Criteria{}) &&
+	return phrase.When(!s.Policy.ToleratesErrant() &&
 		!x.errant.Empty(), "%s has %s that primary %s did not write: %s",
 		x.Addr(), phrase.Count(x.errant.Count(), "transaction"), s.PrimaryAddr, facts.ClipSet(x.errant))
 }

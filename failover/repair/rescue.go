@@ -87,6 +87,27 @@ func IsHarmless(f *facts.Facts, a topology.Addr, set gtid.Set) bool {
 	})
 }
 
+// LackingErrant lists the instances that may never receive the errant transactions of a replica if
+// that replica is promoted. MariaDB sends only what follows the position of a replica in each
+// domain. After the next write of the new primary, no GTID shows the gap any more. A policy that
+// tolerates errant transactions has accepted such differences.
+func LackingErrant(c *failover.Case, candidate topology.Addr) (list []topology.Addr) {
+	f := facts.FactsOf(c)
+	to := f.Snapshot.Instance(candidate)
+	errant := f.Errant(to)
+	if errant.Empty() || f.Policy.ToleratesErrant() || IsHarmless(f, candidate, errant) ||
+		to.State.Writable() && !to.State.IsReplica() || // it is promoted, so these can be the writes of clients
+		!errant.SharesDomain(facts.DropOrigin(to.State.Received(), to.State)) {
+		return nil
+	}
+	for _, i := range f.Members() {
+		if !i.State.Received().Contains(errant) {
+			list = append(list, i.Addr)
+		}
+	}
+	return list
+}
+
 func (s savings) hasHeartbeats() bool {
 	return slices.ContainsFunc(s.files, func(r *failover.Rescued) bool { return r.Heartbeats > 0 })
 }

@@ -166,6 +166,8 @@ type Retarget struct {
 	// the operator named To.
 	By     string `json:"by,omitempty"`
 	Chosen bool   `json:"chosen,omitempty"`
+	// LackingErrant replaces [failover.Intent.LackingErrant].
+	LackingErrant []topology.Addr `json:"lacking_errant,omitempty"`
 }
 
 // HoldWrites says that the open intent has moved its replicas (see [failover.Intent.Regroup]). From

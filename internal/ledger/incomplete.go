@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"slices"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
@@ -12,6 +13,19 @@ func (r *RecordIncomplete) cluster() string { return r.Cluster }
 func (r *RecordIncomplete) change(_ *State, c *Cluster, _ entry) Result {
 	c.Incomplete = filtered(r.Incomplete, func(x failover.Incomplete) bool { return !c.knows(x.Instance) })
 	return Result{}
+}
+
+// afterPromotion returns the list of incomplete instances after the open intent has promoted its
+// target.
+func (c Cluster) afterPromotion(at time.Time) []failover.Incomplete {
+	list := slices.Clip(c.Incomplete)
+	for _, a := range c.Intent.LackingErrant {
+		if c.knows(a) {
+			list = append(list, failover.Incomplete{Instance: a, Primary: c.Intent.To, Since: at,
+				Reason: failover.ErrantWasPromoted})
+		}
+	}
+	return list
 }
 
 // afterClone returns the list of incomplete instances after an instance got a copy of the writer's

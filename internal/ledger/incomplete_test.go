@@ -64,3 +64,18 @@ func TestARecordStaysWhileAnyServerHasTheRows(t *testing.T) {
 		}
 	}
 }
+
+func TestServersWithoutTheErrantTransactionsOfTheNewPrimaryAreIncomplete(t *testing.T) {
+	bk := failingOver(t)
+	id := bk.main().Intent.ID
+	bk.must(&Retarget{Cluster: "main", IntentID: id, To: b, LackingErrant: []topology.Addr{a, c}})
+	bk.must(&Retarget{Cluster: "main", IntentID: id, To: c, LackingErrant: []topology.Addr{a, x}})
+	if list := bk.main().Incomplete; len(list) > 0 {
+		t.Errorf("before the route: %+v", list)
+	}
+	bk.must(&CommitRoute{Cluster: "main", IntentID: id, Writer: c})
+	bk.must(&CommitRoute{Cluster: "main", IntentID: id, Writer: c, Readers: readers(b)})
+	if list := bk.main().Incomplete; len(list) != 1 || len(failover.RowsLacking(list, a, c)) != 1 {
+		t.Errorf("only a must lack rows of c: %+v", list)
+	}
+}

@@ -85,7 +85,7 @@ func (r *Retarget) change(s *State, c *Cluster, e entry) Result {
 		return refusal
 	}
 	in, rec := *c.Intent, *c.Recovery
-	in.To = r.To
+	in.To, in.LackingErrant = r.To, r.LackingErrant
 	if r.By != "" {
 		in.Forced, in.By, in.Chosen = true, r.By, r.Chosen
 	}
@@ -164,6 +164,7 @@ func (r *CommitRoute) change(s *State, c *Cluster, e entry) Result {
 	rec := *c.Recovery
 	if !c.Routed() {
 		rec.RoutedAt = latest(e.at, rec.Intent.At)
+		c.Incomplete = c.afterPromotion(rec.RoutedAt)
 	}
 	rec.Steps = keepNewest(KeptSteps, rec.Steps, r.Steps...)
 	c.Recovery = &rec

@@ -158,7 +158,8 @@ func (in *Incident) timeline() (all, manual []Entry) {
 		all = append(all, Entry{At: h.Started, Took: phrase.Duration(h.Took.D()), Text: h.String(), Error: h.Error != ""})
 	}
 	if w := r.Interruption(); w != nil {
-		all = append(all, Entry{At: w.From, Text: "Writes stopped"}, Entry{At: w.To, Text: "Writes resumed"})
+		resumed := "Writes resumed" + phrase.When(w.AtLeast && i.Kind != failover.KindOutage, " at this time or later")
+		all = append(all, Entry{At: w.From, Text: "Writes stopped"}, Entry{At: w.To, Text: resumed})
 	}
 	end := r.EndedAt
 	if end.IsZero() {

@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -227,7 +228,8 @@ func (r *recovery) commandOf(c *failover.Case, step failover.Step, steps []failo
 	id := c.Intent.ID
 	switch step.Act {
 	case failover.Retarget:
-		cmd.Retarget = &ledger.Retarget{Cluster: r.cluster, IntentID: id, To: step.Target}
+		cmd.Retarget = &ledger.Retarget{Cluster: r.cluster, IntentID: id, To: step.Target,
+			LackingErrant: repair.LackingErrant(c, step.Target)}
 	case failover.HoldWrites:
 		cmd.HoldWrites = &ledger.HoldWrites{Cluster: r.cluster, IntentID: id}
 	case failover.CommitRoute:

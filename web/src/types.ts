@@ -2938,6 +2938,11 @@ export interface components {
             /** @description OutsideSources are the sources of From that are not part of the cluster. To does not get them. */
             outside_sources?: string[];
             /**
+             * @description LackingErrant are the instances that may never receive the errant transactions of To. They
+             *     count as incomplete once the route is committed.
+             */
+            lacking_errant?: string[];
+            /**
              * @description Positions says that the replicas use file and offset instead of GTID. Anchor is the position at
              *     which they follow To. It is nil until that is known, which is before To becomes writable.
              */
