@@ -446,17 +446,23 @@ func TestAForcedPromotionNamesTheServersThatWouldSkipErrantTransactions(t *testi
 	cluster := func() *build { return primary("a").replica("b", errant, loose).replica("c") }
 	harmless := cluster().rescued("b", "0-2-91", "")
 	harmless.c.Rescued[0].Transactions, harmless.c.Rescued[0].Idle = 0, 1
+	strict := func() *build { return primary("a").replica("b", errant).rescued("b", "0-2-(91)", "") }
+	unread := strict().savedAgo(time.Second).kill("a")
+	unread.inst("a").State = nil
 	for name, tt := range map[string]struct {
 		b    *build
 		kind failover.Kind
 		want string
 	}{
-		"failover":                 {cluster().kill("a"), failover.KindFailover, "a c"},
-		"switchover":               {cluster(), failover.KindSwitchover, "a c"},
-		"a replica is down":        {cluster().replica("d").kill("d"), failover.KindSwitchover, "a c d"},
-		"its own replica has them": {cluster().replica("d", under("b"), errant, loose), failover.KindSwitchover, "a c"},
-		"an open failover":         {cluster().kill("a").begin(), failover.KindFailover, "a c"},
-		"they change no rows":      {harmless, failover.KindSwitchover, ""},
+		"failover":                       {cluster().kill("a"), failover.KindFailover, "a c"},
+		"switchover":                     {cluster(), failover.KindSwitchover, "a c"},
+		"a replica is down":              {cluster().replica("d").kill("d"), failover.KindSwitchover, "a c d"},
+		"its own replica has them":       {cluster().replica("d", under("b"), errant, loose), failover.KindSwitchover, "a c"},
+		"an open failover":               {cluster().kill("a").begin(), failover.KindFailover, "a c"},
+		"strict mode is on again":        {strict().savedAgo(time.Second), failover.KindSwitchover, "a"},
+		"the primary was never read":     {unread, failover.KindFailover, "a"},
+		"an earlier primary lacked them": {strict().savedAgo(24 * time.Hour), failover.KindSwitchover, ""},
+		"they change no rows":            {harmless, failover.KindSwitchover, ""},
 		"the policy tolerates them": {cluster().policy(func(p *policy.Policy) { p.Errant = policy.ErrantTolerate }),
 			failover.KindSwitchover, ""},
 		"they have their own domain": {primary("a").replica("b", has("0-1-100", "0-1-100,2-2-5")), failover.KindSwitchover, ""},

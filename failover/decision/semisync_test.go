@@ -244,10 +244,17 @@ func TestBlockedCommitsWithEnoughReplicasAreFound(t *testing.T) {
 		}
 		return b
 	}
+	marked := func(reason failover.IncompleteReason) *build {
+		b := behind("c")(stalledFrom(repair.StalledFor))
+		b.c.Incomplete = []failover.Incomplete{{Instance: at("c"), Primary: at("a"), Reason: reason}}
+		return b
+	}
 	tests := []struct {
 		name, words string
 		b           *build
 	}{
+		{"the replica may lack new rows", "Too few replicas have received the transactions", marked(failover.LogWasFiltered)},
+		{"the replica lacks only old errant rows", "The transactions are already on c:3306", marked(failover.ErrantWasPromoted)},
 		{"commits have not waited for long enough", "", stalledFrom(repair.StalledFor - time.Second)},
 		{"both replicas have the transactions", "2 sessions are waiting for 1 acknowledgement, although 2 semi-sync replicas are connected. The transactions are already on b:3306 and c:3306, so", stalledFrom(repair.StalledFor)},
 		{"one replica has the transactions", "The transactions are already on c:3306, so Remora is unblocking the waiting commits", behind("c")(stalledFrom(repair.StalledFor))},

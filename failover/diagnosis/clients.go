@@ -166,27 +166,27 @@ func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts
 	return cause, action
 }
 
-// switchBackAdvice returns the switchover to the old primary, with --force if that is necessary.
-// Otherwise it names a replica with a database that the primary lacks. It may be empty.
+// switchBackAdvice names a replica with a database that the primary lacks. If none can be promoted,
+// it returns the switchover to the old primary, with --force if that is necessary. It may be empty.
 func switchBackAdvice(f *facts.Facts) (advice facts.Instruction) {
 	isPossible := func(to topology.Addr, isForced bool) bool {
 		ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover, Target: to, Forced: isForced})
 		return ch.Ok()
-	}
-	for _, isForced := range []bool{false, true} {
-		if last := f.Case.Last; last != nil && isPossible(last.Intent.From, isForced) {
-			return switchoverAdvice(f, last.Intent.From, "If the old primary still has the missing data",
-				phrase.When(isForced, " --force"))
-		}
 	}
 	for _, i := range otherInstances(f) {
 		name, t := facts.MissingDatabase(f, f.PrimaryAddr, i.Addr), f.Tested(i.Addr)
 		if t == nil || !slices.Contains(t.Databases, name) {
 			continue
 		}
-		advice = facts.Instruct("%s has database %q, which the primary lacks.", i.Addr, name)
+		advice = facts.Instruct("%s has database %s, which the primary lacks.", i.Addr, phrase.Quote(name))
 		if isPossible(i.Addr, false) {
 			return advice.Then(switchoverAdvice(f, i.Addr, "If that is the database that applications miss", ""))
+		}
+	}
+	for _, isForced := range []bool{false, true} {
+		if last := f.Case.Last; last != nil && isPossible(last.Intent.From, isForced) {
+			return advice.Then(switchoverAdvice(f, last.Intent.From, "If the old primary still has the missing data",
+				phrase.When(isForced, " --force")))
 		}
 	}
 	return advice

@@ -62,8 +62,8 @@ func forcedFailoverAdvice(f *facts.Facts, condition string) facts.Instruction {
 	}
 	command := fmt.Sprintf("remora failover %s --to %s", f.Snapshot.Cluster, to.Addr().ShellWord())
 	if name := facts.VanishedDatabase(f, to.Addr()); name != "" { // so it is not offered as the last resort
-		return facts.Instruct("%s, first check why database %q has disappeared from %s. Run `%s` only if no "+
-			"application needs that database. %s.", condition, name, to.Addr(), command, cost)
+		return facts.Instruct("%s, first check why database %s has disappeared from %s. Run `%s` only if no "+
+			"application needs that database. %s.", condition, phrase.Quote(name), to.Addr(), command, cost)
 	}
 	return facts.InstructCommand(command, "%s, run COMMAND. %s.", condition, cost)
 }
@@ -145,7 +145,7 @@ func repairWithoutPrimary(f *facts.Facts, no failover.Refusal) facts.Instruction
 			"when replication starts. Then fix the replication error, and start the SQL thread.", no.Subject)
 	case src.SQLErrno == topology.OutOfOrderGTID:
 		return facts.Instruct("If that is not possible, run `%s` on %s. The replica will then apply its relay log "+
-			"despite its errant transactions. Enable gtid_strict_mode again afterwards.",
+			"despite its errant transactions. Enable gtid_strict_mode again after the failover.",
 			apply, no.Subject).WithSQL(f, apply, no.Subject)
 	}
 	return facts.Instruct("If that is not possible, fix the replication error on %s, and start its SQL thread.",

@@ -80,7 +80,7 @@ func describeDroppedDatabase(f *Facts, a topology.Addr) string {
 	for _, name := range primary.Databases {
 		if at, isDropped := here.Dropped[name]; isDropped && at.Sub(primary.Dropped[name]) > relatedDrops &&
 			at.Before(here.ListedAt) && at.Before(primary.ListedAt) && !slices.Contains(here.Databases, name) {
-			return fmt.Sprintf("database %q was dropped on %s, but not on primary %s", name, a, f.PrimaryAddr)
+			return fmt.Sprintf("database %s was dropped on %s, but not on primary %s", phrase.Quote(name), a, f.PrimaryAddr)
 		}
 	}
 	return ""

@@ -76,6 +76,9 @@ func When(condition bool, format string, args ...any) string {
 	return fmt.Sprintf(format, args...)
 }
 
+// Quote quotes a name from outside. It also escapes backticks, because they mark commands.
+func Quote(name string) string { return strings.ReplaceAll(fmt.Sprintf("%q", name), "`", `\x60`) }
+
 // Colon returns ": text", or "" for an empty text.
 func Colon(text string) string { return When(text != "", ": %s", text) }
 

@@ -29,3 +29,9 @@ func TestEveryDurationCanBeRemoved(t *testing.T) {
 		}
 	})
 }
+
+func TestAQuotedNameMarksNoCommand(t *testing.T) {
+	if got, want := Quote("a`b`\n"), `"a\x60b\x60\n"`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -173,7 +173,7 @@ func (s *selection) describe(x *Candidate) failover.Candidate {
 	}
 	c.Rank = append(c.Rank, "version "+x.St.Version)
 	if x.lacks != "" {
-		c.Rank = append(c.Rank, fmt.Sprintf("lacks database %q", x.lacks))
+		c.Rank = append(c.Rank, "lacks database "+phrase.Quote(x.lacks))
 	}
 	if len(x.lost) > 0 {
 		c.Rank = append(c.Rank, topology.JoinAddrs(x.lost)+" would not be able to replicate from this candidate")

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // SilentAcknowledger says that a replica receives transactions but does not acknowledge them,
@@ -65,8 +66,14 @@ func Unacknowledged(f *facts.Facts) (have []topology.Addr) {
 	if !s.SourceEnabled || !s.SourceActive || s.Stalled.D() < StalledFor || BlockedCommits(f) != "" {
 		return nil
 	}
+	// Errant transactions from before the promotion are older than any waiting commit.
+	c := *f.Case
+	c.Incomplete = xslices.Filter(c.Incomplete, func(x failover.Incomplete) bool {
+		return x.Reason != failover.ErrantWasPromoted
+	})
+	recent := facts.FactsOf(&c)
 	for _, r := range Acknowledgers(f) {
-		if hasWaiting(f, r) && facts.DescribeMissingData(f, r.Addr) == "" {
+		if hasWaiting(f, r) && facts.DescribeMissingData(recent, r.Addr) == "" {
 			have = append(have, r.Addr)
 		}
 	}
