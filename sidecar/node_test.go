@@ -54,6 +54,40 @@ func (p *busyProxy) CountPinnedSessions(_ context.Context, _ proxysql.Hostgroups
 	return 0, nil
 }
 
+// wakingProxy has a session that inserted before AllowSessionMoves, rests, and then executes a
+// statement at a fixed pace. The fifth one releases its connection.
+type wakingProxy struct {
+	busyProxy
+	pace time.Duration
+}
+
+func (p *wakingProxy) CountPinnedSessions(_ context.Context, _ proxysql.Hostgroups, idle time.Duration) (int, error) {
+	awake := time.Since(p.eased) - p.rests
+	if awake < 0 && time.Since(p.eased) >= idle || awake >= 0 && awake < 4*p.pace && awake%p.pace >= idle {
+		return 1, nil
+	}
+	return 0, nil
+}
+
+func TestAProxyIsNotPreparedWhileASessionThatHasWokenUpKeepsItsConnection(t *testing.T) {
+	for rests := time.Duration(0); rests < 10*time.Second; rests += 330 * time.Millisecond {
+		for _, pace := range []time.Duration{10 * time.Millisecond, 50 * time.Millisecond, 90 * time.Millisecond} {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFollower()
+				f.ports.Proxy = &wakingProxy{busyProxy{rests: rests}, pace}
+				f.build()
+				began := time.Now()
+				if err := f.PrepareProxy(t.Context(), peer.PrepareRequest{Cluster: "main"}); err != nil {
+					t.Fatal(err)
+				}
+				if took, released := time.Since(began), rests+4*pace; took < released || took > released+time.Second {
+					t.Errorf("the connection was released after %v, but the preparation took %v", released, took)
+				}
+			})
+		}
+	}
+}
+
 // A switchover waits until sessions can change servers, but not forever.
 func TestAProxyIsPrepared(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/proxysql"
 )
 
 const (
@@ -93,24 +94,41 @@ func (p *Local) Prepare(ctx context.Context, cluster string) error {
 	if err != nil || !eased {
 		return err
 	}
-	for began, before := time.Now(), 1; time.Since(began) <= MaxSessionWait; {
+	easedAt, hg := time.Now(), p.Specs().Clusters[cluster].Hostgroups
+	if err := p.awaitIdleSessions(ctx, hg, easedAt); err != nil {
+		return err
+	}
+	for began, before := time.Now(), 1; time.Since(easedAt) <= MaxSessionWait; {
 		least, wait := time.Duration(0), minPause
 		if passed := time.Since(began); passed >= returnTime {
 			least, wait = returnTime, PinnedSessionsInterval
 		} else if passed >= busyReturnTime {
 			least = minPause
 		}
-		// Wait first, so that CountPinnedSessions finds all sessions that have executed nothing since
-		// AllowSessionMoves.
 		if async.Sleep(ctx, wait); ctx.Err() != nil {
 			return nil //nolint:nilerr // ProxySQL is prepared; only the wait has ended early
 		}
-		stay, err := p.Admin.CountPinnedSessions(ctx, p.Specs().Clusters[cluster].Hostgroups, least)
+		stay, err := p.Admin.CountPinnedSessions(ctx, hg, least)
 		// One count misses a session that is just executing a statement.
 		if err != nil || stay == 0 && (least > 0 || before == 0) {
 			return err
 		}
 		before = stay
+	}
+	return nil
+}
+
+// awaitIdleSessions returns when each pinned session has executed a statement since easedAt, or
+// after MaxSessionWait. A session still keeps its connection after that first statement, so
+// busyReturnTime and returnTime start only then.
+func (p *Local) awaitIdleSessions(ctx context.Context, hg proxysql.Hostgroups, easedAt time.Time) error {
+	for wait := minPause; ctx.Err() == nil && time.Since(easedAt) <= MaxSessionWait; async.Sleep(ctx, wait) {
+		if n, err := p.Admin.CountPinnedSessions(ctx, hg, time.Since(easedAt)); err != nil || n == 0 {
+			return err
+		}
+		if time.Since(easedAt) >= returnTime {
+			wait = PinnedSessionsInterval
+		}
 	}
 	return nil
 }
