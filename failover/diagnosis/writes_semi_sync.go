@@ -99,8 +99,8 @@ func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instru
 		"Reconnect %s to the primary. See the findings for the cause.")
 	if len(stopped)+len(away) == 0 {
 		actions = actions.Then(restoreReplicaAction(f)).Else(replaceWaitingPrimary(f))
-	} else if len(stopped) == 0 { // the unreachable servers may not return
-		actions = actions.Else(restoreReplicaAction(f))
+	} else if restore := restoreReplicaAction(f); len(stopped) == 0 && restore.Text != "" {
+		actions = actions.Then(facts.Instruct("Continue only if that is not possible.")).Else(restore)
 	}
 	return causes, actions
 }
