@@ -150,9 +150,13 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 			}
 			stages := plan.Remaining(&b.c)
 			first := stages[0][0]
-			if tt.name == "the proxy is heard" { // the durability fence holds, so the replica moves meanwhile
-				if stages[0][1].Act != failover.Repoint || stages[1][0].Act != failover.Promote {
+			if tt.name == "the proxy is heard" { // the durability fence holds, so only the route waits
+				if got := stages[0].String(); got != "proxies: writer fenced, promote b:3306, repoint c:3306 to b:3306" {
 					t.Errorf("the plan is %v", stages)
+				}
+				b.change("b", func(st *topology.State) { st.ReadOnly, st.Sources = false, nil })
+				if next := plan.Remaining(&b.c)[0]; len(next) != 1 || next[0].Act != failover.CloseProxies {
+					t.Errorf("after the promotion, the next stage is %v", next)
 				}
 			}
 			switch {

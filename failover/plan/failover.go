@@ -223,7 +223,7 @@ func attachReplicas(p *Planner) bool {
 
 // attachBeside takes the moves of replicas from the last stage, if they can run while the target is
 // being opened instead of before. The first commit then waits for them. The durability fence must
-// hold without them, and all proxies must report: the promotion still waits until each is fenced.
+// hold without them, and all proxies must report: the route still waits until each is fenced.
 func attachBeside(p *Planner) (steps []failover.Step) {
 	isOther := func(s failover.Step) bool { // also a second attempt, which may fail like the first
 		return s.Act != failover.Repoint || s.Source != p.target || p.Snapshot.SourceOf(s.Target) != p.In.From
@@ -312,7 +312,7 @@ func awaitFollowers(p *Planner) {
 // failover plans the change from a primary that is dead, or that an operator gives up. No instance
 // is promoted before every proxy has closed the old writer, or the durability fence holds.
 func (p *Planner) failover() {
-	beforePromotion := p.fence()
+	proxyWait := p.fence()
 	q := promotion.CurrentRequest(p.Facts)
 	q.Kind = failover.KindFailover
 	if p.In.Kind == failover.KindSwitchover || p.Reach(p.In.To) == topology.Down {
@@ -335,9 +335,8 @@ func (p *Planner) failover() {
 	}
 	beside := attachBeside(p)
 	next := len(p.stages)
-	p.add(beforePromotion...)
 	p.endConfirmations()
-	if p.promote(); len(beside) > 0 {
+	if p.promote(proxyWait...); len(beside) > 0 {
 		p.stages[next] = append(p.stages[next], beside...)
 	}
 	if len(p.stages) > 0 && p.fromOpen() && !p.planned(failover.SetReadOnly, p.In.From) {
@@ -348,9 +347,10 @@ func (p *Planner) failover() {
 }
 
 // fence closes the proxies and, if it answers, the old primary itself. With durability: semi_sync
-// it also stops replication from the old primary. When that has taken effect, the replicas can move
-// while the proxies are still closing. fence then returns the wait for them instead of adding it.
-func (p *Planner) fence() (beforePromotion []failover.Step) {
+// it also stops replication from the old primary. When that has taken effect, the old primary can
+// commit nothing, so the promotion can run while the proxies are still closing. fence then returns
+// the wait for them instead of adding it. The new route still waits for them.
+func (p *Planner) fence() (proxyWait []failover.Step) {
 	if len(p.Snapshot.Proxies) == 0 && p.fromOpen() && !p.Passed() &&
 		p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience)) {
 		step := p.closeFrom()

@@ -120,15 +120,17 @@ func (p *Planner) missing() []string {
 }
 
 // promote opens the target unless it is open as planned. Before this, the plan has closed From: at
-// every proxy, at the server, or by the durability fence.
-func (p *Planner) promote() {
+// every proxy, at the server, or by the durability fence. A wait for the proxies that only the
+// route needs runs at the same time.
+func (p *Planner) promote(proxyWait ...failover.Step) {
 	to := p.Snapshot.Instance(p.target)
 	plan := p.primarySemiSync(to)
 	if p.target == p.In.To && to.Fresh() && p.Passed() && plan.Unmet(to.State) == "" && !p.Case.FirstSeen.Unpromoted {
 		return
 	}
 	why := fmt.Sprintf("%s takes over from %s", p.target, p.In.From)
-	if missing := p.missing(); p.takeOver && len(missing) > 0 && !p.planned(failover.CloseProxies, "") {
+	if missing := p.missing(); p.takeOver && len(missing) > 0 && len(proxyWait) == 0 &&
+		!p.planned(failover.CloseProxies, "") {
 		why += fmt.Sprintf(". ProxySQL on %s has not confirmed that it stopped sending writes. The promotion is "+
 			"still safe, because %s "+
 			"has too few semi-sync replicas left to commit transactions", phrase.List(missing), p.In.From)
@@ -140,7 +142,7 @@ func (p *Planner) promote() {
 	step := failover.Step{Act: failover.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
 		Reason: why}
 	step.BlocksWrites = p.takeOver && facts.FailedPromotion(p.Facts, p.target) != nil // no other instance is fit
-	p.add(append([]failover.Step{step}, p.followBeside(to)...)...)
+	p.add(slices.Concat(proxyWait, []failover.Step{step}, p.followBeside(to))...)
 }
 
 // followBeside moves replicas while the target is being opened, in a switchover with durability:

@@ -56,7 +56,9 @@ func phasesOf(rec failover.Recovery, seen lab.Interval) []phase {
 		}
 		switch s.Step.Act {
 		case failover.CloseProxies, failover.StopReceiving:
-			fenced = latest(fenced, end)
+			if promoting.IsZero() || !end.After(promoting) { // otherwise only the route waited for it
+				fenced = latest(fenced, end)
+			}
 		case failover.SetReadOnly:
 			closed = latest(closed, end)
 		case failover.CatchUp, failover.Drain, failover.Repoint:

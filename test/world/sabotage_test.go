@@ -90,7 +90,7 @@ var sabotages = []sabotage{
 			"return (SABOTAGED || f.Covers(f.Primary.State, i.State)) && !facts.RefusesRows"},
 	}},
 	{"commit the route before the promotion", "invariant 8", 1, []edit{
-		skip("failover/plan/plan.go", "p.add(append([]failover.Step{step}, p.followBeside(to)...)...)"),
+		skip("failover/plan/plan.go", "p.add(slices.Concat(proxyWait, []failover.Step{step}, p.followBeside(to))...)"),
 	}},
 	{"leave replicas acknowledging for the old primary", "invariant 1|invariant 4|invariant 7", 5, []edit{
 		prefix("failover/plan/durability.go", "if SABOTAGED {\nmight, unknown = nil, 0\n}\n",
