@@ -154,9 +154,16 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 				if got := stages[0].String(); got != "proxies: writer fenced, promote b:3306, repoint c:3306 to b:3306" {
 					t.Errorf("the plan is %v", stages)
 				}
-				b.change("b", func(st *topology.State) { st.ReadOnly, st.Sources = false, nil })
+				b.change("b", func(st *topology.State) {
+					st.ReadOnly, st.Sources, st.SemiSync = false, nil, b.inst("a").State.SemiSync
+					st.SemiSync.ReplicaEnabled = false
+				})
 				if next := plan.Remaining(&b.c)[0]; len(next) != 1 || next[0].Act != failover.CloseProxies {
 					t.Errorf("after the promotion, the next stage is %v", next)
+				}
+				route := plan.Remaining(&b.pass(plan.Promptly).c)[0][0]
+				if route.Act != failover.CommitRoute || !strings.Contains(route.Reason, "s2 has not confirmed") {
+					t.Errorf("after the time limit, the next step is %s: %s", route, route.Reason)
 				}
 			}
 			switch {

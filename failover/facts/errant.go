@@ -60,32 +60,10 @@ func filterSet(set gtid.Set, keep func(entry string) bool) gtid.Set {
 //
 // Without such a reading, only transactions that the replica itself wrote count, and only if no
 // other instance has them. A single replica cannot be compared.
-//
-// On MariaDB, transactions that were saved as errant also count.
 func (f *Facts) Errant(i *topology.Instance) gtid.Set {
 	if i == nil || i.State == nil || i == f.Primary {
 		return gtid.Set{}
 	}
-	errant := f.visibleErrant(i)
-	if i.State.Flavor == "mariadb" && (i.State.GTIDStrict || errant.Empty()) {
-		return errant.Union(f.savedErrant(i))
-	}
-	return errant
-}
-
-// savedErrant returns the own transactions of a replica that Remora has saved under the current
-// primary, and that the replica still has. A comparison of GTIDs misses them if strict mode was
-// enabled again after later transactions, or if there is no reading of the primary.
-func (f *Facts) savedErrant(i *topology.Instance) (saved gtid.Set) {
-	for _, r := range f.Case.Rescued {
-		if r.Instance == i.Addr && !r.Obsolete && !r.IsHarmless() && r.At.After(f.Snapshot.Route.Began()) {
-			saved = saved.Union(KeepOrigin(r.Set.Intersect(i.State.Executed), i.State))
-		}
-	}
-	return saved.Subtract(f.Snapshot.State(f.PrimaryAddr).Received())
-}
-
-func (f *Facts) visibleErrant(i *topology.Instance) gtid.Set {
 	st := i.State
 	if ref := f.Reference(); ref != nil {
 		extra := Beyond(st, ref.Executed)

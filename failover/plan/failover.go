@@ -223,7 +223,7 @@ func attachReplicas(p *Planner) bool {
 
 // attachBeside takes the moves of replicas from the last stage, if they can run while the target is
 // being opened instead of before. The first commit then waits for them. The durability fence must
-// hold without them, and all proxies must report: the route still waits until each is fenced.
+// hold without them, and all proxies must report: the route still waits for them.
 func attachBeside(p *Planner) (steps []failover.Step) {
 	isOther := func(s failover.Step) bool { // also a second attempt, which may fail like the first
 		return s.Act != failover.Repoint || s.Source != p.target || p.Snapshot.SourceOf(s.Target) != p.In.From
@@ -349,7 +349,7 @@ func (p *Planner) failover() {
 // fence closes the proxies and, if it answers, the old primary itself. With durability: semi_sync
 // it also stops replication from the old primary. When that has taken effect, the old primary can
 // commit nothing, so the promotion can run while the proxies are still closing. fence then returns
-// the wait for them instead of adding it. The new route still waits for them.
+// the wait for them instead of adding it. The new route still waits, see [proxiesToAwait].
 func (p *Planner) fence() (proxyWait []failover.Step) {
 	if len(p.Snapshot.Proxies) == 0 && p.fromOpen() && !p.Passed() &&
 		p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience)) {

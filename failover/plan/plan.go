@@ -129,11 +129,8 @@ func (p *Planner) promote(proxyWait ...failover.Step) {
 		return
 	}
 	why := fmt.Sprintf("%s takes over from %s", p.target, p.In.From)
-	if missing := p.missing(); p.takeOver && len(missing) > 0 && len(proxyWait) == 0 &&
-		!p.planned(failover.CloseProxies, "") {
-		why += fmt.Sprintf(". ProxySQL on %s has not confirmed that it stopped sending writes. The promotion is "+
-			"still safe, because %s "+
-			"has too few semi-sync replicas left to commit transactions", phrase.List(missing), p.In.From)
+	if len(proxyWait) == 0 {
+		why += p.describeUnfenced()
 	}
 	if len(p.Snapshot.Proxies) == 0 && p.Policy.Durability == policy.SemiSync && !p.Primary.Fresh() && mayCommit(p) != "" {
 		why += fmt.Sprintf(". There is no proxy to block client access to %s. The old primary could still commit "+
@@ -143,6 +140,15 @@ func (p *Planner) promote(proxyWait ...failover.Step) {
 		Reason: why}
 	step.BlocksWrites = p.takeOver && facts.FailedPromotion(p.Facts, p.target) != nil // no other instance is fit
 	p.add(slices.Concat(proxyWait, []failover.Step{step}, p.followBeside(to))...)
+}
+
+// describeUnfenced returns sentences to append to the reason of a step that does not wait for all
+// proxies; otherwise it is empty.
+func (p *Planner) describeUnfenced() string {
+	missing := p.missing()
+	return phrase.When(p.takeOver && len(missing) > 0 && !p.planned(failover.CloseProxies, ""),
+		". ProxySQL on %s has not confirmed that it stopped sending writes. The promotion is still safe, because %s has "+
+			"too few semi-sync replicas left to commit transactions", phrase.List(missing), p.In.From)
 }
 
 // followBeside moves replicas while the target is being opened, in a switchover with durability:
@@ -218,7 +224,7 @@ func (p *Planner) isDuplicate(i *topology.Instance) bool {
 // time if the first commit would wait for one of them.
 func (p *Planner) commit() {
 	steps := []failover.Step{{Act: failover.CommitRoute, Target: p.target,
-		Reason: fmt.Sprintf("all proxies can now send writes to %s", p.target)}}
+		Reason: fmt.Sprintf("all proxies can now send writes to %s", p.target) + p.describeUnfenced()}}
 	if p.Policy.Durability == policy.SemiSync && !facts.HasEnoughAcknowledgers(p.Snapshot.Instance(p.target)) {
 		steps = append(steps, markAwaited(p, p.repoints(false))...)
 	}

@@ -95,6 +95,9 @@ func LackingErrant(c *failover.Case, candidate topology.Addr) (list []topology.A
 	f := facts.FactsOf(c)
 	to := f.Snapshot.Instance(candidate)
 	errant := f.Errant(to)
+	if c.Request != nil && c.Request.Force || c.Intent != nil && c.Intent.Forced {
+		errant = errant.Union(savedErrant(f, to))
+	}
 	if errant.Empty() || f.Policy.ToleratesErrant() || IsHarmless(f, candidate, errant) ||
 		to.State.Writable() && !to.State.IsReplica() || // it is promoted, so these can be the writes of clients
 		!errant.SharesDomain(facts.DropOrigin(to.State.Received(), to.State)) {
@@ -106,6 +109,18 @@ func LackingErrant(c *failover.Case, candidate topology.Addr) (list []topology.A
 		}
 	}
 	return list
+}
+
+// savedErrant returns the own transactions of a replica that were saved under the current primary,
+// and that the replica still has. GTIDs do not show them if strict mode was enabled again after
+// later transactions, or if there is no reading of the primary. An operator may have repaired the
+// rows since, so this justifies neither a refusal nor a discard.
+func savedErrant(f *facts.Facts, i *topology.Instance) gtid.Set {
+	if i == nil || i.State == nil {
+		return gtid.Set{}
+	}
+	saved := savedBetween(f, i.Addr, f.Snapshot.Route.Began(), f.Snapshot.TakenAt).Intersect(i.State.Executed)
+	return facts.KeepOrigin(saved, i.State).Subtract(f.Snapshot.State(f.PrimaryAddr).Received())
 }
 
 func (s savings) hasHeartbeats() bool {

@@ -47,7 +47,12 @@ func TestASidecarThatIsNotHeardDoesNotHoldUpAFailover(t *testing.T) {
 				return p.Kill()
 			}, node.Thaw)
 			must(t, err)
-			why := promotion(t, r.Recovery).Reason
+			why := "" // the promotion need not wait for the proxies, so only the route shows the result
+			for _, s := range r.Recovery.Steps {
+				if s.Step.Act == failover.CommitRoute {
+					why = s.Step.Reason
+				}
+			}
 			t.Logf("%s; %s", r, why)
 			if left := strings.Contains(why, node.Name+" has not confirmed that it stopped sending writes"); left != c.left {
 				t.Errorf("it was left behind: %t, want %t: %s", left, c.left, why)
