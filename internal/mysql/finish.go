@@ -78,10 +78,12 @@ const (
 	shortPoll = 20 * time.Millisecond
 )
 
+const opAwaitTransactions = "wait for transactions"
+
 // AwaitShortTransactions returns when all transactions and statements of applications on a server
 // are younger than 0.1 s, so that a switchover can pause writes until they end.
 func (s *Servers) AwaitShortTransactions(ctx context.Context, addr topology.Addr) error {
-	return s.as(ctx, "wait for transactions", addr, func(ctx context.Context, a *actor) error {
+	return s.as(ctx, opAwaitTransactions, addr, func(ctx context.Context, a *actor) error {
 		began := map[uint64]time.Time{} // zero: not known, because it was open at the start
 		for first := true; ; first = false {
 			sessions, err := a.working(ctx)

@@ -151,7 +151,7 @@ const spareTime = time.Second
 // keepsSession says whether the next act may use the session of this one, and so needs no login.
 // These acts change nothing in their session, and another act follows while clients wait.
 func keepsSession(act failover.Act) bool {
-	return act == failover.StopReceiving || act == failover.CatchUp
+	return act == failover.StopReceiving || act == failover.CatchUp || act == opAwaitTransactions
 }
 
 // admit verifies the ID of the server, because its address may belong to another server since the

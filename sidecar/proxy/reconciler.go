@@ -25,6 +25,8 @@ const (
 	// LedgerCheckInterval is the interval at which Remora checks whether an outdated ledger has
 	// caught up.
 	LedgerCheckInterval = 20 * time.Millisecond
+	// closedCheckDelay is the shortest time between pausing or fencing a writer and the next check.
+	closedCheckDelay = 250 * time.Millisecond
 	// retryProxy is the delay before Remora repeats a failed request to ProxySQL.
 	retryProxy = 100 * time.Millisecond
 	// SaveDelay is how long a route must be unchanged before Remora saves it to ProxySQL's disk,
@@ -316,6 +318,9 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 	k.logged = ""
 	if k.saved == 0 {
 		k.save(ctx)
+	}
+	if want.Mode != topology.Open { // clients wait for the next route, and a check would delay it
+		return max(k.untilLook(), closedCheckDelay)
 	}
 	return k.untilLook()
 }
