@@ -157,10 +157,7 @@ func (in *Incident) timeline() (all, manual []Entry) {
 	for _, h := range r.Hooks {
 		all = append(all, Entry{At: h.Started, Took: phrase.Duration(h.Took.D()), Text: h.String(), Error: h.Error != ""})
 	}
-	if w := r.Interruption(); w != nil {
-		resumed := "Writes resumed" + phrase.When(w.AtLeast && i.Kind != failover.KindOutage, " at this time or later")
-		all = append(all, Entry{At: w.From, Text: "Writes stopped"}, Entry{At: w.To, Text: resumed})
-	}
+	all = append(all, interruptionEntries(r)...)
 	end := r.EndedAt
 	if end.IsZero() {
 		end = i.At
@@ -188,3 +185,13 @@ func (in *Incident) timeline() (all, manual []Entry) {
 func clock(t time.Time) string { return t.UTC().Format("15:04:05.000") }
 
 func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
+
+// interruptionEntries says when writes stopped and resumed; nil if that is not known.
+func interruptionEntries(r *failover.Recovery) []Entry {
+	w := r.Interruption()
+	if w == nil {
+		return nil
+	}
+	later := phrase.When(w.AtLeast && r.Intent.Kind != failover.KindOutage, " at this time or later")
+	return []Entry{{At: w.From, Text: "Writes stopped"}, {At: w.To, Text: "Writes resumed" + later}}
+}
