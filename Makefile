@@ -51,6 +51,9 @@ NODE_MODULES = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/remora/node/node_modules
 
 # The programs that the demo starts
 DEMO = ./test/demo ./cmd/remora ./test/standin/cmd/standin
+# Most of the first demo is compilation. So it omits debug information, and does not inline in two large libraries.
+DEMO_FLAGS = -ldflags=-w -gcflags=all=-dwarf=false $(foreach library,modernc.org github.com/goccy,'-gcflags=$(library)/...=-dwarf=false -l')
+DEMO_ENV = $(ON_FLAVOR) GOFLAGS="$$(go env GOFLAGS 2>/dev/null) $(DEMO_FLAGS)"
 
 .DEFAULT_GOAL := help
 .PHONY: help help-all generate release test-release build test test-mysql test-zookeeper test-versions check race race-quick lint vulncheck demo incidents explore scenarios failures explorer bench walk sim sabotage fuzz cover web clean
@@ -118,8 +121,8 @@ vulncheck: ## Report known vulnerabilities in the code that Remora calls
 	@scripts/vulncheck
 
 demo: ## Start three of each, switch over, kill the primary, and show what clients saw (FLAVOR=mysql for MySQL)
-	@$(ON_FLAVOR) scripts/deps demo $(DEMO)
-	$(ON_FLAVOR) PROXYSQL_BIN=$$(scripts/proxysql) go run ./test/demo
+	@$(DEMO_ENV) scripts/deps demo $(DEMO)
+	@$(DEMO_ENV) PROXYSQL_BIN=$$(scripts/proxysql) go run ./test/demo
 
 incidents: explorer ## Replay failures that real deployments reported, on MariaDB and MySQL (RUN=Name for some, FLAVOR=mysql for one kind)
 	$(if $(RUN),,$(foreach flavor,$(or $(FLAVOR),mariadb mysql),REMORA_FLAVOR=$(flavor) $(WRITTEN) $(SCENARIOS)/incidents &&) true)
