@@ -154,10 +154,7 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 				if got := stages[0].String(); got != "proxies: writer fenced, promote b:3306, repoint c:3306 to b:3306" {
 					t.Errorf("the plan is %v", stages)
 				}
-				b.change("b", func(st *topology.State) {
-					st.ReadOnly, st.Sources, st.SemiSync = false, nil, b.inst("a").State.SemiSync
-					st.SemiSync.ReplicaEnabled = false
-				})
+				b.open("b").effect(stages[0][2])
 				if next := plan.Remaining(&b.c)[0]; len(next) != 1 || next[0].Act != failover.CloseProxies {
 					t.Errorf("after the promotion, the next stage is %v", next)
 				}
@@ -171,6 +168,55 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 				t.Errorf("it waits: %s", first.Reason)
 			case tt.why != "" && (first.Act != failover.CloseProxies || !strings.Contains(first.Reason, tt.why)):
 				t.Errorf("%s: %q, which does not say %q", first, first.Reason, tt.why)
+			}
+		})
+	}
+}
+
+// open has the effect of a promotion with semi-sync.
+func (b *build) open(name string) *build {
+	return b.change(name, func(st *topology.State) {
+		st.ReadOnly, st.Sources, st.SemiSync = false, nil, b.inst("a").State.SemiSync
+		st.SemiSync.ReplicaEnabled = false
+	})
+}
+
+// In each case b is promoted, c follows it, and d is only stopped. The proxy of s2 is not fenced.
+func TestAStopThatARestartCanUndo(t *testing.T) {
+	const (
+		moves  = "proxies: writer fenced, repoint d:3306 to b:3306"
+		routes = "route writes to b:3306"
+		closes = "set b:3306 read-only"
+	)
+	restarts := func(b *build) { source(b.inst("d")).IO = topology.ThreadYes }
+	fenced := func(b *build) { b.proxyOf("s2").Epoch, b.proxyOf("s2").Mode = b.c.Intent.Epoch, b.c.Intent.Mode() }
+	ahead := func(b *build) { source(b.inst("d")).Received = gtid.MustParse("0-1-101") }
+	for name, tt := range map[string]struct {
+		changes []func(*build)
+		want    string
+		blocks  bool
+	}{
+		"the route waits for the move": {want: moves},
+		"also for a silent proxy":      {changes: []func(*build){func(b *build) { b.proxyOf("s2").Silent = true }}, want: moves},
+		"a lock is ended later":        {changes: []func(*build){func(b *build) { b.pass(plan.Patience / 2) }}, want: moves, blocks: true},
+		"the wait has a limit":         {changes: []func(*build){func(b *build) { b.pass(plan.Patience) }}, want: routes},
+		"the proxy is fenced":          {changes: []func(*build){fenced}, want: routes},
+		"d restarts":                   {changes: []func(*build){restarts}, want: closes},
+		"d restarts, without clients":  {changes: []func(*build){restarts, fenced}, want: routes},
+		"d has received more":          {changes: []func(*build){ahead, fenced}, want: closes},
+		"the failover is forced":       {changes: []func(*build){ahead, fenced, func(b *build) { b.c.Intent.Forced = true }}, want: routes},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := stale(func(b *build) { b.replica("d").semiSync(1) }).acknowledge().stop("b", "c", "d").open("b")
+			b.effect(failover.Step{Act: failover.Repoint, Target: at("c"), Source: at("b")})
+			b.pass(plan.Promptly).proxyOf("s2").Silent = false
+			b.c.LeaseTime = topology.Duration(leaseTime)
+			for _, change := range tt.changes {
+				change(b)
+			}
+			first := plan.Remaining(&b.c)[0]
+			if !strings.HasPrefix(first.String(), tt.want) || tt.want == moves && first[1].BlocksWrites != tt.blocks {
+				t.Errorf("the first stage is %s (%+v), want %s", first, first[len(first)-1], tt.want)
 			}
 		})
 	}

@@ -9,7 +9,9 @@ import (
 	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // The durability fence: with semi-sync, a commit is reported to its client only after enough
@@ -155,4 +157,56 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 		}
 	}
 	return nodes, fmt.Sprintf("ProxySQL on %s must first stop sending writes to %s", phrase.List(nodes), p.In.From)
+}
+
+// moveStopped makes the durability fence permanent before the route ignores a proxy. A restart
+// undoes the stop of a replica, so the route waits until the stopped replicas follow the target, or
+// until all proxies are fenced. After [Patience] the stops must be enough.
+func moveStopped(p *Planner) {
+	missing, waited := p.missing(), p.Snapshot.TakenAt.Sub(p.RecoveryStart())
+	if p.Policy.Durability != policy.SemiSync || !p.Passed() || len(missing) == 0 || waited >= Patience {
+		return
+	}
+	moves := xslices.Filter(slices.Concat(p.repoints(false), p.repoints(true)), func(s failover.Step) bool {
+		i := p.Snapshot.Instance(s.Target)
+		return s.Act == failover.Repoint && p.Snapshot.ChannelTo(i, p.In.From) != nil && hasCertainlyLeft(p, i) &&
+			(facts.CanAcknowledge(i.State) || i.State.SemiSync.ReplicaEnabled)
+	})
+	if len(moves) == 0 {
+		return
+	}
+	for n := range moves { // a silent proxy is soon fenced, so no backup is ended for it
+		moves[n].BlocksWrites = waited > p.Case.LeaseTime.D()+Promptly
+	}
+	if len(p.stages) == 0 {
+		p.add(failover.Step{Act: failover.CloseProxies, Mode: p.In.Mode(), Reason: fmt.Sprintf(
+			"ProxySQL on %s may still send writes to %s, and %s would acknowledge them after a restart",
+			phrase.List(missing), p.In.From, moves[0].Target)})
+	}
+	last := &p.stages[len(p.stages)-1]
+	*last = append(*last, markAwaited(p, moves)...)
+}
+
+// closeAgain undoes the promotion if a replica has received more from the old primary since then, or
+// may still acknowledge writes of clients. No route names the target yet, so it has had no clients,
+// and the next plan treats it as a candidate again. The choice of an operator is final.
+func closeAgain(p *Planner, ch *promotion.Choice) bool {
+	x := ch.Find(p.target)
+	if p.Policy.Durability != policy.SemiSync || !p.Passed() || x == nil || p.In.Forced ||
+		facts.OperatorsChoice(p.Facts) != nil {
+		return false
+	}
+	why := ""
+	i, receives := xslices.Find(p.Members(), func(i *topology.Instance) bool { return receivesFromOld(p, i) })
+	if donor := donorOf(p, ch, x); donor != nil && p.Snapshot.ChannelTo(donor.Inst, p.In.From) != nil {
+		why = fmt.Sprintf("%s has received more from %s than %s", donor.Addr(), p.In.From, p.target)
+	} else if receives && len(p.missing()) > 0 && mayCommit(p) != "" {
+		why = fmt.Sprintf("%s replicates from %s again, and ProxySQL on %s may still send writes there", i.Addr,
+			p.In.From, phrase.List(p.missing()))
+	}
+	if why != "" {
+		p.stages = nil
+		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.target, Reason: why + ", so the promotion is repeated"})
+	}
+	return why != ""
 }

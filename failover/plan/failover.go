@@ -320,7 +320,7 @@ func (p *Planner) failover() {
 	}
 	ch := promotion.Choose(p.Facts, q)
 	p.target = p.In.To
-	if !p.Passed() && !chooseTarget(p, &ch) {
+	if closeAgain(p, &ch) || !p.Passed() && !chooseTarget(p, &ch) {
 		return
 	}
 	if !p.Passed() {
@@ -342,6 +342,7 @@ func (p *Planner) failover() {
 	if len(p.stages) > 0 && p.fromOpen() && !p.planned(failover.SetReadOnly, p.In.From) {
 		p.stages[0] = append(p.stages[0], p.closeFrom())
 	}
+	moveStopped(p)
 	p.commit()
 	p.afterRoute()
 }

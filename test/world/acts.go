@@ -258,8 +258,15 @@ func (s *server) setSemiSync(plan *failover.SemiSyncPlan) {
 
 func (s *server) repoint(ctx context.Context, step failover.Step) error {
 	s.w.mu.Lock()
-	ro := s.readOnly
+	ro, moveTime := s.readOnly, s.moveTime
 	s.w.mu.Unlock()
+	if moveTime > 0 {
+		bounded, cancel := context.WithTimeout(ctx, moveTime)
+		defer cancel()
+		if err := s.await(bounded, func() (bool, error) { return false, nil }); errors.Is(err, errLost) || ctx.Err() != nil {
+			return err
+		}
+	}
 	if !ro {
 		if err := s.setReadOnly(ctx, step); err != nil {
 			return err

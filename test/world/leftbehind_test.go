@@ -1,7 +1,9 @@
 package world
 
 import (
+	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -33,4 +35,79 @@ func TestAnOldPrimaryThatIsOpenedByHandLosesNothing(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A restart undoes the stop of a replica. Here no sidecar can reach the old primary or fence one
+// proxy, so that replica acknowledges writes again. It crashes after each step of the failover. Its
+// move can be too slow to end before that.
+func TestAStoppedReplicaThatRestartsLosesNothing(t *testing.T) {
+	for _, servers := range []int{3, 4} {
+		for _, slow := range []bool{false, true} {
+			for step, crashed := 1, true; crashed && step < 30; step++ {
+				t.Run(fmt.Sprintf("%d servers, slow %t, step %d", servers, slow, step), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) { crashed = restartLastReplica(t, servers, step, slow) })
+				})
+			}
+		}
+	}
+}
+
+// restartLastReplica returns false if the recovery ended before that step.
+func restartLastReplica(t *testing.T, servers, step int, slow bool) (crashed bool) {
+	var w *World
+	w = New(Options{Seed: uint64(step), Servers: servers, SemiSync: true, AfterStep: func(n int, _, what string) {
+		if n != step {
+			return
+		}
+		replica := w.servers[servers-1]
+		w.event("%s crashes after %q", replica.addr, what)
+		replica.crash(false)
+		time.AfterFunc(time.Second, func() { replica.restart(false) })
+	}})
+	defer w.Close()
+	if err := w.Start(); err != nil {
+		t.Fatal(err)
+	}
+	w.Wait(4 * time.Second)
+	old := w.servers[0].host
+	setFaults := func(on bool, cuts int) {
+		w.mu.Lock()
+		w.nodes[0].proxy.refusesAdmin = on
+		w.mu.Unlock()
+		for _, n := range w.nodes {
+			w.net.cut(n.host, old, AllTraffic, cuts)
+		}
+	}
+	setFaults(true, 1)
+	if slow {
+		w.mu.Lock()
+		w.servers[servers-1].moveTime = 1500 * time.Millisecond
+		w.mu.Unlock()
+	}
+	w.net.freeze(old, true)
+	for began := time.Now(); time.Since(began) < 10*time.Second && !w.hasTakenSteps(3); {
+		w.Wait(50 * time.Millisecond) // until the intent is committed, and two replicas are stopped
+	}
+	w.Wait(300 * time.Millisecond)
+	w.net.freeze(old, false)
+	w.Wait(6 * time.Second)
+	setFaults(false, -1)
+	w.Wait(8 * time.Second)
+	crashed = w.hasTakenSteps(step)
+	w.Finish()
+	for _, sentence := range w.failures {
+		t.Error(sentence)
+	}
+	if t.Failed() {
+		for _, line := range w.trace {
+			t.Log(line)
+		}
+	}
+	return crashed
+}
+
+func (w *World) hasTakenSteps(n int) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.steps >= n
 }

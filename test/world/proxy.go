@@ -33,6 +33,8 @@ type proxyServer struct {
 	thaw    chan struct{} // not nil: the process is stopped until it is closed
 	tickets int           // taken by operations: a late one finds its own taken
 	changed chan struct{}
+	// refusesAdmin says that the admin login fails while clients are still served.
+	refusesAdmin bool
 }
 
 type rowStatus string
@@ -173,8 +175,11 @@ func (a admin) begin(ctx context.Context, what string, late func()) error {
 		return err
 	}
 	a.x.w.mu.Lock()
-	up = a.x.up
+	up, refuses := a.x.up, a.x.refusesAdmin
 	a.x.w.mu.Unlock()
+	if refuses {
+		return fmt.Errorf("proxysql %s: %s: access denied", a.x.name, what)
+	}
 	if !up {
 		return fmt.Errorf("proxysql %s: %s: %w: %w", a.x.name, what, proxysql.ErrUnreachable, syscall.ECONNREFUSED)
 	}

@@ -50,9 +50,10 @@ type server struct {
 	synced   int                // how much of the log a crash of the machine leaves
 	unsynced map[int]bool       // the writes that such crashes took
 	fault    serverFault
-	lock     *lock     // a backup's; nil: none
-	crowded  time.Time // since when readers have all connections; zero: they have not
-	event    bool      // the cluster's scheduled event is enabled here
+	lock     *lock         // a backup's; nil: none
+	crowded  time.Time     // since when readers have all connections; zero: they have not
+	moveTime time.Duration // how long a repoint waits before it changes anything
+	event    bool          // the cluster's scheduled event is enabled here
 
 	source     topology.Addr // empty: no replica
 	io         topology.Thread
