@@ -186,25 +186,44 @@ func TestAStopThatARestartCanUndo(t *testing.T) {
 	const (
 		moves  = "proxies: writer fenced, repoint d:3306 to b:3306"
 		routes = "route writes to b:3306"
+		stops  = "stop the IO thread on d:3306"
 		closes = "set b:3306 read-only"
 	)
-	restarts := func(b *build) { source(b.inst("d")).IO = topology.ThreadYes }
-	fenced := func(b *build) { b.proxyOf("s2").Epoch, b.proxyOf("s2").Mode = b.c.Intent.Epoch, b.c.Intent.Mode() }
-	ahead := func(b *build) { source(b.inst("d")).Received = gtid.MustParse("0-1-101") }
+	type changes []func(*build)
+	var (
+		restarts = func(b *build) { source(b.inst("d")).IO = topology.ThreadYes }
+		ahead    = func(b *build) { source(b.inst("d")).Received = gtid.MustParse("0-1-101") }
+		delayed  = func(b *build) { source(b.inst("d")).Delay = topology.Duration(time.Hour) }
+		noDonor  = func(b *build) { b.inst("d").State.LogReplicaUpdates = false }
+		written  = func(b *build) { b.inst("b").State.Executed = gtid.MustParse("0-1-100,1-2-1") }
+		fenced   = func(b *build) { b.proxyOf("s2").Epoch, b.proxyOf("s2").Mode = b.c.Intent.Epoch, b.c.Intent.Mode() }
+		silent   = func(b *build) { b.proxyOf("s2").Silent = true }
+		forced   = func(b *build) { b.c.Intent.Forced = true }
+		later    = func(b *build) { b.pass(plan.Patience / 2) }
+		opened   = func(b *build) {
+			p := b.proxyOf("s2")
+			p.Override, p.Mode, p.Writer = &topology.Override{Mode: topology.Open}, topology.Open, at("b")
+		}
+	)
 	for name, tt := range map[string]struct {
-		changes []func(*build)
+		changes changes
 		want    string
 		blocks  bool
 	}{
-		"the route waits for the move": {want: moves},
-		"also for a silent proxy":      {changes: []func(*build){func(b *build) { b.proxyOf("s2").Silent = true }}, want: moves},
-		"a lock is ended later":        {changes: []func(*build){func(b *build) { b.pass(plan.Patience / 2) }}, want: moves, blocks: true},
-		"the wait has a limit":         {changes: []func(*build){func(b *build) { b.pass(plan.Patience) }}, want: routes},
-		"the proxy is fenced":          {changes: []func(*build){fenced}, want: routes},
-		"d restarts":                   {changes: []func(*build){restarts}, want: closes},
-		"d restarts, without clients":  {changes: []func(*build){restarts, fenced}, want: routes},
-		"d has received more":          {changes: []func(*build){ahead, fenced}, want: closes},
-		"the failover is forced":       {changes: []func(*build){ahead, fenced, func(b *build) { b.c.Intent.Forced = true }}, want: routes},
+		"the route waits for the move":  {want: moves},
+		"also for a silent proxy":       {changes: changes{silent}, want: moves},
+		"a lock is ended later":         {changes: changes{later}, want: moves, blocks: true},
+		"a delay is kept":               {changes: changes{later, delayed}, want: moves},
+		"the wait has a limit":          {changes: changes{later, later}, want: routes},
+		"the proxy is fenced":           {changes: changes{fenced}, want: routes},
+		"d restarts":                    {changes: changes{restarts}, want: stops},
+		"the proxy was fenced since":    {changes: changes{restarts, fenced}, want: stops},
+		"d has received more":           {changes: changes{ahead, fenced}, want: closes},
+		"d still receives":              {changes: changes{ahead, restarts}, want: stops + ", " + closes},
+		"d cannot send it":              {changes: changes{ahead, fenced, noDonor}, want: closes},
+		"b has transactions of its own": {changes: changes{ahead, restarts, written}, want: stops},
+		"the failover is forced":        {changes: changes{ahead, fenced, forced}, want: routes},
+		"an operator routes to b":       {changes: changes{ahead, opened}, want: routes},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := stale(func(b *build) { b.replica("d").semiSync(1) }).acknowledge().stop("b", "c", "d").open("b")
@@ -215,8 +234,11 @@ func TestAStopThatARestartCanUndo(t *testing.T) {
 				change(b)
 			}
 			first := plan.Remaining(&b.c)[0]
-			if !strings.HasPrefix(first.String(), tt.want) || tt.want == moves && first[1].BlocksWrites != tt.blocks {
-				t.Errorf("the first stage is %s (%+v), want %s", first, first[len(first)-1], tt.want)
+			if tt.want == routes {
+				first = first[:1]
+			}
+			if first.String() != tt.want || first[len(first)-1].BlocksWrites != tt.blocks {
+				t.Errorf("the first stage is %s, want %s with BlocksWrites %t", first, tt.want, tt.blocks)
 			}
 		})
 	}

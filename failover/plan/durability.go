@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
@@ -175,8 +176,9 @@ func moveStopped(p *Planner) {
 	if len(moves) == 0 {
 		return
 	}
-	for n := range moves { // a silent proxy is soon fenced, so no backup is ended for it
-		moves[n].BlocksWrites = waited > p.Case.LeaseTime.D()+Promptly
+	// A silent proxy is soon fenced, so no backup is ended for it. BlocksWrites would remove a delay.
+	for n, s := range moves {
+		moves[n].BlocksWrites = waited > p.Case.LeaseTime.D()+Promptly && !facts.Delayed(p.Snapshot.State(s.Target))
 	}
 	if len(p.stages) == 0 {
 		p.add(failover.Step{Act: failover.CloseProxies, Mode: p.In.Mode(), Reason: fmt.Sprintf(
@@ -187,26 +189,46 @@ func moveStopped(p *Planner) {
 	*last = append(*last, markAwaited(p, moves)...)
 }
 
-// closeAgain undoes the promotion if a replica has received more from the old primary since then, or
-// may still acknowledge writes of clients. No route names the target yet, so it has had no clients,
-// and the next plan treats it as a candidate again. The choice of an operator is final.
-func closeAgain(p *Planner, ch *promotion.Choice) bool {
-	x := ch.Find(p.target)
-	if p.Policy.Durability != policy.SemiSync || !p.Passed() || x == nil || p.In.Forced ||
-		facts.OperatorsChoice(p.Facts) != nil {
+// fenceAgain repairs the durability fence if replicas have returned to the old primary between the
+// promotion and the route. It stops them. If one has received more than the target, it also undoes
+// the promotion: the target has no transaction of its own, so the next plan can treat it as a
+// candidate again. The result says that the route must wait.
+func fenceAgain(p *Planner, ch *promotion.Choice) bool {
+	if p.Policy.Durability != policy.SemiSync || !p.Passed() || p.In.Forced ||
+		slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool { return x.IsOpenedTo(p.target) }) {
 		return false
 	}
-	why := ""
-	i, receives := xslices.Find(p.Members(), func(i *topology.Instance) bool { return receivesFromOld(p, i) })
-	if donor := donorOf(p, ch, x); donor != nil && p.Snapshot.ChannelTo(donor.Inst, p.In.From) != nil {
-		why = fmt.Sprintf("%s has received more from %s than %s", donor.Addr(), p.In.From, p.target)
-	} else if receives && len(p.missing()) > 0 && mayCommit(p) != "" {
-		why = fmt.Sprintf("%s replicates from %s again, and ProxySQL on %s may still send writes there", i.Addr,
-			p.In.From, phrase.List(p.missing()))
+	var steps []failover.Step
+	if _, acking := countAttached(p); acking >= p.WaitCount(p.Primary) &&
+		p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience)) {
+		for _, i := range p.Members() {
+			if stop, may := stopStep(p, i); may && receivesFromOld(p, i) {
+				stop.Optional = false
+				steps = append(steps, stop)
+			}
+		}
 	}
-	if why != "" {
-		p.stages = nil
-		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.target, Reason: why + ", so the promotion is repeated"})
+	if ahead := aheadOfTarget(p, ch); ahead != "" {
+		steps = append(steps, failover.Step{Act: failover.SetReadOnly, Target: p.target, Reason: fmt.Sprintf(
+			"%s has received more from %s than %s, so the promotion is repeated", ahead, p.In.From, p.target)})
 	}
-	return why != ""
+	if len(steps) > 0 {
+		p.stages = []failover.Stage{steps}
+	}
+	return len(steps) > 0
+}
+
+// aheadOfTarget returns a replica of the old primary that has all transactions of the target and
+// more, so that the target would not be promoted now; empty if there is none. It needs GTIDs.
+func aheadOfTarget(p *Planner, ch *promotion.Choice) topology.Addr {
+	x, kept := ch.Find(p.target), ch.Keep(p.target)
+	if x == nil || !p.UsesGTID || kept.Ok() && kept.Donor == nil {
+		return ""
+	}
+	for _, o := range ch.DataSources() {
+		if p.Snapshot.ChannelTo(o.Inst, p.In.From) != nil && o.Counted.Compare(x.Counted) == gtid.Ahead {
+			return o.Addr()
+		}
+	}
+	return ""
 }

@@ -320,7 +320,7 @@ func (p *Planner) failover() {
 	}
 	ch := promotion.Choose(p.Facts, q)
 	p.target = p.In.To
-	if closeAgain(p, &ch) || !p.Passed() && !chooseTarget(p, &ch) {
+	if fenceAgain(p, &ch) || !p.Passed() && !chooseTarget(p, &ch) {
 		return
 	}
 	if !p.Passed() {

@@ -109,6 +109,62 @@ func TestAProxyThatWasLeftBehindCommitsNothing(t *testing.T) {
 	nothingLost(t, ctx, f, load)
 }
 
+// A proxy hangs, so it is not fenced. A lock delays the move of the last replica, which crashes after
+// the promotion. While the sidecars are frozen, it acknowledges a write of the old primary.
+func TestAPromotionIsUndoneIfAReplicaReturnsToTheOldPrimary(t *testing.T) {
+	options := measured
+	options.Topology.Servers = 4
+	ctx, f, all := start(t, options, lab.LoadOptions{})
+	all.Stop()
+	i := follower(t, ctx, f)
+	load, err := f.Lab.Load(ctx, lab.LoadOptions{Addrs: slices.Delete(f.ClientAddrs(), i, i+1), Writers: 6,
+		Pace: 10 * time.Millisecond})
+	must(t, err)
+	others, err := replicas(ctx, f)
+	must(t, err)
+	last := others[len(others)-1]
+	backup, err := last.DB().Conn(ctx)
+	must(t, err)
+	defer backup.Close()
+	_, err = backup.ExecContext(ctx, "FLUSH TABLES WITH READ LOCK")
+	must(t, err)
+	_, err = load.AwaitWrites(ctx, time.Now())
+	must(t, err)
+
+	old, err := f.Primary(ctx)
+	must(t, err)
+	must(t, f.Proxies[i].Freeze())
+	must(t, old.Freeze())
+	eventually(t, ctx, "a promotion", func() (bool, string) {
+		return slices.ContainsFunc(others, func(s *lab.Server) bool {
+			closed, err := s.Closed(ctx)
+			return err == nil && !closed
+		}), "all replicas are read-only"
+	})
+	must(t, last.Kill())
+	for _, node := range f.Sidecars {
+		must(t, node.Freeze())
+	}
+	must(t, old.Thaw())
+	must(t, last.Start(ctx))
+	must(t, last.StartReplication(ctx))
+	must(t, old.Exec(ctx, "CREATE DATABASE acknowledged"))
+	for _, node := range f.Sidecars {
+		must(t, node.Thaw())
+	}
+	must(t, f.Proxies[i].Thaw())
+	_, err = load.AwaitWrites(ctx, time.Now())
+	must(t, err)
+	eventually(t, ctx, "the end of the recovery", func() (bool, string) {
+		c := snapshot(t, ctx, f)
+		return c.Intent == nil, fmt.Sprint(c.Intent)
+	})
+	primary, err := f.Primary(ctx)
+	must(t, err)
+	must(t, primary.Exec(ctx, "DROP DATABASE acknowledged"))
+	nothingLost(t, ctx, f, load)
+}
+
 // TestABlockedPrimaryIsLetGoAndHeldAgain: the replicas stop receiving, so commits block. The policy
 // releases them after a second, and requires acknowledgements again when a replica returns.
 func TestABlockedPrimaryIsLetGoAndHeldAgain(t *testing.T) {
