@@ -35,8 +35,8 @@ type SavedPart struct {
 
 // Loss says which transactions a recovery has lost, as far as it is known.
 type Loss struct {
-	// Summary is a part of a sentence: "nothing", "5 transactions", or "at least 3 transactions
-	// (estimate)". It is empty for a failover that never ran.
+	// Summary is a part of a sentence: "nothing", "5 transactions", or "an estimated 3 transactions,
+	// possibly more". It is empty for a failover that never ran.
 	Summary string `json:"summary"`
 	// HasLoss says that acknowledged transactions are lost, or may be.
 	HasLoss bool `json:"has_loss,omitempty"`
@@ -71,7 +71,7 @@ func (r *Recovery) lossInWords() Loss {
 	case final:
 		return Loss{Summary: phrase.Count(known, "transaction"), HasLoss: true}
 	case known > 0:
-		return Loss{Summary: fmt.Sprintf("at least %s (estimate)", phrase.Count(known, "transaction")), HasLoss: true}
+		return Loss{Summary: "an estimated " + phrase.Count(known, "transaction") + ", possibly more", HasLoss: true}
 	case len(r.Lost) > 0, r.Intent.Code == CodeRestartedUnsynced:
 		return Loss{Summary: "an unknown number of transactions", HasLoss: true}
 	case r.Outcome == InProgress:

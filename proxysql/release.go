@@ -146,8 +146,8 @@ func (p *releasePlan) addRows(s *state, route topology.Route, hg Hostgroups) {
 		case r.Hostgroup == hg.Writer:
 			p.add(fmt.Sprintf("remove %s from hostgroup %d", r.addr(), r.Hostgroup), "DELETE FROM main.mysql_servers "+where(r))
 		case r.Status != online:
-			p.add(fmt.Sprintf("leave %s as %s in hostgroup %d, because Remora does not route reads to this server; when "+
-				"it is healthy, set it ONLINE manually",
+			p.add(fmt.Sprintf("leave %s as %s in hostgroup %d, because Remora does not route reads to this server; if "+
+				"you still use it, set it ONLINE manually when it is healthy",
 				r.addr(), r.Status, r.Hostgroup))
 		}
 	}

@@ -1,14 +1,18 @@
 package sidecar
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +23,7 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 )
@@ -95,9 +100,30 @@ func (r *reloader) compare(report fileReport) fileReport {
 	}
 	if len(clusters) > 0 && specs.Version > 0 {
 		report.differences = policy.Compare(specs.Clusters, clusters)
+		if err == nil && r.hasMatched(clusters, len(report.differences) == 0) {
+			report.differences = []policy.Difference{}
+		}
 	}
 	r.report.Store(&report)
 	return report
+}
+
+// hasMatched says that the clusters of the file were the fleet's clusters at some time, and records
+// it if they are now. A later difference then comes from a command, and not from an edit that
+// nobody has applied.
+func (r *reloader) hasMatched(clusters map[string]policy.Cluster, matches bool) bool {
+	raw, err := json.Marshal(clusters)
+	if err != nil || r.cfg.DataDir == "" {
+		return false
+	}
+	file, digest := filepath.Join(r.cfg.DataDir, "matched-clusters.json"), fmt.Sprintf("%x", sha256.Sum256(raw))
+	if stored, _ := atomicfile.Read(file); bytes.Contains(stored, []byte(digest)) {
+		return true
+	}
+	if matches {
+		_ = atomicfile.WriteVolatileJSON(file, 0o600, digest) // without it, every difference is reported
+	}
+	return matches
 }
 
 // reload applies the local settings of the file. After an error nothing has changed.
@@ -166,8 +192,8 @@ func (r *reloader) notices() (list []string) {
 	}
 	if n := len(report.differences); n > 0 {
 		list = append(list, fmt.Sprintf("the configuration file differs from the fleet's configuration in %s%s. To see "+
-			"the differences, run `remora config diff`. If the fleet's configuration is correct, delete `clusters` from "+
-			"the file and run `remora config reload`. Otherwise run `remora config apply`",
+			"the differences, run `remora config diff`. If the file is correct, run `remora config apply`. Otherwise "+
+			"correct the file and run `remora config reload`",
 			describeDifference(report.differences[0].Cluster, report.differences[0].Key),
 			phrase.When(n > 1, " and in %s", phrase.Count(n-1, "other setting"))))
 	}

@@ -349,10 +349,10 @@ func TestWarnings(t *testing.T) {
 		Outcome: failover.Succeeded, Lost: []failover.LostPart{{Message: "x"}},
 		LostCount: 4}
 	for want, b := range map[string]*build{
-		"":                                  three(),
-		"main lost at least 4 transactions": three().with(func(c *failover.Case) { c.Losses = []failover.Recovery{lost} }),
-		"c:3306 of main is dead":            three().kill("c"),
-		"main cannot fail over right now":   primary("a"),
+		"":                                      three(),
+		"main lost an estimated 4 transactions": three().with(func(c *failover.Case) { c.Losses = []failover.Recovery{lost} }),
+		"c:3306 of main is dead":                three().kill("c"),
+		"main cannot fail over right now":       primary("a"),
 	} {
 		if got := strings.Join(Examine(&b.c).Warnings, " "); !strings.HasPrefix(got, want) || want == "" && got != "" {
 			t.Errorf("the warnings are %q, want %q", got, want)

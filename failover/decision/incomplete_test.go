@@ -210,7 +210,7 @@ func TestTheLossAfterThePromotionOfAnIncompleteReplicaIsNeverExact(t *testing.T)
 	b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: failover.HistoryShortened}}
 	r := failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, Lost: append(promotion.LostTransactions(&b.c),
 		failover.LostPart{Saved: &failover.SavedPart{Transactions: 30, IsComplete: true}})}
-	if got := r.Loss().Summary; !strings.HasPrefix(got, "at least 30") {
+	if got := r.Loss().Summary; !strings.HasPrefix(got, "an estimated 30") {
 		t.Errorf("the loss is %q", got)
 	}
 }

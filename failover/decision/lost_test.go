@@ -27,10 +27,10 @@ func TestTheNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 		some       bool
 	}{
 		"nothing is known":                  {nil, 0, policy.Async, false, "nothing known", false},
-		"from the last readings":            {[]failover.LostPart{read, unread}, 3, policy.Async, false, "at least 3 transactions (estimate)", true},
+		"from the last readings":            {[]failover.LostPart{read, unread}, 3, policy.Async, false, "an estimated 3 transactions, possibly more", true},
 		"the old primary was not read":      {[]failover.LostPart{unread}, 0, policy.Async, false, "an unknown number of transactions", true},
 		"it has returned":                   {[]failover.LostPart{read, unread, saved}, 3, policy.Async, false, "5 transactions", true},
-		"it has returned, not all is saved": {[]failover.LostPart{read, unread, partly}, 3, policy.Async, false, "at least 4 transactions (estimate)", true},
+		"it has returned, not all is saved": {[]failover.LostPart{read, unread, partly}, 3, policy.Async, false, "an estimated 4 transactions, possibly more", true},
 		"semi-sync":                         {nil, 0, policy.SemiSync, false, none, false},
 		"semi-sync, it has returned":        {[]failover.LostPart{unacked, saved}, 0, policy.SemiSync, false, none, false},
 		"semi-sync, forced":                 {[]failover.LostPart{saved}, 0, policy.SemiSync, true, "5 transactions", true},

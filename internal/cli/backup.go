@@ -19,7 +19,8 @@ import (
 const recoveryHelp = `
 Before you run this command, stop the sidecar on every voter, including this one. Otherwise, two
 fleets would manage the same database servers. If a host is unreachable, make sure that its
-ProxySQL is stopped, or it could keep sending writes to an old primary.
+ProxySQL is stopped, or it could keep sending writes to an old primary. Run the command as the
+sidecar's user, for example with ` + "`sudo -u remora`" + `.
 
 The recovered data may predate the last failover, so the new fleet starts paused and queries the
 database servers to find each cluster's primary. The new fleet gets a new ID, and this node is

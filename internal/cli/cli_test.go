@@ -166,6 +166,13 @@ func TestRequestsContainAllOptions(t *testing.T) {
 	}
 }
 
+func TestAFleetWithoutClustersIsNotHealthy(t *testing.T) {
+	node := leading()
+	node.status.Clusters = nil
+	c := cli{env: map[string]string{"REMORA_NODES": node.serve(t)}}
+	c.run(t, "status").want(t, exitUnhealthy, "the fleet has no clusters", "remora config apply")
+}
+
 func TestPauseAndResume(t *testing.T) {
 	node := leading()
 	c := cli{env: map[string]string{"REMORA_NODES": node.serve(t)}}
@@ -177,7 +184,7 @@ func TestPauseAndResume(t *testing.T) {
 	node.status.Clusters[0].Paused.Other = &failover.Paused{By: "ann", Reason: "disks"}
 	c.run(t, "status", "main").want(t, exitOK,
 		"all clusters, by bob: storage; by ann: disks. To end it: remora resume --all && remora resume main")
-	c.run(t, "resume", "--all").want(t, exitOK, "Resumed all clusters")
+	c.run(t, "resume", "--all").want(t, exitOK, "Resumed all clusters except", "remora resume main")
 	want := []string{"pause main for 2h0m0s: disks, alice (without login)", "pause  for 0s: disks, alice (without login)",
 		"resume main: alice (without login)", "resume main: alice (without login)", "resume : alice (without login)"}
 	if !slices.Equal(node.pauses, want) {

@@ -207,8 +207,7 @@ agent (a sidecar that does not vote), send it SIGHUP instead.`, Args: takes(),
 				}
 				if len(reply.Clusters) > 0 {
 					p.say(0, warn, "The clusters in the file differ from the fleet's configuration; see `remora config "+
-						"diff`. If the fleet's configuration is correct, update or delete `clusters` in the file. Otherwise, "+
-						"run `remora config apply`.")
+						"diff`. If the file is correct, run `remora config apply`.")
 				}
 			})
 		}),

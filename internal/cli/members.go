@@ -228,7 +228,8 @@ func (a *app) resetCommand() *cobra.Command {
 		Long: `Moves this host's Raft log to a subdirectory of data_dir. At its next start, the sidecar joins
 the fleet as a new member. Use this command if the node was removed from the fleet, if you ran
 ` + "`remora fleet recover`" + ` on another node, or if this node's Raft log is damaged. The rest of the
-fleet must be running and have a leader.`, Args: takes(),
+fleet must be running and have a leader. Run the command as the sidecar's user, for example with
+` + "`sudo -u remora`.", Args: takes(),
 		RunE: func(*cobra.Command, []string) error {
 			return a.onStoppedNode(func(cfg *config.Config, node *sidecar.StoppedNode) error {
 				if !yes {

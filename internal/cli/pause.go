@@ -91,11 +91,29 @@ Warning: if a primary is dead, this command can trigger a failover immediately.`
 						"pause, run: %s", cluster, s.Paused, s.Paused.Resume(cluster))
 				}
 			}
+			if still := pausedClusters(ctx, f, all); len(still) > 0 {
+				return a.done("Resumed all clusters except those that are paused individually: %s. To end such a pause, "+
+					"run: remora resume %s", strings.Join(still, ", "), still[0])
+			}
 			return a.done("Resumed %s", phrase.ClusterOrAll(cluster))
 		}),
 	}
 	c.Flags().BoolVar(&all, "all", false, "end the pause that was started with 'remora pause --all'")
 	return c
+}
+
+// pausedClusters names the clusters that are still paused after the end of a pause of all clusters.
+func pausedClusters(ctx context.Context, f *fleet, all bool) (names []string) {
+	if !all {
+		return nil
+	}
+	s, _ := statusOf(ctx, f) // the pause has ended, even if the status cannot be read
+	for i := range s.Clusters {
+		if s.Clusters[i].Paused != nil {
+			names = append(names, s.Clusters[i].Name)
+		}
+	}
+	return names
 }
 
 // pausable returns the cluster to pause or to resume; empty: all clusters. Without arguments it is

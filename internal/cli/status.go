@@ -62,7 +62,7 @@ func clusterStatus(ctx context.Context, f *fleet, name ...string) (api.Status, e
 	return s, nil
 }
 
-var errNoClusters = errors.New("the fleet has no clusters; add one with `remora cluster add`")
+var errNoClusters = errors.New("the fleet has no clusters; add them with `remora cluster add` or `remora config apply`")
 
 func clusterNames(s *api.Status) []string {
 	names := make([]string, len(s.Clusters))

@@ -98,6 +98,10 @@ func configWarnings(c *config.Config) (list []string) {
 		list = append(list, "This configuration does not define any clusters, so a new fleet starts empty. To add a "+
 			"cluster, use `remora cluster add`.")
 	}
+	if len(c.Clusters) == 0 && !c.IsAgent() {
+		list = append(list, "The file names no database server, so this check cannot test the logins in the mysql "+
+			"section. Run `remora doctor` after you have loaded the file.")
+	}
 	if c.MySQL.ReplicationUser == "" && !c.IsAgent() {
 		list = append(list, "mysql.replication_user is not set, so Remora cannot rejoin an old primary as a replica.")
 	}

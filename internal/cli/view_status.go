@@ -42,6 +42,9 @@ func viewAnswer(p *page, s *api.Status) {
 		words += " " + phrase.Plural(a.More, "more cluster has", "more clusters have") + " problems."
 	}
 	p.row(0, cell{words, headline(a.Possible).tone})
+	if len(s.Clusters) == 0 {
+		p.say(2, warn, "! %v", errNoClusters)
+	}
 	for _, warning := range a.Warnings {
 		p.say(2, warn, "! %s", warning)
 	}
@@ -281,7 +284,7 @@ func parenthesis(parts ...string) string {
 // unhealthy says that some clients cannot write, that this is not known, or that a finding requires
 // a recovery.
 func unhealthy(s *api.Status) bool {
-	return s.Leader == "" || slices.ContainsFunc(s.Clusters, func(c api.ClusterStatus) bool {
+	return s.Leader == "" || len(s.Clusters) == 0 || slices.ContainsFunc(s.Clusters, func(c api.ClusterStatus) bool {
 		return c.Primary == "" || c.Writes.Possible != failover.WritesPossible ||
 			slices.ContainsFunc(c.Findings, func(f failover.Finding) bool { return f.Recovery != "" })
 	})

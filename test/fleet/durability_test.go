@@ -109,8 +109,8 @@ func TestAProxyThatWasLeftBehindCommitsNothing(t *testing.T) {
 	nothingLost(t, ctx, f, load)
 }
 
-// A proxy hangs, so it is not fenced. A lock delays the move of the last replica, which crashes after
-// the promotion. While the sidecars are frozen, it acknowledges a write of the old primary.
+// A proxy hangs, so it is not fenced. A lock delays the move of the last replica, which crashes
+// after the promotion. While the sidecars are frozen, it acknowledges a write of the old primary.
 func TestAPromotionIsUndoneIfAReplicaReturnsToTheOldPrimary(t *testing.T) {
 	options := measured
 	options.Topology.Servers = 4

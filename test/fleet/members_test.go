@@ -230,6 +230,9 @@ func changeEverything(t *testing.T, limit time.Duration, disturb func(c *changin
 		}
 		c.run("config apply "+file, "policy.readers.max_lag", "45s")
 		c.run("config apply "+file, "No changes")
+		if out := remoraOn(t, ctx, f, 1, "", "status").stdout; strings.Contains(out, "config diff") {
+			t.Errorf("nobody has edited the files of the nodes, but they are reported:\n%s", out)
+		}
 	})
 	c.disturb = nil
 	c.run("node list", "3 voters")

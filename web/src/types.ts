@@ -3039,8 +3039,8 @@ export interface components {
         /** @description Loss says which transactions a recovery has lost, as far as it is known. */
         Loss: {
             /**
-             * @description Summary is a part of a sentence: "nothing", "5 transactions", or "at least 3 transactions
-             *     (estimate)". It is empty for a failover that never ran.
+             * @description Summary is a part of a sentence: "nothing", "5 transactions", or "an estimated 3 transactions,
+             *     possibly more". It is empty for a failover that never ran.
              */
             summary: string;
             /** @description HasLoss says that acknowledged transactions are lost, or may be. */
