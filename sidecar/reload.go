@@ -100,7 +100,7 @@ func (r *reloader) compare(report fileReport) fileReport {
 	}
 	if len(clusters) > 0 && specs.Version > 0 {
 		report.differences = policy.Compare(specs.Clusters, clusters)
-		if err == nil && r.hasMatched(clusters, len(report.differences) == 0) {
+		if r.isUnedited(clusters, len(report.differences) == 0, specs.Version > 1) {
 			report.differences = []policy.Difference{}
 		}
 	}
@@ -108,22 +108,21 @@ func (r *reloader) compare(report fileReport) fileReport {
 	return report
 }
 
-// hasMatched says that the clusters of the file were the fleet's clusters at some time, and records
-// it if they are now. A later difference then comes from a command, and not from an edit that
-// nobody has applied.
-func (r *reloader) hasMatched(clusters map[string]policy.Cluster, matches bool) bool {
+// isUnedited says that the clusters of the file are still those that last matched the fleet, or
+// with which this node joined a fleet that had changed already. A difference then comes from a
+// command, and not from an edit that nobody has applied. It records the clusters in data_dir.
+func (r *reloader) isUnedited(clusters map[string]policy.Cluster, matches, fleetChanged bool) bool {
 	raw, err := json.Marshal(clusters)
-	if err != nil || r.cfg.DataDir == "" {
+	if err != nil || r.cfg.DataDir == "" || r.cfg.File == "" {
 		return false
 	}
-	file, digest := filepath.Join(r.cfg.DataDir, "matched-clusters.json"), fmt.Sprintf("%x", sha256.Sum256(raw))
-	if stored, _ := atomicfile.Read(file); bytes.Contains(stored, []byte(digest)) {
+	file, digest := filepath.Join(r.cfg.DataDir, "known-clusters.json"), fmt.Sprintf("%x", sha256.Sum256(raw))
+	stored, _ := atomicfile.Read(file)
+	if bytes.Contains(stored, []byte(digest)) {
 		return true
 	}
-	if matches {
-		_ = atomicfile.WriteVolatileJSON(file, 0o600, digest) // without it, every difference is reported
-	}
-	return matches
+	isNew := matches || len(stored) == 0 && fleetChanged
+	return isNew && atomicfile.WriteVolatileJSON(file, 0o600, digest) == nil
 }
 
 // reload applies the local settings of the file. After an error nothing has changed.

@@ -271,6 +271,7 @@ custom policy, define the cluster in a file and run ` + "`remora config apply`" 
 				return fmt.Errorf("--like: cluster %q does not exist", like)
 			case hasModel:
 				spec.Policy, spec.Account = model.Policy, cmp.Or(spec.Account, model.Account)
+				spec.Hostgroups.RemoveConflicts = model.Hostgroups.RemoveConflicts && spec.UsesProxy()
 			}
 			if observe {
 				spec.Mode = policy.Observe
@@ -284,7 +285,7 @@ custom policy, define the cluster in a file and run ` + "`remora config apply`" 
 	fl.IntVar(&spec.Hostgroups.Writer, "writer-hostgroup", 0, "`ID` of the ProxySQL writer hostgroup")
 	fl.IntVar(&spec.Hostgroups.Reader, "reader-hostgroup", 0, "`ID` of the ProxySQL reader hostgroup")
 	fl.StringVar(&spec.Account, "account", "", "`NAME` of the account to use, from mysql.accounts in the configuration")
-	fl.StringVar(&like, "like", "", "use the same policy and account as `CLUSTER`")
+	fl.StringVar(&like, "like", "", "use the same policy, account and remove_conflicts as `CLUSTER`")
 	fl.BoolVar(&observe, "observe", false, "only monitor the cluster until you run 'remora manage'")
 	fl.BoolVar(&r.DryRun, "dry-run", false, "check whether the cluster can be added, without adding it")
 	_ = c.MarkFlagRequired("seed") // the flag exists
