@@ -191,8 +191,8 @@ func (r *reloader) notices() (list []string) {
 	}
 	if n := len(report.differences); n > 0 {
 		list = append(list, fmt.Sprintf("the configuration file differs from the fleet's configuration in %s%s. To see "+
-			"the differences, run `remora config diff`. If the file is correct, run `remora config apply`. Otherwise "+
-			"correct the file and run `remora config reload`",
+			"the differences, run `remora config diff`. If you want all of them, run `remora config apply`. "+
+			"Otherwise correct the file and run `remora config reload`",
 			describeDifference(report.differences[0].Cluster, report.differences[0].Key),
 			phrase.When(n > 1, " and in %s", phrase.Count(n-1, "other setting"))))
 	}

@@ -207,7 +207,8 @@ agent (a sidecar that does not vote), send it SIGHUP instead.`, Args: takes(),
 				}
 				if len(reply.Clusters) > 0 {
 					p.say(0, warn, "The clusters in the file differ from the fleet's configuration; see `remora config "+
-						"diff`. If the file is correct, run `remora config apply`.")
+						"diff`. If you want all of these changes, run `remora config apply`. If the file is outdated, edit "+
+						"the output of `remora config export` and apply that instead.")
 				}
 			})
 		}),
