@@ -169,6 +169,7 @@ func newServerIDAction(f *facts.Facts, i *topology.Instance) facts.Instruction {
 	}
 	statement := fmt.Sprintf("SET GLOBAL server_id=%d", id)
 	switch {
+	case !i.State.IsReplica(): // there is nothing to start, and Remora attaches it
 	case i.State.Flavor != "mariadb":
 		statement += "; START REPLICA"
 	case !startMayDeleteLastCopy(f, i):

@@ -44,9 +44,10 @@ func (m *Members) replaced(instances []Instance, views []View) []View {
 }
 
 // takesOver says that an operator has replaced an instance with a new server on purpose. A replica
-// can be replaced by a server that replicates from an instance of the cluster. The writer, and the
-// instances in an open intent, can be replaced by a server with the same IDs, or with the same data
-// if it is not another instance of the cluster.
+// can be replaced by a server that replicates from an instance of the cluster, and it can get a new ID
+// if it had that of another instance. The writer, and the instances in an open intent, can be
+// replaced by a server with the same IDs, or with the same data if it is not another instance of
+// the cluster.
 func (m *Members) takesOver(s *Snapshot, v View) bool {
 	known := m.Identities[v.Instance]
 	if v.Instance == m.Writer || slices.Contains(m.Changing, v.Instance) {
@@ -58,6 +59,9 @@ func (m *Members) takesOver(s *Snapshot, v View) bool {
 			m.Identities[source.Addr].Matches(source.State)) {
 			return true
 		}
+	}
+	if known.Machine == v.State.Machine && known.hasMostDataIn(v.State) && m.sharesID(known) && !m.isAnother(v) {
+		return true
 	}
 	// A power failure soon after a promotion can remove all transactions of the newest origin. The
 	// sequence numbers of a domain continue across origins, so they still show how much is left.
@@ -73,6 +77,20 @@ func (m *Members) isAnother(v View) bool {
 		}
 	}
 	return false
+}
+
+// sharesID says that a server on another machine is recorded with the same ID.
+func (m *Members) sharesID(d Identity) bool {
+	for _, known := range m.Identities {
+		if known.ID() == d.ID() && onDifferentMachines(known, d) {
+			return true
+		}
+	}
+	return false
+}
+
+func onDifferentMachines(a, b Identity) bool {
+	return a.Machine != "" && b.Machine != "" && a.Machine != b.Machine
 }
 
 // unite removes duplicates: a server that was found at several addresses becomes one instance.
@@ -125,7 +143,9 @@ func (m *Members) uniteGroup(group []*Instance, names map[Addr]Addr) {
 			continue
 		}
 		for _, o := range group[n+1:] {
-			if names[o.Addr] == "" && sameServer(i, o) {
+			// Two recorded servers remain two when one of them cannot be read.
+			recorded := onDifferentMachines(m.Identities[i.Addr], m.Identities[o.Addr]) && i.machine() != o.machine()
+			if names[o.Addr] == "" && !recorded && sameServer(i, o) {
 				names[o.Addr] = i.Addr
 			}
 		}

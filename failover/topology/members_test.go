@@ -68,6 +68,7 @@ func TestEachServerIsOneInstance(t *testing.T) {
 		{"a container that got another address", Members{}, []View{gone(seen(a, 2, "m2", "x", "0-1-9")), seen(b, 2, "m9", "y", "0-1-12", justStarted)}, []string{"b:1 a:1"}},
 		{"a new server with the server_id of a dead one that had more", Members{}, []View{gone(seen(a, 2, "m2", "x", "0-1-9")), seen(b, 2, "m9", "y", "0-1-5", justStarted)}, []string{"a:1", "b:1"}},
 		{"a recorded server that no sidecar has read", Members{Identities: map[Addr]Identity{a: noted}}, []View{{Observer: "s1", Instance: a, At: noon, Reach: Refused, Failures: 1}, seen(b, 2, "m2", "x", "0-1-99")}, []string{"b:1 a:1"}},
+		{"a recorded server with the server_id of another one", Members{Identities: map[Addr]Identity{a: noted, b: {ServerID: 2, Machine: "m9"}}}, []View{{Observer: "s1", Instance: a, At: noon, Reach: Refused, Failures: 1}, seen(b, 2, "m9", "x", "0-1-99")}, []string{"a:1", "b:1"}},
 		{"an unreachable address that the server reports for itself", Members{}, []View{seen(a, 1, "m1", "x", "0-1-9", func(st *State) { st.ReportedAs = b }), {Observer: "s1", Instance: b, At: noon, Reach: Refused, Failures: 1}}, []string{"a:1 b:1"}},
 		{"the same server_id is not enough", Members{}, []View{seen(a, 1, "", "", "0-1-9"), seen(b, 1, "", "", "0-1-9")}, []string{"a:1", "b:1"}},
 		{"the same server_uuid is enough", Members{}, []View{seen(a, 1, "", "", "", mysqlUUID("u")), seen(b, 1, "", "", "", mysqlUUID("u")), seen(c, 1, "", "", "", mysqlUUID("v"))}, []string{"a:1 b:1", "c:1"}},
@@ -103,6 +104,9 @@ func TestAnotherServerAtTheAddressOfAnInstance(t *testing.T) {
 	promoted := Members{Writer: a, Identities: map[Addr]Identity{
 		a: maria.Identities[a], b: {ServerID: 2, Machine: "m2", History: gtid.MustParse("0-2-1005")},
 	}}
+	duplicate := Members{Writer: a, Identities: map[Addr]Identity{
+		a: maria.Identities[a], b: {ServerID: 1, Machine: "m2", History: gtid.MustParse("0-1-1000")},
+	}}
 	primary := seen(a, 1, "m1", "x", "0-1-1100")
 	tests := []struct {
 		name  string
@@ -122,6 +126,9 @@ func TestAnotherServerAtTheAddressOfAnInstance(t *testing.T) {
 		{"another history, but it replicates from the primary", maria, []View{primary, seen(b, 2, "m2", "y", "0-1-3", follows(a, "1"))}, b, Up},
 		{"another history, but it is being promoted", changing, []View{primary, seen(b, 2, "m2", "y", "0-1-3")}, b, Up},
 		{"another server", maria, []View{primary, seen(b, 77, "m2", "y", "0-77-3")}, b, Down},
+		{"a copy of the data with a new server_id", maria, []View{primary, seen(b, 77, "m2", "y", "0-1-1100")}, b, Down},
+		{"a duplicate server_id was corrected", duplicate, []View{primary, seen(b, 77, "m2", "y", "0-1-1100")}, b, Up},
+		{"another server replaces the duplicate", duplicate, []View{primary, seen(b, 77, "m2", "y", "0-77-3")}, b, Down},
 		{"another empty server", maria, []View{primary, seen(b, 77, "m2", "y", "")}, b, Down},
 		{"another server on the same machine with the same server_id", maria, []View{primary, seen(b, 2, "m2", "y", "0-2-3")}, b, Down},
 		{"another server on another machine with the same server_id", maria, []View{primary, seen(b, 2, "m9", "y", "0-2-3")}, b, Down},
