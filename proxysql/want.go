@@ -38,7 +38,7 @@ type wantedRow struct {
 // it is leaving, so that running reads end without an error. Other instances are OFFLINE_HARD in
 // the reader hostgroup, because sessions must not wait for a dead one. Only the writer is
 // OFFLINE_SOFT there, so that reads on a new primary end without an error. A paused writer gets no
-// new reads if other readers exist, because its sessions will be ended.
+// new reads, because its sessions will be ended. Without other readers, ProxySQL holds the reads.
 func want(route topology.Route, hg Hostgroups) map[place]wantedRow {
 	wanted := make(map[place]wantedRow)
 	for _, a := range known(route) {
@@ -57,7 +57,7 @@ func want(route topology.Route, hg Hostgroups) map[place]wantedRow {
 		}
 	}
 	for _, r := range route.Readers {
-		if r.Leaving || route.Mode == topology.Paused && r.Addr == route.Writer && othersRead(route) {
+		if r.Leaving || route.Mode == topology.Paused && r.Addr == route.Writer {
 			wanted[place{hg.Reader, r.Addr}] = wantedRow{Status: offlineSoft}
 			continue
 		}
@@ -74,11 +74,6 @@ func want(route topology.Route, hg Hostgroups) map[place]wantedRow {
 		}
 	}
 	return wanted
-}
-
-// othersRead reports whether there are readers besides the writer.
-func othersRead(route topology.Route) bool {
-	return slices.ContainsFunc(route.Readers, func(r topology.Reader) bool { return r.Addr != route.Writer && !r.Leaving })
 }
 
 // known returns all instances that the route names.

@@ -85,3 +85,13 @@ func (s *Sidecar) writesWithoutLeader(cluster string) failover.Writes {
 	}
 	return w
 }
+
+// withStalledCommits corrects an answer without a leader if this node's own reading of the primary
+// shows that nothing commits.
+func withStalledCommits(w failover.Writes, primary *topology.Instance) failover.Writes {
+	if primary.Fresh() && primary.State.SemiSync.Stalled.D() >= 2*time.Second {
+		w.Possible, w.Affected = failover.WritesImpossible, "All clients"
+		w.Cause = fmt.Sprintf("Commits on %s are waiting for a semi-sync acknowledgement; check its replicas.", primary.Addr)
+	}
+	return w
+}

@@ -159,8 +159,9 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 				stored.Mode == topology.Observed
 			cl.Route, c.Snapshot.Route = stored, stored
 		}
-		cs.Message = name + ": " + cs.Writes.Cause
 		c.Snapshot.Instances = s.seen(name, now)
+		cs.Writes = withStalledCommits(cs.Writes, c.Snapshot.Instance(cs.Primary))
+		cs.Message = name + ": " + cs.Writes.Cause
 	} else {
 		v := ctl.LastVerdict()
 		c = ctl.WithHeartbeats(ctl.CaseOf(nil))

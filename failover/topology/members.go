@@ -44,8 +44,8 @@ func (m *Members) replaced(instances []Instance, views []View) []View {
 }
 
 // takesOver says that an operator has replaced an instance with a new server on purpose. A replica
-// can be replaced by a server that replicates from an instance of the cluster, and it can get a new ID
-// if it had that of another instance. The writer, and the instances in an open intent, can be
+// can be replaced by a server that replicates from an instance of the cluster, and it can get a new
+// ID if it had that of another instance. The writer, and the instances in an open intent, can be
 // replaced by a server with the same IDs, or with the same data if it is not another instance of
 // the cluster.
 func (m *Members) takesOver(s *Snapshot, v View) bool {

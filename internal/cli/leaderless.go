@@ -143,8 +143,10 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 	}
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
+		own := c.Writes
 		c.Writes = failover.Writes{Possible: writesWithout(c.Name, s.Nodes), Remedy: action,
 			Cause: joined(" ", cause, describeProxies(c.Name, s.Nodes))}
+		limitByPrimary(c, own)
 		c.Message = fmt.Sprintf("%s: %s", c.Name, c.Writes)
 		c.Availability = failover.AvailabilityOf(c.Name, c.Writes, "", nil)
 	}
@@ -263,6 +265,19 @@ func writesWithout(cluster string, nodes []api.NodeStatus) failover.Possible {
 		return failover.WritesPartly
 	default:
 		return failover.WritesUnknown
+	}
+}
+
+// limitByPrimary adds what one sidecar knows of the primary, because an open proxy does not prove
+// that writes succeed. own is the answer of that sidecar.
+func limitByPrimary(c *api.ClusterStatus, own failover.Writes) {
+	primary, _ := xslices.Find(c.Instances, func(i api.InstanceStatus) bool { return i.Addr == c.Primary })
+	switch {
+	case own.Possible == failover.WritesImpossible:
+		c.Writes.Possible, c.Writes.Cause = own.Possible, joined(" ", own.Cause, c.Writes.Cause)
+	case c.Writes.Possible == failover.WritesPossible && (primary.Reach == topology.Down || primary.ReadOnly):
+		c.Writes.Possible = failover.WritesUnknown
+		c.Writes.Cause += fmt.Sprintf(" Primary %s is unreachable or read-only.", c.Primary)
 	}
 }
 

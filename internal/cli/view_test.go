@@ -171,6 +171,22 @@ func TestANodeWithoutDataDoesNotCountAsAVoter(t *testing.T) {
 	}
 }
 
+func TestWithoutALeaderAnOpenProxyIsNotEnough(t *testing.T) {
+	for want, change := range map[failover.Possible]func(*api.ClusterStatus){
+		failover.WritesPossible:   func(*api.ClusterStatus) {},
+		failover.WritesImpossible: func(c *api.ClusterStatus) { c.Writes.Possible = failover.WritesImpossible },
+		failover.WritesUnknown:    func(c *api.ClusterStatus) { c.Instances[0].ReadOnly = true },
+	} {
+		own := api.Status{Node: "r1",
+			Nodes:    []api.NodeStatus{{Name: "r1", WriterModes: map[string]topology.Mode{"main": topology.Open}}},
+			Clusters: []api.ClusterStatus{{Name: "main", Primary: "a:1", Instances: []api.InstanceStatus{{Addr: "a:1"}}}}}
+		change(&own.Clusters[0])
+		if s, _ := leaderless([]nodeAnswer{{status: own}}); s.Clusters[0].Writes.Possible != want {
+			t.Errorf("%+v, want %s", s.Clusters[0].Writes, want)
+		}
+	}
+}
+
 func TestAMajorityWithoutDataNeedsARecovery(t *testing.T) {
 	for empty, want := range []string{"Try again", "Try again", "run `remora fleet recover` on r3"} {
 		var answers []nodeAnswer

@@ -49,7 +49,7 @@ const (
 	truthTime = 10 * time.Second
 	// recoveryTime is how long clients may still get errors after a server has become healthy.
 	recoveryTime = 10 * time.Second
-	// shortestTerm is less than the time in which one primary can be replaced and promoted again.
+	// shortestTerm is less than the time between two switchovers.
 	shortestTerm = 500 * time.Millisecond
 )
 
@@ -72,6 +72,7 @@ func (h *history) checkOneWriter() []Violation {
 			case intruder == nil && o.server != first.server && o.sent.After(first.done):
 				intruder = &o
 				continue
+			case intruder != nil && h.wasReplaced(intruder, o):
 			case intruder != nil && o.server == first.server && o.sent.After(intruder.done):
 				return []Violation{{Check: OneWriter, Rule: "two writers", Detail: fmt.Sprintf(
 					"db%d and db%d both acknowledged writes at %s", first.server, intruder.server, h.clock(intruder.done))}}
@@ -82,6 +83,17 @@ func (h *history) checkOneWriter() []Violation {
 		}
 	}
 	return nil
+}
+
+// wasReplaced says that a step hit the server of a write before another write ended, and that the
+// server acknowledged nothing after that other write. A failover is faster than shortestTerm.
+func (h *history) wasReplaced(write1 *operation, write2 operation) bool {
+	return slices.ContainsFunc(h.episodes, func(e episode) bool {
+		return e.target != nil && e.target.kind == server && e.target.index == write1.server &&
+			e.begin.After(write1.done) && e.begin.Before(write2.done)
+	}) && !slices.ContainsFunc(h.between(write, -1, write2.done, write2.done.Add(shortestTerm)), func(o operation) bool {
+		return o.err == "" && o.server == write1.server && o.sent.After(write2.done)
+	})
 }
 
 // checkStatus compares every period of truthTime with the status.

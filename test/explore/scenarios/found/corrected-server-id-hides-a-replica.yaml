@@ -1,5 +1,5 @@
-# A clone left the replica without a source and with the primary's server_id. When that was corrected,
-# Remora took the replica for another address of the primary. Found with seed 470010.
+# A clone left the replica without a source and with the primary's server_id. When that was
+# corrected, Remora took it for another address of the primary. Found with seed 470010.
 environment: {version: mariadb, servers: 2, semi_sync: true, appliers: 4, nodes: 1, proxysql: usual, policy: 'anti_flap: 0s'}
 steps:
   - freeze sidecars
