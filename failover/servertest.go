@@ -34,8 +34,11 @@ type ServerTest struct {
 	ListedAt time.Time `json:"listed_at,omitzero"`
 	// Dropped has the last time at which a test first missed a database that the test before had.
 	Dropped map[string]time.Time `json:"dropped,omitempty"`
-	// Purged is the GTID position at the start of the oldest binary log of a read-only MariaDB server.
+	// Purged is the GTID position after which the binary logs of a MariaDB server have no gap. It is
+	// read only while the server is read-only.
 	Purged gtid.Set `json:"purged,omitzero"`
+	// HasReadLogs says that Purged is from this test, and not from an earlier one.
+	HasReadLogs bool `json:"has_read_logs,omitempty"`
 	// Privileged are the sessions on a primary that read_only would not stop.
 	Privileged []PrivilegedSession `json:"privileged,omitempty"`
 }

@@ -543,6 +543,56 @@ func TestWhoCanFollowAMariaDBServerThatHasPurgedLogs(t *testing.T) {
 	}
 }
 
+// MariaDB would send such a replica the transactions after the gap, and report no error.
+func TestNoReplicaIsMovedAcrossAGapInTheBinaryLog(t *testing.T) {
+	for _, tt := range []struct {
+		gap, position string
+		isMoved       bool
+	}{
+		{"0-1-(45..90)", "0-1-60", false},
+		{"0-1-(45..90)", "0-1-20", false},
+		{"0-1-(45..90)", "0-1-90", true},
+		{"5-9-100", "0-1-60", true}, // a domain of an earlier source, which no replica needs
+	} {
+		b := primary("a").replica("b").replica("c", has(tt.position, tt.position)).kill("a").
+			change("b", func(st *topology.State) { st.LogGap = gtid.MustParse(tt.gap) })
+		v := Examine(&b.ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")}).c)
+		isMove := func(s failover.Step) bool { return s.Act == failover.Repoint && s.Target == at("c") }
+		if len(v.Plan) == 0 || slices.ContainsFunc(slices.Concat(v.Plan...), isMove) != tt.isMoved {
+			t.Errorf("gap %s, replica at %s: the plan is %v", tt.gap, tt.position, v.Plan)
+		}
+	}
+}
+
+func TestTheRemedyIfTheOnlyReplicaReceivesNothing(t *testing.T) {
+	for _, tt := range []struct {
+		name, gap           string
+		waited              time.Duration
+		command, lastResort string
+	}{
+		{"it needs a gap", "0-1-(45..90)", time.Second, "remora rejoin main b:3306 --clone", ""},
+		{"the cause is unknown", "", 10 * time.Second, "", ""},
+		{"the cause stays unknown", "", time.Minute, "",
+			"mariadb -h a -P 3306 -e 'SET GLOBAL rpl_semi_sync_master_enabled=0'"},
+	} {
+		b := primary("a").replica("b", has("0-1-60", "0-1-60")).semiSync(1).
+			policy(func(p *policy.Policy) { p.Clone.Command = "clone" }).
+			change("a", func(st *topology.State) {
+				st.LogGap = gtid.MustParse(tt.gap)
+				st.SemiSync.Clients, st.SemiSync.Waiting, st.SemiSync.Stalled = 0, 1, topology.Duration(tt.waited)
+			})
+		v := Examine(&b.c)
+		if w := v.Writes; w.Command != tt.command || w.LastResort != tt.lastResort ||
+			hasFinding(&v, "SourceHasPurged") != (tt.gap != "") {
+			t.Errorf("%s: %+v", tt.name, w)
+		}
+		if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b")}); tt.gap != "" &&
+			(no == nil || no.Rule != "purged") {
+			t.Errorf("%s: a rejoin without a clone: %v", tt.name, no)
+		}
+	}
+}
+
 func TestOnlyOneOfTwoReplicasWithTheSameIDIsMoved(t *testing.T) {
 	b := three().replica("d")
 	b.inst("d").State.ServerID = b.inst("c").State.ServerID

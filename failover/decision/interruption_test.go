@@ -47,6 +47,22 @@ func TestInterruption(t *testing.T) {
 	}
 }
 
+func TestTheInterruptionContinuesWhileNoReplicaConnects(t *testing.T) {
+	for routed, hasEnded := range map[time.Duration]bool{100 * time.Millisecond: true, time.Second: false} {
+		b := primary("b").replica("a").replica("c").semiSync(1).
+			change("b", func(st *topology.State) { st.SemiSync.Clients, st.SemiSync.Waiting = 0, 1 })
+		b.c.Intent = &failover.Intent{ID: "main-11", Kind: failover.KindSwitchover, From: at("a"), To: at("b"), Epoch: 11,
+			At: noon.Add(-2 * time.Second)}
+		b.c.FirstSeen.Route = noon.Add(-routed)
+		for i := range b.c.Snapshot.Proxies {
+			b.c.Snapshot.Proxies[i].WritesOpenedAt = b.c.FirstSeen.Route
+		}
+		if _, opened := diagnosis.WriteInterruption(&b.c); opened.IsZero() == hasEnded {
+			t.Errorf("%s after the route: opened %s", routed, opened)
+		}
+	}
+}
+
 func TestTheRecoveryEndsAfterTheProxiesHaveOpened(t *testing.T) {
 	b := primary("b").replica("a").replica("c")
 	b.c.Intent = &failover.Intent{ID: "main-11", Kind: failover.KindSwitchover, From: at("a"), To: at("b"), Epoch: 11,

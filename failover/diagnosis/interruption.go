@@ -28,13 +28,21 @@ func WriteInterruption(c *failover.Case) (held, opened time.Time) {
 	f := facts.FactsOf(c)
 	refusesUsers := facts.DescribeRefusedUsers(f, in.To)+facts.DescribeUsersAtRisk(f, in.From, in.To) != ""
 	lacksData := in.Kind == failover.KindFailover && facts.MissingDatabase(f, in.To, in.From) != ""
-	if to := c.Snapshot.Instance(in.To); !all || refusesUsers || lacksData || to.Fresh() &&
-		to.State.SemiSync.WaitsWithoutLimit() &&
-		to.State.SemiSync.Clients < to.State.SemiSync.WaitCount &&
-		(len(promotion.MissingReplicas(c, in.To)) > 0 || len(f.ReplicasOf(in.To)) == 0) {
+	if !all || refusesUsers || lacksData || awaitsReplica(f, c.Snapshot.Instance(in.To)) {
 		opened = time.Time{}
 	}
 	return held, opened
+}
+
+// awaitsReplica says that commits on the new primary wait for a replica that is missing, or that has
+// had enough time to connect.
+func awaitsReplica(f *facts.Facts, to *topology.Instance) bool {
+	const connectTime = 500 * time.Millisecond
+	if !to.Fresh() || !to.State.SemiSync.WaitsWithoutLimit() || to.State.SemiSync.Clients >= to.State.SemiSync.WaitCount {
+		return false
+	}
+	return len(promotion.MissingReplicas(f.Case, to.Addr)) > 0 || len(f.ReplicasOf(to.Addr)) == 0 ||
+		to.State.SemiSync.Waiting > 0 && to.ReadAt.Sub(f.Case.FirstSeen.Route) >= connectTime
 }
 
 // moveDelay is how long the moves of replicas that no client needs wait for the proxies to open.

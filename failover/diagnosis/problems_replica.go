@@ -147,16 +147,17 @@ var replicaProblems = []Problem{
 	{
 		Code: "SourceHasPurged", Priority: broken, Title: "SUBJECT {needs|need} binary logs that were purged",
 		Command: "remora rejoin CLUSTER INSTANCE --clone",
-		Meaning: "A replica needs transactions that the primary has already purged from its binary logs.",
-		Remedy:  "Clone the replica.",
+		Meaning: "A replica needs transactions that are not in the binary logs of the primary. The primary has " +
+			"purged them, or has never logged them, for example because they were part of a backup.",
+		Remedy: "Clone the replica.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !f.Primary.Fresh() || !i.Fresh() || !i.State.IsReplica() {
 					return "", false
 				}
-				gap := failover.NotKept(f.Primary.State, i.State)
-				return fmt.Sprintf("replica %s needs %s that primary %s has purged from its binary logs: %s", i.Addr,
-					phrase.Count(gap.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(gap)), !gap.Empty()
+				gap := failover.NotKept(f.Primary.State, i.State).Union(facts.LacksForever(f, f.Primary.State, i.State))
+				return fmt.Sprintf("replica %s needs %s that primary %s has purged from its binary logs, or never logged: %s",
+					i.Addr, phrase.Count(gap.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(gap)), !gap.Empty()
 			})
 		},
 	},

@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -102,13 +103,37 @@ func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instru
 	} else if restore := restoreReplicaAction(f); len(stopped) == 0 && restore.Text != "" {
 		actions = actions.Then(facts.Instruct("Continue only if that is not possible.")).Else(restore)
 	}
+	if actions.Command+actions.LastResort == "" {
+		actions = actions.Else(releaseDumpThread(f))
+	}
 	return causes, actions
+}
+
+// longWait is how long commits wait before the status offers a command that can lose data.
+const longWait = 20 * time.Second
+
+// releaseDumpThread is the last resort if a replica can log in to a MariaDB primary, but gets
+// neither events nor an error. A dump thread that ends can wait forever for the semi-sync ACK
+// receiver, and later connections of its replica wait for that thread (seen on 10.11). KILL does not
+// end the wait, but disabling semi-sync does.
+func releaseDumpThread(f *facts.Facts) facts.Instruction {
+	const statement = "SET GLOBAL rpl_semi_sync_master_enabled=0"
+	getsNothing := func(i *topology.Instance) bool {
+		src := f.Snapshot.ChannelTo(i, f.PrimaryAddr)
+		return i.Fresh() && src != nil && src.IO != topology.ThreadNo && src.IOErrno == 0
+	}
+	if st := f.Primary.State; st.Flavor != "mariadb" || st.SemiSync.Stalled.D() < longWait || st.SemiSync.Clients > 0 ||
+		!slices.ContainsFunc(otherInstances(f), getsNothing) {
+		return facts.Instruction{}
+	}
+	return facts.Instruct("If that does not help, a binlog dump thread may be stuck. To release it, run `%s` on %s. "+
+		"Until semi-sync is enabled again, commits succeed without an acknowledgement, and a failover can lose them.",
+		statement, f.PrimaryAddr).WithSQL(f, statement, f.PrimaryAddr)
 }
 
 // replaceWaitingPrimary is the last resort if commits have waited for a long time, and the replicas
 // are enough to commit without the primary; otherwise it is empty.
 func replaceWaitingPrimary(f *facts.Facts) facts.Instruction {
-	const longWait = 20 * time.Second
 	s := f.Primary.State.SemiSync
 	if s.Stalled.D() < longWait || len(xslices.Filter(otherInstances(f), (*topology.Instance).Fresh)) <= s.WaitCount {
 		return facts.Instruction{}
@@ -132,6 +157,7 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 			return newServerIDAction(f, i)
 		}
 		if src, stops := facts.StoppedChannel(i); facts.DescribeMissingData(f, i.Addr) == "" &&
+			facts.LacksForever(f, f.Primary.State, i.State).Empty() &&
 			(src == nil || len(stops) == 0 || !repair.NeedsRepairByHand(f, i, stops)) {
 			continue
 		}

@@ -32,13 +32,23 @@ func WhyCannotFollow(f *Facts, source, replica *topology.Instance) string {
 		return fmt.Sprintf("%s has the same server_id as %s", replica.Addr, source.Addr)
 	case HasIDOfPrimary(f, replica): // Remora does not change a server that may be the primary
 		return fmt.Sprintf("%s has the same server_id as primary %s", replica.Addr, f.PrimaryAddr)
-	case !LacksForever(f, from, st).Empty():
-		return fmt.Sprintf("%s is missing transactions that %s has purged from its binary logs", replica.Addr, source.Addr)
+	case DescribeUnavailable(f, source, replica) != "":
+		return DescribeUnavailable(f, source, replica)
 	case SkipsOwnTransactions(from, st):
 		return fmt.Sprintf("%s has lost transactions that it originally wrote. It cannot get them back through "+
 			"replication, because a replica skips events that have its own server_id", replica.Addr)
 	}
 	return DescribeForgotten(replica)
+}
+
+// DescribeUnavailable says that a replica needs transactions that are not in the binary logs of a
+// source; empty if it does not.
+func DescribeUnavailable(f *Facts, source, replica *topology.Instance) string {
+	if LacksForever(f, source.State, replica.State).Empty() {
+		return ""
+	}
+	return fmt.Sprintf("%s is missing transactions that %s has purged from its binary logs, or never logged",
+		replica.Addr, source.Addr)
 }
 
 // TooOld says that a replica runs an older release series than a source. A replica that follows the

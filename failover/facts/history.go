@@ -28,18 +28,21 @@ func decidingPart(f *Facts, st *topology.State, set gtid.Set) gtid.Set {
 	}
 }
 
-// LacksForever returns the transactions that a replica lacks and a source has purged, if the policy
-// considers them.
+// LacksForever returns the transactions that a replica lacks and a source has purged or never
+// logged, if the policy considers them.
 func LacksForever(f *Facts, source, replica *topology.State) gtid.Set {
 	if f.Policy.GTID == policy.GTIDLastExecuted || f.Policy.GTID == policy.GTIDDeclarative {
 		return gtid.Set{}
 	}
-	if purged := Purged(f, source); f.UsesGTID && purged.Flavor() == gtid.MariaDB {
-		// A replica that is beyond this position may have no entry for the server that wrote it.
-		received := replica.Received()
-		return purged.Union(received).Heads().SubtractCertain(received)
+	purged := Purged(f, source)
+	if !f.UsesGTID || purged.Union(source.LogGap).Flavor() != gtid.MariaDB {
+		return failover.NotKept(source, replica)
 	}
-	return failover.NotKept(source, replica)
+	// Only the numbers count: a replica that is beyond a position may have no entry for the server
+	// that wrote it.
+	received := replica.Received()
+	lacking := purged.Union(source.LogGap).Heads().AheadOf(received)
+	return lacking.Union(purged.OutsideDomainsOf(received))
 }
 
 // Purged returns the transactions that the binary logs of an instance no longer contain, as far as

@@ -159,6 +159,29 @@ func (a Set) SharesDomain(b Set) bool {
 	return false
 }
 
+// AheadOf returns the MariaDB entries of a whose last number is higher than all numbers that b has
+// in the same domain. It omits domains that b does not know.
+func (a Set) AheadOf(b Set) Set {
+	var out []stream
+	for _, s := range a.streams {
+		if highest, _ := lastOf(b.streams, &s); highest > 0 && s.last() > highest {
+			out = append(out, stream{s.origin, aboveSpans(s.spans, highest)})
+		}
+	}
+	return Set{streams: out}
+}
+
+// OutsideDomainsOf returns the MariaDB entries of a in the domains that b does not know.
+func (a Set) OutsideDomainsOf(b Set) Set {
+	var out []stream
+	for _, s := range a.streams {
+		if highest, _ := lastOf(b.streams, &s); highest == 0 {
+			out = append(out, s)
+		}
+	}
+	return Set{streams: out}
+}
+
 // NewerThan returns what a has of each server after the last transaction that b has of it. It omits
 // servers that b does not know.
 func (a Set) NewerThan(b Set) Set {

@@ -179,6 +179,23 @@ func TestSubtractCertainIsExactOnLinearHistories(t *testing.T) {
 	})
 }
 
+func TestComparisonByNumbers(t *testing.T) {
+	for _, tt := range []struct{ a, b, ahead, outside string }{
+		{"0-1-90", "0-1-50", "0-1-(51..90)", ""},
+		{"0-1-90", "0-7-89", "0-1-(90)", ""},
+		{"0-1-90", "0-7-90", "", ""},
+		{"0-1-90", "0-1-10,0-7-95", "", ""},
+		{"0-1-90,5-1-3", "0-1-90", "", "5-1-3"},
+		{"0-1-90", "", "", "0-1-90"},
+	} {
+		a, b := gtid.MustParse(tt.a), gtid.MustParse(tt.b)
+		if ahead, outside := a.AheadOf(b), a.OutsideDomainsOf(b); !ahead.Equal(gtid.MustParse(tt.ahead)) ||
+			!outside.Equal(gtid.MustParse(tt.outside)) {
+			t.Errorf("%s and %s: ahead %q, outside %q", a, b, ahead, outside)
+		}
+	}
+}
+
 func TestSharesDomain(t *testing.T) {
 	const uuid = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-20"
 	for _, tt := range []struct {

@@ -189,8 +189,8 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "purged", Title: "SUBJECT needs binary logs that were purged",
 			Command: "remora rejoin CLUSTER INSTANCE --clone",
-			Meaning: "The instance is missing transactions that the primary has purged from its binary logs, so it cannot " +
-				"catch up.",
+			Meaning: "The instance is missing transactions that the primary has purged from its binary logs or has " +
+				"never logged, so it cannot catch up.",
 			Remedy: "run `remora rejoin CLUSTER INSTANCE --clone`",
 		},
 		Check: "complete data", find: lacksPurged,

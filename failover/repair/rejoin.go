@@ -144,6 +144,8 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 			return refuse("clone_command", replaceAllData(f, i), "%s", why)
 		}
 		return append(steps, cloneStep(f, i)), nil
+	case facts.DescribeUnavailable(f, f.Primary, i) != "":
+		return refuse("purged", replaceAllData(f, i), "%s", facts.DescribeUnavailable(f, f.Primary, i))
 	case extra.Empty() && !f.Primary.State.Covers(i.State):
 		return refuse("divergent", replaceAllData(f, i),
 			"%s has transactions that originated on primary %s, but %s no longer has "+
@@ -334,7 +336,7 @@ func whyClone(f *facts.Facts, i *topology.Instance) string {
 	case !f.Primary.State.Covers(i.State):
 		return fmt.Sprintf("the GTID history of %s differs from that of primary %s", i.Addr, f.PrimaryAddr)
 	}
-	return ""
+	return facts.DescribeUnavailable(f, f.Primary, i)
 }
 
 // whyNoClone returns the reason why a clone to an instance is impossible; empty if it is possible.

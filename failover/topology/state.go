@@ -66,6 +66,9 @@ type State struct {
 	// Purged is the part of Executed that the binary logs do not contain any more (MySQL's
 	// gtid_purged). Empty on MariaDB.
 	Purged gtid.Set `json:"purged"`
+	// LogGap are transactions that a MariaDB server has applied without writing them to its binary
+	// log, as far as the sidecar has seen that. A replica that needs them would skip them.
+	LogGap gtid.Set `json:"log_gap,omitzero"`
 	// Unlogged is the part of MariaDB's gtid_slave_pos that the binary log does not continue. It is
 	// not in Executed, because it usually dates from before a RESET MASTER.
 	Unlogged gtid.Set `json:"unlogged,omitzero"`

@@ -35,6 +35,7 @@ type Prober struct {
 	silences silences
 	stall    topology.Stall
 	log      logCheck
+	gap      logGap
 	lasting  lasting
 	lastLag  topology.LagMemory
 }
@@ -107,6 +108,7 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 			p.session.showFirstWorkerError(ctx, r)
 			p.session.discountEndingClients(ctx, r, p.state)
 			p.log.note(v.At, r.State, func() (sqltext.Result, error) { return p.session.readLogEnd(ctx, v.Took.D()) })
+			p.gap.note(r.State, r.Logged())
 			p.silences.note(v.At, r)
 			p.lasting.note(v.At, r)
 			p.stall.Note(v.At, r.State)

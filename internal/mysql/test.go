@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/login"
@@ -44,7 +42,7 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 		if writes {
 			found.Privileged = a.privilegedSessions(ctx)
 			found.Databases, found.Write = a.databases(ctx), a.writesFail(ctx)
-			found.Purged = a.purged(ctx)
+			found.Purged, found.HasReadLogs = a.purged(ctx)
 		}
 		return nil
 	})
@@ -52,30 +50,6 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 		found.Login = refusedLogIn(err)
 	}
 	return found
-}
-
-// purged returns what the binary logs of a read-only MariaDB server no longer contain; empty if
-// that is unknown. MariaDB has no gtid_purged. The statements can wait for the disk, so they are
-// not sent while those of an earlier test are running.
-func (a *actor) purged(ctx context.Context) (none gtid.Set) {
-	if !strings.Contains(a.session.Version, "MariaDB") {
-		return none
-	}
-	ready, err := a.session.QueryOne(ctx, "SELECT NOT ("+whileWritable+") AND @@GLOBAL.log_bin AND COUNT(*) = 0 AS ok "+
-		"FROM information_schema.PROCESSLIST WHERE INFO = 'SHOW BINARY LOGS' OR INFO LIKE 'SELECT BINLOG_GTID_POS%'")
-	if err != nil || ready.First()["ok"] != "1" {
-		return none
-	}
-	logs, err := a.session.QueryOne(ctx, "SHOW BINARY LOGS")
-	if err != nil {
-		return none
-	}
-	start, err := a.session.QueryOne(ctx, "SELECT BINLOG_GTID_POS("+sqltext.Quote(logs.First()["Log_name"])+", 4) AS pos")
-	if err != nil {
-		return none
-	}
-	position, _ := gtid.ParseMariaDB(start.First()["pos"])
-	return position
 }
 
 // refusedLogIn returns why a server refuses an account; empty for other errors, which the views

@@ -155,7 +155,7 @@ func viewChanged(a, b topology.View) bool {
 func sameState(x, y *topology.State) bool {
 	return sameIdentity(x, y) && sameSettings(x, y) && sameEvents(x.Events, y.Events) && x.ManagedBy == y.ManagedBy &&
 		x.Lost.Empty() == y.Lost.Empty() && x.LostTail.Empty() == y.LostTail.Empty() &&
-		slices.Equal(x.Replicas, y.Replicas) && sameSemiSync(x.SemiSync, y.SemiSync) &&
+		x.LogGap.Equal(y.LogGap) && slices.Equal(x.Replicas, y.Replicas) && sameSemiSync(x.SemiSync, y.SemiSync) &&
 		slices.EqualFunc(x.Sources, y.Sources, func(a, b topology.Source) bool { return sameSource(&a, &b) })
 }
 

@@ -153,7 +153,10 @@ func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed 
 	note(t.refused, now.Instance, now.Login, now.At)
 	before := t.last[now.Instance]
 	if !writes {
-		now.Write, now.Privileged, now.Purged = before.Write, before.Privileged, before.Purged
+		now.Write, now.Privileged = before.Write, before.Privileged
+	}
+	if !now.HasReadLogs { // a gap in the binary log remains after a promotion
+		now.Purged = before.Purged
 	}
 	if now.Accounts == nil { // those of a dead primary show which users the new one needs
 		now.Accounts, now.HasOldAccounts = before.Accounts, before.Accounts != nil
@@ -167,7 +170,7 @@ func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed 
 	}
 	t.last[now.Instance] = now
 	// only requests need these
-	before.Instance, before.At, before.Privileged = now.Instance, now.At, now.Privileged
+	before.Instance, before.At, before.Privileged, before.HasReadLogs = now.Instance, now.At, now.Privileged, now.HasReadLogs
 	before.ListedAt, before.Databases, before.Dropped = now.ListedAt, now.Databases, now.Dropped // no hurry
 	return !reflect.DeepEqual(before, now)
 }

@@ -60,6 +60,8 @@ const (
 	outOfService
 	// idle: the clients send nothing.
 	idle
+	// endsProcess: the process ends, so a failover can follow at once.
+	endsProcess
 	// expects: an error of the action fails the scenario.
 	expects
 
@@ -96,11 +98,11 @@ var actions map[string]action
 func init() { // some of the functions read the table
 	actions = map[string]action{
 		// Faults.
-		"kill":   {"SIGKILL", anyProcess, "", 0, true, stops, kill},
-		"stop":   {"SIGTERM", anyProcess, "", 0, true, stops, stop},
+		"kill":   {"SIGKILL", anyProcess, "", 0, true, stops | endsProcess, kill},
+		"stop":   {"SIGTERM", anyProcess, "", 0, true, stops | endsProcess, stop},
 		"freeze": {"SIGSTOP", anyProcess, "", 0, true, stops, freeze},
 		"power-off": {"the host loses its power and its unsynced writes", server | sidecar, "", network | disks,
-			true, stops | hitsClients, powerOff},
+			true, stops | hitsClients | endsProcess, powerOff},
 		"fill-disk":  {"the disk has no free space", server | sidecar, "", disks, true, cutsOff, fillDisk},
 		"stall-disk": {"each write to the disk hangs", server | sidecar, "", disks, true, stops, stallDisk},
 		"isolate": {"all packets of the host are lost", server | sidecar, "", network, true, cutsOff | hitsClients,
@@ -119,16 +121,17 @@ func init() { // some of the functions read the table
 			disturbs | hitsClients, cutFromPrimary},
 		"replace-disk": {"the sidecar is killed and loses its data_dir", sidecar, "", 0, true, stops | hitsClients,
 			replaceDisk},
-		"shift-clock":    {"the time of day jumps", anyProcess, durationText, clocks, true, degrades, shiftClock},
-		"lose-relay-log": {"a crash that loses the relay logs", server, "", 0, false, damages | exclusive, loseRelayLog},
+		"shift-clock": {"the time of day jumps", anyProcess, durationText, clocks, true, degrades, shiftClock},
+		"lose-relay-log": {"a crash that loses the relay logs", server, "", 0, false,
+			damages | exclusive | endsProcess, loseRelayLog},
 
 		// Work of applications and administrators.
 		"large-transaction": {"an application commits 48 MB", 0, "", 0, false, 0, largeTransaction},
 		"alter-table":       {"an application adds a column", 0, "", 0, false, 0, alterTable},
 		"idle":              {"the clients send nothing", 0, "", 0, true, idle, func(context.Context, *run, call) (undo, error) { return nil, nil }},
-		"restart":           {"an orderly restart", anyProcess, "", 0, false, stops, restart},
+		"restart":           {"an orderly restart", anyProcess, "", 0, false, stops | endsProcess, restart},
 		"restart-with": {"a restart with other options", server, "options of the server", 0, false,
-			damages | exclusive, restartWith},
+			damages | exclusive | endsProcess, restartWith},
 		"break-config": {"a restart with a typing error in the configuration", sidecar, "", 0, false, stops, breakConfig},
 		"lock": {"a backup holds FLUSH TABLES WITH READ LOCK", server, "", 0, true, disturbs | blocksPrimary,
 			holding("FLUSH TABLES WITH READ LOCK")},

@@ -85,12 +85,12 @@ func (h *history) checkOneWriter() []Violation {
 	return nil
 }
 
-// wasReplaced says that a step hit the server of a write before another write ended, and that the
-// server acknowledged nothing after that other write. A failover is faster than shortestTerm.
+// wasReplaced says that a step ended the server of a write before another write ended, and that the
+// server acknowledged nothing after that other write. Such a failover is faster than shortestTerm.
 func (h *history) wasReplaced(write1 *operation, write2 operation) bool {
 	return slices.ContainsFunc(h.episodes, func(e episode) bool {
 		return e.target != nil && e.target.kind == server && e.target.index == write1.server &&
-			e.begin.After(write1.done) && e.begin.Before(write2.done)
+			e.effect&endsProcess != 0 && e.begin.After(write1.done) && e.begin.Before(write2.done)
 	}) && !slices.ContainsFunc(h.between(write, -1, write2.done, write2.done.Add(shortestTerm)), func(o operation) bool {
 		return o.err == "" && o.server == write1.server && o.sent.After(write2.done)
 	})

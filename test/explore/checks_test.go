@@ -95,6 +95,7 @@ func TestTheChecksOfAHistory(t *testing.T) {
 		{"the writer changes and returns", []change{operations(write, 10, 20, onDB1)}, nil},
 		{"a second server acknowledges one write", []change{operations(write, 10, 10.01, onDB1)}, []string{"two writers"}},
 		{"a new primary is killed at once", []change{operations(write, 10, 10.01, onDB1), fault("kill", server, 1, 10.05, 11)}, nil},
+		{"a second writer is locked at once", []change{operations(write, 10, 10.01, onDB1), fault("lock", server, 1, 10.05, 11)}, []string{"two writers"}},
 		{"an answer of the old primary is late", []change{operations(write, 10, 60, onDB1),
 			operations(write, 10.1, 10.11, func(o *operation) { o.server, o.sent = 0, at(9.9) })}, nil},
 		{"an outage is reported", []change{killed, fail(write, 10, 40), says("WriterDown", "no", 18, 45)}, nil},

@@ -4078,8 +4078,13 @@ export interface components {
             dropped?: {
                 [key: string]: string;
             };
-            /** @description Purged is the GTID position at the start of the oldest binary log of a read-only MariaDB server. */
+            /**
+             * @description Purged is the GTID position after which the binary logs of a MariaDB server have no gap. It is
+             *     read only while the server is read-only.
+             */
             purged?: string;
+            /** @description HasReadLogs says that Purged is from this test, and not from an earlier one. */
+            has_read_logs?: boolean;
             /** @description Privileged are the sessions on a primary that read_only would not stop. */
             privileged?: components["schemas"]["PrivilegedSession"][];
         };
@@ -4920,6 +4925,11 @@ export interface components {
              *     gtid_purged). Empty on MariaDB.
              */
             purged: string;
+            /**
+             * @description LogGap are transactions that a MariaDB server has applied without writing them to its binary
+             *     log, as far as the sidecar has seen that. A replica that needs them would skip them.
+             */
+            log_gap?: string;
             /**
              * @description Unlogged is the part of MariaDB's gtid_slave_pos that the binary log does not continue. It is
              *     not in Executed, because it usually dates from before a RESET MASTER.

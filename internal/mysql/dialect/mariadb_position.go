@@ -57,6 +57,9 @@ func (r *Reading) addExecuted(binlog gtid.Set) {
 	r.State.Executed, r.State.LogEmpty = binlog.Union(applied), binlog.Empty()
 }
 
+// Logged returns gtid_binlog_state. It is empty on MySQL.
+func (r *Reading) Logged() gtid.Set { return r.binlogState }
+
 // hasNoUsableSource says whether the server has no source, or only sources without its position.
 func (r *Reading) hasNoUsableSource() bool {
 	for _, c := range r.Channels {

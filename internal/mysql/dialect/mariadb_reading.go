@@ -19,7 +19,8 @@ var mariadbParts = []Part{
 	{Name: partVariables, Essential: true, Privilege: "a login", SQL: "SELECT VERSION() AS version" +
 		selectGlobals("server_id", "read_only", "tx_read_only", "log_bin", "log_slave_updates", "binlog_format",
 			"gtid_strict_mode", "sync_binlog", "innodb_flush_log_at_trx_commit",
-			"gtid_binlog_state", "gtid_slave_pos", "report_host", "report_port", "max_connections", "slave_parallel_threads",
+			// In this order, the binary log is never behind the position only because time has passed.
+			"gtid_slave_pos", "gtid_binlog_state", "report_host", "report_port", "max_connections", "slave_parallel_threads",
 			"rpl_semi_sync_master_enabled", "rpl_semi_sync_master_timeout", "rpl_semi_sync_master_wait_point",
 			"rpl_semi_sync_master_wait_no_slave", "rpl_semi_sync_slave_enabled", "port") + selectRun},
 	{Name: partReplication, Essential: true, Privilege: "SLAVE MONITOR ON *.*", SQL: "SHOW ALL SLAVES STATUS"},
