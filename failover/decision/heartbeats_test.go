@@ -546,21 +546,40 @@ func TestWhoCanFollowAMariaDBServerThatHasPurgedLogs(t *testing.T) {
 // MariaDB would send such a replica the transactions after the gap, and report no error.
 func TestNoReplicaIsMovedAcrossAGapInTheBinaryLog(t *testing.T) {
 	for _, tt := range []struct {
-		gap, position string
-		isMoved       bool
+		gap, received, position string
+		isMoved                 bool
 	}{
-		{"0-1-(45..90)", "0-1-60", false},
-		{"0-1-(45..90)", "0-1-20", false},
-		{"0-1-(45..90)", "0-1-90", true},
-		{"5-9-100", "0-1-60", true}, // a domain of an earlier source, which no replica needs
+		{"0-1-(45..90)", "0-1-60", "0-1-60", false},
+		{"0-1-(45..90)", "0-1-20", "0-1-20", false},
+		{"0-1-(45..90)", "0-1-90", "0-1-90", true},
+		{"0-1-(45..90)", "0-1-100", "0-1-60", false}, // the move would discard the relay log
+		{"5-9-100", "0-1-60", "0-1-60", true},        // a domain of an earlier source, which no replica needs
 	} {
-		b := primary("a").replica("b").replica("c", has(tt.position, tt.position)).kill("a").
+		b := primary("a").replica("b").replica("c", has(tt.received, tt.position)).kill("a").
 			change("b", func(st *topology.State) { st.LogGap = gtid.MustParse(tt.gap) })
 		v := Examine(&b.ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")}).c)
 		isMove := func(s failover.Step) bool { return s.Act == failover.Repoint && s.Target == at("c") }
 		if len(v.Plan) == 0 || slices.ContainsFunc(slices.Concat(v.Plan...), isMove) != tt.isMoved {
 			t.Errorf("gap %s, replica at %s: the plan is %v", tt.gap, tt.position, v.Plan)
 		}
+	}
+}
+
+func TestARestoredBackupMustReachTheBinaryLogsOfThePrimary(t *testing.T) {
+	for start, isRefused := range map[string]bool{"0-1-90": true, "0-1-60": false} {
+		b := primary("a").replica("b", has("0-1-60", "0-1-60")).with(logsStartAt("a", start))
+		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Restored: true})
+		if (no != nil) != isRefused {
+			t.Errorf("the logs start at %s: %v", start, no)
+		}
+	}
+}
+
+func TestADeletedDomainOfThePrimaryIsNotMissing(t *testing.T) {
+	b := three().with(logsStartAt("a", "5-9-7")).
+		change("a", func(st *topology.State) { st.Executed = st.Executed.Union(gtid.MustParse("5-9-7")) })
+	if v := Examine(&b.c); hasFinding(&v, "SourceHasPurged") {
+		t.Error(v.Findings)
 	}
 }
 

@@ -21,6 +21,7 @@ var semiSyncEffects = []failover.Code{"PrimarySemiSyncBlocked", "LockedSemiSyncM
 // consequences are ordered so that a cause is never the effect of a later row.
 var consequences = []consequence{
 	{[]failover.Code{"DuplicateServerID", "SourceHasPurged", "ReplicaIncomplete"}, []failover.Code{"ReplicationBroken"}, true},
+	{[]failover.Code{"SourceHasPurged"}, []failover.Code{"ConnectedToWrongPrimary", "ReplicaLagging"}, true},
 	{[]failover.Code{"ReplicationBroken", "ReplicationStopped", "ReplicaWaitsForAcknowledgement"},
 		[]failover.Code{"ReplicaLagging", "RepairFailing"}, true},
 	{[]failover.Code{"ReplicaDead"}, []failover.Code{"DeadIntermediateMaster", "DeadIntermediateMasterWithSingleReplica",

@@ -34,8 +34,8 @@ func WriteInterruption(c *failover.Case) (held, opened time.Time) {
 	return held, opened
 }
 
-// awaitsReplica says that commits on the new primary wait for a replica that is missing, or that has
-// had enough time to connect.
+// awaitsReplica says that commits on the new primary wait for a replica that is missing, or that
+// has had enough time to connect.
 func awaitsReplica(f *facts.Facts, to *topology.Instance) bool {
 	const connectTime = 500 * time.Millisecond
 	if !to.Fresh() || !to.State.SemiSync.WaitsWithoutLimit() || to.State.SemiSync.Clients >= to.State.SemiSync.WaitCount {

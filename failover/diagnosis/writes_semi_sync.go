@@ -114,8 +114,8 @@ const longWait = 20 * time.Second
 
 // releaseDumpThread is the last resort if a replica can log in to a MariaDB primary, but gets
 // neither events nor an error. A dump thread that ends can wait forever for the semi-sync ACK
-// receiver, and later connections of its replica wait for that thread (seen on 10.11). KILL does not
-// end the wait, but disabling semi-sync does.
+// receiver, and later connections of its replica wait for that thread (seen on 10.11). Disabling
+// semi-sync ends the wait.
 func releaseDumpThread(f *facts.Facts) facts.Instruction {
 	const statement = "SET GLOBAL rpl_semi_sync_master_enabled=0"
 	getsNothing := func(i *topology.Instance) bool {

@@ -44,7 +44,7 @@ func WhyCannotFollow(f *Facts, source, replica *topology.Instance) string {
 // DescribeUnavailable says that a replica needs transactions that are not in the binary logs of a
 // source; empty if it does not.
 func DescribeUnavailable(f *Facts, source, replica *topology.Instance) string {
-	if LacksForever(f, source.State, replica.State).Empty() {
+	if LacksAfterMove(f, source.State, replica.State).Empty() {
 		return ""
 	}
 	return fmt.Sprintf("%s is missing transactions that %s has purged from its binary logs, or never logged",

@@ -28,9 +28,24 @@ func decidingPart(f *Facts, st *topology.State, set gtid.Set) gtid.Set {
 	}
 }
 
-// LacksForever returns the transactions that a replica lacks and a source has purged or never
-// logged, if the policy considers them.
+// LacksForever returns the transactions that a replica has not received and a source has purged or
+// never logged, if the policy considers them.
 func LacksForever(f *Facts, source, replica *topology.State) gtid.Set {
+	return unavailable(f, source, replica, replica.Received())
+}
+
+// LacksAfterMove is LacksForever for a replica that is to follow the source. On MariaDB, its relay
+// log from another source does not count, because the move discards it.
+func LacksAfterMove(f *Facts, source, replica *topology.State) gtid.Set {
+	if src := replica.Source(); src != nil && f.Snapshot.State(f.Snapshot.Resolve(src.Addr)) == source {
+		return LacksForever(f, source, replica)
+	}
+	return unavailable(f, source, replica, replica.Executed)
+}
+
+// unavailable returns what a source cannot send to a replica. `position` is where a MariaDB replica
+// continues.
+func unavailable(f *Facts, source, replica *topology.State, position gtid.Set) gtid.Set {
 	if f.Policy.GTID == policy.GTIDLastExecuted || f.Policy.GTID == policy.GTIDDeclarative {
 		return gtid.Set{}
 	}
@@ -40,9 +55,11 @@ func LacksForever(f *Facts, source, replica *topology.State) gtid.Set {
 	}
 	// Only the numbers count: a replica that is beyond a position may have no entry for the server
 	// that wrote it.
-	received := replica.Received()
-	lacking := purged.Union(source.LogGap).Heads().AheadOf(received)
-	return lacking.Union(purged.OutsideDomainsOf(received))
+	lacking := purged.Union(source.LogGap).Heads().AheadOf(position)
+	if source.Writable() && !position.Empty() { // its logs are not read again, so a domain may have been deleted
+		return lacking
+	}
+	return lacking.Union(purged.OutsideDomainsOf(position))
 }
 
 // Purged returns the transactions that the binary logs of an instance no longer contain, as far as
@@ -66,7 +83,7 @@ func (f *Facts) Covers(source, replica *topology.State) bool {
 	case policy.GTIDLastExecuted:
 		return source.Received().Contains(decidingPart(f, replica, replica.Executed))
 	default:
-		return source.Covers(replica) && LacksForever(f, source, replica).Empty()
+		return source.Covers(replica) && LacksAfterMove(f, source, replica).Empty()
 	}
 }
 

@@ -67,7 +67,7 @@ func movable(f *facts.Facts, r, to *topology.Instance) bool {
 	src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
 	return src.SQL == topology.ThreadYes && r.State.SemiSync.ReplicaActive && !f.LeftAlone(r) && known &&
 		lag <= f.Policy.Lag.Max.D() &&
-		f.Downtime(r.Addr) == nil && f.Errant(r).Empty() && facts.LacksForever(f, to.State, r.State).Empty() &&
+		f.Downtime(r.Addr) == nil && f.Errant(r).Empty() && facts.LacksAfterMove(f, to.State, r.State).Empty() &&
 		f.Compatible(to.State, r.State)
 }
 

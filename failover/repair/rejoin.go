@@ -194,6 +194,11 @@ func trustData(c *failover.Case, a topology.Addr) *failover.Case {
 		func(x failover.Cloning) bool { return x.Instance == a })
 	trusted.Incomplete = failover.AfterCopy(c.Incomplete, a, c.Snapshot.Route.Writer)
 	trusted.Heartbeats.Replicas, trusted.ServerTests = nil, nil
+	for _, t := range c.ServerTests { // a restore does not change the binary logs of the primary
+		if t.Instance == c.Snapshot.Route.Writer {
+			trusted.ServerTests = []failover.ServerTest{{Instance: t.Instance, At: t.At, Purged: t.Purged}}
+		}
+	}
 	return &trusted
 }
 

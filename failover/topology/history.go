@@ -178,13 +178,14 @@ func (s *State) withRunHistory(o *State, age time.Duration) *State {
 		tail = tail.Union(o.LostTail)
 	}
 	filters := cmp.Or(s.BinlogFilters, o.BinlogFilters) // only a restart changes them, but their query can fail
+	gap := s.LogGap.Union(o.LogGap.Intersect(s.Executed))
 	if uptime == s.ObservedUptime && isTruncated == s.LogTruncated && filters == s.BinlogFilters &&
-		tail.Equal(s.LostTail) {
+		tail.Equal(s.LostTail) && gap.Equal(s.LogGap) {
 		return s
 	}
 	complete := *s
 	complete.ObservedUptime, complete.LogTruncated = uptime, isTruncated
-	complete.BinlogFilters, complete.LostTail = filters, tail
+	complete.BinlogFilters, complete.LostTail, complete.LogGap = filters, tail, gap
 	return &complete
 }
 

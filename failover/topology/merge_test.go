@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"github.com/remora-ha/remora/failover/gtid"
 )
 
 var (
@@ -74,6 +76,19 @@ func TestMergeKeepsTheNewestReading(t *testing.T) {
 		if v.State != nil {
 			t.Error("the evidence carries states")
 		}
+	}
+}
+
+func TestMergeKeepsAGapThatOnlyOneSidecarHasSeen(t *testing.T) {
+	executed, gap := gtid.MustParse("0-1-100"), gtid.MustParse("0-1-90")
+	views := []View{
+		{Observer: "s1", Instance: "a:1", At: noon, Reach: Answered, StateAt: noon.Add(-time.Second),
+			State: &State{Boot: "1", Executed: executed, LogGap: gap}},
+		{Observer: "s2", Instance: "a:1", At: noon, Reach: Answered, StateAt: noon,
+			State: &State{Boot: "1", Executed: executed}},
+	}
+	if got := Merge(noon, []Addr{"a:1"}, three, views, options)[0].State.LogGap; !got.Equal(gap) {
+		t.Errorf("the gap is %q", got)
 	}
 }
 

@@ -20,24 +20,27 @@ import (
 
 // logGap remembers the transactions that a MariaDB server has applied and not logged.
 type logGap struct {
-	boot   string
+	wasOff bool     // the server did not log at the last reading
 	logged gtid.Set // at the last reading
 	gap    gtid.Set
 }
 
-// note sets LogGap in a state. `logged` is gtid_binlog_state.
+// note sets LogGap in a state. `logged` is gtid_binlog_state. A position that is ahead of a working
+// binary log is no gap: a replication filter has omitted those transactions.
 func (g *logGap) note(st *topology.State, logged gtid.Set) {
 	if st.Flavor != string(gtid.MariaDB) {
 		return
 	}
-	if !logged.Equal(g.logged) { // the numbers may have restarted
-		g.gap = g.gap.Intersect(st.Executed)
+	known := st.Executed
+	if logged.Equal(g.logged) { // otherwise the numbers may have restarted
+		known = known.Union(st.Unlogged)
 	}
-	logs := st.LogBin && st.LogReplicaUpdates
-	if !logs || st.LogEmpty || st.Boot != g.boot {
+	g.gap = g.gap.Intersect(known)
+	isOff := !st.LogBin || !st.LogReplicaUpdates
+	if isOff || g.wasOff || st.LogEmpty {
 		g.gap = g.gap.Union(st.Executed.Heads().Subtract(logged))
 	}
-	if g.boot, g.logged = st.Boot, logged; logs {
+	if g.wasOff, g.logged = isOff, logged; !isOff {
 		st.LogGap = g.gap
 	}
 }

@@ -13,7 +13,6 @@ import (
 
 func TestReadingsShowAGapInTheBinaryLog(t *testing.T) {
 	type reading struct {
-		boot             string
 		logs             bool
 		logged, executed string
 	}
@@ -22,19 +21,19 @@ func TestReadingsShowAGapInTheBinaryLog(t *testing.T) {
 		readings []reading
 		want     string
 	}{
-		{"everything is logged", []reading{{"1", true, "0-1-5", "0-1-5"}, {"2", true, "0-1-9", "0-1-9"}}, ""},
-		{"the log was off", []reading{{"1", false, "", "0-1-9"}, {"2", true, "0-1-20", "0-1-20"}}, "0-1-9"},
-		{"it is first read after its restart", []reading{{"2", true, "0-1-5", "0-1-9"}, {"2", true, "0-1-20", "0-1-20"}},
-			"0-1-(6..9)"},
-		{"the log was reset", []reading{{"1", true, "0-1-9", "0-1-9"}, {"1", true, "", "0-1-9"},
-			{"1", true, "0-1-20", "0-1-20"}}, "0-1-9"},
-		{"the numbers have restarted", []reading{{"1", true, "", "0-1-9"}, {"1", true, "0-2-1", "0-2-1"}}, ""},
-		{"a filter omits a transaction", []reading{{"1", true, "0-1-5", "0-1-5"}, {"1", true, "0-1-5", "0-1-6"}}, ""},
+		{"everything is logged", []reading{{true, "0-1-5", "0-1-5"}, {true, "0-1-9", "0-1-9"}}, ""},
+		{"the log was off", []reading{{false, "", "0-1-9"}, {true, "0-1-20", "0-1-20"}}, "0-1-9"},
+		{"it has applied more before its restart", []reading{{false, "", "0-1-7"}, {true, "0-1-5", "0-1-9"}}, "0-1-9"},
+		{"the log was reset", []reading{{true, "0-1-9", "0-1-9"}, {true, "", "0-1-9"},
+			{true, "0-1-20", "0-1-20"}}, "0-1-9"},
+		{"the numbers have restarted", []reading{{true, "", "0-1-9"}, {true, "0-2-1", "0-2-1"}}, ""},
+		{"a filter omits a transaction", []reading{{true, "0-1-5", "0-1-6"}}, ""},
+		{"a domain has disappeared", []reading{{true, "", "1-1-5"}, {true, "", "2-1-5"}}, "2-1-5"},
 	} {
 		var g logGap
 		var st *topology.State
 		for _, r := range tt.readings {
-			st = &topology.State{Flavor: "mariadb", Boot: r.boot, LogBin: r.logs, LogReplicaUpdates: true,
+			st = &topology.State{Flavor: "mariadb", LogBin: r.logs, LogReplicaUpdates: true,
 				Executed: gtid.MustParse(r.executed), LogEmpty: r.logged == ""}
 			g.note(st, gtid.MustParse(r.logged))
 		}

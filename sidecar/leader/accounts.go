@@ -170,7 +170,8 @@ func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed 
 	}
 	t.last[now.Instance] = now
 	// only requests need these
-	before.Instance, before.At, before.Privileged, before.HasReadLogs = now.Instance, now.At, now.Privileged, now.HasReadLogs
+	before.Instance, before.At, before.Privileged = now.Instance, now.At, now.Privileged
+	before.HasReadLogs = now.HasReadLogs
 	before.ListedAt, before.Databases, before.Dropped = now.ListedAt, now.Databases, now.Dropped // no hurry
 	return !reflect.DeepEqual(before, now)
 }

@@ -366,7 +366,7 @@ var rejoinAdvice = []struct {
 }{
 	{"--discard", regexp.MustCompile(`--discard|#a-diverged-server`)},
 	{"--clone", regexp.MustCompile(`(?i)\bcloned?\b|by cloning|replace all data|#a-diverged-server`)},
-	{"--clone --allow-data-loss", regexp.MustCompile(`--clone --allow-data-loss`)},
+	{"--clone --allow-data-loss", regexp.MustCompile(`(--clone|repeat the command with) --allow-data-loss`)},
 }
 
 // followFindings runs `remora rejoin` for each reachable replica for which a finding advises it. It
