@@ -29,10 +29,12 @@ type Incomplete struct {
 
 // Origin returns the server that the reason describes.
 func (x *Incomplete) Origin() topology.Addr {
-	if x.Reason == OwnTransactionsSkipped || x.Reason == LogWasTruncated || x.Reason == SourceWasFiltered {
+	switch x.Reason {
+	case OwnTransactionsSkipped, LogWasTruncated, SourceWasFiltered, HeartbeatsMissing:
 		return cmp.Or(x.FoundOn, x.Instance)
+	default:
+		return cmp.Or(x.FoundOn, x.Primary)
 	}
-	return cmp.Or(x.FoundOn, x.Primary)
 }
 
 // Affects says that, by the list, an instance lacks the same rows as the instance of this record.
@@ -78,6 +80,7 @@ const (
 	LogWasClosed           IncompleteReason = "log_closed"
 	LogWasFiltered         IncompleteReason = "log_filtered"
 	ErrantWasPromoted      IncompleteReason = "errant_promoted"
+	HeartbeatsMissing      IncompleteReason = "heartbeats_missing"
 )
 
 // String says what happened, as part of a sentence.
@@ -93,5 +96,6 @@ func (r IncompleteReason) String() string {
 		LogWasClosed:           "an error stopped binary logging",
 		LogWasFiltered:         "the binary log excluded some databases",
 		ErrantWasPromoted:      "errant transactions were written before the promotion, and other servers can skip them",
+		HeartbeatsMissing:      "transactions were skipped, as missing heartbeats showed",
 	}[r]
 }

@@ -565,6 +565,44 @@ func TestNoReplicaIsMovedAcrossAGapInTheBinaryLog(t *testing.T) {
 	}
 }
 
+// A new leader has no measurements, and a dead primary writes no heartbeats.
+func TestSkippedTransactionsAreRememberedWithoutAMeasurement(t *testing.T) {
+	list, changed := facts.IncompleteInstances(&three().measured("b", 0, 3).measured("c", 0, 0).c)
+	if !changed || len(list) != 1 || list[0].Instance != at("b") {
+		t.Fatalf("recorded: %+v", list)
+	}
+	recorded := func(c *failover.Case) { c.Incomplete = list }
+	if v := Examine(&primary("a").replica("b").with(recorded).kill("a").c); len(v.Plan) > 0 {
+		t.Errorf("the replica is promoted: %s", v.Decision.Message)
+	}
+	for name, tt := range map[string]struct {
+		b     *build
+		stays bool
+	}{
+		"no measurement":       {three(), true},
+		"it still lacks them":  {three().measured("b", 0, 3), true},
+		"it has not caught up": {three().measured("b", time.Second, 0), true},
+		"it was repaired":      {three().measured("b", 0, 0), false},
+	} {
+		now, changed := facts.IncompleteInstances(&tt.b.with(recorded).c)
+		if changed == tt.stays || (len(now) == 1) != tt.stays {
+			t.Errorf("%s: %+v", name, now)
+		}
+	}
+}
+
+func TestNoMySQLReplicaLosesARelayLogThatItCannotFetchAgain(t *testing.T) {
+	for executed, isMoved := range map[string]bool{"a:1-60": false, "a:1-90": true} {
+		b := three().oracle(map[string]string{"a": "a:1-100", "b": "a:1-100", "c": executed}).purge("b", "a:1-90")
+		b.inst("c").State.Sources[0].Received = b.inst("b").State.Executed
+		v := Examine(&b.kill("a").ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")}).c)
+		isMove := func(s failover.Step) bool { return s.Act == failover.Repoint && s.Target == at("c") }
+		if len(v.Plan) == 0 || slices.ContainsFunc(slices.Concat(v.Plan...), isMove) != isMoved {
+			t.Errorf("it has applied %s: the plan is %v", executed, v.Plan)
+		}
+	}
+}
+
 func TestARestoredBackupMustReachTheBinaryLogsOfThePrimary(t *testing.T) {
 	for start, isRefused := range map[string]bool{"0-1-90": true, "0-1-60": false} {
 		b := primary("a").replica("b", has("0-1-60", "0-1-60")).with(logsStartAt("a", start))

@@ -149,7 +149,7 @@ var replicaProblems = []Problem{
 		Command: "remora rejoin CLUSTER INSTANCE --clone",
 		Meaning: "A replica needs transactions that are not in the binary logs of the primary. The primary has " +
 			"purged them, or has never logged them, for example because they were part of a backup.",
-		Remedy: "Clone the replica.",
+		Remedy: "Clone the replica. See docs/how-to/after-failover.md#clone-a-server.",
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				if !f.Primary.Fresh() || !i.Fresh() || !i.State.IsReplica() {

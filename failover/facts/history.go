@@ -34,8 +34,8 @@ func LacksForever(f *Facts, source, replica *topology.State) gtid.Set {
 	return unavailable(f, source, replica, replica.Received())
 }
 
-// LacksAfterMove is LacksForever for a replica that is to follow the source. On MariaDB, its relay
-// log from another source does not count, because the move discards it.
+// LacksAfterMove is LacksForever for a replica that is to follow the source. Its relay log from
+// another source does not count, because the move discards it.
 func LacksAfterMove(f *Facts, source, replica *topology.State) gtid.Set {
 	if src := replica.Source(); src != nil && f.Snapshot.State(f.Snapshot.Resolve(src.Addr)) == source {
 		return LacksForever(f, source, replica)
@@ -43,15 +43,18 @@ func LacksAfterMove(f *Facts, source, replica *topology.State) gtid.Set {
 	return unavailable(f, source, replica, replica.Executed)
 }
 
-// unavailable returns what a source cannot send to a replica. `position` is where a MariaDB replica
+// unavailable returns what a source cannot send to a replica. `position` is where the replica
 // continues.
 func unavailable(f *Facts, source, replica *topology.State, position gtid.Set) gtid.Set {
 	if f.Policy.GTID == policy.GTIDLastExecuted || f.Policy.GTID == policy.GTIDDeclarative {
 		return gtid.Set{}
 	}
 	purged := Purged(f, source)
-	if !f.UsesGTID || purged.Union(source.LogGap).Flavor() != gtid.MariaDB {
+	if !f.UsesGTID {
 		return failover.NotKept(source, replica)
+	}
+	if purged.Union(source.LogGap).Flavor() != gtid.MariaDB {
+		return purged.Subtract(position)
 	}
 	// Only the numbers count: a replica that is beyond a position may have no entry for the server
 	// that wrote it.

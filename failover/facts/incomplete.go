@@ -18,7 +18,8 @@ func IncompleteInstances(c *failover.Case, unsettled ...topology.Addr) (list []f
 		return c.Incomplete, false
 	}
 	for _, x := range c.Incomplete {
-		if x.Cloned && (whyIncomplete(f)+whySkips(f, f.Snapshot.Instance(x.Instance)) == "" || x.Primary != f.PrimaryAddr) {
+		if x.Cloned && (whyIncomplete(f)+whySkips(f, f.Snapshot.Instance(x.Instance)) == "" || x.Primary != f.PrimaryAddr) ||
+			x.Reason == failover.HeartbeatsMissing && hasAllHeartbeats(f, &x) {
 			changed = true
 			continue
 		}
@@ -41,19 +42,39 @@ func IncompleteInstances(c *failover.Case, unsettled ...topology.Addr) (list []f
 func newReasons(f *Facts, i *topology.Instance, list []failover.Incomplete) []failover.IncompleteReason {
 	var reasons []failover.IncompleteReason
 	for _, x := range list {
-		if x.Instance == i.Addr && x.Primary == f.PrimaryAddr {
+		if x.Instance == i.Addr && x.Primary == f.PrimaryAddr && x.Reason != failover.HeartbeatsMissing {
 			reasons = append(reasons, x.Reason)
 		}
 	}
-	recorded := len(reasons)
+	recorded, differs := len(reasons), RowsMayDiffer(f, i.Addr, f.PrimaryAddr)
+	isUnexplained := differs == nil || differs.Reason == failover.HeartbeatsMissing
 	if reason := whyLacksRows(f, i); reason != "" && !slices.Contains(reasons, reason) &&
-		(reason != failover.OwnTransactionsSkipped || recorded == 0 && RowsMayDiffer(f, i.Addr, f.PrimaryAddr) == nil) {
+		(reason != failover.OwnTransactionsSkipped || recorded == 0 && isUnexplained) {
 		reasons = append(reasons, reason)
 	}
 	if reason := whyHasOwnRows(f, i); reason != "" && !slices.Contains(reasons, reason) {
 		reasons = append(reasons, reason)
 	}
+	if len(reasons) == 0 && differs == nil && lacksHeartbeats(f, i) {
+		reasons = append(reasons, failover.HeartbeatsMissing)
+	}
 	return reasons[recorded:]
+}
+
+// lacksHeartbeats says that a measurement since the start of a replica shows skipped transactions.
+// It has to be recorded, because no heartbeat is measured while the primary is down.
+func lacksHeartbeats(f *Facts, i *topology.Instance) bool {
+	h := heartbeatOf(f, i.Addr)
+	return h != nil && h.Missing > 0 && i.Fresh() && i.State.StartedBefore(h.At, i.ReadAt) &&
+		f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr)
+}
+
+// hasAllHeartbeats says that a measurement ends a record: the replica has caught up with a complete
+// primary, and lacks nothing.
+func hasAllHeartbeats(f *Facts, x *failover.Incomplete) bool {
+	h := heartbeatOf(f, x.Instance)
+	return h != nil && h.Missing == 0 && h.Lag == 0 && LacksRowsOf(f, f.PrimaryAddr, x.Instance) == nil &&
+		!x.Affects(f.Case.Incomplete, f.PrimaryAddr)
 }
 
 // whyHasOwnRows returns the reason why an instance may have rows that the primary lacks; empty if
@@ -196,6 +217,10 @@ func describeRowDifference(f *Facts, a topology.Addr) string {
 	x := RowsMayDiffer(f, a, f.PrimaryAddr)
 	if x == nil || a == f.PrimaryAddr {
 		return ""
+	}
+	if x.Reason == failover.HeartbeatsMissing && x.Instance == a {
+		return fmt.Sprintf("%s has skipped transactions. Its GTID set is complete, but its copy of Remora's heartbeat "+
+			"table was missing updates (detected %s)", a, f.Ago(x.Since))
 	}
 	if x.Reason == failover.OwnTransactionsSkipped && x.Instance == a {
 		return fmt.Sprintf("%s is missing transactions that primary %s has. On %s, %s", a, f.PrimaryAddr, a, x.Reason)

@@ -1,12 +1,19 @@
 package cli
 
 import (
+	"encoding/json"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/policy"
 )
 
 // Remora does not send its password to unverified servers. `remora config check` must report that
@@ -59,4 +66,27 @@ func askForPassword(c net.Conn) {
 func TestANewSecretIsForRootAndTheGroupOfRemora(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "secret")
 	cli{}.run(t, "secret", "new", file).want(t, exitOK, "chown root:remora "+file+" && chmod 640 "+file)
+}
+
+func TestANewClusterCanBeLikeAnother(t *testing.T) {
+	model := policy.Cluster{Account: "dba", Policy: policy.Default()}
+	model.Policy.Durability, model.Hostgroups.RemoveConflicts = policy.SemiSync, true
+	var sent api.ConfigRequest
+	fleet := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			_ = json.NewDecoder(r.Body).Decode(&sent) // the comparison below fails after an error
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(api.Config{Clusters: map[string]policy.Cluster{"main": model}})
+	}))
+	defer fleet.Close()
+	add := []string{"cluster", "add", "shop", "--seed", "d:3306", "--like", "main", "--dry-run", "--node", fleet.URL}
+	for _, hostgroups := range [][]string{{"--writer-hostgroup", "30", "--reader-hostgroup", "40"}, nil} {
+		cli{}.run(t, slices.Concat(add, hostgroups)...).want(t, exitOK)
+		if got := sent.Clusters["shop"]; got.Account != "dba" || got.Policy.Durability != policy.SemiSync ||
+			got.Hostgroups.RemoveConflicts != (hostgroups != nil) {
+			t.Errorf("with %v: %+v", hostgroups, got)
+		}
+		sent = api.ConfigRequest{}
+	}
 }

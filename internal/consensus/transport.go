@@ -3,6 +3,7 @@ package consensus
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -18,6 +19,7 @@ type transport struct {
 	*raft.NetworkTransport
 	rounds *rounds
 	book   *addressBook
+	node   atomic.Pointer[raft.Raft] // nil until Raft has started
 
 	mu      sync.Mutex
 	leading bool                            // this node leads
@@ -60,6 +62,30 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		<-beat
 	}
 	return err
+}
+
+// SetHeartbeatHandler implements raft.Transport.
+func (t *transport) SetHeartbeatHandler(handle func(raft.RPC)) {
+	t.NetworkTransport.SetHeartbeatHandler(repeatOvertaken(handle, t.node.Load))
+}
+
+// repeatOvertaken repeats a heartbeat if the node has become a candidate while it waited for the
+// disk. hashicorp/raft 1.8 then remembers the sender as the leader, and a candidate never forgets
+// it. If that leader is dead, the node would refuse all pre-votes from then on. The second
+// heartbeat makes it a follower, which forgets a silent leader. Raft tolerates duplicate messages.
+func repeatOvertaken(handle func(raft.RPC), node func() *raft.Raft) func(raft.RPC) {
+	return func(heartbeat raft.RPC) {
+		handle(heartbeat)
+		if r := node(); r != nil && r.State() == raft.Candidate && knowsLeader(r) {
+			heartbeat.RespChan = make(chan raft.RPCResponse, 1)
+			handle(heartbeat)
+		}
+	}
+}
+
+func knowsLeader(r *raft.Raft) bool {
+	_, id := r.LeaderWithID()
+	return id != ""
 }
 
 // isHeartbeat recognises heartbeats in the same way as Raft.
