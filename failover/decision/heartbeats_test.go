@@ -567,7 +567,7 @@ func TestNoReplicaIsMovedAcrossAGapInTheBinaryLog(t *testing.T) {
 
 // A new leader has no measurements, and a dead primary writes no heartbeats.
 func TestSkippedTransactionsAreRememberedWithoutAMeasurement(t *testing.T) {
-	list, changed := facts.IncompleteInstances(&three().measured("b", 0, 3).measured("c", 0, 0).c)
+	list, changed := facts.IncompleteInstances(&three().measured("b", 0, 3).measured("c", time.Minute, 1).c)
 	if !changed || len(list) != 1 || list[0].Instance != at("b") {
 		t.Fatalf("recorded: %+v", list)
 	}
@@ -582,7 +582,9 @@ func TestSkippedTransactionsAreRememberedWithoutAMeasurement(t *testing.T) {
 		"no measurement":       {three(), true},
 		"it still lacks them":  {three().measured("b", 0, 3), true},
 		"it has not caught up": {three().measured("b", time.Second, 0), true},
-		"it was repaired":      {three().measured("b", 0, 0), false},
+		"a lag query does not read the table": {three().measured("b", 0, 0).
+			policy(func(p *policy.Policy) { p.Heartbeat.LagQuery = "SELECT 0" }), true},
+		"it was repaired": {three().measured("b", 0, 0), false},
 	} {
 		now, changed := facts.IncompleteInstances(&tt.b.with(recorded).c)
 		if changed == tt.stays || (len(now) == 1) != tt.stays {

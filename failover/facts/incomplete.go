@@ -62,10 +62,11 @@ func newReasons(f *Facts, i *topology.Instance, list []failover.Incomplete) []fa
 }
 
 // lacksHeartbeats says that a measurement since the start of a replica shows skipped transactions.
-// It has to be recorded, because no heartbeat is measured while the primary is down.
+// It has to be recorded, because no heartbeat is measured while the primary is down. A replica that
+// lags is not recorded, because its parallel appliers may leave gaps that they fill later.
 func lacksHeartbeats(f *Facts, i *topology.Instance) bool {
 	h := heartbeatOf(f, i.Addr)
-	return h != nil && h.Missing > 0 && i.Fresh() && i.State.StartedBefore(h.At, i.ReadAt) &&
+	return h != nil && h.Missing > 0 && h.Lag == 0 && i.Fresh() && i.State.StartedBefore(h.At, i.ReadAt) &&
 		f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr)
 }
 
@@ -73,8 +74,8 @@ func lacksHeartbeats(f *Facts, i *topology.Instance) bool {
 // primary, and lacks nothing.
 func hasAllHeartbeats(f *Facts, x *failover.Incomplete) bool {
 	h := heartbeatOf(f, x.Instance)
-	return h != nil && h.Missing == 0 && h.Lag == 0 && LacksRowsOf(f, f.PrimaryAddr, x.Instance) == nil &&
-		!x.Affects(f.Case.Incomplete, f.PrimaryAddr)
+	return h != nil && h.Missing == 0 && h.Lag == 0 && f.Policy.Heartbeat.LagQuery == "" &&
+		LacksRowsOf(f, f.PrimaryAddr, x.Instance) == nil && !x.Affects(f.Case.Incomplete, f.PrimaryAddr)
 }
 
 // whyHasOwnRows returns the reason why an instance may have rows that the primary lacks; empty if

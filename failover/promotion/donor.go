@@ -91,5 +91,5 @@ func (s *selection) serves(donor *Candidate, x *Candidate) bool {
 	return logs && !isBelowFilter &&
 		!donor.Refused("sql_error") && !donor.Refused("filters") && !donor.Refused("binlog_filters") &&
 		!facts.Delayed(donor.St) && donor.errant.Empty() && s.Compatible(donor.St, x.St) &&
-		facts.LacksAfterMove(s.Facts, donor.St, x.St).Empty()
+		facts.LacksForever(s.Facts, donor.St, x.St).Empty() // x applies its relay log first
 }

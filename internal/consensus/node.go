@@ -77,7 +77,7 @@ func (n *Node) startRaft(notify chan<- bool) error {
 	})
 	switch trouble := s.trouble(); {
 	case err == nil:
-		n.trans.node.Store(n.raft)
+		n.trans.inbox.node.Store(n.raft)
 		if next := n.raft.AppliedIndex() + 1; len(logs) == 0 || next < logs[0].Index {
 			logs, _ = s.logsFrom(next) // Raft loads an older snapshot if the newest one is damaged
 		}

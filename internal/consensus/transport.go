@@ -3,7 +3,6 @@ package consensus
 import (
 	"errors"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -19,7 +18,7 @@ type transport struct {
 	*raft.NetworkTransport
 	rounds *rounds
 	book   *addressBook
-	node   atomic.Pointer[raft.Raft] // nil until Raft has started
+	inbox  *inbox
 
 	mu      sync.Mutex
 	leading bool                            // this node leads
@@ -39,6 +38,7 @@ func newTransport(cfg Config, s *stream) *transport {
 		book:   &s.book,
 		beats:  map[raft.ServerID]chan struct{}{},
 	}
+	t.inbox = newInbox(t.NetworkTransport.Consumer())
 	t.TimeoutScale = 64 << 10 // a snapshot gets IOTimeout for each part of this size
 	return t
 }
@@ -64,28 +64,18 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	return err
 }
 
+// Consumer implements raft.Transport.
+func (t *transport) Consumer() <-chan raft.RPC { return t.inbox.requests }
+
 // SetHeartbeatHandler implements raft.Transport.
 func (t *transport) SetHeartbeatHandler(handle func(raft.RPC)) {
-	t.NetworkTransport.SetHeartbeatHandler(repeatOvertaken(handle, t.node.Load))
+	t.NetworkTransport.SetHeartbeatHandler(func(heartbeat raft.RPC) { t.inbox.deliverHeartbeat(heartbeat, handle) })
 }
 
-// repeatOvertaken repeats a heartbeat if the node has become a candidate while it waited for the
-// disk. hashicorp/raft 1.8 then remembers the sender as the leader, and a candidate never forgets
-// it. If that leader is dead, the node would refuse all pre-votes from then on. The second
-// heartbeat makes it a follower, which forgets a silent leader. Raft tolerates duplicate messages.
-func repeatOvertaken(handle func(raft.RPC), node func() *raft.Raft) func(raft.RPC) {
-	return func(heartbeat raft.RPC) {
-		handle(heartbeat)
-		if r := node(); r != nil && r.State() == raft.Candidate && knowsLeader(r) {
-			heartbeat.RespChan = make(chan raft.RPCResponse, 1)
-			handle(heartbeat)
-		}
-	}
-}
-
-func knowsLeader(r *raft.Raft) bool {
-	_, id := r.LeaderWithID()
-	return id != ""
+// Close implements raft.WithClose.
+func (t *transport) Close() error {
+	t.inbox.close()
+	return t.NetworkTransport.Close()
 }
 
 // isHeartbeat recognises heartbeats in the same way as Raft.

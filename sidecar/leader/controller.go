@@ -338,7 +338,13 @@ func (ctl *Controller) testNewPrimary(ctx context.Context, c *failover.Case, pla
 
 // recordIncomplete commits which instances may lack rows, if that has changed.
 func (ctl *Controller) recordIncomplete(ctx context.Context, c *failover.Case) bool {
-	list, changed := facts.IncompleteInstances(c, ctl.executor.unsettled(&c.Snapshot)...)
+	ignored := ctl.executor.unsettled(&c.Snapshot)
+	for _, i := range c.Snapshot.Instances {
+		if !slices.Contains(c.Snapshot.Route.Instances, i.Addr) { // the ledger would drop its record in each cycle
+			ignored = append(ignored, i.Addr)
+		}
+	}
+	list, changed := facts.IncompleteInstances(c, ignored...)
 	return changed && ctl.commit(ctx, "cannot record possibly incomplete instances",
 		ledger.Command{RecordIncomplete: &ledger.RecordIncomplete{Cluster: ctl.cluster, Incomplete: list}})
 }
