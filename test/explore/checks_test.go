@@ -160,3 +160,18 @@ func TestALossPassesOnlyIfItIsAllowedAndReported(t *testing.T) {
 		})
 	}
 }
+
+func TestTheWordsForALoss(t *testing.T) {
+	for words, isLoss := range map[string]bool{
+		"5 transactions": true,
+		"an estimated 19 transactions, possibly more":                true,
+		"an unknown number of transactions":                          true,
+		"nothing known, but a forced failover can lose transactions": false,
+		"no acknowledged transactions (durability: semi_sync)":       false,
+		"not known yet": false,
+	} {
+		if someLoss.MatchString(words) != isLoss {
+			t.Errorf("%q is misread", words)
+		}
+	}
+}

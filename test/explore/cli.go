@@ -96,7 +96,7 @@ func (r *run) readRecords(ctx context.Context) (list []record, err error) {
 }
 
 // someLoss matches the words of a recovery that has lost transactions, or may have.
-var someLoss = regexp.MustCompile(`^(\d|at least|an unknown number)`)
+var someLoss = regexp.MustCompile(`^(\d|an estimated|an unknown number)`)
 
 // outage is the time in which writes were impossible.
 type outage struct {
