@@ -45,6 +45,8 @@ var trials = map[string]trial{
 	"TRUNCATE TABLE performance_schema.host_cache":              {on: "the replica", flavor: lab.MySQL},
 	"RESET PERSIST IF EXISTS read_only":                         {on: "the replica", flavor: lab.MySQL, before: on("the replica", "SET PERSIST_ONLY read_only='OFF'")},
 	"SET GLOBAL rpl_semi_sync_source_enabled=0":                 {on: "the primary", flavor: lab.MySQL},
+	"SET GLOBAL rpl_semi_sync_master_enabled=0":                 {on: "the primary", flavor: lab.MariaDB},
+	"SET GLOBAL rpl_semi_sync_master_enabled=1":                 {on: "the primary", flavor: lab.MariaDB},
 	"START REPLICA":                                             {on: "the replica", flavor: lab.MySQL, before: on("the replica", "STOP REPLICA")},
 	"START SLAVE":                                               {on: "the replica", flavor: lab.MariaDB, before: on("the replica", "STOP SLAVE")},
 	"STOP REPLICA":                                              {on: "the primary", before: ring},
