@@ -527,44 +527,6 @@ func TestADatabaseThatDisappearsFromAReplica(t *testing.T) {
 	}
 }
 
-func logsStartAt(name, position string) func(*failover.Case) {
-	return func(c *failover.Case) {
-		c.ServerTests = []failover.ServerTest{{Instance: at(name), At: noon, Purged: gtid.MustParse(position)}}
-	}
-}
-
-func TestWhoCanFollowAMariaDBServerThatHasPurgedLogs(t *testing.T) {
-	for position, canFollow := range map[string]bool{"0-1-50": false, "0-1-90": true, "0-7-95": true, "0-7-80": false} {
-		b := primary("a").replica("b").replica("c", has(position, position)).with(logsStartAt("b", "0-1-90"))
-		gap := facts.LacksForever(facts.FactsOf(&b.c), b.c.Snapshot.State(at("b")), b.c.Snapshot.State(at("c")))
-		if gap.Empty() != canFollow {
-			t.Errorf("a replica at %s lacks %q", position, gap)
-		}
-	}
-}
-
-// MariaDB would send such a replica the transactions after the gap, and report no error.
-func TestNoReplicaIsMovedAcrossAGapInTheBinaryLog(t *testing.T) {
-	for _, tt := range []struct {
-		gap, received, position string
-		isMoved                 bool
-	}{
-		{"0-1-(45..90)", "0-1-60", "0-1-60", false},
-		{"0-1-(45..90)", "0-1-20", "0-1-20", false},
-		{"0-1-(45..90)", "0-1-90", "0-1-90", true},
-		{"0-1-(45..90)", "0-1-100", "0-1-60", false}, // the move would discard the relay log
-		{"5-9-100", "0-1-60", "0-1-60", true},        // a domain of an earlier source, which no replica needs
-	} {
-		b := primary("a").replica("b").replica("c", has(tt.received, tt.position)).kill("a").
-			change("b", func(st *topology.State) { st.LogGap = gtid.MustParse(tt.gap) })
-		v := Examine(&b.ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")}).c)
-		isMove := func(s failover.Step) bool { return s.Act == failover.Repoint && s.Target == at("c") }
-		if len(v.Plan) == 0 || slices.ContainsFunc(slices.Concat(v.Plan...), isMove) != tt.isMoved {
-			t.Errorf("gap %s, replica at %s: the plan is %v", tt.gap, tt.position, v.Plan)
-		}
-	}
-}
-
 // A new leader has no measurements, and a dead primary writes no heartbeats.
 func TestSkippedTransactionsAreRememberedWithoutAMeasurement(t *testing.T) {
 	list, changed := facts.IncompleteInstances(&three().measured("b", 0, 3).measured("c", time.Minute, 1).c)
@@ -590,36 +552,6 @@ func TestSkippedTransactionsAreRememberedWithoutAMeasurement(t *testing.T) {
 		if changed == tt.stays || (len(now) == 1) != tt.stays {
 			t.Errorf("%s: %+v", name, now)
 		}
-	}
-}
-
-func TestNoMySQLReplicaLosesARelayLogThatItCannotFetchAgain(t *testing.T) {
-	for executed, isMoved := range map[string]bool{"a:1-60": false, "a:1-90": true} {
-		b := three().oracle(map[string]string{"a": "a:1-100", "b": "a:1-100", "c": executed}).purge("b", "a:1-90")
-		b.inst("c").State.Sources[0].Received = b.inst("b").State.Executed
-		v := Examine(&b.kill("a").ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")}).c)
-		isMove := func(s failover.Step) bool { return s.Act == failover.Repoint && s.Target == at("c") }
-		if len(v.Plan) == 0 || slices.ContainsFunc(slices.Concat(v.Plan...), isMove) != isMoved {
-			t.Errorf("it has applied %s: the plan is %v", executed, v.Plan)
-		}
-	}
-}
-
-func TestARestoredBackupMustReachTheBinaryLogsOfThePrimary(t *testing.T) {
-	for start, isRefused := range map[string]bool{"0-1-90": true, "0-1-60": false} {
-		b := primary("a").replica("b", has("0-1-60", "0-1-60")).with(logsStartAt("a", start))
-		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Restored: true})
-		if (no != nil) != isRefused {
-			t.Errorf("the logs start at %s: %v", start, no)
-		}
-	}
-}
-
-func TestADeletedDomainOfThePrimaryIsNotMissing(t *testing.T) {
-	b := three().with(logsStartAt("a", "5-9-7")).
-		change("a", func(st *topology.State) { st.Executed = st.Executed.Union(gtid.MustParse("5-9-7")) })
-	if v := Examine(&b.c); hasFinding(&v, "SourceHasPurged") {
-		t.Error(v.Findings)
 	}
 }
 

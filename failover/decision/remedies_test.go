@@ -291,6 +291,44 @@ func TestAFormerPrimaryHidesTheReadOnlyPrimaryOnlyIfItIsNotBehind(t *testing.T) 
 	}
 }
 
+func TestRivalReadOnlyPrimariesAreListedWithTheirEvidence(t *testing.T) {
+	for name, tt := range map[string]struct{ a, b, c, want string }{
+		"they have diverged": {"a:1-106", "a:1-100,b:1-5", "a:1-100,b:1-5", "a:3306 has 0 replicas, and 6 transactions " +
+			"that b:3306 lacks. b:3306 has 1 replica, and 5 transactions that a:3306 lacks"},
+		"they are equal":         {"a:1-100", "a:1-100", "a:1-100", "a:3306 has 0 replicas. b:3306 has 1 replica"},
+		"the replica stays back": {"a:1-3,b:1-5", "b:1-5", "b:1-5", "a:3306 has 0 replicas, and 3 transactions"},
+		"one has lost its end":   {"a:1-106", "a:1-100,b:1-5", "a:1-100,b:1-9", "Do not make b:3306 writable"},
+	} {
+		b := primary("b").replica("c").orphan("a").oracle(map[string]string{"a": tt.a, "b": tt.b, "c": tt.c}).
+			change("b", func(st *topology.State) { st.ReadOnly = true })
+		b.c.Snapshot.Route = topology.Route{}
+		_, no := routing.Adopt(&b.c)
+		if !strings.Contains(no.Remedy, "which of a:3306 and b:3306") || !strings.Contains(no.Remedy, tt.want) ||
+			no.Command != "" {
+			t.Errorf("%s: %s", name, no.Remedy)
+		}
+	}
+}
+
+func TestReadOnlyServersInARingAreRivals(t *testing.T) {
+	b := primary("a", feeds("b")).replica("b").replica("c").change("a", func(st *topology.State) { st.ReadOnly = true })
+	b.c.Snapshot.Route = topology.Route{}
+	if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, "which of a:3306 and b:3306") {
+		t.Error(no.Remedy)
+	}
+}
+
+func TestADivergedServerIsBackedUpBeforeItBecomesAReplica(t *testing.T) {
+	for old, isWarned := range map[string]bool{"a:1-100": false, "a:1-106": true} {
+		b := primary("b").replica("c").orphan("a").
+			oracle(map[string]string{"a": old, "b": "a:1-100,b:1-5", "c": "a:1-100,b:1-5"})
+		b.c.Snapshot.Route = topology.Route{}
+		if _, no := routing.Adopt(&b.c); strings.Contains(no.Remedy, "Back up a:3306 first") != isWarned {
+			t.Errorf("%s: %s", old, no.Remedy)
+		}
+	}
+}
+
 func TestACandidateWithAllDatabasesIsPreferred(t *testing.T) {
 	for ofPrimary, want := range map[string]string{"mysql shop": "c", "": "c", "mysql": "b"} {
 		b := three().kill("a")

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -44,11 +45,35 @@ func WhyCannotFollow(f *Facts, source, replica *topology.Instance) string {
 // DescribeUnavailable says that a replica needs transactions that are not in the binary logs of a
 // source; empty if it does not.
 func DescribeUnavailable(f *Facts, source, replica *topology.Instance) string {
-	if LacksAfterMove(f, source.State, replica.State).Empty() {
+	switch {
+	case LacksAfterMove(f, source.State, replica.State).Empty():
 		return ""
+	case MustApplyFirst(f, source, replica):
+		return fmt.Sprintf("%s has not yet applied transactions in its relay log that are not in the binary logs of %s",
+			replica.Addr, source.Addr)
 	}
 	return fmt.Sprintf("%s is missing transactions that %s has purged from its binary logs, or never logged",
 		replica.Addr, source.Addr)
+}
+
+// MustApplyFirst says that a replica can follow a source only after it has applied its relay log.
+// It is false on MariaDB while both threads are stopped: starting one deletes the relay log.
+func MustApplyFirst(f *Facts, source, replica *topology.Instance) bool {
+	src := replica.State.Source()
+	if src == nil || replica.State.Flavor == "mariadb" && src.IO == topology.ThreadNo && src.SQL != topology.ThreadYes {
+		return false
+	}
+	return !LacksAfterMove(f, source.State, replica.State).Empty() && LacksForever(f, source.State, replica.State).Empty()
+}
+
+// AdviseApplying is the remedy for [MustApplyFirst].
+func AdviseApplying(replica *topology.Instance) string {
+	if src := replica.State.Source(); src.SQL != topology.ThreadYes {
+		return fmt.Sprintf("start the SQL thread on %s%s, and wait until it has applied its relay log. Do not stop or "+
+			"start its I/O thread", replica.Addr, phrase.When(src.SQLErrno != 0, " after you have fixed error %d", src.SQLErrno))
+	}
+	return fmt.Sprintf("wait until %s has applied its relay log. If it makes no progress, look for a lock or a "+
+		"replication delay there", replica.Addr)
 }
 
 // TooOld says that a replica runs an older release series than a source. A replica that follows the

@@ -80,8 +80,7 @@ func WrongSourceReason(f *facts.Facts, i *topology.Instance) string {
 		return ". Remora will not repoint the replica, because its relay log may contain transactions that the primary " +
 			"does not have. " + phrase.Capitalize(repair.KeepRelayLog(f, i))
 	}
-	if f.Primary.Fresh() && facts.DescribeUnavailable(f, f.Primary, i) != "" &&
-		facts.LacksForever(f, f.Primary.State, i.State).Empty() {
+	if f.Primary.Fresh() && facts.MustApplyFirst(f, f.Primary, i) {
 		return ". Remora will repoint the replica when it has applied its relay log, which has transactions that are " +
 			"not in the binary logs of the primary"
 	}

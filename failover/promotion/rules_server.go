@@ -197,6 +197,8 @@ func remedyForFollowers(s *selection, x *Candidate) string {
 			return fmt.Sprintf("upgrade %s first, or promote another replica", o.Addr())
 		case facts.HasSameServerID(x.St, o.St), facts.HasIDOfPrimary(s.Facts, o.Inst):
 			return fmt.Sprintf("give %s a unique server_id, or promote another replica", o.Addr())
+		case facts.MustApplyFirst(s.Facts, x.Inst, o.Inst):
+			return facts.AdviseApplying(o.Inst)
 		}
 	}
 	return ""

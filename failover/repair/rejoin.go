@@ -144,6 +144,8 @@ func rejoinByGTID(f *facts.Facts, i *topology.Instance, r failover.RejoinRequest
 			return refuse("clone_command", replaceAllData(f, i), "%s", why)
 		}
 		return append(steps, cloneStep(f, i)), nil
+	case facts.MustApplyFirst(f, f.Primary, i):
+		return refuse("purged", facts.AdviseApplying(i), "%s", facts.DescribeUnavailable(f, f.Primary, i))
 	case facts.DescribeUnavailable(f, f.Primary, i) != "":
 		return refuse("purged", replaceAllData(f, i), "%s", facts.DescribeUnavailable(f, f.Primary, i))
 	case extra.Empty() && !f.Primary.State.Covers(i.State):

@@ -68,8 +68,7 @@ func adoptWritable(f *facts.Facts, primary topology.Addr, down []topology.Addr) 
 		switch {
 		case i.Addr == primary || i.Reach == topology.Down:
 		case !f.Snapshot.ReplicatesFrom(i.Addr, primary):
-			return refuse(i.Addr, fmt.Sprintf("if %s is the primary, make %s a replica of it. To exclude that instance "+
-				"instead, add a rule with `ignore: true` to policy.servers, and then run `remora config apply`", primary, i.Addr),
+			return refuse(i.Addr, adviseAttaching(f.Snapshot.Instance(primary), i),
 				"%s is writable, but %s does not replicate from it", primary, i.Addr)
 		default:
 			testimony++
@@ -81,6 +80,15 @@ func adoptWritable(f *facts.Facts, primary topology.Addr, down []topology.Addr) 
 			topology.JoinAddrs(down))
 	}
 	return RouteTo(f.Case, primary), nil
+}
+
+// adviseAttaching says what to do with an instance that does not replicate from the writable one.
+func adviseAttaching(primary, i *topology.Instance) string {
+	extra := primary.State.Extra(i.State)
+	return fmt.Sprintf("if %s is the primary, make %s a replica of it%s. To exclude that instance instead, add a rule "+
+		"with `ignore: true` to policy.servers, and then run `remora config apply`", primary.Addr, i.Addr,
+		phrase.When(!extra.Empty(), ". Back up %s first, because it has %s that %s lacks: %s", i.Addr,
+			phrase.Count(extra.Count(), "transaction"), primary.Addr, facts.ClipSet(extra)))
 }
 
 // refuseReadOnly explains what to do if no instance is writable.
@@ -95,8 +103,43 @@ func refuseReadOnly(f *facts.Facts) *failover.Refusal {
 			"`ignore: true` to policy.servers", down.Addr)
 	} else if r.Subject != "" {
 		r.Remedy, r.Command = adviseReadOnlyPrimary(f, f.Snapshot.Instance(r.Subject))
+	} else if rivals := rivalPrimaries(f); len(rivals) > 1 {
+		r.Remedy = adviseChoice(f, rivals)
 	}
 	return r
+}
+
+// rivalPrimaries returns the instances that have no source in the cluster, or that are in a ring.
+func rivalPrimaries(f *facts.Facts) []*topology.Instance {
+	return xslices.Filter(possiblePrimaries(f), func(i *topology.Instance) bool {
+		return f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr)) == nil || f.Snapshot.ReplicatesFrom(i.Addr, i.Addr)
+	})
+}
+
+// adviseChoice lists the evidence for each instance that may be the primary. It names no winner:
+// after an interrupted failover, the replicas can still follow the old primary.
+func adviseChoice(f *facts.Facts, rivals []*topology.Instance) string {
+	text := fmt.Sprintf("find out which of %s was the primary last, and make only that one writable. See "+
+		"docs/how-to/emergency.md#several-servers-may-be-the-primary", topology.JoinAddrs(facts.Addrs(rivals)))
+	for _, i := range rivals {
+		text += fmt.Sprintf(". %s has %s", i.Addr, phrase.Count(len(f.ReplicasOf(i.Addr)), "replica"))
+		for _, other := range rivals {
+			extra := i.State.MissingFrom(i.State.Executed, other.State.Executed)
+			text += phrase.When(!extra.Empty(), ", and %s that %s lacks", phrase.Count(extra.Count(), "transaction"),
+				other.Addr)
+		}
+		isAhead := func(r *topology.Instance) bool { return !slices.Contains(rivals, r) && hasLostFor(i, r) }
+		if replica, ok := xslices.Find(f.ReplicasOf(i.Addr), isAhead); ok {
+			text += fmt.Sprintf(". Do not make %s writable, because it lacks transactions that its replica %s has",
+				i.Addr, replica.Addr)
+		}
+	}
+	return text
+}
+
+// hasLostFor says that a replica has received transactions which its source no longer has.
+func hasLostFor(source, replica *topology.Instance) bool {
+	return replica.Fresh() && !source.State.HasApplied(facts.DropOrigin(replica.State.Received(), replica.State))
 }
 
 // possiblePrimaries leaves out the addresses that have never answered and that are connected to
@@ -115,9 +158,9 @@ func possiblePrimaries(f *facts.Facts) []*topology.Instance {
 func adviseReadOnlyPrimary(f *facts.Facts, top *topology.Instance) (remedy, command string) {
 	var errant []topology.Addr
 	for _, i := range possiblePrimaries(f) {
-		switch received := i.State.Received(); {
-		case i == top || top.State.HasApplied(received):
-		case top.State.HasApplied(facts.DropOrigin(received, i.State)):
+		switch {
+		case i == top || top.State.HasApplied(i.State.Received()):
+		case !hasLostFor(top, i):
 			errant = append(errant, i.Addr)
 		default:
 			return fmt.Sprintf("do not make %s writable, because it lacks transactions that its replica %s has. The "+

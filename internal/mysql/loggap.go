@@ -14,9 +14,10 @@ import (
 
 // MariaDB has no gtid_purged. It refuses a replica that needs a purged file, but it does not know
 // which transactions it never logged: those of a restored backup, those before a RESET MASTER, and
-// those that it applied without log_bin or log_slave_updates. Without gtid_strict_mode, a replica
-// that needs them skips them and reports no error. So Remora looks for such gaps in two ways. The
-// readings show a gap until the server logs its next transaction. After that, the files show it.
+// those that it applied without log_bin or log_slave_updates. A replica that needs them skips
+// them and reports no error. gtid_strict_mode stops only a replica that needs part of the gap. So
+// Remora looks for such gaps in two ways. The readings show a gap until the server logs its next
+// transaction. After that, the files show it.
 
 // logGap remembers the transactions that a MariaDB server has applied and not logged.
 type logGap struct {

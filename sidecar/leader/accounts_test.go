@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -54,6 +55,21 @@ func TestAServerWhereSomethingWasFoundIsTestedAgain(t *testing.T) {
 	}
 	if !found.keep(failover.ServerTest{Instance: fake.B, At: now}, false, true) || len(found.failed()) > 0 {
 		t.Error("a test that finds nothing any more does not end it")
+	}
+}
+
+// The binary logs of a primary are not read, but a gap in them remains.
+func TestAGapInTheBinaryLogsIsKeptUntilTheyAreReadAgain(t *testing.T) {
+	var found Accounts
+	gap := gtid.MustParse("0-1-90")
+	found.keep(failover.ServerTest{Instance: fake.A, HasReadLogs: true, Purged: gap}, true, true)
+	found.keep(failover.ServerTest{Instance: fake.A}, true, true)
+	if got := found.last[fake.A].Purged; !got.Equal(gap) {
+		t.Errorf("after a test without the logs: %q", got)
+	}
+	found.keep(failover.ServerTest{Instance: fake.A, HasReadLogs: true}, true, true)
+	if got := found.last[fake.A].Purged; !got.Empty() {
+		t.Errorf("after a test of complete logs: %q", got)
 	}
 }
 

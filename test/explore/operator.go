@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -172,6 +173,7 @@ var (
 	attachRemedy   = regexp.MustCompile(`If (\S+) is the primary, make (\S+) a replica of it`)
 	promoteRemedy  = regexp.MustCompile(`Do not make (\S+) writable, .* Promote the most advanced replica manually`)
 	unknownPrimary = regexp.MustCompile(`Start (\S+), which is unreachable and may be the primary`)
+	choiceRemedy   = regexp.MustCompile(`Find out which of (.+) was the primary last`)
 	serviceRemedy  = regexp.MustCompile(`^ssh (\S+) systemctl (?:start|restart) (remora|proxysql)$`)
 )
 
@@ -231,6 +233,13 @@ func (r *run) followFleetRemedy(ctx context.Context, s status) bool {
 		r.endAll(ctx, slices.DeleteFunc(r.inForce(), func(e *episode) bool { return e.target != r.serverAt(m[1]) }))
 		return true
 	}
+	if m := choiceRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
+		r.note("following docs/how-to/emergency.md#several-servers-may-be-the-primary")
+		if err := r.openLastPrimary(ctx, m[1], s.Writes.Remedy); err != nil {
+			r.note("the remedy failed: %v", err)
+		}
+		return true
+	}
 	if m := attachRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
 		return r.attach(ctx, r.serverAt(m[2]), r.serverAt(m[1]))
 	}
@@ -258,6 +267,35 @@ func (r *run) followFleetRemedy(ctx context.Context, s status) bool {
 		return true
 	}
 	return false
+}
+
+// openLastPrimary makes the server of a list writable that has the highest epoch in its heartbeats.
+// If epochs are equal, the rows of the application decide.
+func (r *run) openLastPrimary(ctx context.Context, list, advice string) error {
+	var last *component
+	var best []int
+	for _, name := range strings.Fields(strings.NewReplacer(",", "", " and ", " ").Replace(list)) {
+		c := r.serverAt(name)
+		if c == nil || r.has(c, unusable) {
+			return fmt.Errorf("%s cannot be reached", name)
+		}
+		rows, err := readRows(ctx, c)
+		if err != nil {
+			return err
+		}
+		rank := []int{0, len(rows)}
+		if epochs, err := query(ctx, c, "SELECT MAX(epoch) FROM remora.heartbeat"); err == nil {
+			rank[0], _ = strconv.Atoi(epochs[0][0]) // NULL for an empty table
+		}
+		r.note("%s has epoch %d and %d rows", c.Name, rank[0], rank[1])
+		if slices.Compare(rank, best) > 0 {
+			last, best = c, rank
+		}
+	}
+	if strings.Contains(advice, "Do not make "+addr(last)+" writable") {
+		return r.failOverByHand(ctx, last)
+	}
+	return execute(ctx, last, "STOP REPLICA", "RESET REPLICA ALL", "SET GLOBAL read_only=0")
 }
 
 // failOverByHand stops the old primary, and promotes the replica with the most rows.
