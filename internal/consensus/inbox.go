@@ -23,6 +23,7 @@ func newInbox(network <-chan raft.RPC) *inbox {
 		for {
 			select {
 			case request := <-network:
+				in.prepare(request)
 				in.deliver(request)
 			case <-in.closed:
 				return
@@ -39,10 +40,35 @@ func (in *inbox) deliver(request raft.RPC) {
 	}
 }
 
+// prepare turns a candidate into a follower before the requests that need one.
+//
+// In hashicorp/raft 1.8, a candidate can record a leader and remain a candidate. It never forgets
+// that leader, and refuses all pre-votes even if the leader is dead. A heartbeat without a sender
+// clears the leader. A candidate also installs a snapshot without stepping down, and its heartbeats
+// would wait for that.
+func (in *inbox) prepare(request raft.RPC) {
+	heartbeat := func(sender raft.RPCHeader, term uint64) {
+		in.deliver(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: sender, Term: term},
+			RespChan: make(chan raft.RPCResponse, 1)})
+	}
+	r := in.node.Load()
+	if r == nil {
+		return
+	}
+	switch c := request.Command.(type) {
+	case *raft.InstallSnapshotRequest:
+		heartbeat(c.RPCHeader, c.Term)
+	case *raft.RequestPreVoteRequest:
+		term := r.CurrentTerm() // read first, so that Raft ignores the heartbeat after a new election
+		if leader, _ := r.LeaderWithID(); leader != "" && r.State() == raft.Candidate {
+			heartbeat(raft.RPCHeader{ProtocolVersion: c.ProtocolVersion}, term)
+		}
+	}
+}
+
 // deliverHeartbeat handles a heartbeat at once, unless Raft would write its term to the disk. Such
 // a heartbeat goes to the main loop. Otherwise the node could become a candidate during a slow
-// write. hashicorp/raft 1.8 then remembers the sender as the leader, and a candidate never forgets
-// it. If that leader is dead, the node would refuse all pre-votes from then on.
+// write, and then record the sender as the leader.
 func (in *inbox) deliverHeartbeat(heartbeat raft.RPC, handle func(raft.RPC)) {
 	request, ok := heartbeat.Command.(*raft.AppendEntriesRequest)
 	if r := in.node.Load(); ok && r != nil && r.State() == raft.Follower && request.Term <= r.CurrentTerm() {

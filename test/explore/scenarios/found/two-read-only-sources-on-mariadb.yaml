@@ -1,10 +1,10 @@
 # The fleet loses its data. The primary and a diverged former primary are read-only.
 environment: {version: mariadb, servers: 3, fast_disks: true, server_defaults: true, nodes: 3, no_data_dir: true, policy: 'anti_flap: 0s'}
 steps:
-  - stop-receiver replicas for 3s
-  - and wait 2s
+  - stop-receiver replicas for 4s
   - kill primary
-  - settle
+  - wait 4s
+  - expect-writes
   - repair servers
   - settle
   - kill sidecars for 6s
