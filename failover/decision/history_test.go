@@ -157,6 +157,11 @@ func TestADonorNeedsTheBinaryLogsOfTheMissingTransactions(t *testing.T) {
 	if ch := promotion.Choose(f, promotion.CurrentRequest(f)); ch.Donor != nil {
 		t.Errorf("c has purged what b lacks, and is its donor")
 	}
+	source(b.inst("b")).Received = b.inst("c").State.Purged
+	f = facts.FactsOf(&b.c)
+	if ch := promotion.Choose(f, promotion.CurrentRequest(f)); ch.Donor == nil {
+		t.Errorf("b has the purged transactions in its relay log, and has no donor")
+	}
 }
 
 func TestReportsCompareInFullUnderEachLevel(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
@@ -88,7 +89,7 @@ func TestTheAdviceForAReplicaThatMustApplyItsRelayLogFirst(t *testing.T) {
 		want     string
 	}{
 		{"0-1-100", topology.ThreadYes, topology.ThreadYes, "wait until c:3306 has applied its relay log"},
-		{"0-1-100", topology.ThreadYes, topology.ThreadNo, "start the SQL thread on c:3306"},
+		{"0-1-100", topology.ThreadYes, topology.ThreadNo, "start only the SQL thread on c:3306"},
 		{"0-1-100", topology.ThreadNo, topology.ThreadNo, "--clone"}, // MariaDB would delete the relay log
 		{"0-1-60", topology.ThreadYes, topology.ThreadYes, "--clone"},
 	} {
@@ -105,7 +106,11 @@ func TestAFailoverThatWaitsForARelayLogSaysSo(t *testing.T) {
 	b := primary("a").replica("b").replica("c", has("0-1-100", "0-1-60")).semiSync(1).kill("a").
 		with(logsStartAt("b", "0-1-90")).rule("c", policy.ServerRule{Promotion: policy.MustNot})
 	source(b.inst("c")).SQL = topology.ThreadNo
-	if w := Examine(&b.c).Writes; !strings.Contains(w.Remedy, "tart the SQL thread on c:3306") {
+	if w := Examine(&b.c).Writes; !strings.Contains(w.Remedy, "only the SQL thread on c:3306") {
 		t.Errorf("%+v", w)
+	}
+	delay(time.Hour)(b, b.inst("c"))
+	if w := Examine(&b.c).Writes; strings.Contains(w.Remedy, "#a-replica-must-apply") {
+		t.Errorf("a delayed replica would not acknowledge: %+v", w)
 	}
 }

@@ -316,15 +316,31 @@ func TestReadOnlyServersInARingAreRivals(t *testing.T) {
 	if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, "which of a:3306 and b:3306") {
 		t.Error(no.Remedy)
 	}
+	source(b.inst("b")).Received = gtid.MustParse("0-1-110")
+	if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, "Do not make a:3306 writable") ||
+		!strings.Contains(no.Remedy, "10 transactions that a:3306 lacks") {
+		t.Errorf("only the relay log of b has the last writes: %s", no.Remedy)
+	}
 }
 
-func TestADivergedServerIsBackedUpBeforeItBecomesAReplica(t *testing.T) {
-	for old, isWarned := range map[string]bool{"a:1-100": false, "a:1-106": true} {
-		b := primary("b").replica("c").orphan("a").
-			oracle(map[string]string{"a": old, "b": "a:1-100,b:1-5", "c": "a:1-100,b:1-5"})
+func TestReplicasOfAnUnknownServerAreNoRivals(t *testing.T) {
+	b := primary("a", feeds("x")).replica("b", under("x")).change("a", func(st *topology.State) { st.ReadOnly = true })
+	b.c.Snapshot.Route = topology.Route{}
+	if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, "add it to the cluster's seeds") {
+		t.Error(no.Remedy)
+	}
+}
+
+func TestAServerWithTransactionsOfItsOwnIsExcludedAndNotAttached(t *testing.T) {
+	for _, tt := range []struct{ received, executed, want string }{
+		{"0-1-100", "0-1-90", "make c:3306 a replica"},
+		{"0-1-110", "0-1-110", "exclude c:3306"},
+		{"0-1-110", "0-1-90", "exclude c:3306"}, // only its relay log has them
+	} {
+		b := primary("a").replica("b").replica("c", under("x"), has(tt.received, tt.executed))
 		b.c.Snapshot.Route = topology.Route{}
-		if _, no := routing.Adopt(&b.c); strings.Contains(no.Remedy, "Back up a:3306 first") != isWarned {
-			t.Errorf("%s: %s", old, no.Remedy)
+		if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, tt.want) {
+			t.Errorf("%+v: %s", tt, no.Remedy)
 		}
 	}
 }

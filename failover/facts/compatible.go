@@ -49,8 +49,8 @@ func DescribeUnavailable(f *Facts, source, replica *topology.Instance) string {
 	case LacksAfterMove(f, source.State, replica.State).Empty():
 		return ""
 	case MustApplyFirst(f, source, replica):
-		return fmt.Sprintf("%s has not yet applied transactions in its relay log that are not in the binary logs of %s",
-			replica.Addr, source.Addr)
+		return fmt.Sprintf("%s must first apply its relay log, because %s has some of these transactions only in its "+
+			"tables, not in its binary logs", replica.Addr, source.Addr)
 	}
 	return fmt.Sprintf("%s is missing transactions that %s has purged from its binary logs, or never logged",
 		replica.Addr, source.Addr)
@@ -68,12 +68,16 @@ func MustApplyFirst(f *Facts, source, replica *topology.Instance) bool {
 
 // AdviseApplying is the remedy for [MustApplyFirst].
 func AdviseApplying(replica *topology.Instance) string {
-	if src := replica.State.Source(); src.SQL != topology.ThreadYes {
-		return fmt.Sprintf("start the SQL thread on %s%s, and wait until it has applied its relay log. Do not stop or "+
-			"start its I/O thread", replica.Addr, phrase.When(src.SQLErrno != 0, " after you have fixed error %d", src.SQLErrno))
+	const page = "See docs/how-to/replication.md#a-replica-must-apply-its-relay-log-first"
+	src := replica.State.Source()
+	switch {
+	case src.SQL == topology.ThreadYes:
+		return fmt.Sprintf("wait until %s has applied its relay log. %s", replica.Addr, page)
+	case Delayed(replica.State): // it may have been stopped to keep data that the others have deleted
+		return fmt.Sprintf("find out why the delayed replica %s was stopped before you start it. %s", replica.Addr, page)
 	}
-	return fmt.Sprintf("wait until %s has applied its relay log. If it makes no progress, look for a lock or a "+
-		"replication delay there", replica.Addr)
+	return fmt.Sprintf("start only the SQL thread on %s%s, and wait until it has applied its relay log. %s",
+		replica.Addr, phrase.When(src.SQLErrno != 0, " after you have fixed error %d", src.SQLErrno), page)
 }
 
 // TooOld says that a replica runs an older release series than a source. A replica that follows the

@@ -2,6 +2,7 @@ package facts
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/remora-ha/remora/failover/topology"
@@ -169,8 +170,19 @@ func NewStop(number int, text string) Stop {
 			}
 		}
 	}
+	if number == fatalError && unreadableEvent.MatchString(text) {
+		known = replicationError{RefetchIt, "the relay log cannot be read", ""}
+	}
 	return Stop{number, known}
 }
+
+// fatalError is MySQL's error for many causes. Only its text shows a damaged relay log.
+const fatalError = 13117
+
+// unreadableEvent matches the errors of MySQL's reader of log files (sql/binlog_istream.cc). They
+// are not translated.
+var unreadableEvent = regexp.MustCompile(`corrupted data in log event|I/O error reading log event|` +
+	`truncated in the middle of event|Found invalid (Format description )?event|crc check failed|bad magic number`)
 
 // Unsent recognises, by their text, reasons for which a source does not send the next transaction.
 // The texts are the same in every language of the servers. Purged logs and different histories are

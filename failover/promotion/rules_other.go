@@ -5,7 +5,8 @@ var otherRules = []Rule{
 	{
 		Name: "adopt", Title: "Remora cannot tell which server is the primary",
 		Meaning: "Remora cannot yet tell which instance is the primary.",
-		Remedy:  "make exactly one instance writable, and make all others replicate from it",
+		Remedy: "make exactly one instance writable, and make all others replicate from it. If they have diverged, " +
+			"see docs/how-to/emergency.md#several-servers-may-be-the-primary",
 	},
 	{
 		Name: "alive", Overridable: true, Title: "The primary is still running",

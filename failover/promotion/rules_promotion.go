@@ -233,8 +233,8 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "durability", Overridable: true, Title: "Semi-sync durability cannot be guaranteed",
 			Meaning: "Acknowledged transactions could be lost, or the new primary would have too few semi-sync replicas.",
-			Remedy: "start the missing replicas or the old primary. If the cluster has too few replicas, lower " +
-				"wait_count in the policy",
+			Remedy: "start the missing replicas or the old primary. A cluster needs one replica more than " +
+				"wait_count. If it has fewer, add a replica, or change wait_count or durability in the policy",
 		},
 		Check: "wait count", find: tooFewAcknowledge, remedy: remedyForFollowers,
 	},

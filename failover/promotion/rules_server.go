@@ -175,8 +175,7 @@ func (s *selection) acknowledging(x *Candidate) (list []topology.Addr, behind []
 			behind = append(behind, fmt.Sprintf("%s is a delayed replica and does not count as a semi-sync replica", o.Addr()))
 			continue
 		}
-		if o == x || !canBeMoved(s.Facts, o) || s.LeftAlone(o.Inst) || !facts.CanAcknowledge(o.St) ||
-			!x.St.Executed.Contains(o.errant) {
+		if !s.couldAcknowledge(o, x) {
 			continue
 		}
 		if words := cmp.Or(facts.WhyCannotFollow(s.Facts, x.Inst, o.Inst), s.behind(o, x)); words != "" {
@@ -188,6 +187,12 @@ func (s *selection) acknowledging(x *Candidate) (list []topology.Addr, behind []
 	return list, behind
 }
 
+// couldAcknowledge says that o would acknowledge the writes of x if it could follow x.
+func (s *selection) couldAcknowledge(o, x *Candidate) bool {
+	return o != x && canBeMoved(s.Facts, o) && !facts.Delayed(o.St) && !s.LeftAlone(o.Inst) &&
+		facts.CanAcknowledge(o.St) && x.St.Executed.Contains(o.errant)
+}
+
 // remedyForFollowers is the remedy if a running replica could never replicate from x.
 func remedyForFollowers(s *selection, x *Candidate) string {
 	for _, o := range s.All {
@@ -197,7 +202,7 @@ func remedyForFollowers(s *selection, x *Candidate) string {
 			return fmt.Sprintf("upgrade %s first, or promote another replica", o.Addr())
 		case facts.HasSameServerID(x.St, o.St), facts.HasIDOfPrimary(s.Facts, o.Inst):
 			return fmt.Sprintf("give %s a unique server_id, or promote another replica", o.Addr())
-		case facts.MustApplyFirst(s.Facts, x.Inst, o.Inst):
+		case s.couldAcknowledge(o, x) && facts.MustApplyFirst(s.Facts, x.Inst, o.Inst):
 			return facts.AdviseApplying(o.Inst)
 		}
 	}

@@ -83,13 +83,21 @@ func adoptWritable(f *facts.Facts, primary topology.Addr, down []topology.Addr) 
 }
 
 // adviseAttaching says what to do with an instance that does not replicate from the writable one.
+// Replication could overwrite rows that only that instance has, and would delete its relay log.
 func adviseAttaching(primary, i *topology.Instance) string {
-	extra := primary.State.Extra(i.State)
-	return fmt.Sprintf("if %s is the primary, make %s a replica of it%s. To exclude that instance instead, add a rule "+
-		"with `ignore: true` to policy.servers, and then run `remora config apply`", primary.Addr, i.Addr,
-		phrase.When(!extra.Empty(), ". Back up %s first, because it has %s that %s lacks: %s", i.Addr,
-			phrase.Count(extra.Count(), "transaction"), primary.Addr, facts.ClipSet(extra)))
+	const exclude = "add a rule with `ignore: true` to policy.servers, and then run `remora config apply`"
+	unapplied := i.State.MissingFrom(i.State.Received(), primary.State.Executed.Union(i.State.Executed))
+	if extra := primary.State.Extra(i.State).Union(unapplied); !extra.Empty() {
+		return fmt.Sprintf("if %s is the primary, exclude %s for now: %s. Do not make it a replica, because it has %s "+
+			"that the primary lacks: %s. See %s", primary.Addr, i.Addr, exclude, phrase.Count(extra.Count(), "transaction"),
+			facts.ClipSet(extra), rivalsPage)
+	}
+	return fmt.Sprintf("if %s is the primary, make %s a replica of it%s. To exclude that instance instead, %s",
+		primary.Addr, i.Addr, phrase.When(!i.State.IsReplica(), ". If that fails because a crash has damaged its old "+
+			"replication settings, first run `STOP REPLICA; RESET REPLICA ALL` on it"), exclude)
 }
+
+const rivalsPage = "docs/how-to/emergency.md#several-servers-may-be-the-primary"
 
 // refuseReadOnly explains what to do if no instance is writable.
 func refuseReadOnly(f *facts.Facts) *failover.Refusal {
@@ -109,26 +117,27 @@ func refuseReadOnly(f *facts.Facts) *failover.Refusal {
 	return r
 }
 
-// rivalPrimaries returns the instances that have no source in the cluster, or that are in a ring.
+// rivalPrimaries returns the instances that have no source, or that are in a ring. A replica of an
+// unknown server is none of them, because that server may be the primary.
 func rivalPrimaries(f *facts.Facts) []*topology.Instance {
 	return xslices.Filter(possiblePrimaries(f), func(i *topology.Instance) bool {
-		return f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr)) == nil || f.Snapshot.ReplicatesFrom(i.Addr, i.Addr)
+		return !i.State.IsReplica() || f.Snapshot.ReplicatesFrom(i.Addr, i.Addr)
 	})
 }
 
 // adviseChoice lists the evidence for each instance that may be the primary. It names no winner:
 // after an interrupted failover, the replicas can still follow the old primary.
 func adviseChoice(f *facts.Facts, rivals []*topology.Instance) string {
-	text := fmt.Sprintf("find out which of %s was the primary last, and make only that one writable. See "+
-		"docs/how-to/emergency.md#several-servers-may-be-the-primary", topology.JoinAddrs(facts.Addrs(rivals)))
+	text := fmt.Sprintf("find out which of %s was the primary last, and make only that one writable. See %s",
+		topology.JoinAddrs(facts.Addrs(rivals)), rivalsPage)
 	for _, i := range rivals {
 		text += fmt.Sprintf(". %s has %s", i.Addr, phrase.Count(len(f.ReplicasOf(i.Addr)), "replica"))
 		for _, other := range rivals {
-			extra := i.State.MissingFrom(i.State.Executed, other.State.Executed)
+			extra := i.State.MissingFrom(i.State.Received(), other.State.Received())
 			text += phrase.When(!extra.Empty(), ", and %s that %s lacks", phrase.Count(extra.Count(), "transaction"),
 				other.Addr)
 		}
-		isAhead := func(r *topology.Instance) bool { return !slices.Contains(rivals, r) && hasLostFor(i, r) }
+		isAhead := func(r *topology.Instance) bool { return hasLostFor(i, r) }
 		if replica, ok := xslices.Find(f.ReplicasOf(i.Addr), isAhead); ok {
 			text += fmt.Sprintf(". Do not make %s writable, because it lacks transactions that its replica %s has",
 				i.Addr, replica.Addr)

@@ -59,7 +59,7 @@ func (in *inbox) prepare(request raft.RPC) {
 	case *raft.InstallSnapshotRequest:
 		heartbeat(c.RPCHeader, c.Term)
 	case *raft.RequestPreVoteRequest:
-		term := r.CurrentTerm() // read first, so that Raft ignores the heartbeat after a new election
+		term := r.CurrentTerm() // if the node wins this term meanwhile, it steps down, which costs one election
 		if leader, _ := r.LeaderWithID(); leader != "" && r.State() == raft.Candidate {
 			heartbeat(raft.RPCHeader{ProtocolVersion: c.ProtocolVersion}, term)
 		}

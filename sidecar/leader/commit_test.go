@@ -55,6 +55,33 @@ func TestAClusterWithUnrecordedInstancesIsNotAdopted(t *testing.T) {
 	})
 }
 
+// The ledger would drop such a record, and the leader would commit it again in each cycle.
+func TestOnlyRoutedInstancesAreRecordedAsIncomplete(t *testing.T) {
+	for _, isRouted := range []bool{true, false} {
+		f := newFixture()
+		f.setTerm(f.newTerm(1))
+		f.routed(t)
+		d := f.leading().Controller("main")
+		c := d.refresher.caseOf(nil)
+		for i := range c.Snapshot.Instances {
+			inst := &c.Snapshot.Instances[i]
+			inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{LogBin: true}, c.Snapshot.TakenAt
+			if inst.Addr != fake.A {
+				inst.State.ReadOnly = true
+				inst.State.Sources = []topology.Source{{Addr: fake.A, IO: "yes", SQL: "yes"}}
+			} else {
+				inst.State.LogClosed = true
+			}
+		}
+		if !isRouted {
+			c.Snapshot.Route.Instances = []topology.Addr{fake.A}
+		}
+		if got := d.recordIncomplete(t.Context(), &c); got != isRouted {
+			t.Errorf("in the route: %t, recorded: %t", isRouted, got)
+		}
+	}
+}
+
 // hangingRaft leaves the outcome of commands open.
 type hangingRaft struct {
 	*fake.Raft

@@ -189,6 +189,7 @@ func init() { // some of the functions read the table
 
 		// Expectations of written scenarios, in addition to the six checks.
 		"expect-writes":  {"clients write again without a remedy", 0, "", 0, false, expects, expectWrites},
+		"expect-remedy":  {"clients write again if the printed remedies are followed", 0, "", 0, false, expects, expectRemedy},
 		"expect-primary": {"the server is the primary", server, "", 0, false, expects, expectPrimary},
 		"expect-replica": {"the server replicates and has no finding", server, "", 0, false, expects, expectReplica},
 		"expect-finding": {"the server has the finding", server, "the code of a finding", 0, false, expects,

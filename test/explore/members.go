@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"gopkg.in/yaml.v3"
 )
 
 // This file has the actions that change the members and the configuration of the fleet.
@@ -69,6 +71,43 @@ func changePolicy(ctx context.Context, r *run, _ call) (undo, error) {
 		return nil, err
 	}
 	return func(ctx context.Context) error { return apply(ctx, exported.stdout) }, nil
+}
+
+// setExcluded makes the policy ignore a list of servers, instead of those that it ignored before.
+func (r *run) setExcluded(ctx context.Context, servers []string) error {
+	var spec struct {
+		Clusters map[string]map[string]any
+		Rest     map[string]any `yaml:",inline"`
+	}
+	if err := yaml.Unmarshal([]byte(r.cli(ctx, commandTimeout, "config", "export").stdout), &spec); err != nil {
+		return err
+	}
+	policy, ok := spec.Clusters["main"]["policy"].(map[string]any)
+	if !ok {
+		return errors.New("the export has no policy")
+	}
+	rules, _ := policy["servers"].([]any)
+	rules = rules[:max(0, len(rules)-len(r.excluded))]
+	for _, server := range servers {
+		rules = append(rules, map[string]any{"match": server, "ignore": true})
+	}
+	policy["servers"] = rules
+	file := filepath.Join(r.lab.Dir(), "excluded.yaml")
+	text, err := yaml.Marshal(spec)
+	if err = errors.Join(err, os.WriteFile(file, text, 0o600), r.request(ctx, "config", "apply", file)); err == nil {
+		r.excluded = servers
+	}
+	return err
+}
+
+// endExclusions is the last step of docs/how-to/emergency.md#several-servers-may-be-the-primary.
+func (r *run) endExclusions(ctx context.Context) {
+	if len(r.excluded) == 0 {
+		return
+	}
+	if err := r.setExcluded(ctx, nil); err != nil {
+		r.note("the excluded servers stay excluded: %v", err)
+	}
 }
 
 // recoverFleet follows docs/how-to/emergency.md after a majority has lost its data.

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -29,6 +28,7 @@ const (
 // that the status prints. It returns early if the reachable servers do not allow writes.
 func (r *run) awaitProgress(ctx context.Context) {
 	defer r.awaitAgreement(ctx)
+	defer r.endExclusions(ctx)
 	began := time.Now()
 	deadline, attempts := began.Add(progressTime), map[string]int{}
 	if r.hasFailed(Progress) { // the scenario has its verdict; this wait only lets the data be compared
@@ -39,6 +39,9 @@ func (r *run) awaitProgress(ctx context.Context) {
 	for ; !r.clientsWrite(began); sleep(ctx, 250*time.Millisecond) {
 		h := r.history()
 		s := h.samples[len(h.samples)-1].status
+		if s.Primary != "" {
+			r.endExclusions(ctx)
+		}
 		if s.Writes.Remedy != advice {
 			advice, printedSince = s.Writes.Remedy, time.Now()
 		}
@@ -173,6 +176,7 @@ var (
 	attachRemedy   = regexp.MustCompile(`If (\S+) is the primary, make (\S+) a replica of it`)
 	promoteRemedy  = regexp.MustCompile(`Do not make (\S+) writable, .* Promote the most advanced replica manually`)
 	unknownPrimary = regexp.MustCompile(`Start (\S+), which is unreachable and may be the primary`)
+	excludeRemedy  = regexp.MustCompile(`is the primary, exclude (\S+) for now`)
 	choiceRemedy   = regexp.MustCompile(`Find out which of (.+) was the primary last`)
 	serviceRemedy  = regexp.MustCompile(`^ssh (\S+) systemctl (?:start|restart) (remora|proxysql)$`)
 )
@@ -240,8 +244,16 @@ func (r *run) followFleetRemedy(ctx context.Context, s status) bool {
 		}
 		return true
 	}
+	if m := excludeRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
+		if err := r.setExcluded(ctx, append(r.excluded, m[1])); err != nil {
+			r.note("the remedy failed: %v", err)
+		}
+		return true
+	}
 	if m := attachRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
-		return r.attach(ctx, r.serverAt(m[2]), r.serverAt(m[1]))
+		replica, source := r.serverAt(m[2]), r.serverAt(m[1])
+		return r.attach(ctx, replica, source) || replica != nil && strings.Contains(s.Writes.Remedy, "RESET REPLICA ALL") &&
+			execute(ctx, replica, "STOP REPLICA", "RESET REPLICA ALL") == nil && r.attach(ctx, replica, source)
 	}
 	if m := promoteRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
 		r.note("following docs/how-to/emergency.md#fail-over-by-hand")
@@ -269,11 +281,11 @@ func (r *run) followFleetRemedy(ctx context.Context, s status) bool {
 	return false
 }
 
-// openLastPrimary makes the server of a list writable that has the highest epoch in its heartbeats.
-// If epochs are equal, the rows of the application decide.
+// openLastPrimary makes the server of a list writable that has the newest heartbeat.
+// If that is the same one, the rows of the application decide.
 func (r *run) openLastPrimary(ctx context.Context, list, advice string) error {
 	var last *component
-	var best []int
+	var best []string
 	for _, name := range strings.Fields(strings.NewReplacer(",", "", " and ", " ").Replace(list)) {
 		c := r.serverAt(name)
 		if c == nil || r.has(c, unusable) {
@@ -283,11 +295,11 @@ func (r *run) openLastPrimary(ctx context.Context, list, advice string) error {
 		if err != nil {
 			return err
 		}
-		rank := []int{0, len(rows)}
-		if epochs, err := query(ctx, c, "SELECT MAX(epoch) FROM remora.heartbeat"); err == nil {
-			rank[0], _ = strconv.Atoi(epochs[0][0]) // NULL for an empty table
+		rank := []string{"", fmt.Sprintf("%9d", len(rows))}
+		if newest, err := query(ctx, c, "SELECT MAX(written) FROM remora.heartbeat WHERE cluster = 'main'"); err == nil {
+			rank[0] = newest[0][0]
 		}
-		r.note("%s has epoch %d and %d rows", c.Name, rank[0], rank[1])
+		r.note("%s has %d rows and the heartbeat of %s", c.Name, len(rows), rank[0])
 		if slices.Compare(rank, best) > 0 {
 			last, best = c, rank
 		}
@@ -427,6 +439,14 @@ func (r *run) followFindings(ctx context.Context, s status) (didRun bool) {
 		}
 	}
 	return didRun
+}
+
+func expectRemedy(ctx context.Context, r *run, c call) (undo, error) {
+	// awaitProgress gives up early after a loss of rows, but each round follows a remedy.
+	for began := time.Now(); !r.clientsWrite(began) && time.Since(began) < progressTime && ctx.Err() == nil; {
+		r.awaitProgress(ctx)
+	}
+	return expectWrites(ctx, r, c)
 }
 
 func followAdvice(ctx context.Context, r *run, _ call) (undo, error) {

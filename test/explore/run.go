@@ -55,6 +55,7 @@ type run struct {
 	background sync.WaitGroup // goroutines that end with the run's context
 	temporary  sync.WaitGroup // steps with a duration
 	show       func(line string)
+	excluded   []string // the servers for which the operator has added a rule with `ignore: true`
 
 	switching      sync.Mutex
 	lastSwitchover time.Time

@@ -9,3 +9,7 @@ steps:
   - settle
   - kill sidecars for 6s
   - and kill primary for 2s
+  - settle
+  - expect-remedy
+  - expect-primary db1
+  - expect-finding db0 OldPrimaryDiverged
