@@ -179,8 +179,10 @@ func (h *history) compareReaders(from, to time.Time, last sample,
 	if h.any(from, to, func(e episode) bool { return e.isOnNode() && e.effect&(unusable|outOfService) != 0 }) {
 		return // a proxy without its sidecar keeps its readers, and the status names that sidecar
 	}
+	hasFailures := false
 	answers, early, recent, total := map[int]int{}, map[int]bool{}, map[int]bool{}, 0
 	for _, o := range h.between(read, -1, from, to) {
+		hasFailures = hasFailures || o.err != ""
 		if o.err == "" {
 			answers[o.server]++
 			early[o.server] = early[o.server] || o.done.Sub(from) < time.Second && o.sent.After(from)
@@ -190,12 +192,16 @@ func (h *history) compareReaders(from, to time.Time, last sample,
 	}
 	// The weights are 1 or 2. With enough reads, chance cannot explain that a server got none.
 	isEnough := math.Pow(1-1/float64(2*len(last.readers)-1), float64(total)) < 1e-4
+	// A failed read does not show its server. Remora may keep a reader whose reads fail only if it
+	// reports that it cannot update the proxy.
+	keepsBrokenReader := hasFailures &&
+		slices.ContainsFunc(last.Findings, func(f finding) bool { return f.Code == "ProxyConflict" })
 	for server := range len(last.readers) {
 		if early[server] && recent[server] && answers[server] >= int(to.Sub(from)/time.Second) {
 			report("hidden reader", func(s sample) bool { reads, listed := s.readers[server]; return listed && !reads },
 				"db%d answered %d reads, but is not shown as a reader", server, answers[server])
 		}
-		if answers[server] == 0 && isEnough {
+		if answers[server] == 0 && isEnough && !keepsBrokenReader {
 			report("false reader", func(s sample) bool { return s.readers[server] },
 				"db%d is shown as a reader, but answered none of %d reads", server, total)
 		}

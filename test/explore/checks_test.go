@@ -60,6 +60,22 @@ func fault(action string, target kind, index int, from, to float64) change {
 	}
 }
 
+// brokenReader lists db0 as a reader and reports a finding. Every third read fails.
+func brokenReader(code string) change {
+	return func(h *history) {
+		for i := 10; i < 40; i++ {
+			s := &h.samples[i]
+			s.State, s.Findings, s.readers[0] = "Degraded", []finding{{Code: code}}, true
+		}
+		n := 0
+		operations(read, 10, 40, func(o *operation) {
+			if n++; n%3 == 0 {
+				o.err = "no such table"
+			}
+		})(h)
+	}
+}
+
 func recordsOutage(from, to float64) change {
 	return func(h *history) {
 		h.records = append(h.records, record{Writes: &outage{From: at(from), To: at(to)}})
@@ -105,6 +121,8 @@ func TestTheChecksOfAHistory(t *testing.T) {
 		{"the status does not know", []change{killed, fail(write, 10, 40), says("Unknown", "unknown", 10, 40)}, nil},
 		{"reads fail in a healthy cluster", []change{killed, fail(read, 10, 40)}, []string{"reads fail unreported"}},
 		{"reads go to another server", []change{operations(read, 10, 40, func(o *operation) { o.server = 0 })}, []string{"false reader", "hidden reader"}},
+		{"a reader only fails", []change{killed, brokenReader("ReplicationBroken")}, []string{"false reader"}},
+		{"a reader only fails, and the proxy cannot be updated", []change{killed, brokenReader("ProxyConflict")}, nil},
 		{"a problem without a fault", []change{says("Degraded", "yes", 10, 40)}, []string{"false problem"}},
 		{"a problem after a fault", []change{fault("kill", server, 1, 1, 2), says("Degraded", "yes", 10, 40)}, nil},
 		{"the record is right", []change{killed, fail(write, 10, 40), says("WriterDown", "no", 10, 40), recordsOutage(10, 40)}, nil},
