@@ -132,7 +132,7 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 	if missing := xslices.Filter(s.Nodes, func(n api.NodeStatus) bool { return n.Role == "unknown" }); s.Index == 0 &&
 		len(missing) > 0 {
 		cause = "The fleet has not started yet. A new fleet needs all of its sidecars."
-		action = "Start the sidecar on " +
+		action = "Start or reconnect the sidecar on " +
 			phrase.List(xslices.Map(missing, func(n api.NodeStatus) string { return n.Name })) +
 			". If this fleet has run before, see docs/how-to/emergency.md."
 	} else if s.Index == 0 {
