@@ -279,6 +279,21 @@ func TestACloneIsTheLastResortIfCommitsWaitAndTheOtherReplicaIsDown(t *testing.T
 	}
 }
 
+func TestACloneIsNotAdvisedWhileAnotherReplicaIsOnlyReconnecting(t *testing.T) {
+	for stalled, want := range map[time.Duration]string{time.Second: "", 5 * time.Second: "remora rejoin main b:3306 --clone"} {
+		b := primary("a").replica("b", sqlError("no table"), threads(topology.ThreadNo, topology.ThreadNo)).
+			replica("c", threads(topology.ThreadConnecting, topology.ThreadYes)).
+			semiSync(1).policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).
+			change("a", func(st *topology.State) {
+				st.SemiSync.Clients, st.SemiSync.Waiting, st.SemiSync.Stalled = 0, 1, topology.Duration(stalled)
+			})
+		source(b.inst("b")).SQLErrno = 1146
+		if w := Examine(&b.c).Writes; w.Command+w.LastResort != want || w.Remedy == "" {
+			t.Errorf("after %s: %#v", stalled, w)
+		}
+	}
+}
+
 func TestAFormerPrimaryHidesTheReadOnlyPrimaryOnlyIfItIsNotBehind(t *testing.T) {
 	for old, isNamed := range map[string]bool{"a:1-100": true, "a:1-101": false, "a:1-100,b:1-5": false} {
 		b := primary("b").replica("c").orphan("a").
@@ -320,6 +335,15 @@ func TestReadOnlyServersInARingAreRivals(t *testing.T) {
 	if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, "Do not make a:3306 writable") ||
 		!strings.Contains(no.Remedy, "10 transactions that a:3306 lacks") {
 		t.Errorf("only the relay log of b has the last writes: %s", no.Remedy)
+	}
+}
+
+func TestAReadOnlyServerThatReplicatesFromAnotherClusterIsARival(t *testing.T) {
+	b := primary("a", feeds("x")).replica("c").orphan("b").foreign("x").
+		change("a", func(st *topology.State) { st.ReadOnly = true })
+	b.c.Snapshot.Route = topology.Route{}
+	if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, "which of a:3306 and b:3306") {
+		t.Error(no.Remedy)
 	}
 }
 

@@ -98,6 +98,9 @@ func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instru
 	add(away, "Remora cannot reach %s.", "Start %s.")
 	add(other, "Binary log events from the primary are not reaching %s.",
 		"Reconnect %s to the primary. See the findings for the cause.")
+	if isReconnecting(f) {
+		return causes, actions
+	}
 	if len(stopped)+len(away) == 0 {
 		actions = actions.Then(restoreReplicaAction(f)).Else(replaceWaitingPrimary(f))
 	} else if restore := restoreReplicaAction(f); len(stopped) == 0 && restore.Text != "" {
@@ -107,6 +110,18 @@ func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instru
 		actions = actions.Else(releaseDumpThread(f))
 	}
 	return causes, actions
+}
+
+// isReconnecting says that commits have only just begun to wait, and that a replica may end the wait
+// by itself. It is then too early for advice that replaces data or disables semi-sync.
+func isReconnecting(f *facts.Facts) bool {
+	const reconnectTime = 5 * time.Second
+	s := f.Primary.State.SemiSync
+	return s.Waiting > 0 && s.Stalled.D() < reconnectTime &&
+		slices.ContainsFunc(otherInstances(f), func(i *topology.Instance) bool {
+			src := f.Snapshot.ChannelTo(i, f.PrimaryAddr)
+			return i.Fresh() && src != nil && src.IO == topology.ThreadConnecting
+		})
 }
 
 // longWait is how long commits wait before the status offers a command that can lose data.

@@ -117,11 +117,11 @@ func refuseReadOnly(f *facts.Facts) *failover.Refusal {
 	return r
 }
 
-// rivalPrimaries returns the instances that have no source, or that are in a ring. A replica of an
-// unknown server is none of them, because that server may be the primary.
+// rivalPrimaries returns the instances that have no source in the cluster, or that are in a ring. A
+// replica of an unknown server is none of them, because that server may be the primary.
 func rivalPrimaries(f *facts.Facts) []*topology.Instance {
 	return xslices.Filter(possiblePrimaries(f), func(i *topology.Instance) bool {
-		return !i.State.IsReplica() || f.Snapshot.ReplicatesFrom(i.Addr, i.Addr)
+		return facts.ReplicatesFromOutside(f, i.Addr) || f.Snapshot.ReplicatesFrom(i.Addr, i.Addr)
 	})
 }
 

@@ -171,6 +171,16 @@ func TestANodeWithoutDataDoesNotCountAsAVoter(t *testing.T) {
 	}
 }
 
+func TestANewFleetNamesTheSidecarThatItWaitsFor(t *testing.T) {
+	r1, r3 := alone("r1"), alone("r3")
+	r1.Index, r3.Index = 0, 0
+	s, _ := leaderless([]nodeAnswer{{node: "r1:3030", status: r1}, {node: "r2:3030", err: context.DeadlineExceeded},
+		{node: "r3:3030", status: r3}})
+	if w := s.Clusters[0].Writes; !strings.Contains(w.Remedy, "Start or reconnect the sidecar on r2.") {
+		t.Error(w)
+	}
+}
+
 func TestWithoutALeaderAnOpenProxyIsNotEnough(t *testing.T) {
 	for want, change := range map[failover.Possible]func(*api.ClusterStatus){
 		failover.WritesPossible:   func(*api.ClusterStatus) {},

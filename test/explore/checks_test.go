@@ -60,12 +60,13 @@ func fault(action string, target kind, index int, from, to float64) change {
 	}
 }
 
-// brokenReader lists db0 as a reader and reports a finding. Every third read fails.
-func brokenReader(code string) change {
+// brokenReader lists db0 as a reader, and reports a finding and a server. Every third read fails.
+func brokenReader(code string, reported int) change {
 	return func(h *history) {
 		for i := 10; i < 40; i++ {
 			s := &h.samples[i]
 			s.State, s.Findings, s.readers[0] = "Degraded", []finding{{Code: code}}, true
+			s.reported = map[int]bool{reported: true}
 		}
 		n := 0
 		operations(read, 10, 40, func(o *operation) {
@@ -121,8 +122,9 @@ func TestTheChecksOfAHistory(t *testing.T) {
 		{"the status does not know", []change{killed, fail(write, 10, 40), says("Unknown", "unknown", 10, 40)}, nil},
 		{"reads fail in a healthy cluster", []change{killed, fail(read, 10, 40)}, []string{"reads fail unreported"}},
 		{"reads go to another server", []change{operations(read, 10, 40, func(o *operation) { o.server = 0 })}, []string{"false reader", "hidden reader"}},
-		{"a reader only fails", []change{killed, brokenReader("ReplicationBroken")}, []string{"false reader"}},
-		{"a reader only fails, and the proxy cannot be updated", []change{killed, brokenReader("ProxyConflict")}, nil},
+		{"a reader only fails", []change{killed, brokenReader("ReplicationBroken", 0)}, []string{"false reader"}},
+		{"a reader only fails, and the proxy cannot be updated", []change{killed, brokenReader("ProxyConflict", 0)}, nil},
+		{"the same with a problem of another server", []change{killed, brokenReader("ProxyConflict", 1)}, []string{"false reader"}},
 		{"a problem without a fault", []change{says("Degraded", "yes", 10, 40)}, []string{"false problem"}},
 		{"a problem after a fault", []change{fault("kill", server, 1, 1, 2), says("Degraded", "yes", 10, 40)}, nil},
 		{"the record is right", []change{killed, fail(write, 10, 40), says("WriterDown", "no", 10, 40), recordsOutage(10, 40)}, nil},

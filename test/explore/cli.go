@@ -183,12 +183,18 @@ func (r *run) sample(ctx context.Context) status {
 			readers[c.index] = instance.Reads
 		}
 	}
+	reported := map[int]bool{}
+	for _, f := range s.Findings {
+		if c := r.serverAt(f.Instance); c != nil {
+			reported[c.index] = true
+		}
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if n := len(r.log.samples); n == 0 || r.log.samples[n-1].summary() != s.summary() {
 		r.noteLocked("status: %s", s.summary())
 	}
-	r.log.samples = append(r.log.samples, sample{time.Now(), s, readers})
+	r.log.samples = append(r.log.samples, sample{time.Now(), s, readers, reported})
 	if c := r.serverAt(s.Primary); c != nil && c.index != r.roles.primary && s.leader != "" {
 		r.roles.oldPrimary, r.roles.primary = r.roles.primary, c.index
 	}

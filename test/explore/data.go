@@ -115,26 +115,27 @@ func (r *run) checkLoss(ctx context.Context, h *history, holder string, rows row
 }
 
 // checkReplicasFollow looks for a replica that Remora has left without replication. It judges only
-// servers that were never the primary, did not restart, and have no rows of their own, in runs
-// that damaged no data.
+// servers that were never the primary and have no rows of their own, in runs that damaged no data.
+// After a restart or a disk fault, a finding that advises `remora rejoin` is enough.
 func (r *run) checkReplicasFollow(ctx context.Context, h *history, primary *component) {
-	if r.env.ReplicaVersion != "" || h.any(h.start, h.end, func(e episode) bool {
-		return e.effect&permanent != 0 || actions[e.step.Action].needs&disks != 0
-	}) {
+	if r.env.ReplicaVersion != "" || h.any(h.start, h.end, having(permanent)) {
 		return
 	}
 	rows, _ := readRows(ctx, primary)
 	for _, c := range r.servers {
 		own, err := readRows(ctx, c)
-		if err != nil || c == primary || len(own.without(rows)) > 0 || slices.ContainsFunc(h.samples, func(s sample) bool {
-			return r.serverAt(s.Primary) == c
-		}) || h.any(h.start, h.end, func(e episode) bool { return e.target == c && e.effect&exclusive != 0 }) {
+		if err != nil || c == primary || len(own.without(rows)) > 0 ||
+			slices.ContainsFunc(h.samples, func(s sample) bool { return r.serverAt(s.Primary) == c }) {
 			continue
 		}
+		mayBeDamaged := h.any(h.start, h.end, func(e episode) bool {
+			return actions[e.step.Action].needs&disks != 0 || e.target == c && e.effect&exclusive != 0
+		})
 		bounded, cancel := context.WithTimeout(ctx, progressTime)
 		err = lab.Eventually(bounded, c.Name+" to replicate", 500*time.Millisecond, func() (bool, string) {
 			replica, err := c.db.Replica(ctx)
-			return err == nil && replica != nil && replica.IO == "Yes" && replica.SQL == "Yes", fmt.Sprint(replica, err)
+			return err == nil && replica != nil && replica.IO == "Yes" && replica.SQL == "Yes" ||
+				mayBeDamaged && r.advisesRejoin(r.sample(ctx), c), fmt.Sprint(replica, err)
 		})
 		if cancel(); err != nil {
 			r.report(Violation{Check: Progress, Rule: "replica left behind",

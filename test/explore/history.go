@@ -42,6 +42,8 @@ type sample struct {
 	status
 	// readers says by number whether a server gets reads. Servers that are not listed are missing.
 	readers map[int]bool
+	// reported says by number whether a server has a finding.
+	reported map[int]bool
 }
 
 // episode is the time in which a step was in force for one target.
