@@ -102,6 +102,19 @@ func TestTheAdviceForAReplicaThatMustApplyItsRelayLogFirst(t *testing.T) {
 	}
 }
 
+func TestTheStatusExplainsTheInstanceThatIsClosestToAPromotion(t *testing.T) {
+	for _, names := range [][2]string{{"b", "c"}, {"c", "b"}} {
+		fit, unfit := names[0], names[1]
+		b := primary("a").replica(fit).
+			replica(unfit, has("0-1-100", "0-1-60"), with(func(st *topology.State) { st.LogBin = false })).
+			semiSync(1).kill("a").with(logsStartAt(fit, "0-1-90"))
+		source(b.inst(unfit)).SQL = topology.ThreadNo
+		if w := Examine(&b.c).Writes; !strings.HasPrefix(w.Remedy, "Start only the SQL thread on "+unfit) {
+			t.Errorf("%+v", w)
+		}
+	}
+}
+
 func TestAFailoverThatWaitsForARelayLogSaysSo(t *testing.T) {
 	b := primary("a").replica("b").replica("c", has("0-1-100", "0-1-60")).semiSync(1).kill("a").
 		with(logsStartAt("b", "0-1-90")).rule("c", policy.ServerRule{Promotion: policy.MustNot})

@@ -280,7 +280,8 @@ func TestACloneIsTheLastResortIfCommitsWaitAndTheOtherReplicaIsDown(t *testing.T
 }
 
 func TestACloneIsNotAdvisedWhileAnotherReplicaIsOnlyReconnecting(t *testing.T) {
-	for stalled, want := range map[time.Duration]string{time.Second: "", 5 * time.Second: "remora rejoin main b:3306 --clone"} {
+	const clone = "remora rejoin main b:3306 --clone"
+	for stalled, want := range map[time.Duration]string{time.Second: "", 5 * time.Second: clone} {
 		b := primary("a").replica("b", sqlError("no table"), threads(topology.ThreadNo, topology.ThreadNo)).
 			replica("c", threads(topology.ThreadConnecting, topology.ThreadYes)).
 			semiSync(1).policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).

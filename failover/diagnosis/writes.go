@@ -216,10 +216,17 @@ func withUsableCandidate(f *facts.Facts, w failover.Writes) failover.Writes {
 
 // MainReason returns the most useful of several refusals.
 func MainReason(held []failover.Refusal) failover.Refusal {
-	if held[0].Rule == "no_candidate" && len(held) > 1 {
-		return held[1] // why the first instance is not fit
+	if held[0].Rule != "no_candidate" || len(held) == 1 {
+		return held[0]
 	}
-	return held[0]
+	// An instance that lacks only semi-sync replicas is closest to a promotion without force.
+	for _, r := range held[1:] {
+		isOther := func(o failover.Refusal) bool { return o.Subject == r.Subject && o.Rule != r.Rule }
+		if r.Rule == "durability" && !slices.ContainsFunc(held, isOther) {
+			return r
+		}
+	}
+	return held[1] // why the first instance is not fit
 }
 
 // writesUnread is the answer for a primary that cannot be read but is not dead.

@@ -112,8 +112,8 @@ func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instru
 	return causes, actions
 }
 
-// isReconnecting says that commits have only just begun to wait, and that a replica may end the wait
-// by itself. It is then too early for advice that replaces data or disables semi-sync.
+// isReconnecting says that commits have only just begun to wait, and that a replica may end the
+// wait by itself. It is then too early for advice that replaces data or disables semi-sync.
 func isReconnecting(f *facts.Facts) bool {
 	const reconnectTime = 5 * time.Second
 	s := f.Primary.State.SemiSync
