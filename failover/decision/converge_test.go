@@ -54,7 +54,8 @@ func TestRepairs(t *testing.T) {
 func readers(list []topology.Reader) string {
 	var words []string
 	for _, r := range list {
-		words = append(words, strings.TrimSuffix(fmt.Sprintf("%s*%d", r.Addr.Host(), r.Weight), "*0"))
+		words = append(words, strings.TrimSuffix(fmt.Sprintf("%s*%d", r.Addr.Host(), r.Weight), "*0")+
+			map[bool]string{true: "(leaving)"}[r.Leaving])
 	}
 	return strings.Join(words, " ")
 }
@@ -77,8 +78,8 @@ func TestReaders(t *testing.T) {
 	}{
 		{"healthy replicas by weight", primary("a").replica("b").replica("c").rule("c", policy.ServerRule{Weight: 5}), "b c*5"},
 		{"a new reader must be well within the lag limit", primary("a").replica("b", lag(15*sec)).replica("c", lag(16*sec)), "b"},
-		{"a current reader stays up to the lag limit", primary("a").replica("b", lag(30*sec)).replica("c", lag(31*sec)).serving("b", "c"), "b"},
-		{"a reader with a stopped thread is removed", primary("a").replica("b", threads(yes, no)).replica("c", threads(no, yes)).replica("d").serving("b", "c", "d"), "d"},
+		{"a current reader stays up to the lag limit", primary("a").replica("b", lag(30*sec)).replica("c", lag(31*sec)).serving("b", "c"), "b c(leaving)"},
+		{"a reader with a stopped thread leaves", primary("a").replica("b", threads(yes, no)).replica("c", threads(no, yes)).replica("d").serving("b", "c", "d"), "b(leaving) c(leaving) d"},
 		{"a reader that lost its source stays", primary("a").replica("b").replica("c").kill("a").serving("b", "c"), "b c"},
 		{"a replica without its source does not become a reader", primary("a").replica("b", threads(connecting, yes)).replica("c"), "c"},
 		{"a dead reader is removed", primary("a").replica("b").replica("c").kill("b").serving("b", "c"), "c"},

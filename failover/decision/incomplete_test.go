@@ -199,8 +199,8 @@ func TestAReplicaOfAStoppedSourceFinishesItsReads(t *testing.T) {
 func TestAReplicaWithALongDelayGetsNoReads(t *testing.T) {
 	b := three().serving("b", "c").
 		change("b", func(st *topology.State) { st.Sources[0].Delay = topology.Duration(time.Hour) })
-	if readers := routing.ReadersOf(&b.c); len(readers) != 1 || readers[0].Addr != at("c") {
-		t.Errorf("the readers are %v", readers)
+	if got := readers(routing.ReadersOf(&b.c)); got != "b(leaving) c" {
+		t.Errorf("the readers are %s", got)
 	}
 }
 

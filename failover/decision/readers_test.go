@@ -82,9 +82,24 @@ func TestAReaderServesUntilItsDataAreTooOld(t *testing.T) {
 			c := tt.b.c
 			c.Policy.Readers.Writer = policy.WriterNever
 			c.Snapshot.Route.Readers = []topology.Reader{{Addr: at("b"), Weight: 1}}
+			c.Snapshot.Route.Readers = routing.ReadersOf(&c)
+			if r := c.Snapshot.Route; !r.Reads(at("b")) || r.Serves(at("b")) != (tt.want == 1) {
+				t.Errorf("running reads must be able to end, but the readers are %v", r.Readers)
+			}
 			if got := routing.ReadersOf(&c); len(got) != tt.want {
-				t.Errorf("readers are %v", got)
+				t.Errorf("the readers of the next route are %v", got)
 			}
 		})
+	}
+}
+
+func TestALeavingReaderReturnsOnlyAtHalfOfTheLimit(t *testing.T) {
+	for seconds, want := range map[time.Duration]int{15: 1, 16: 0} {
+		c := primary("a").replica("b", lag(seconds*time.Second)).c
+		c.Policy.Readers.Writer = policy.WriterNever
+		c.Snapshot.Route.Readers = []topology.Reader{{Addr: at("b"), Leaving: true}}
+		if got := routing.ReadersOf(&c); len(got) != want {
+			t.Errorf("with a lag of %d s, the readers are %v", seconds, got)
+		}
 	}
 }

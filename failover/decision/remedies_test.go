@@ -356,6 +356,44 @@ func TestReplicasOfAnUnknownServerAreNoRivals(t *testing.T) {
 	}
 }
 
+func TestThereIsNoChoiceWhileAnUnknownServerMayBeThePrimary(t *testing.T) {
+	b := primary("a").orphan("b").replica("c", under("x"), has("0-1-200", "0-1-200")).
+		change("a", func(st *topology.State) { st.ReadOnly = true })
+	b.c.Snapshot.Route = topology.Route{}
+	if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, "add it to the cluster's seeds") {
+		t.Error(no.Remedy)
+	}
+}
+
+func TestTheAdviceToAttachAServerKeepsItsRelayLog(t *testing.T) {
+	for received, want := range map[string]string{"0-1-100": "must first apply its relay log", "": "Copy its relay log"} {
+		b := primary("a").replica("b").replica("c", under("x"), has(received, "0-1-60"))
+		if received != "" {
+			b.with(logsStartAt("a", "0-1-90"))
+		}
+		b.c.Snapshot.Route = topology.Route{}
+		if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, want) {
+			t.Errorf("it has received %q: %s", received, no.Remedy)
+		}
+	}
+}
+
+func TestTheCommandForTwoReplicasWithOneIDDoesNotDependOnTheSymptom(t *testing.T) {
+	for name, symptom := range map[string]func(*build) *build{
+		"the primary seems dead":     func(b *build) *build { return b.kill("a") },
+		"the primary is unreachable": func(b *build) *build { return b.unreachable("a", b.c.Snapshot.Observers...) },
+		"commits wait": func(b *build) *build {
+			return b.change("a", func(st *topology.State) { st.SemiSync.Clients = 0 })
+		},
+	} {
+		sameID := with(func(st *topology.State) { st.ServerID = 7 })
+		b := symptom(primary("a").replica("b", sameID).replica("c", sameID).semiSync(1))
+		if w := Examine(&b.c).Writes; !strings.Contains(w.Command, "-h c -P 3306 -e 'SET GLOBAL server_id=") {
+			t.Errorf("%s: %#v", name, w)
+		}
+	}
+}
+
 func TestAServerWithTransactionsOfItsOwnIsExcludedAndNotAttached(t *testing.T) {
 	for _, tt := range []struct{ received, executed, want string }{
 		{"0-1-100", "0-1-90", "make c:3306 a replica"},

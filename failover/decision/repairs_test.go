@@ -223,6 +223,7 @@ func TestAReplicaReconnectsOnlyIfItsSourceHasClosedTheConnection(t *testing.T) {
 			})
 	}
 	lostAnd := func(change func(*topology.State)) *build { return silent(time.Minute, at("b")).change("c", change) }
+	sameID := func(st *topology.State) { st.ServerID = 7 }
 	lost := func() *build { return silent(6*time.Second, at("b")) }
 	for name, tt := range map[string]struct {
 		b    *build
@@ -236,6 +237,7 @@ func TestAReplicaReconnectsOnlyIfItsSourceHasClosedTheConnection(t *testing.T) {
 		"the source sends no heartbeats":          {lostAnd(func(st *topology.State) { st.Sources[0].Heartbeat = 0 }), false},
 		"a transaction is arriving":               {lostAnd(func(st *topology.State) { st.Sources[0].PartialTransaction = true }), false},
 		"a replica has an unknown name":           {silent(time.Minute, at("x")), false},
+		"it would disconnect the other replica":   {lostAnd(sameID).change("b", sameID), false},
 		"the source is down":                      {lost().kill("a"), false},
 		"the replica is in downtime":              {lost().downtime("c"), false},
 		"the policy forbids it":                   {lost().repair(func(r *policy.Repair) { r.BrokenReplication = false }), false},

@@ -78,9 +78,9 @@ func explainWrites(f *facts.Facts) failover.Writes {
 		return impossible(fmt.Sprintf("The %s from %s to %s is in progress.%s", in.Kind, in.From, in.To, failingStep(f)),
 			cmp.Or(hungProxyAction(f), correctLogIn(f, in.To), waitingAction(f)))
 	case NeedsFailover(f):
-		return writesBeforeFailover(f)
+		return withDuplicateID(f, writesBeforeFailover(f))
 	case !f.Primary.Fresh():
-		return writesUnread(f)
+		return withDuplicateID(f, writesUnread(f))
 	case !f.Primary.State.Writable():
 		why := repair.WhyNotOpen(f)
 		if why == "" {
@@ -145,7 +145,7 @@ func writesToWritable(f *facts.Facts) failover.Writes {
 			w.Possible, w.Affected = failover.WritesUnknown, "Clients whose writes go to the binary log"
 			w.Cause += " Writes that are excluded from the primary's binary log are not affected."
 		}
-		return w
+		return withDuplicateID(f, w)
 	}
 	if isFull {
 		return failover.Writes{Possible: failover.WritesPartly, Affected: "Clients that open a new connection",

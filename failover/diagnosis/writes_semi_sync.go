@@ -116,8 +116,8 @@ func whyNoAcknowledgement(f *facts.Facts) (causes []string, actions facts.Instru
 // wait by itself. It is then too early for advice that replaces data or disables semi-sync.
 func isReconnecting(f *facts.Facts) bool {
 	const reconnectTime = 5 * time.Second
-	s := f.Primary.State.SemiSync
-	return s.Waiting > 0 && s.Stalled.D() < reconnectTime &&
+	s, isMeasured := f.Primary.State.SemiSync, f.Primary.State.GTIDMode == "ON" // see [topology.Stall]
+	return isMeasured && s.Waiting > 0 && s.Stalled.D() < reconnectTime &&
 		slices.ContainsFunc(otherInstances(f), func(i *topology.Instance) bool {
 			src := f.Snapshot.ChannelTo(i, f.PrimaryAddr)
 			return i.Fresh() && src != nil && src.IO == topology.ThreadConnecting
@@ -197,6 +197,29 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 		}
 	}
 	return facts.Instruction{}
+}
+
+// withDuplicateID puts the advice first that separates two replicas with one server_id. They
+// disconnect each other, and a MariaDB primary with semi-sync hangs for seconds each time (seen on
+// 10.11). All other symptoms then change every second.
+func withDuplicateID(f *facts.Facts, w failover.Writes) failover.Writes {
+	if facts.ClusterFlavor(f) != "mariadb" || f.Policy.Durability != policy.SemiSync {
+		return w
+	}
+	for _, i := range slices.Backward(f.ReplicasOf(f.PrimaryAddr)) {
+		if !i.Fresh() || f.Snapshot.ChannelTo(i, f.PrimaryAddr).IO == topology.ThreadNo ||
+			facts.WouldDisconnect(f, i, f.PrimaryAddr) == "" {
+			continue
+		}
+		w.Cause += " Two replicas have the same server_id. They disconnect each other, which can make the primary hang."
+		r := newServerIDAction(f, i)
+		if w.Remedy != "" {
+			r = r.Then(facts.Instruct("Continue only if that does not help.")).
+				Else(facts.Instruction{Text: w.Remedy, Command: cmp.Or(w.Command, w.LastResort)})
+		}
+		return withRemedy(w, r)
+	}
+	return w
 }
 
 // newServerIDAction gives a replica a server_id of its own. If starting replication could delete

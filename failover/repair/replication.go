@@ -71,7 +71,7 @@ func hasLostConnection(f *facts.Facts, i *topology.Instance) bool {
 func reconnectStep(f *facts.Facts, i *topology.Instance) (failover.Step, bool) {
 	src := i.State.Source()
 	if !hasLostConnection(f, i) || src.SQL != topology.ThreadYes || !f.Policy.Repair.BrokenReplication ||
-		WhyNotRestart(f, i, src) != "" {
+		WhyNotRestart(f, i, src)+facts.WouldDisconnect(f, i, f.Snapshot.SourceOf(i.Addr)) != "" {
 		return failover.Step{}, false
 	}
 	return failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: src.Addr, Reconnect: true,

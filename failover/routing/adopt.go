@@ -68,7 +68,7 @@ func adoptWritable(f *facts.Facts, primary topology.Addr, down []topology.Addr) 
 		switch {
 		case i.Addr == primary || i.Reach == topology.Down:
 		case !f.Snapshot.ReplicatesFrom(i.Addr, primary):
-			return refuse(i.Addr, adviseAttaching(f.Snapshot.Instance(primary), i),
+			return refuse(i.Addr, adviseAttaching(f, f.Snapshot.Instance(primary), i),
 				"%s is writable, but %s does not replicate from it", primary, i.Addr)
 		default:
 			testimony++
@@ -84,7 +84,7 @@ func adoptWritable(f *facts.Facts, primary topology.Addr, down []topology.Addr) 
 
 // adviseAttaching says what to do with an instance that does not replicate from the writable one.
 // Replication could overwrite rows that only that instance has, and would delete its relay log.
-func adviseAttaching(primary, i *topology.Instance) string {
+func adviseAttaching(f *facts.Facts, primary, i *topology.Instance) string {
 	const exclude = "add a rule with `ignore: true` to policy.servers, and then run `remora config apply`"
 	unapplied := i.State.MissingFrom(i.State.Received(), primary.State.Executed.Union(i.State.Executed))
 	if extra := primary.State.Extra(i.State).Union(unapplied); !extra.Empty() {
@@ -92,9 +92,20 @@ func adviseAttaching(primary, i *topology.Instance) string {
 			"that the primary lacks: %s. See %s", primary.Addr, i.Addr, exclude, phrase.Count(extra.Count(), "transaction"),
 			facts.ClipSet(extra), rivalsPage)
 	}
+	if why := facts.DescribeUnavailable(f, primary, i); why != "" {
+		return fmt.Sprintf("if %s is the primary, exclude %s for now: %s. Do not make it a replica: %s", primary.Addr,
+			i.Addr, exclude, why)
+	}
+	caution := ""
+	switch src := i.State.Source(); {
+	case src == nil:
+		caution = ". If that fails because a crash has damaged its old replication settings, copy its relay log " +
+			"files, and run `STOP REPLICA; RESET REPLICA ALL` on it"
+	case src.Received.Empty(): // after a restart, MariaDB does not show what the relay log contains
+		caution = ". Copy its relay log files first, because they may hold the last copy of some transactions"
+	}
 	return fmt.Sprintf("if %s is the primary, make %s a replica of it%s. To exclude that instance instead, %s",
-		primary.Addr, i.Addr, phrase.When(!i.State.IsReplica(), ". If that fails because a crash has damaged its old "+
-			"replication settings, first run `STOP REPLICA; RESET REPLICA ALL` on it"), exclude)
+		primary.Addr, i.Addr, caution, exclude)
 }
 
 const rivalsPage = "docs/how-to/emergency.md#several-servers-may-be-the-primary"
@@ -117,9 +128,14 @@ func refuseReadOnly(f *facts.Facts) *failover.Refusal {
 	return r
 }
 
-// rivalPrimaries returns the instances that have no source in the cluster, or that are in a ring. A
-// replica of an unknown server is none of them, because that server may be the primary.
+// rivalPrimaries returns the instances that have no source in the cluster, or that are in a ring.
+// It returns none if an instance replicates from an unknown server, which may be the primary.
 func rivalPrimaries(f *facts.Facts) []*topology.Instance {
+	if slices.ContainsFunc(possiblePrimaries(f), func(i *topology.Instance) bool {
+		return !facts.ReplicatesFromOutside(f, i.Addr) && f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr)) == nil
+	}) {
+		return nil
+	}
 	return xslices.Filter(possiblePrimaries(f), func(i *topology.Instance) bool {
 		return facts.ReplicatesFromOutside(f, i.Addr) || f.Snapshot.ReplicatesFrom(i.Addr, i.Addr)
 	})

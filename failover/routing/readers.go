@@ -121,11 +121,18 @@ func eligibleReaders(f *facts.Facts, writer topology.Addr, stopped ...topology.A
 	var list []topology.Reader
 	serve := 0
 	for _, i := range f.Members() {
-		// During a switchover, the old primary gets no new reads, but running ones can end.
-		leaving := f.Downtime(i.Addr) != nil || slices.Contains(stopped, i.Addr) || hasStoppedSource(f, i) ||
-			f.Case.Intent != nil && f.Case.Intent.Kind == failover.KindSwitchover && i.Addr == f.Case.Intent.From
-		if i.Addr == writer || !mayRead(f, i, writer) || leaving && !f.Snapshot.Route.Reads(i.Addr) {
+		if i.Addr == writer {
 			continue
+		}
+		leaving := slices.Contains(stopped, i.Addr) || isWithdrawn(f, i)
+		if !isUsable(f, i, writer) || leaving && !f.Snapshot.Route.Reads(i.Addr) {
+			continue
+		}
+		if isStale(f, i, leaving) {
+			if !f.Snapshot.Route.Serves(i.Addr) {
+				continue
+			}
+			leaving = true // running reads can end until the next route removes it
 		}
 		if !leaving {
 			serve++
@@ -139,16 +146,16 @@ func eligibleReaders(f *facts.Facts, writer topology.Addr, stopped ...topology.A
 	return list
 }
 
-// mayRead says whether a replica serves reads.
-//
-// A replica that serves reads stays until it lags by more than max_lag, stops or is down. A new one
-// must lag by at most half of that, with both threads running. So a lag around the limit does not
-// change the route all the time.
-//
-// A replica without a source continues to serve while the primary is dead. While the primary is
-// alive, it serves until its data are older than max_lag. So does a replica that a new leader has
-// not heard of yet. During a recovery only a dead replica is removed.
-func mayRead(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
+// isWithdrawn says that an instance gets no new reads, but that running ones can end at any time.
+func isWithdrawn(f *facts.Facts, i *topology.Instance) bool {
+	in := f.Case.Intent
+	return f.Downtime(i.Addr) != nil || hasStoppedSource(f, i) ||
+		in != nil && in.Kind == failover.KindSwitchover && i.Addr == in.From
+}
+
+// isUsable says that an instance is a replica of the writer that can answer reads. A reader that a
+// new leader has not heard of yet stays. During a recovery only a dead one is removed.
+func isUsable(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
 	serves := f.Snapshot.Route.Reads(i.Addr)
 	switch {
 	case i.Reach == topology.Down, wouldFailReads(f, i, writer):
@@ -158,18 +165,35 @@ func mayRead(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
 	case i.State == nil:
 		return serves
 	}
-	if !i.State.IsReplica() || !f.Snapshot.ReplicatesFrom(i.Addr, writer) && !f.Related(i.Addr) ||
-		facts.MayBeForeignPrimary(f, i) {
+	return i.State.IsReplica() && (f.Snapshot.ReplicatesFrom(i.Addr, writer) || f.Related(i.Addr)) &&
+		!facts.MayBeForeignPrimary(f, i)
+}
+
+// isStale says that the data of a usable replica are too old, or are no longer updated. isLeaving
+// says that it gets no new reads for another reason.
+//
+// A replica that serves reads stays until it lags by more than max_lag, or stops. A new one must
+// lag by at most half of that, with both threads running. So a lag around the limit does not change
+// the route all the time.
+//
+// A replica without a source continues to serve while the primary is dead. While the primary is
+// alive, it serves until its data are older than max_lag.
+func isStale(f *facts.Facts, i *topology.Instance, isLeaving bool) bool {
+	isReader := f.Snapshot.Route.Reads(i.Addr)
+	if i.State == nil || f.Case.Intent != nil && isReader {
 		return false
 	}
 	src := i.State.Source()
 	lag, known := facts.Staleness(f, i)
 	limit := f.Policy.Readers.MaxLag.D()
 	lag = max(lag, src.Delay.D()) // a delayed replica reaches its delay only after some time
-	if serves {
-		return src.IO != topology.ThreadNo && src.SQL != topology.ThreadNo && lag <= limit
+	if !f.Snapshot.Route.Serves(i.Addr) && !isLeaving {
+		limit /= 2
 	}
-	return i.Fresh() && src.IO == topology.ThreadYes && src.SQL == topology.ThreadYes && known && lag <= limit/2
+	if isReader {
+		return src.IO == topology.ThreadNo || src.SQL == topology.ThreadNo || lag > limit
+	}
+	return !i.Fresh() || src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes || !known || lag > limit
 }
 
 // wouldFailReads says that an instance lacks data or refuses applications.

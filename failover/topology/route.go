@@ -64,7 +64,7 @@ type Reader struct {
 	Addr Addr `json:"addr"`
 	// Weight is the relative share of the reads. 0: each proxy keeps the weight that it has.
 	Weight int `json:"weight,omitempty"`
-	// Leaving says that the instance is in downtime. It gets no new reads, but running ones can end.
+	// Leaving says that the instance gets no new reads, but running ones can end.
 	Leaving bool `json:"leaving,omitempty"`
 }
 

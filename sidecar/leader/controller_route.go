@@ -60,10 +60,12 @@ func (ctl *Controller) route(ctx context.Context, c *failover.Case, repairs []fa
 // AwaitEndOfReads waits for a few seconds at most, while the route contains a read replica that the
 // leader is about to remove from it.
 func (ctl *Controller) AwaitEndOfReads(ctx context.Context, a topology.Addr) {
-	ctx, cancel := context.WithTimeout(ctx, 2*settleReaders)
+	ctx, cancel := context.WithTimeout(ctx, 3*settleReaders)
 	defer cancel()
 	for c, _ := ctl.readAll(ctx, nil); c.Snapshot.Route.Reads(a) && a != c.Snapshot.Route.Writer; {
-		stays := c.Snapshot.Instance(a).Fresh() && ctl.wantedRoute(&c, nil).Reads(a)
+		want := ctl.wantedRoute(&c, nil)
+		beginsToLeave := c.Snapshot.Route.Serves(a) && !want.Serves(a)
+		stays := c.Snapshot.Instance(a).Fresh() && want.Reads(a) && !beginsToLeave
 		if stays || !async.Sleep(ctx, IdleCycle) {
 			return
 		}

@@ -192,22 +192,23 @@ func (h *history) compareReaders(from, to time.Time, last sample,
 	}
 	// The weights are 1 or 2. With enough reads, chance cannot explain that a server got none.
 	isEnough := math.Pow(1-1/float64(2*len(last.readers)-1), float64(total)) < 1e-4
-	// A failed read does not show its server. Remora may keep a reader whose reads fail only if it
-	// reports a problem of that server, and that it cannot update the proxy.
-	keepsBrokenReader := func(server int) bool {
-		return hasFailures && last.reported[server] &&
-			slices.ContainsFunc(last.Findings, func(f finding) bool { return f.Code == "ProxyConflict" })
-	}
 	for server := range len(last.readers) {
 		if early[server] && recent[server] && answers[server] >= int(to.Sub(from)/time.Second) {
 			report("hidden reader", func(s sample) bool { reads, listed := s.readers[server]; return listed && !reads },
 				"db%d answered %d reads, but is not shown as a reader", server, answers[server])
 		}
-		if answers[server] == 0 && isEnough && !keepsBrokenReader(server) {
+		if answers[server] == 0 && isEnough && !keepsBrokenReader(last, server, hasFailures) {
 			report("false reader", func(s sample) bool { return s.readers[server] },
 				"db%d is shown as a reader, but answered none of %d reads", server, total)
 		}
 	}
+}
+
+// keepsBrokenReader says that a server may be the cause of failed reads, which do not show their
+// server. The status must report a problem of that server, and that it cannot update the proxy.
+func keepsBrokenReader(s sample, server int, hasFailures bool) bool {
+	return hasFailures && s.reported[server] &&
+		slices.ContainsFunc(s.Findings, func(f finding) bool { return f.Code == "ProxyConflict" })
 }
 
 // checkOutages compares the recorded end of each outage with the clients' log.

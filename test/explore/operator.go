@@ -42,8 +42,8 @@ func (r *run) awaitProgress(ctx context.Context) {
 		if s.Primary != "" {
 			r.endExclusions(ctx)
 		}
-		if s.Writes.Remedy != advice {
-			advice, printedSince = s.Writes.Remedy, time.Now()
+		if next := cmp.Or(s.Writes.Command, s.Writes.Remedy); next != advice {
+			advice, printedSince = next, time.Now()
 		}
 		if advice != "" && time.Since(printedSince) > reactionTime && attempts[advice] < maxAttempts {
 			attempts[advice]++

@@ -79,11 +79,6 @@ func (r *run) followFleetRemedy(ctx context.Context, s status) bool {
 func (r *run) openLastPrimary(ctx context.Context, list, advice string) error {
 	var last *component
 	var best []string
-	var holder *component // a server that has the newest acknowledged row
-	var newestRow int64
-	if acked := r.history().lostRows(nil); len(acked) > 0 {
-		newestRow = slices.MaxFunc(acked, func(a, b operation) int { return a.sent.Compare(b.sent) }).token
-	}
 	for _, name := range strings.Fields(strings.NewReplacer(",", "", " and ", " ").Replace(list)) {
 		c := r.serverAt(name)
 		if c == nil || r.has(c, unusable) {
@@ -92,9 +87,6 @@ func (r *run) openLastPrimary(ctx context.Context, list, advice string) error {
 		rows, err := readRows(ctx, c)
 		if err != nil {
 			return err
-		}
-		if rows[newestRow] {
-			holder = c
 		}
 		rank := []string{"", fmt.Sprintf("%9d", len(rows))}
 		if newest, err := query(ctx, c, "SELECT MAX(written) FROM remora.heartbeat WHERE cluster = 'main'"); err == nil {
@@ -111,11 +103,28 @@ func (r *run) openLastPrimary(ctx context.Context, list, advice string) error {
 	if err := r.applyRelayLog(ctx, last); err != nil {
 		return err
 	}
-	if rows, err := readRows(ctx, last); err == nil && holder != nil && !rows[newestRow] {
-		r.report(Violation{Check: Durability, Rule: "stale primary", Detail: fmt.Sprintf(
-			"the documented steps chose %s, but %s has the newest acknowledged row", last.Name, holder.Name)})
-	}
+	r.checkChoice(ctx, last)
 	return execute(ctx, last, "STOP REPLICA", "RESET REPLICA ALL", "SET GLOBAL read_only=0")
+}
+
+// checkChoice fails if another server has the newest acknowledged row, and the chosen one does not.
+func (r *run) checkChoice(ctx context.Context, chosen *component) {
+	acked := r.history().lostRows(nil)
+	if len(acked) == 0 {
+		return
+	}
+	newest := slices.MaxFunc(acked, func(a, b operation) int { return a.sent.Compare(b.sent) }).token
+	hasNewest := func(c *component) bool {
+		if r.has(c, unusable) {
+			return false
+		}
+		rows, _ := readRows(ctx, c) // a server that cannot be read has nothing
+		return rows[newest]
+	}
+	if i := slices.IndexFunc(r.servers, hasNewest); i >= 0 && !hasNewest(chosen) {
+		r.report(Violation{Check: Durability, Rule: "stale primary", Detail: fmt.Sprintf(
+			"the heartbeats chose %s, but %s has the newest acknowledged row", chosen.Name, r.servers[i].Name)})
+	}
 }
 
 // applyRelayLog follows docs/how-to/replication.md#apply-a-relay-log.

@@ -4607,7 +4607,7 @@ export interface components {
             addr: string;
             /** @description Weight is the relative share of the reads. 0: each proxy keeps the weight that it has. */
             weight?: number;
-            /** @description Leaving says that the instance is in downtime. It gets no new reads, but running ones can end. */
+            /** @description Leaving says that the instance gets no new reads, but running ones can end. */
             leaving?: boolean;
         };
         /** @description Refusals are the servers that refuse an account. */
