@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/consensus"
@@ -86,12 +89,70 @@ func (s *Sidecar) writesWithoutLeader(cluster string) failover.Writes {
 	return w
 }
 
-// withStalledCommits corrects an answer without a leader if this node's own reading of the primary
-// shows that nothing commits.
-func withStalledCommits(w failover.Writes, primary *topology.Instance) failover.Writes {
-	if primary.Fresh() && primary.State.SemiSync.Stalled.D() >= 2*time.Second {
+// withStalledCommits corrects an answer without a leader if this node's own readings of the primary
+// show that nothing commits. Only a leader writes heartbeats, so the primary may just be idle.
+func withStalledCommits(w failover.Writes, primary *topology.Instance, idle time.Duration) failover.Writes {
+	const usualPause = 4 * time.Second
+	switch {
+	case primary.Fresh() && primary.State.SemiSync.Stalled.D() >= 2*time.Second:
 		w.Possible, w.Affected = failover.WritesImpossible, "All clients"
 		w.Cause = fmt.Sprintf("Commits on %s are waiting for a semi-sync acknowledgement; check its replicas.", primary.Addr)
+	case idle >= usualPause && primary != nil && w.Possible == failover.WritesUnknown:
+		w.Affected = "Perhaps all clients"
+		w.Cause = fmt.Sprintf("Remora has seen no commit on primary %s for %s. If applications are writing, check its "+
+			"disk and its locks.", primary.Addr, phrase.Duration(idle))
 	}
 	return w
+}
+
+// commitWatch knows since when the primaries have committed nothing. It is empty while there is a
+// leader.
+type commitWatch struct {
+	last atomic.Pointer[map[string]lastCommit] // by cluster
+}
+
+type lastCommit struct {
+	executed gtid.Set
+	seenAt   time.Time
+}
+
+// note records the executed transactions of the primaries by cluster, and forgets other clusters.
+func (w *commitWatch) note(now time.Time, executed map[string]gtid.Set) {
+	before, next := w.last.Load(), make(map[string]lastCommit, len(executed))
+	for cluster, set := range executed {
+		next[cluster] = lastCommit{set, now}
+		if before == nil {
+			continue
+		}
+		if last, ok := (*before)[cluster]; ok && last.executed.Equal(set) {
+			next[cluster] = last
+		}
+	}
+	w.last.Store(&next)
+}
+
+// idleFor returns for how long no commit was seen in a cluster; 0 if that is not known.
+func (w *commitWatch) idleFor(cluster string, now time.Time) time.Duration {
+	if all := w.last.Load(); all != nil {
+		if last, ok := (*all)[cluster]; ok {
+			return now.Sub(last.seenAt)
+		}
+	}
+	return 0
+}
+
+// watchCommits updates s.commits each second, until ctx ends. It needs GTIDs.
+func (s *Sidecar) watchCommits(ctx context.Context) {
+	for async.Sleep(ctx, time.Second) {
+		now, executed := time.Now(), map[string]gtid.Set{}
+		if s.lease.Left() <= 0 {
+			for _, name := range s.Specs().Names() {
+				seen := topology.Snapshot{Instances: s.seen(name, now)}
+				if st := seen.State(s.local.Acknowledged.Route(name).Writer); st != nil && st.GTIDMode == "ON" {
+					executed[name] = st.Executed
+				}
+			}
+		}
+		s.commits.note(now, executed)
+	}
 }

@@ -67,6 +67,7 @@ type Sidecar struct {
 	greeter    *greeter
 	examiner   *examiner
 	leaderless leaderless
+	commits    commitWatch
 	views      clusterViews
 
 	mu   sync.Mutex
@@ -208,6 +209,7 @@ func (s *Sidecar) Run(ctx context.Context) error {
 		loops.Go(func() { s.diskHealth.test(ctx, s.ports.Disk, s.log) })
 		loops.Go(func() { s.observer.KeepReadings(ctx) })
 		loops.Go(func() { s.leaderless.keep(ctx, s.lease, s.ports.Disk) })
+		loops.Go(func() { s.watchCommits(ctx) })
 	}
 	loops.Go(func() { s.rendering.Run(ctx) })
 	loops.Wait()

@@ -27,6 +27,9 @@ func (s *Sidecar) Status() api.Status {
 		Format: state.Version,
 	}
 	t, nodes := s.leading(), s.voters()
+	if t == nil && st.Leader == s.cfg.Node { // it has won an election, but cannot commit yet
+		st.Leader = ""
+	}
 	if t != nil {
 		nodes, st.Agents = t.NotableNodes()
 	} else if !slices.ContainsFunc(nodes, func(n ledger.Node) bool { return n.Name == s.cfg.Node }) { // it was removed
@@ -160,7 +163,7 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 			cl.Route, c.Snapshot.Route = stored, stored
 		}
 		c.Snapshot.Instances = s.seen(name, now)
-		cs.Writes = withStalledCommits(cs.Writes, c.Snapshot.Instance(cs.Primary))
+		cs.Writes = withStalledCommits(cs.Writes, c.Snapshot.Instance(cs.Primary), s.commits.idleFor(name, now))
 		cs.Message = name + ": " + cs.Writes.Cause
 	} else {
 		v := ctl.LastVerdict()

@@ -105,9 +105,18 @@ func TestWaitingCommitsAreReportedWithoutALeader(t *testing.T) {
 	} {
 		primary := &topology.Instance{Addr: fake.A, Reach: tt.reach,
 			State: &topology.State{SemiSync: topology.SemiSync{Stalled: topology.Duration(tt.stalled)}}}
-		w := withStalledCommits(failover.Writes{Possible: failover.WritesPossible}, primary)
+		w := withStalledCommits(failover.Writes{Possible: failover.WritesPossible}, primary, 0)
 		if (w.Possible == failover.WritesImpossible) != tt.isReported {
 			t.Errorf("%+v: %+v", tt, w)
+		}
+	}
+}
+
+func TestWithoutALeaderAnIdlePrimaryIsReported(t *testing.T) {
+	for idle, isReported := range map[time.Duration]bool{3 * time.Second: false, 4 * time.Second: true} {
+		w := withStalledCommits(failover.Writes{Possible: failover.WritesUnknown}, &topology.Instance{Addr: "a:1"}, idle)
+		if (w.Affected != "") != isReported {
+			t.Errorf("after %s: %+v", idle, w)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
@@ -93,13 +94,23 @@ func TestAReaderServesUntilItsDataAreTooOld(t *testing.T) {
 	}
 }
 
-func TestALeavingReaderReturnsOnlyAtHalfOfTheLimit(t *testing.T) {
-	for seconds, want := range map[time.Duration]int{15: 1, 16: 0} {
-		c := primary("a").replica("b", lag(seconds*time.Second)).c
-		c.Policy.Readers.Writer = policy.WriterNever
-		c.Snapshot.Route.Readers = []topology.Reader{{Addr: at("b"), Leaving: true}}
-		if got := routing.ReadersOf(&c); len(got) != want {
-			t.Errorf("with a lag of %d s, the readers are %v", seconds, got)
+func TestALeavingReaderReturnsOnlyIfItIsNotStale(t *testing.T) {
+	for seconds, want := range map[time.Duration]bool{30: true, 31: false} {
+		b := primary("a").replica("b", lag(seconds*time.Second)).replica("c")
+		b.c.Snapshot.Route.Readers = []topology.Reader{{Addr: at("b"), Leaving: true}}
+		if got := routing.RouteTo(&b.c, at("a")); got.Serves(at("b")) != want {
+			t.Errorf("with a lag of %d s, the readers are %v", seconds, got.Readers)
 		}
+		b.c.Intent = &failover.Intent{Kind: failover.KindSwitchover, From: at("a"), To: at("c")}
+		if got := routing.RouteTo(&b.c, at("c")); got.Serves(at("b")) != want {
+			t.Errorf("with a lag of %d s, the readers after a switchover are %v", seconds, got.Readers)
+		}
+	}
+}
+
+func TestAProxyThatIsOpenedByHandHasAReader(t *testing.T) {
+	r := topology.Route{Writer: at("a"), Readers: []topology.Reader{{Addr: at("a")}, {Addr: at("c"), Leaving: true}}}
+	if got := r.OpenTo(at("b")); !got.Serves(at("b")) {
+		t.Errorf("the readers are %v", got.Readers)
 	}
 }

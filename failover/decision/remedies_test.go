@@ -391,6 +391,10 @@ func TestTheCommandForTwoReplicasWithOneIDDoesNotDependOnTheSymptom(t *testing.T
 		if w := Examine(&b.c).Writes; !strings.Contains(w.Command, "-h c -P 3306 -e 'SET GLOBAL server_id=") {
 			t.Errorf("%s: %#v", name, w)
 		}
+		source(b.inst("c")).SQL = topology.ThreadNo
+		if w := Examine(&b.c).Writes; strings.Contains(w.Command, "-h c ") {
+			t.Errorf("%s: the command starts a stopped replica: %s", name, w.Command)
+		}
 	}
 }
 

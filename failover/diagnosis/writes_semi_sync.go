@@ -207,8 +207,8 @@ func withDuplicateID(f *facts.Facts, w failover.Writes) failover.Writes {
 		return w
 	}
 	for _, i := range slices.Backward(f.ReplicasOf(f.PrimaryAddr)) {
-		if !i.Fresh() || f.Snapshot.ChannelTo(i, f.PrimaryAddr).IO == topology.ThreadNo ||
-			facts.WouldDisconnect(f, i, f.PrimaryAddr) == "" {
+		// The command must not start a thread that somebody has stopped.
+		if src, _ := facts.StoppedChannel(i); !i.Fresh() || src != nil || facts.WouldDisconnect(f, i, f.PrimaryAddr) == "" {
 			continue
 		}
 		w.Cause += " Two replicas have the same server_id. They disconnect each other, which can make the primary hang."

@@ -132,7 +132,8 @@ func refuseReadOnly(f *facts.Facts) *failover.Refusal {
 // It returns none if an instance replicates from an unknown server, which may be the primary.
 func rivalPrimaries(f *facts.Facts) []*topology.Instance {
 	if slices.ContainsFunc(possiblePrimaries(f), func(i *topology.Instance) bool {
-		return !facts.ReplicatesFromOutside(f, i.Addr) && f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr)) == nil
+		isKnown := func(src topology.Source) bool { return f.Snapshot.Instance(f.Snapshot.Resolve(src.Addr)) != nil }
+		return !facts.ReplicatesFromOutside(f, i.Addr) && !slices.ContainsFunc(i.State.Sources, isKnown)
 	}) {
 		return nil
 	}

@@ -128,8 +128,8 @@ func eligibleReaders(f *facts.Facts, writer topology.Addr, stopped ...topology.A
 		if !isUsable(f, i, writer) || leaving && !f.Snapshot.Route.Reads(i.Addr) {
 			continue
 		}
-		if isStale(f, i, leaving) {
-			if !f.Snapshot.Route.Serves(i.Addr) {
+		if isStale(f, i) {
+			if r := f.Snapshot.Route; !r.Serves(i.Addr) && (f.Case.Intent == nil || !r.Reads(i.Addr)) {
 				continue
 			}
 			leaving = true // running reads can end until the next route removes it
@@ -169,8 +169,7 @@ func isUsable(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
 		!facts.MayBeForeignPrimary(f, i)
 }
 
-// isStale says that the data of a usable replica are too old, or are no longer updated. isLeaving
-// says that it gets no new reads for another reason.
+// isStale says that the data of a usable replica are too old, or are no longer updated.
 //
 // A replica that serves reads stays until it lags by more than max_lag, or stops. A new one must
 // lag by at most half of that, with both threads running. So a lag around the limit does not change
@@ -178,22 +177,21 @@ func isUsable(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
 //
 // A replica without a source continues to serve while the primary is dead. While the primary is
 // alive, it serves until its data are older than max_lag.
-func isStale(f *facts.Facts, i *topology.Instance, isLeaving bool) bool {
-	isReader := f.Snapshot.Route.Reads(i.Addr)
-	if i.State == nil || f.Case.Intent != nil && isReader {
+func isStale(f *facts.Facts, i *topology.Instance) bool {
+	src := i.State.Source()
+	if src == nil {
 		return false
 	}
-	src := i.State.Source()
 	lag, known := facts.Staleness(f, i)
 	limit := f.Policy.Readers.MaxLag.D()
 	lag = max(lag, src.Delay.D()) // a delayed replica reaches its delay only after some time
-	if !f.Snapshot.Route.Serves(i.Addr) && !isLeaving {
-		limit /= 2
+	switch r := f.Snapshot.Route; {
+	case !r.Reads(i.Addr):
+		return !i.Fresh() || src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes || !known || lag > limit/2
+	case f.Case.Intent != nil: // a recovery stops threads itself
+		return !r.Serves(i.Addr) && (lag > limit || src.SQLErrno != 0)
 	}
-	if isReader {
-		return src.IO == topology.ThreadNo || src.SQL == topology.ThreadNo || lag > limit
-	}
-	return !i.Fresh() || src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes || !known || lag > limit
+	return src.IO == topology.ThreadNo || src.SQL == topology.ThreadNo || lag > limit
 }
 
 // wouldFailReads says that an instance lacks data or refuses applications.

@@ -146,7 +146,7 @@ func (r Route) OpenTo(writer Addr) Route {
 			return x.Addr == writer || x.Addr == r.Writer
 		})
 	}
-	if r.Writer, r.Mode = writer, Open; len(r.Readers) == 0 {
+	if r.Writer, r.Mode = writer, Open; !slices.ContainsFunc(r.Readers, func(x Reader) bool { return !x.Leaving }) {
 		r.Readers = []Reader{{Addr: writer}}
 	}
 	return r

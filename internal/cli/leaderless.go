@@ -278,6 +278,8 @@ func limitByPrimary(c *api.ClusterStatus, own failover.Writes) {
 	case c.Writes.Possible == failover.WritesPossible && (primary.Reach == topology.Down || primary.ReadOnly):
 		c.Writes.Possible = failover.WritesUnknown
 		c.Writes.Cause += fmt.Sprintf(" Primary %s is unreachable or read-only.", c.Primary)
+	case c.Writes.Possible == failover.WritesPossible && own.Possible == failover.WritesUnknown && own.Affected != "":
+		c.Writes.Possible, c.Writes.Cause = own.Possible, joined(" ", own.Cause, c.Writes.Cause) // it sees no commits
 	}
 }
 

@@ -197,6 +197,17 @@ func TestWithoutALeaderAnOpenProxyIsNotEnough(t *testing.T) {
 	}
 }
 
+func TestWithoutALeaderAndWithoutCommitsWritesAreUnknown(t *testing.T) {
+	own := api.Status{Node: "r1",
+		Nodes: []api.NodeStatus{{Name: "r1", WriterModes: map[string]topology.Mode{"main": topology.Open}}},
+		Clusters: []api.ClusterStatus{{Name: "main",
+			Writes: failover.Writes{Possible: failover.WritesUnknown, Affected: "Perhaps all clients", Cause: "No commit."}}}}
+	s, _ := leaderless([]nodeAnswer{{status: own}})
+	if w := s.Clusters[0].Writes; w.Possible != failover.WritesUnknown || !strings.HasPrefix(w.Cause, "No commit.") {
+		t.Error(w)
+	}
+}
+
 func TestAMajorityWithoutDataNeedsARecovery(t *testing.T) {
 	for empty, want := range []string{"Try again", "Try again", "run `remora fleet recover` on r3"} {
 		var answers []nodeAnswer
