@@ -94,16 +94,28 @@ func TestAReaderServesUntilItsDataAreTooOld(t *testing.T) {
 	}
 }
 
-func TestALeavingReaderReturnsOnlyIfItIsNotStale(t *testing.T) {
-	for seconds, want := range map[time.Duration]bool{30: true, 31: false} {
-		b := primary("a").replica("b", lag(seconds*time.Second)).replica("c")
-		b.c.Snapshot.Route.Readers = []topology.Reader{{Addr: at("b"), Leaving: true}}
-		if got := routing.RouteTo(&b.c, at("a")); got.Serves(at("b")) != want {
-			t.Errorf("with a lag of %d s, the readers are %v", seconds, got.Readers)
+func TestAStaleReaderReturnsOnlyLikeANewOne(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change        option
+		isStale, want bool
+	}{
+		"withdrawn for a repair": {lag(30 * time.Second), false, true},
+		"just below the limit":   {lag(29 * time.Second), true, false},
+		"at half of the limit":   {lag(15 * time.Second), true, true},
+		"stopped":                {threads(topology.ThreadYes, topology.ThreadNo), true, false},
+	} {
+		b := primary("a").replica("b", tt.change).replica("c")
+		b.c.Snapshot.Route.Readers = []topology.Reader{{Addr: at("b"), Leaving: true, Stale: tt.isStale}}
+		if got := routing.RouteTo(&b.c, at("a")); got.Serves(at("b")) != tt.want {
+			t.Errorf("%s: the readers are %v", name, got.Readers)
 		}
 		b.c.Intent = &failover.Intent{Kind: failover.KindSwitchover, From: at("a"), To: at("c")}
-		if got := routing.RouteTo(&b.c, at("c")); got.Serves(at("b")) != want {
-			t.Errorf("with a lag of %d s, the readers after a switchover are %v", seconds, got.Readers)
+		if got := routing.RouteTo(&b.c, at("c")); got.Serves(at("b")) != tt.want {
+			t.Errorf("%s: the readers after a switchover are %v", name, got.Readers)
+		}
+		b.c.Intent, b.inst("b").State = nil, nil
+		if got := routing.RouteTo(&b.c, at("a")); got.Serves(at("b")) == tt.isStale {
+			t.Errorf("%s: the readers of a new leader are %v", name, got.Readers)
 		}
 	}
 }

@@ -398,6 +398,15 @@ func TestTheCommandForTwoReplicasWithOneIDDoesNotDependOnTheSymptom(t *testing.T
 	}
 }
 
+func TestTheEndOfAPauseComesBeforeANewServerID(t *testing.T) {
+	sameID := with(func(st *topology.State) { st.ServerID = 7 })
+	b := primary("a").replica("b", sameID).replica("c", sameID).semiSync(1).kill("a")
+	b.c.Paused = &failover.Paused{By: "ann"}
+	if w := Examine(&b.c).Writes; !strings.HasPrefix(w.Command, "remora resume") {
+		t.Errorf("%#v", w)
+	}
+}
+
 func TestAServerWithTransactionsOfItsOwnIsExcludedAndNotAttached(t *testing.T) {
 	for _, tt := range []struct{ received, executed, want string }{
 		{"0-1-100", "0-1-90", "make c:3306 a replica"},

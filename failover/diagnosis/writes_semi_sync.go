@@ -213,7 +213,9 @@ func withDuplicateID(f *facts.Facts, w failover.Writes) failover.Writes {
 		}
 		w.Cause += " Two replicas have the same server_id. They disconnect each other, which can make the primary hang."
 		r := newServerIDAction(f, i)
-		if w.Remedy != "" {
+		if facts.RefuseInactive(f) != nil { // the end of the pause comes first
+			r = facts.Instruction{Text: w.Remedy, Command: w.Command, LastResort: w.LastResort}.Then(r)
+		} else if w.Remedy != "" {
 			r = r.Then(facts.Instruct("Continue only if that does not help.")).
 				Else(facts.Instruction{Text: w.Remedy, Command: cmp.Or(w.Command, w.LastResort)})
 		}

@@ -125,25 +125,30 @@ func eligibleReaders(f *facts.Facts, writer topology.Addr, stopped ...topology.A
 			continue
 		}
 		leaving := slices.Contains(stopped, i.Addr) || isWithdrawn(f, i)
-		if !isUsable(f, i, writer) || leaving && !f.Snapshot.Route.Reads(i.Addr) {
+		if !isUsable(f, i, writer) || leaving && !isReader(f, i) {
 			continue
 		}
-		if isStale(f, i) {
-			if r := f.Snapshot.Route; !r.Serves(i.Addr) && (f.Case.Intent == nil || !r.Reads(i.Addr)) {
-				continue
-			}
-			leaving = true // running reads can end until the next route removes it
+		r := topology.Reader{Addr: i.Addr, Weight: f.Policy.Server(i.Addr).Weight, Stale: isStale(f, i)}
+		if r.Stale && !f.Snapshot.Route.Serves(i.Addr) {
+			continue // running reads could end while it was leaving
 		}
-		if !leaving {
+		if r.Leaving = leaving || r.Stale; !r.Leaving {
 			serve++
 		}
-		list = append(list, topology.Reader{Addr: i.Addr, Weight: f.Policy.Server(i.Addr).Weight, Leaving: leaving})
+		list = append(list, r)
 	}
 	if f.Policy.Readers.Writer == policy.WriterAlways || f.Policy.Readers.Writer == policy.WriterFallback && serve == 0 {
 		list = append(list, topology.Reader{Addr: writer, Weight: f.Policy.Server(writer).Weight})
 	}
 	slices.SortFunc(list, func(a, b topology.Reader) int { return cmp.Compare(a.Addr, b.Addr) })
 	return list
+}
+
+// isReader says that an instance is a reader that may stay. A stale one is judged like a new one.
+func isReader(f *facts.Facts, i *topology.Instance) bool {
+	return slices.ContainsFunc(f.Snapshot.Route.Readers, func(r topology.Reader) bool {
+		return r.Addr == i.Addr && !r.Stale
+	})
 }
 
 // isWithdrawn says that an instance gets no new reads, but that running ones can end at any time.
@@ -156,7 +161,7 @@ func isWithdrawn(f *facts.Facts, i *topology.Instance) bool {
 // isUsable says that an instance is a replica of the writer that can answer reads. A reader that a
 // new leader has not heard of yet stays. During a recovery only a dead one is removed.
 func isUsable(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
-	serves := f.Snapshot.Route.Reads(i.Addr)
+	serves := isReader(f, i)
 	switch {
 	case i.Reach == topology.Down, wouldFailReads(f, i, writer):
 		return false
@@ -178,20 +183,18 @@ func isUsable(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
 // A replica without a source continues to serve while the primary is dead. While the primary is
 // alive, it serves until its data are older than max_lag.
 func isStale(f *facts.Facts, i *topology.Instance) bool {
-	src := i.State.Source()
-	if src == nil {
+	serves := isReader(f, i)
+	if i.State == nil || f.Case.Intent != nil && serves {
 		return false
 	}
+	src := i.State.Source()
 	lag, known := facts.Staleness(f, i)
 	limit := f.Policy.Readers.MaxLag.D()
 	lag = max(lag, src.Delay.D()) // a delayed replica reaches its delay only after some time
-	switch r := f.Snapshot.Route; {
-	case !r.Reads(i.Addr):
-		return !i.Fresh() || src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes || !known || lag > limit/2
-	case f.Case.Intent != nil: // a recovery stops threads itself
-		return !r.Serves(i.Addr) && (lag > limit || src.SQLErrno != 0)
+	if serves {
+		return src.IO == topology.ThreadNo || src.SQL == topology.ThreadNo || lag > limit
 	}
-	return src.IO == topology.ThreadNo || src.SQL == topology.ThreadNo || lag > limit
+	return !i.Fresh() || src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes || !known || lag > limit/2
 }
 
 // wouldFailReads says that an instance lacks data or refuses applications.

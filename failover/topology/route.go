@@ -66,6 +66,8 @@ type Reader struct {
 	Weight int `json:"weight,omitempty"`
 	// Leaving says that the instance gets no new reads, but running ones can end.
 	Leaving bool `json:"leaving,omitempty"`
+	// Stale says that the instance is leaving because its data are too old.
+	Stale bool `json:"stale,omitempty"`
 }
 
 // Reads says whether an instance is a reader, including one that is leaving.

@@ -4609,6 +4609,8 @@ export interface components {
             weight?: number;
             /** @description Leaving says that the instance gets no new reads, but running ones can end. */
             leaving?: boolean;
+            /** @description Stale says that the instance is leaving because its data are too old. */
+            stale?: boolean;
         };
         /** @description Refusals are the servers that refuse an account. */
         TopologyRefusals: {
