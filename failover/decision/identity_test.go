@@ -2,9 +2,12 @@ package decision
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
@@ -43,6 +46,18 @@ func TestIdentityProblems(t *testing.T) {
 				t.Errorf("found %q\n want %q", got, tt.want)
 			}
 		})
+	}
+}
+
+func TestAReplacedPrimaryIsNotCalledDead(t *testing.T) {
+	for uuid, advisesID := range map[string]bool{"": true, "u": false} {
+		b := primary("a").replica("b").replica("c").kill("a").replaced("a").replaced("b").replaced("c")
+		b.inst("a").Identity = topology.Identity{ServerID: 3, ServerUUID: uuid}
+		w := diagnosis.ClientWrites(facts.FactsOf(&b.c))
+		if !strings.HasPrefix(w.Cause, "An unexpected server") || strings.Contains(w.Remedy, "Start primary") ||
+			strings.Contains(w.Remedy, "SET GLOBAL server_id=3") != advisesID || w.Command != "" {
+			t.Errorf("with server_uuid %q, the answer is %+v", uuid, w)
+		}
 	}
 }
 

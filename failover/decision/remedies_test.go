@@ -366,7 +366,7 @@ func TestThereIsNoChoiceWhileAnUnknownServerMayBeThePrimary(t *testing.T) {
 }
 
 func TestTheAdviceToAttachAServerKeepsItsRelayLog(t *testing.T) {
-	for received, want := range map[string]string{"0-1-100": "must first apply its relay log", "": "Copy its relay log"} {
+	for received, want := range map[string]string{"0-1-100": "must first apply its relay log", "": "first copy the relay log"} {
 		b := primary("a").replica("b").replica("c", under("x"), has(received, "0-1-60"))
 		if received != "" {
 			b.with(logsStartAt("a", "0-1-90"))
@@ -443,5 +443,16 @@ func TestTheStatusNamesAReplicaWithTheDatabaseThatClientsMiss(t *testing.T) {
 	source(b.inst("c")).Filters = "replicate_do_db=shop"
 	if w := Examine(&b.c).Writes; w.Command != "" || !strings.Contains(w.Remedy, `c:3306 has database "shop"`) {
 		t.Errorf("a filtered replica: %#v", w)
+	}
+}
+
+func TestEnablingSemiSyncDoesNotReconnectAReplicaWithADuplicateID(t *testing.T) {
+	for id, wanted := range map[uint32]bool{2: false, 7: true} {
+		b := primary("a").replica("b").replica("c").semiSync(1).change("c", func(st *topology.State) {
+			st.ServerID, st.SemiSync = id, topology.SemiSync{}
+		})
+		if got := failover.Stage(repair.Repairs(&b.c)).String(); strings.Contains(got, "c:3306") != wanted {
+			t.Errorf("with server_id %d, the repairs are %q", id, got)
+		}
 	}
 }

@@ -105,6 +105,57 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 	})
 }
 
+func TestARecoveryNeverOpensAPrimaryThatLostData(t *testing.T) {
+	// returns restarts a, read-only and with some of its transactions.
+	returns := func(b *build, executed string) *build {
+		return b.restart(5*time.Second, "a").change("a", func(st *topology.State) {
+			st.ReadOnly, st.SuperReadOnly, st.Executed = true, true, gtid.MustParse(executed)
+		})
+	}
+	unfit := func(st *topology.State) { st.LogBin = false }
+	failingOver := func() *build {
+		b := primary("a").replica("b").replica("c").kill("a").begin().pass(time.Minute)
+		b.inst("a").Reach, b.inst("a").ReadAt = topology.Up, b.c.Snapshot.TakenAt
+		return b.change("b", unfit).change("c", unfit)
+	}
+	early := func() *build {
+		b := rollback(1).pass(-time.Minute).pass(time.Second)
+		b.c.Intent.At = b.c.Intent.At.Add(-10 * time.Second)
+		return b
+	}
+	for _, tt := range []struct {
+		name   string
+		b      *build
+		writer string
+		opensA bool
+	}{
+		{"it has lost nothing", returns(rollback(1), "0-1-100"), "a", true},
+		{"the target has more", returns(rollback(3), "0-1-90"), "b", false},
+		{"only another replica has more", returns(rollback(1), "0-1-98"), "c", false},
+		{"the same before the deadline", returns(early(), "0-1-98"), "c", false},
+		{"a replica that may have more cannot be read", returns(rollback(1), "0-1-98").unclear("c"), "a", false},
+		{"no replica can be promoted", returns(rollback(1), "0-1-90").change("b", unfit).change("c", unfit), "a", false},
+		{"a failover has no candidate", returns(failingOver(), "0-1-90"), "a", false},
+		{"the same without a loss", returns(failingOver(), "0-1-100"), "a", true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			got := strings.Join(words(plan.Remaining(&tt.b.c)), ", ")
+			end := "route writes to " + tt.writer
+			if tt.writer == "a" {
+				end = "roll back to a"
+			}
+			if !strings.Contains(got, end) || strings.Contains(got, "set a:3306 writable") != tt.opensA {
+				t.Errorf("the plan is %s", got)
+			}
+		})
+	}
+	t.Run("it cannot be read, so it may have restarted", func(t *testing.T) {
+		if first := rollback(3).unclear("a").first(); !first.OnlyWaits {
+			t.Errorf("the first step is %s", first)
+		}
+	})
+}
+
 func TestSwitchoverWhosePrimaryDiesBecomesAFailover(t *testing.T) {
 	b := rollback(1).pass(-time.Minute).kill("a")
 	expectPlan(t, plan.Remaining(&b.c), // c has received more, and replaces b

@@ -167,6 +167,9 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 		w.Cause = phrase.Sentence(lost[0].sentence)
 	} else if facts.CannotCommit(f) {
 		w.Cause = phrase.Sentence(DescribeStall(f, facts.StallOf(f)))
+	} else if view := facts.ReplacedView(f.Primary); view != nil {
+		w.Cause = phrase.Sentence(fmt.Sprintf("an unexpected server is responding at the address of primary %s: %s",
+			f.PrimaryAddr, view.Error))
 	}
 	held := HeldBack(f)
 	if len(held) == 0 {
@@ -187,7 +190,7 @@ func writesBeforeFailover(f *facts.Facts) failover.Writes {
 		func(g failover.Refusal) bool { return g.Rule == first.Rule && g.Subject == first.Subject }):
 		return withRemedy(w, r)
 	case isAboutCandidate && f.Dead(f.PrimaryAddr): // the repair of a replica needs the primary
-		r = facts.Instruct("Start primary %s.", f.PrimaryAddr)
+		r = restorePrimaryAction(f)
 		if a := facts.OnlyWritable(f); a != "" {
 			r.Text += fmt.Sprintf(" If you have promoted %s manually, finish the steps in docs/how-to/emergency.md "+
 				"instead.", a)

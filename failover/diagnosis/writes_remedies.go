@@ -36,8 +36,23 @@ func waitingAction(f *facts.Facts) facts.Instruction {
 	}
 	// The last candidate was refused after the failover had started.
 	promotion.CompleteRefusals(f.Snapshot.Cluster, ch.Refusals)
-	return facts.Instruct("No replica can be promoted: %s. Start primary %s.", MainReason(ch.Refusals).Title,
-		f.PrimaryAddr).Else(cmp.Or(forcedFailoverAdvice(f, "If that is not possible"), makePromotable(f, ch.Refusals)))
+	return facts.Instruct("No replica can be promoted: %s.", MainReason(ch.Refusals).Title).Then(restorePrimaryAction(f)).
+		Else(cmp.Or(forcedFailoverAdvice(f, "If that is not possible"), makePromotable(f, ch.Refusals)))
+}
+
+// restorePrimaryAction says how to get a dead primary back. If another server responds at its
+// address, only a person can tell whether that is the primary, so the result has no command.
+func restorePrimaryAction(f *facts.Facts) facts.Instruction {
+	if facts.ReplacedView(f.Primary) == nil {
+		return facts.Instruct("Start primary %s.", f.PrimaryAddr)
+	}
+	r := facts.Instruct("Make sure that %s is the address of the primary. See "+
+		"docs/how-to/servers.md#a-server-was-replaced.", f.PrimaryAddr)
+	if known := f.Primary.Identity; known.ServerUUID == "" && known.ServerID != 0 {
+		r = r.Then(facts.Instruct("If it is the same server and only its server_id has changed, run "+
+			"`SET GLOBAL server_id=%d` on %s, and correct its option file.", known.ServerID, f.PrimaryAddr))
+	}
+	return r
 }
 
 // forcedFailoverAdvice returns the command for a forced failover and its cost, after a condition.

@@ -177,14 +177,18 @@ func LostByPrimary(f *Facts) (*topology.Instance, gtid.Set) {
 	}
 	for _, i := range f.Under(f.PrimaryAddr) {
 		// The primary may have been opened after its reading, and have written the newest ones then.
-		// Lost also contains those whose GTIDs it has used again.
-		lost := KeepOrigin(ExtraBeyond(f.Primary.State, i.State).Union(i.State.Received().Intersect(f.Primary.State.Lost)),
-			f.Primary.State)
+		lost := LostOn(f.Primary.State, i.State)
 		if i.Fresh() && !lost.Empty() && (!i.ReadAt.After(f.Primary.ReadAt) || !i.State.Recent.Contains(lost)) {
 			return i, lost
 		}
 	}
 	return nil, gtid.Set{}
+}
+
+// LostOn returns the transactions that a read-only server wrote, that it no longer has, and that
+// another server has. They include those whose GTIDs it has used again.
+func LostOn(writer, other *topology.State) gtid.Set {
+	return KeepOrigin(ExtraBeyond(writer, other).Union(other.Received().Intersect(writer.Lost)), writer)
 }
 
 // CodePrimaryLostTransactions is the finding about a primary that has less than its replicas.

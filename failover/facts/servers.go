@@ -38,6 +38,9 @@ func HasLeft(f *Facts, i *topology.Instance) bool {
 // ReplacedView returns a view that found another server at the address of an instance; nil if there
 // is none.
 func ReplacedView(i *topology.Instance) *topology.View {
+	if i == nil {
+		return nil
+	}
 	for n := range i.Views {
 		if i.Views[n].Reach == topology.Replaced {
 			return &i.Views[n]

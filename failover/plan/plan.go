@@ -43,9 +43,9 @@ func RemainingStages(f *facts.Facts) []failover.Stage {
 		p.rollBack(chosen.String())
 	case chosen != nil && chosen.Primary != p.In.To:
 		p.add(failover.Step{Act: failover.Retarget, Target: chosen.Primary, Reason: chosen.String()})
-	case p.In.Kind == failover.KindFailover || f.Dead(p.In.From) && p.continuesWithout():
+	case p.In.Kind == failover.KindFailover || p.hasFailed() && p.continuesWithout():
 		if p.In.Regroups() {
-			why := fmt.Sprintf("%s is dead, so all proxies must stop sending it writes", p.In.From)
+			why := fmt.Sprintf("%s has failed, so all proxies must stop sending it writes", p.In.From)
 			p.add(failover.Step{Act: failover.HoldWrites, Target: p.In.From, Reason: why})
 		}
 		p.takeOver = true
@@ -56,10 +56,16 @@ func RemainingStages(f *facts.Facts) []failover.Stage {
 	return p.stages
 }
 
-// continuesWithout says that a switchover whose From is dead promotes To with what it has received:
-// if that loses nothing, if an operator forced it, or if the policy would start a failover. A From
-// that accepts no connections may be disconnected only for a moment. It has until the deadline to
-// return with its last transactions.
+// hasFailed says that From is dead, or that it has lost transactions and all replicas show how many
+// of them remain.
+func (p *Planner) hasFailed() bool {
+	return p.Dead(p.In.From) || describeLoss(p) != "" && len(facts.RefuseUnread(p.Facts)) == 0
+}
+
+// continuesWithout says that a switchover whose From has failed promotes To with what it has
+// received: if that loses nothing, if an operator forced it, or if the policy would start a
+// failover. A From that accepts no connections may be disconnected only for a moment. It has until
+// the deadline to return with its last transactions.
 func (p *Planner) continuesWithout() bool {
 	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
 	handedOver := p.UsesGTID && facts.IsFullyReadOnly(from.State) && from.ReadAt.After(p.RecoveryStart()) &&

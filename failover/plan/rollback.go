@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/remora-ha/remora/failover"
@@ -88,6 +89,52 @@ func returnTarget(p *Planner, to *topology.Instance) (failover.Step, bool) {
 	return facts.RepointAt(p.Facts, p.In.To, p.In.From, an.Source, an.At), true
 }
 
+// hasRestarted says that the old primary has restarted since it was last known to accept writes,
+// and is read-only. So it may have lost transactions.
+func hasRestarted(p *Planner) bool {
+	from, served := p.Snapshot.Instance(p.In.From), p.In.At
+	if p.In.Kind == failover.KindFailover {
+		served = cmp.Or(p.In.LastWritable, p.Snapshot.Route.Began())
+	}
+	return from.Fresh() && !from.State.Writable() &&
+		from.ReadAt.Add(-from.State.Uptime.D()).After(facts.LocalTime(p.Facts, served))
+}
+
+// describeLoss says that the old primary has lost transactions in a restart that another instance
+// has; empty if it has not.
+func describeLoss(p *Planner) string {
+	for _, i := range p.Members() {
+		if i.State != nil && i != p.Primary && hasRestarted(p) && !facts.LostOn(p.Primary.State, i.State).Empty() {
+			return fmt.Sprintf("%s has restarted and lost transactions that %s still has", p.In.From, i.Addr)
+		}
+	}
+	return ""
+}
+
+// reopen makes the old primary writable again. After a restart it must pass the same check as a
+// primary that restarts outside of a recovery. Otherwise it stays read-only, and a repair or a
+// failover follows the rollback. The result is the reason of the rollback.
+func reopen(p *Planner, why string) string {
+	from := p.Snapshot.Instance(p.In.From)
+	plan := returningSemiSync(p, from)
+	switch {
+	case !from.Fresh() && p.In.Regroups():
+		return why // it was not closed
+	case !from.Fresh():
+		p.add(waitStep(p, fmt.Sprintf("%s is unavailable (%s), and Remora must read it before it accepts writes again. "+
+			"Reason for the rollback: %s", p.In.From, p.Reach(p.In.From).Describe(), why)))
+	case hasRestarted(p) && repair.WhyOthersKeepItReadOnly(p.Facts) != "":
+		return fmt.Sprintf("%s. %s stays read-only after its restart, because %s", why, p.In.From,
+			repair.WhyOthersKeepItReadOnly(p.Facts))
+	case from.State.Writable() &&
+		(plan.Unmet(from.State) == "" || !p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience))):
+		return why
+	}
+	p.add(failover.Step{Act: failover.SetWritable, Target: p.In.From, SemiSync: plan, Events: &topology.Events{},
+		Reason: fmt.Sprintf("%s must be writable again. Reason for the rollback: %s", p.In.From, why)})
+	return why
+}
+
 // rollBack restores the state before the recovery. It closes the target first, unless that is down,
 // because two instances must never accept writes. Closing the old primary may have disabled its
 // semi-sync, so that is restored before writes return. If that fails, an open primary is not kept
@@ -102,13 +149,7 @@ func (p *Planner) rollBack(why string) {
 		p.add(failover.Step{Act: failover.Detach, Target: p.In.From,
 			Reason: fmt.Sprintf("%s must stop replicating from %s. Reason for the rollback: %s", p.In.From, p.In.To, why)})
 	}
-	plan := returningSemiSync(p, from)
-	lacking := from.Fresh() && plan.Unmet(from.State) != "" && p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience))
-	untouched := p.In.Regroups() && !from.Fresh() // it was not closed
-	if !untouched && (!from.Fresh() || !from.State.Writable() || lacking) {
-		p.add(failover.Step{Act: failover.SetWritable, Target: p.In.From, SemiSync: plan, Events: &topology.Events{},
-			Reason: fmt.Sprintf("%s must be writable again. Reason for the rollback: %s", p.In.From, why)})
-	}
+	why = reopen(p, why)
 	again := ReceiveAgain(p)
 	few := p.Policy.Durability == policy.SemiSync && len(repair.Acknowledgers(p.Facts)) < p.WaitCount(from)
 	if len(again) > 0 && (few || p.In.Regroups()) && p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience)) {

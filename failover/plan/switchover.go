@@ -16,6 +16,9 @@ import (
 
 // giveUp says why the switchover cannot continue; empty if it can.
 func giveUp(p *Planner) string {
+	if why := describeLoss(p); why != "" {
+		return why
+	}
 	if !p.In.Deadline.IsZero() && !p.Snapshot.TakenAt.Before(facts.SwitchoverDeadline(p.Facts)) {
 		why := fmt.Sprintf("not done within %s", phrase.Duration(p.In.Deadline.Sub(p.In.At)))
 		if held := promotion.FailoverGuards(p.Facts); p.Dead(p.In.From) && len(held) > 0 {

@@ -259,11 +259,12 @@ func WhyLeftReadOnly(f *facts.Facts) string {
 		// MariaDB skips its own transactions in a ring, and still counts them as executed.
 		return "the primary restarted in a replication ring, so its GTID position does not prove that its data is complete"
 	}
-	return whyOthersKeepItReadOnly(f)
+	return WhyOthersKeepItReadOnly(f)
 }
 
-// whyOthersKeepItReadOnly returns the instance that may accept writes or has more than the primary.
-func whyOthersKeepItReadOnly(f *facts.Facts) string {
+// WhyOthersKeepItReadOnly names an instance that may accept writes or has more than the read-only
+// primary; empty if there is none.
+func WhyOthersKeepItReadOnly(f *facts.Facts) string {
 	for _, i := range f.Members() {
 		switch {
 		case i.Addr == f.PrimaryAddr:

@@ -295,7 +295,7 @@ func mayReconnect(f *facts.Facts, r *topology.Instance) bool {
 	src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
 	lag, known := facts.ReplicaLag(f, r)
 	return f.Receives(r, f.PrimaryAddr) && src.SQL == topology.ThreadYes && f.Downtime(r.Addr) == nil && known &&
-		lag-src.Delay.D() <= f.Policy.Lag.Max.D()
+		lag-src.Delay.D() <= f.Policy.Lag.Max.D() && facts.WouldDisconnect(f, r, f.PrimaryAddr) == ""
 }
 
 // waitsAsSource says that the only wrong setting of a replica is that it waits for acknowledgements

@@ -96,16 +96,17 @@ func adviseAttaching(f *facts.Facts, primary, i *topology.Instance) string {
 		return fmt.Sprintf("if %s is the primary, exclude %s for now: %s. Do not make it a replica: %s", primary.Addr,
 			i.Addr, exclude, why)
 	}
-	caution := ""
+	opening, otherwise := "if", ""
 	switch src := i.State.Source(); {
 	case src == nil:
-		caution = ". If that fails because a crash has damaged its old replication settings, copy its relay log " +
+		otherwise = ". If that fails because a crash has damaged its old replication settings, copy its relay log " +
 			"files, and run `STOP REPLICA; RESET REPLICA ALL` on it"
 	case src.Received.Empty(): // after a restart, MariaDB does not show what the relay log contains
-		caution = ". Copy its relay log files first, because they may hold the last copy of some transactions"
+		opening = fmt.Sprintf("first copy the relay log files of %s, because they may hold the last copy of some "+
+			"transactions. If", i.Addr)
 	}
-	return fmt.Sprintf("if %s is the primary, make %s a replica of it%s. To exclude that instance instead, %s",
-		primary.Addr, i.Addr, caution, exclude)
+	return fmt.Sprintf("%s %s is the primary, make %s a replica of it%s. To exclude that instance instead, %s",
+		opening, primary.Addr, i.Addr, otherwise, exclude)
 }
 
 const rivalsPage = "docs/how-to/emergency.md#several-servers-may-be-the-primary"

@@ -62,6 +62,8 @@ const (
 	idle
 	// endsProcess: the process ends, so a failover can follow at once.
 	endsProcess
+	// breaksReplica: on a MariaDB replica, its beginning stops replication with an error.
+	breaksReplica
 	// expects: an error of the action fails the scenario.
 	expects
 
@@ -139,7 +141,8 @@ func init() { // some of the functions read the table
 			holding("LOCK TABLES lab.writes READ")},
 		"long-read": {"a report leaves its transaction open", server, "", 0, true, disturbs | blocksPrimary,
 			holding("BEGIN", "SELECT COUNT(*) FROM lab.writes")},
-		"flush": {"a log rotation runs FLUSH SLOW LOGS", server, "", 0, false, degrades | permanent, flush},
+		"flush": {"a log rotation runs FLUSH SLOW LOGS", server, "", 0, false,
+			degrades | permanent | breaksReplica, flush},
 		"purge-logs": {"all binary logs except a new one are purged", server, "", 0, false, degrades | permanent,
 			purgeLogs},
 		"reset-logs":    {"RESET MASTER", server, "", 0, false, damages | voidsGuarantee, resetLogs},

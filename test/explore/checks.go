@@ -263,6 +263,7 @@ func (h *history) checkNoHarm() []Violation {
 		switch {
 		case excused || o.err != "" && o.kind == write && h.cannotConfirmRoute(o.node, o.sent.Add(-recoveryTime), o.done):
 			calmSince[o.node] = time.Time{} // if writes do not return, that is for the check of progress
+		case o.kind == read && h.mayBeShunned(o):
 		case o.isAcknowledgedWrite() && calmSince[o.node].IsZero():
 			calmSince[o.node] = o.done
 		case o.err != "" && o.kind != otherWrite && !calmSince[o.node].IsZero() && o.sent.After(calmSince[o.node]):
@@ -276,6 +277,15 @@ func (h *history) checkNoHarm() []Violation {
 	return []Violation{{Check: NoHarm, Rule: "client errors", Detail: fmt.Sprintf(
 		"%d statements failed while all servers were healthy; the first was a %s through proxy%d at %s: %s", len(harmed),
 		map[operationKind]string{write: "write", read: "read"}[first.kind], first.node+1, h.clock(first.done), first.err)}}
+}
+
+// mayBeShunned reports whether a step has just stopped replication. If ProxySQL has lag limits, its
+// own monitor then ends the reads on that replica, and Remora cannot prevent this.
+func (h *history) mayBeShunned(o operation) bool {
+	const monitorTime = 5 * time.Second
+	return h.shunsBrokenReplicas && slices.ContainsFunc(h.episodes, func(e episode) bool {
+		return e.effect&breaksReplica != 0 && e.begin.Before(o.done) && o.sent.Sub(e.begin) < monitorTime
+	})
 }
 
 // cannotConfirmRoute reports whether a node has neither a leader nor access to all servers. It must

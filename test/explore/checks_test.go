@@ -102,6 +102,7 @@ func rulesOf(violations []Violation) (rules []string) {
 func TestTheChecksOfAHistory(t *testing.T) {
 	killed := fault("kill", server, 0, 10, 40)
 	lockedOut := func(h *history) { h.episodes = append(h.episodes, episode{effect: unreadable, begin: at(5)}) }
+	flushed, shuns := fault("flush", server, 1, 9, 9), func(h *history) { h.shunsBrokenReplicas = true }
 	onDB1 := func(o *operation) { o.server = 1 }
 	for _, tt := range []struct {
 		name    string
@@ -131,6 +132,10 @@ func TestTheChecksOfAHistory(t *testing.T) {
 		{"the record ends early", []change{killed, fail(write, 10, 40), says("WriterDown", "no", 10, 40), recordsOutage(10, 12)}, []string{"outage recorded too short"}},
 		{"the record ends late", []change{killed, fail(write, 10, 12), recordsOutage(10, 40)}, []string{"outage recorded too long"}},
 		{"an error without a fault", []change{fail(write, 10, 10.01)}, []string{"client errors"}},
+		{"a read ends on a broken replica", []change{flushed, fail(read, 10, 10.01)}, []string{"client errors"}},
+		{"the same with lag limits in ProxySQL", []change{flushed, shuns, fail(read, 10, 10.01)}, nil},
+		{"the same much later", []change{flushed, shuns, fail(read, 20, 20.01)}, []string{"client errors"}},
+		{"the same with a write", []change{flushed, shuns, fail(write, 10, 10.01)}, []string{"client errors"}},
 		{"an error because of a sidecar", []change{fault("kill", sidecar, 0, 9, 12), fail(write, 10, 10.01)}, []string{"client errors"}},
 		{"an error because of an unreadable server", []change{lockedOut, fail(write, 10, 10.01)}, []string{"client errors"}},
 		{"an error because of both", []change{lockedOut, fault("kill", sidecar, 0, 9, 12), fail(write, 10, 10.01)}, nil},

@@ -13,6 +13,8 @@ type history struct {
 	samples    []sample
 	episodes   []episode
 	records    []record // `remora recoveries` at the end
+	// shunsBrokenReplicas says that the servers run MariaDB, and that ProxySQL has lag limits.
+	shunsBrokenReplicas bool
 }
 
 type operationKind int

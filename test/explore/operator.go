@@ -169,7 +169,7 @@ func (r *run) awaitAgreement(ctx context.Context) {
 // The commands that the status prints, apart from Remora's own.
 var (
 	sqlRemedy      = regexp.MustCompile(`^(?:mysql|mariadb) -h (\S+) -P (\d+) -e '(.*)'$`)
-	sqlInWords     = regexp.MustCompile("run `([A-Z; ]+)` on (\\S+):(\\d+)")
+	sqlInWords     = regexp.MustCompile("run `([A-Z; ]+|SET GLOBAL server_id=\\d+)` on (\\S+):(\\d+)")
 	restartInWords = regexp.MustCompile(`ProxySQL on (node\d) is not responding. Stop or restart`)
 	serviceRemedy  = regexp.MustCompile(`^ssh (\S+) systemctl (?:start|restart) (remora|proxysql)$`)
 )

@@ -79,7 +79,8 @@ func (rn Runner) Run(ctx context.Context, s Scenario) (result Result) {
 		return Result{Err: err}
 	}
 	r := &run{show: rn.Timeline, cuts: map[*[]lab.Cut]bool{}, roles: roles{oldPrimary: -1}, lastSeen: map[[2]int]string{}}
-	r.log = history{nodes: s.Environment.nodes(), start: time.Now()}
+	r.log = history{nodes: s.Environment.nodes(), start: time.Now(),
+		shunsBrokenReplicas: s.Environment.ProxySQL != "" && s.Environment.version(0).Flavor() == lab.MariaDB}
 	running, cancel := context.WithTimeout(ctx, runTimeout)
 	needs := s.needs()
 	if rn.Machine.lacks(network) == nil {

@@ -229,6 +229,7 @@ func (s *server) forget() {
 func (s *server) open(_ context.Context, step failover.Step) error {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
+	s.w.checks.reopened(s)
 	s.openLocked(step.SemiSync)
 	s.event = s.event || step.Events != nil
 	return nil
@@ -236,7 +237,7 @@ func (s *server) open(_ context.Context, step failover.Step) error {
 
 func (s *server) openLocked(plan *failover.SemiSyncPlan) {
 	s.setSemiSync(plan)
-	s.readOnly, s.closed = false, false
+	s.readOnly, s.closed, s.lost = false, false, nil
 	s.notify()
 	s.w.checks.look("%s accepts writes", s.addr)
 }

@@ -245,6 +245,19 @@ func (c *checks) durabilityFence(s, from *server) {
 	}
 }
 
+// reopened is called before a primary becomes writable again; the caller holds the mutex. It would
+// reuse the GTIDs of transactions that it has lost.
+func (c *checks) reopened(s *server) {
+	for _, o := range c.w.servers {
+		for _, t := range s.lacks(o) {
+			if s.readOnly && o.up && slices.Contains(s.lost, t) {
+				c.w.failLocked("invariant 4: %s is opened without its %s, which %s has", s.addr, t.gtid(), o.addr)
+				return
+			}
+		}
+	}
+}
+
 // repointed is called before a server becomes a replica; the caller holds the mutex. Transactions
 // that the source lacks would be lost or stop replication.
 func (c *checks) repointed(s *server, to topology.Addr) {

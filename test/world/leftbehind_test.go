@@ -111,3 +111,23 @@ func (w *World) hasTakenSteps(n int) bool {
 	defer w.mu.Unlock()
 	return w.steps >= n
 }
+
+// The primary loses its power during a switchover, and returns without its last transactions. The
+// recovery cannot continue meanwhile, because there is no leader. Found with seed 5002432.
+func TestAPrimaryThatLosesDataDuringASwitchoverIsNotOpenedAgain(t *testing.T) {
+	for _, semiSync := range []bool{false, true} {
+		for _, leaderless := range []time.Duration{3400 * time.Millisecond, 6329 * time.Millisecond} {
+			s := Schedule{Seed: 5002432, Servers: 3, SemiSync: semiSync}
+			s.Faults = []Fault{
+				{At: 1781 * time.Millisecond, For: 8 * time.Second, Kind: Partition, Who: []string{"n3"},
+					OtherSide: []string{"n1", "n2"}, Traffic: RaftPort},
+				{At: 2281 * time.Millisecond, Kind: Switchover, Who: []string{"c"}},
+				{At: 3027 * time.Millisecond, For: 6 * time.Second, Kind: PowerLoss, Who: []string{"a"}},
+				{At: leaderless, For: 10 * time.Second, Kind: FreezeNode, Who: []string{"n1"}},
+			}
+			if out := play(t, s, Options{}); len(out.Failures) > 0 {
+				t.Fatalf("%s%s", s, out.Failures[0])
+			}
+		}
+	}
+}

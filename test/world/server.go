@@ -49,6 +49,7 @@ type server struct {
 	got      map[*txn]time.Time // when each was written or received here
 	synced   int                // how much of the log a crash of the machine leaves
 	unsynced map[int]bool       // the writes that such crashes took
+	lost     []*txn             // what they took since Remora last made it writable
 	fault    serverFault
 	lock     *lock         // a backup's; nil: none
 	crowded  time.Time     // since when readers have all connections; zero: they have not
@@ -272,7 +273,7 @@ func (s *server) crash(lose bool) {
 	if lose && !s.semiSource && s.synced < len(s.log) && s.source == "" {
 		for _, t := range s.log[s.synced:] {
 			delete(s.at, t)
-			s.unsynced[t.write] = true
+			s.unsynced[t.write], s.lost = true, append(s.lost, t)
 		}
 		s.log = s.log[:s.synced]
 		s.counted, s.heads = 0, nil
