@@ -8,6 +8,9 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -105,55 +108,121 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 	})
 }
 
+// returnsWith restarts a, read-only and with some of its transactions.
+func (b *build) returnsWith(executed string) *build {
+	return b.restart(5*time.Second, "a").change("a", func(st *topology.State) {
+		st.Lost = st.Executed.SubtractCertain(gtid.MustParse(executed))
+		st.ReadOnly, st.SuperReadOnly, st.Executed = true, true, gtid.MustParse(executed)
+	})
+}
+
+// switchingOver starts a switchover to b, and advances the time to its deadline.
+func (b *build) switchingOver() *build {
+	b.ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: at("b")}).begin()
+	b.c.Intent.Regroup = nil
+	return b.pass(time.Minute)
+}
+
 func TestARecoveryNeverOpensAPrimaryThatLostData(t *testing.T) {
-	// returns restarts a, read-only and with some of its transactions.
-	returns := func(b *build, executed string) *build {
-		return b.restart(5*time.Second, "a").change("a", func(st *topology.State) {
-			st.ReadOnly, st.SuperReadOnly, st.Executed = true, true, gtid.MustParse(executed)
-		})
-	}
 	unfit := func(st *topology.State) { st.LogBin = false }
+	manual := func(p *policy.Policy) { p.Failover = policy.Manual }
 	failingOver := func() *build {
 		b := primary("a").replica("b").replica("c").kill("a").begin().pass(time.Minute)
 		b.inst("a").Reach, b.inst("a").ReadAt = topology.Up, b.c.Snapshot.TakenAt
 		return b.change("b", unfit).change("c", unfit)
 	}
-	early := func() *build {
-		b := rollback(1).pass(-time.Minute).pass(time.Second)
-		b.c.Intent.At = b.c.Intent.At.Add(-10 * time.Second)
-		return b
-	}
+	early := func() *build { return rollback(1).pass(-55 * time.Second) }
+	behind := has("0-1-90", "0-1-90")
+	onlyInRelayLog := primary("a").replica("b", behind).replica("c", has("0-1-100", "0-1-90")).replica("d", behind).
+		semiSync(1).switchingOver().returnsWith("0-1-90").unclear("d")
+	source(onlyInRelayLog.inst("c")).IO = topology.ThreadNo
+	wrongClock := rollback(2).unclear("c").kill("b")
+	wrongClock.c.Intent.At, wrongClock.c.FirstSeen.Intent = noon.Add(time.Hour), noon
+
+	const opens, stays = "set a:3306 writable, roll back to a:3306", "roll back to a:3306"
 	for _, tt := range []struct {
-		name   string
-		b      *build
-		writer string
-		opensA bool
+		name string
+		b    *build
+		want string // the plan, or the new primary
 	}{
-		{"it has lost nothing", returns(rollback(1), "0-1-100"), "a", true},
-		{"the target has more", returns(rollback(3), "0-1-90"), "b", false},
-		{"only another replica has more", returns(rollback(1), "0-1-98"), "c", false},
-		{"the same before the deadline", returns(early(), "0-1-98"), "c", false},
-		{"a replica that may have more cannot be read", returns(rollback(1), "0-1-98").unclear("c"), "a", false},
-		{"no replica can be promoted", returns(rollback(1), "0-1-90").change("b", unfit).change("c", unfit), "a", false},
-		{"a failover has no candidate", returns(failingOver(), "0-1-90"), "a", false},
-		{"the same without a loss", returns(failingOver(), "0-1-100"), "a", true},
+		{"it has lost nothing", rollback(1).returnsWith("0-1-100"), opens},
+		{"it has not restarted, but the last leader had a wrong clock", wrongClock, opens},
+		{"the target has more", rollback(3).returnsWith("0-1-90"), "b"},
+		{"only another replica has more", rollback(1).returnsWith("0-1-98"), "c"},
+		{"the same before the deadline", early().returnsWith("0-1-98"), "c"},
+		{"failovers are manual", rollback(1).policy(manual).returnsWith("0-1-90"), stays},
+		{"a replica cannot be read", rollback(1).returnsWith("0-1-98").unclear("c"), stays},
+		{"the same after the target was detached", rollback(3).returnsWith("0-1-90").unclear("c").
+			change("b", func(st *topology.State) { st.Sources = nil }), "b"},
+		{"a relay log has the last copy", onlyInRelayLog, stays},
+		{"a dead replica may have acknowledged more", primary("a").replica("b", behind).replica("c", behind).semiSync(1).
+			switchingOver().kill("c").returnsWith("0-1-90"), stays},
+		{"it has restarted writable", rollback(1).returnsWith("0-1-90").
+			change("a", func(st *topology.State) { st.ReadOnly, st.SuperReadOnly = false, false }),
+			"set a:3306 read-only, " + stays},
+		{"there are no GTIDs", primary("a").replica("b").replica("c", stands(120, 120)).byPosition().switchingOver().
+			pass(-55 * time.Second).returnsWith(""), opens},
+		{"no replica can be promoted", rollback(1).returnsWith("0-1-90").change("b", unfit).change("c", unfit), stays},
+		{"a failover has no candidate", failingOver().returnsWith("0-1-90"), stays},
+		{"the same without a loss", failingOver().returnsWith("0-1-100"), opens},
+		{"it cannot be read for a moment", rollback(3).pass(-45 * time.Second).unclear("a"),
+			"wait for b:3306 to catch up, " + opens},
+		{"it cannot be read for long", rollback(3).unclear("a"), stays},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got := strings.Join(words(plan.Remaining(&tt.b.c)), ", ")
-			end := "route writes to " + tt.writer
-			if tt.writer == "a" {
-				end = "roll back to a"
-			}
-			if !strings.Contains(got, end) || strings.Contains(got, "set a:3306 writable") != tt.opensA {
+			if got != tt.want && !strings.Contains(got, "route writes to "+tt.want+":") {
 				t.Errorf("the plan is %s", got)
 			}
 		})
 	}
-	t.Run("it cannot be read, so it may have restarted", func(t *testing.T) {
-		if first := rollback(3).unclear("a").first(); !first.OnlyWaits {
-			t.Errorf("the first step is %s", first)
+}
+
+func TestASwitchoverReportsWhatARestartHasLost(t *testing.T) {
+	b := primary("a").replica("b", has("0-1-95", "0-1-95")).switchingOver().returnsWith("0-1-95")
+	if len(promotion.LostTransactions(&b.c)) == 0 {
+		t.Error("no loss is reported")
+	}
+}
+
+func TestAPrimaryThatLostDataIsReplacedByAFailover(t *testing.T) {
+	lost := func() *build {
+		return primary("a").replica("b").replica("c").pass(time.Minute).returnsWith("0-1-90")
+	}
+	afterRollback := func(kind failover.Kind) *build {
+		b := lost().watched(0, 0) // by a new leader
+		return b.last(&failover.Recovery{Intent: failover.Intent{Kind: kind, From: at("a"), To: at("b"), At: noon},
+			Outcome: failover.RolledBack, To: at("a"), EndedAt: b.c.Snapshot.TakenAt.Add(-time.Second)})
+	}
+	quick := lost().change("a", func(st *topology.State) { st.Boot = "second" })
+	quick.c.ObservedWriter = failover.ObservedWriter{Writer: at("a"), Boot: "first",
+		Open: quick.inst("a").ReadAt.Add(-4500 * time.Millisecond)} // the uptime is up to a second too long
+	for name, b := range map[string]*build{
+		"a switchover left it read-only": afterRollback(failover.KindSwitchover),
+		"a failover left it read-only":   afterRollback(failover.KindFailover),
+		"it restarted within a second":   quick,
+	} {
+		if d := Examine(&b.c).Decision; d.Intent == nil {
+			t.Errorf("%s: %s", name, d.Message)
 		}
-	})
+	}
+	b := lost().ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: at("b"), Force: true})
+	if d := Examine(&b.c).Decision; d.Intent != nil {
+		t.Errorf("a forced switchover starts: %s", d.Message)
+	}
+	b = lost().repair(func(r *policy.Repair) { r.ReadOnlyPrimary = policy.ReadOnlyNever }).
+		change("a", func(st *topology.State) { st.Sources = []topology.Source{{Addr: at("b"), GTID: true}} })
+	if w := Examine(&b.c).Writes; w.Command != "" || !strings.HasPrefix(w.LastResort, "remora failover") {
+		t.Errorf("after a restore from a replica's backup, the advice is %#v", w)
+	}
+}
+
+func TestABrokenReaderDoesNotReturnDuringARecovery(t *testing.T) {
+	b := primary("a").replica("b").replica("c", lag(time.Hour)).switchingOver()
+	b.c.Snapshot.Route.Readers = []topology.Reader{{Addr: at("c"), Leaving: true}}
+	if route := routing.RouteTo(&b.c, at("b")); route.Serves(at("c")) {
+		t.Errorf("the readers are %v", route.Readers)
+	}
 }
 
 func TestSwitchoverWhosePrimaryDiesBecomesAFailover(t *testing.T) {

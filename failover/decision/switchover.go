@@ -57,11 +57,12 @@ func primaryChecks(f *facts.Facts) []facts.Precondition {
 		if f.Primary.State.Writable() {
 			checks = append(checks, facts.MetCheck("primary writable", "primary %s accepts writes", f.PrimaryAddr))
 		} else {
+			holder, _ := facts.LostByPrimary(f) // only a failover collects the lost transactions
 			checks = append(checks, facts.FailedCheck("primary writable", failover.Refusal{
 				Rule: "primary", Subject: f.PrimaryAddr, Message: fmt.Sprintf("primary %s is read-only (%s)", f.PrimaryAddr,
 					diagnosis.ReadOnlyWords(f.Primary.State)),
 				Remedy: fmt.Sprintf("run `remora status %s` to see whether it is safe to make the primary writable",
-					f.Snapshot.Cluster), Overridable: true,
+					f.Snapshot.Cluster), Overridable: holder == nil,
 			}))
 		}
 	}

@@ -129,8 +129,8 @@ var primaryProblems = []Problem{
 			holder, _ := facts.LostByPrimary(f)
 			return hits(f.Primary.Fresh() && !f.Primary.State.Lost.Empty() && holder == nil, func() hit {
 				lost := f.Primary.State.Lost
-				return hitf(f.PrimaryAddr, "the executed GTID set on primary %s is missing %s (%s). Someone "+
-					"may have run `RESET MASTER`", f.PrimaryAddr,
+				return hitf(f.PrimaryAddr, "the executed GTID set on primary %s is missing %s (%s). It may "+
+					"have crashed, or someone may have run `RESET MASTER`", f.PrimaryAddr,
 					phrase.Count(lost.Count(), "transaction"), facts.ClipSet(lost))
 			})
 		},

@@ -33,7 +33,8 @@ var writerProblems = []Problem{
 		Code: "NoWriteableMaster", Priority: serious, Repaired: true, Title: "Primary SUBJECT is read-only",
 		Meaning: "The primary is reachable but read-only. By default, Remora makes the primary writable only if a " +
 			"restart made it read-only. See repair.read_only_primary in config.yaml.",
-		Remedy: "If nobody made the primary read-only on purpose, run `SET GLOBAL read_only=0` on the primary.",
+		Remedy: "Follow the advice at the top of `remora status`. Run `SET GLOBAL read_only=0` on the primary only if " +
+			"nobody made it read-only on purpose, and if it has not lost transactions.",
 		match: func(f *facts.Facts) []hit {
 			return hits(f.Case.Intent == nil && f.Primary.Fresh() && !f.Primary.State.Writable(), func() hit {
 				return hitAt(f.PrimaryAddr, ReadOnlyPrimary(f))

@@ -42,7 +42,7 @@ func manualOpening(f *facts.Facts) facts.Instruction {
 		return facts.InstructCommand(f.Case.Paused.Resume(f.Snapshot.Cluster),
 			"Run `SET GLOBAL read_only=0` on %s, or end the pause with COMMAND.", f.PrimaryAddr)
 	case rules == policy.ReadOnlyNever, rules == policy.ReadOnlyRestarted && facts.SetReadOnlyManually(f) != "":
-		return makeWritable(f, warnOfReplicaAhead(f)+"If nobody made the primary read-only on purpose, run")
+		return openingByHand(f)
 	case f.Downtime(f.PrimaryAddr) != nil:
 		return facts.InstructCommand(fmt.Sprintf("remora downtime end %s %s", f.Snapshot.Cluster, f.PrimaryAddr.ShellWord()),
 			"End the downtime: COMMAND.")
@@ -56,6 +56,19 @@ func manualOpening(f *facts.Facts) facts.Instruction {
 	return removeObstacle(f, opens)
 }
 
+// openingByHand is the action if only an operator may make the primary writable. If it has
+// restarted and lacks its own transactions, a failover comes first, because that keeps them.
+func openingByHand(f *facts.Facts) facts.Instruction {
+	warning := warnOfReplicaAhead(f)
+	if warning != "" && facts.RestartedAsPrimary(f) {
+		if r := forcedFailoverAdvice(f, "To promote another server"); r.Command != "" {
+			return facts.Instruct("Do not make the primary writable, because another server has transactions that " +
+				"the primary wrote and no longer reports.").Else(r)
+		}
+	}
+	return makeWritable(f, warning+"If nobody made the primary read-only on purpose, run")
+}
+
 // removeObstacle is the action if another instance keeps the primary read-only. It is empty if
 // Remora removes the obstacle itself.
 func removeObstacle(f *facts.Facts, opens string) facts.Instruction {
@@ -65,6 +78,9 @@ func removeObstacle(f *facts.Facts, opens string) facts.Instruction {
 			return makeWritable(f, fmt.Sprintf("Start %s. If you cannot, and you accept losing the "+
 				"transactions that exist only on that server, run", i.Addr))
 		case i.Reach == topology.Down:
+		case !i.Fresh() && i.State != nil && repair.HasMore(f, i) != "":
+			return facts.Instruct("Restore the sidecars' access to %s.", i.Addr).Else(makeWritable(f,
+				"If you cannot, and you accept losing the transactions that exist only on that server, run"))
 		case !i.Fresh():
 			return facts.Instruct("Restore the sidecars' access to %s, or stop that server. %s", i.Addr, opens).Else(
 				makeWritable(f, "Alternatively, if all instances are read-only and you accept losing any transactions that "+

@@ -2,6 +2,7 @@ package facts
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -21,11 +22,11 @@ func SetReadOnlyManually(f *Facts) string {
 	routed := LocalTime(f, f.Snapshot.Route.Began())
 	last := f.Case.Last
 	if last != nil && last.Outcome == failover.RolledBack && last.To == f.PrimaryAddr &&
-		LocalTime(f, last.EndedAt).After(routed) {
+		LocalTime(f, last.EndedAt).After(routed) && !leftReadOnly(f, last) {
 		routed = last.EndedAt // the primary was writable at that time
 	}
 	switch {
-	case closedLate(f):
+	case closedLate(f), restartedSinceWritable(f):
 		return ""
 	case !restart.After(routed):
 		return fmt.Sprintf("this server became the primary %s and has not restarted since then, so someone must have "+
@@ -38,6 +39,38 @@ func SetReadOnlyManually(f *Facts) string {
 			"may have set it read-only on purpose in the meantime", f.Ago(restart))
 	}
 	return ""
+}
+
+// restartedSinceWritable says that the leader has last seen the primary writable in an earlier run
+// of the server. The uptime cannot show this after a quick restart, because it is in whole seconds.
+func restartedSinceWritable(f *Facts) bool {
+	w, boot := f.Case.ObservedWriter, f.Primary.State.Boot
+	return w.Writer == f.PrimaryAddr && w.Boot != "" && boot != "" && w.Boot != boot
+}
+
+// RestartedDuring says that the readable old primary of a recovery has restarted since it was last
+// known to accept writes.
+func RestartedDuring(from *topology.Instance, in *failover.Intent) bool {
+	restartedAfter := func(t time.Time) bool { return !t.IsZero() && !from.State.StartedBefore(t, from.ReadAt) }
+	return restartedAfter(in.At) || restartedAfter(in.LastWritable) || in.Code == CodePrimaryLostTransactions
+}
+
+// MayHaveLostData says that the old primary of the open recovery is readable, and has restarted or
+// lacks transactions that it had.
+func MayHaveLostData(f *Facts) bool {
+	return f.Primary.Fresh() && (RestartedDuring(f.Primary, f.Case.Intent) || restartedSinceWritable(f) ||
+		!StillLost(f.Primary.State).Empty())
+}
+
+// StillLost returns the transactions that a server has lost, and whose GTIDs it has not used again.
+func StillLost(st *topology.State) gtid.Set { return st.Lost.Subtract(st.Executed) }
+
+// leftReadOnly says that a rollback did not open the primary after its restart.
+func leftReadOnly(f *Facts, r *failover.Recovery) bool {
+	return !r.Intent.At.IsZero() && RestartedDuring(f.Primary, &r.Intent) &&
+		!slices.ContainsFunc(r.Steps, func(s failover.StepResult) bool {
+			return s.Step.Act == failover.SetWritable && s.Error == ""
+		})
 }
 
 // lateFor is how long after a rollback a delayed statement can still set the primary read-only.

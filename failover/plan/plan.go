@@ -57,9 +57,16 @@ func RemainingStages(f *facts.Facts) []failover.Stage {
 }
 
 // hasFailed says that From is dead, or that it has lost transactions and all replicas show how many
-// of them remain.
+// of them remain. A To without a source has already received them, and no later failover would
+// consider it.
 func (p *Planner) hasFailed() bool {
-	return p.Dead(p.In.From) || describeLoss(p) != "" && len(facts.RefuseUnread(p.Facts)) == 0
+	return p.Dead(p.In.From) || describeLoss(p) != "" && p.UsesGTID &&
+		(len(facts.RefuseUnread(p.Facts)) == 0 || p.isTargetDetached())
+}
+
+func (p *Planner) isTargetDetached() bool {
+	to := p.Snapshot.Instance(p.In.To)
+	return to.Fresh() && !to.State.IsReplica()
 }
 
 // continuesWithout says that a switchover whose From has failed promotes To with what it has
@@ -68,14 +75,17 @@ func (p *Planner) hasFailed() bool {
 // the deadline to return with its last transactions.
 func (p *Planner) continuesWithout() bool {
 	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
-	handedOver := p.UsesGTID && facts.IsFullyReadOnly(from.State) && from.ReadAt.After(p.RecoveryStart()) &&
-		to.Fresh() && to.State.HasApplied(from.State.Executed)
+	if describeLoss(p) != "" && p.isTargetDetached() {
+		return true
+	}
+	handedOver := p.UsesGTID && describeLoss(p) == "" && facts.IsFullyReadOnly(from.State) &&
+		from.ReadAt.After(p.RecoveryStart()) && to.Fresh() && to.State.HasApplied(from.State.Executed)
 	if p.Policy.Durability == policy.SemiSync || p.In.Forced || p.Passed() || handedOver {
 		return true
 	}
 	ended := slices.ContainsFunc(from.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
 	return len(promotion.FailoverGuards(p.Facts)) == 0 &&
-		(ended || !p.Snapshot.TakenAt.Before(facts.SwitchoverDeadline(p.Facts)))
+		(ended || from.Fresh() || !p.Snapshot.TakenAt.Before(facts.SwitchoverDeadline(p.Facts)))
 }
 
 // Planner builds the stages of one intent.

@@ -1,11 +1,11 @@
 package plan
 
 import (
-	"cmp"
 	"fmt"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
@@ -46,6 +46,9 @@ func returningSemiSync(p *Planner, from *topology.Instance) *failover.SemiSyncPl
 // primary accepts writes, a replica that was read later may have more of them, which is no
 // divergence.
 func hasDiverged(p *Planner, i, from *topology.Instance) bool {
+	if describeLoss(p) != "" && !facts.LostOn(from.State, i.State).Empty() {
+		return true // a repoint could delete the last copy in its relay log
+	}
 	if p.In.Regroups() {
 		return !p.Errant(i).Empty()
 	}
@@ -89,23 +92,18 @@ func returnTarget(p *Planner, to *topology.Instance) (failover.Step, bool) {
 	return facts.RepointAt(p.Facts, p.In.To, p.In.From, an.Source, an.At), true
 }
 
-// hasRestarted says that the old primary has restarted since it was last known to accept writes,
-// and is read-only. So it may have lost transactions.
-func hasRestarted(p *Planner) bool {
-	from, served := p.Snapshot.Instance(p.In.From), p.In.At
-	if p.In.Kind == failover.KindFailover {
-		served = cmp.Or(p.In.LastWritable, p.Snapshot.Route.Began())
-	}
-	return from.Fresh() && !from.State.Writable() &&
-		from.ReadAt.Add(-from.State.Uptime.D()).After(facts.LocalTime(p.Facts, served))
-}
-
-// describeLoss says that the old primary has lost transactions in a restart that another instance
-// has; empty if it has not.
+// describeLoss says that the old primary is read-only and has lost transactions that another
+// instance has, or may have; empty if it has not.
 func describeLoss(p *Planner) string {
+	if !facts.MayHaveLostData(p.Facts) || p.Primary.State.Writable() {
+		return ""
+	}
+	if !p.UsesGTID {
+		return fmt.Sprintf("%s has restarted, and without GTID Remora cannot tell whether it lost transactions", p.In.From)
+	}
 	for _, i := range p.Members() {
-		if i.State != nil && i != p.Primary && hasRestarted(p) && !facts.LostOn(p.Primary.State, i.State).Empty() {
-			return fmt.Sprintf("%s has restarted and lost transactions that %s still has", p.In.From, i.Addr)
+		if i.State != nil && i != p.Primary && !facts.LostOn(p.Primary.State, i.State).Empty() {
+			return fmt.Sprintf("%s has lost transactions that %s still has", p.In.From, i.Addr)
 		}
 	}
 	return ""
@@ -115,25 +113,35 @@ func describeLoss(p *Planner) string {
 // primary that restarts outside of a recovery. Otherwise it stays read-only, and a repair or a
 // failover follows the rollback. The result is the reason of the rollback.
 func reopen(p *Planner, why string) string {
-	from := p.Snapshot.Instance(p.In.From)
+	from, obstacle := p.Snapshot.Instance(p.In.From), ""
+	if facts.MayHaveLostData(p.Facts) && (!from.State.Writable() || !facts.StillLost(from.State).Empty()) {
+		obstacle = repair.WhyOthersKeepItReadOnly(p.Facts)
+	}
 	plan := returningSemiSync(p, from)
 	switch {
 	case !from.Fresh() && p.In.Regroups():
 		return why // it was not closed
 	case !from.Fresh():
-		p.add(waitStep(p, fmt.Sprintf("%s is unavailable (%s), and Remora must read it before it accepts writes again. "+
-			"Reason for the rollback: %s", p.In.From, p.Reach(p.In.From).Describe(), why)))
-	case hasRestarted(p) && repair.WhyOthersKeepItReadOnly(p.Facts) != "":
-		return fmt.Sprintf("%s. %s stays read-only after its restart, because %s", why, p.In.From,
-			repair.WhyOthersKeepItReadOnly(p.Facts))
-	case from.State.Writable() &&
-		(plan.Unmet(from.State) == "" || !p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience))):
+		wait := waitStep(p, fmt.Sprintf("%s is unavailable (%s), and Remora must read it before it accepts writes "+
+			"again. Reason for the rollback: %s", p.In.From, p.Reach(p.In.From).Describe(), why))
+		wait.Command = phrase.When(p.Dead(p.In.From), "remora failover %s", p.Snapshot.Cluster)
+		p.add(wait)
+	case obstacle != "" && !from.State.Writable():
+		return fmt.Sprintf("%s. %s stays read-only after its restart, because %s", why, p.In.From, obstacle)
+	case obstacle != "" && !p.In.Regroups():
+		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.In.From,
+			Reason: fmt.Sprintf("%s has lost transactions and must not accept writes, because %s", p.In.From, obstacle)})
+		return why
+	case from.State.Writable() && (plan.Unmet(from.State) == "" || !isPatient(p)):
 		return why
 	}
 	p.add(failover.Step{Act: failover.SetWritable, Target: p.In.From, SemiSync: plan, Events: &topology.Events{},
 		Reason: fmt.Sprintf("%s must be writable again. Reason for the rollback: %s", p.In.From, why)})
 	return why
 }
+
+// isPatient says that the recovery is younger than [Patience].
+func isPatient(p *Planner) bool { return p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience)) }
 
 // rollBack restores the state before the recovery. It closes the target first, unless that is down,
 // because two instances must never accept writes. Closing the old primary may have disabled its
@@ -149,10 +157,16 @@ func (p *Planner) rollBack(why string) {
 		p.add(failover.Step{Act: failover.Detach, Target: p.In.From,
 			Reason: fmt.Sprintf("%s must stop replicating from %s. Reason for the rollback: %s", p.In.From, p.In.To, why)})
 	}
+	if !from.Fresh() && !p.Dead(p.In.From) && !p.In.Regroups() && !isPatient(p) {
+		// It may still serve clients. Repairs do the rest when it can be read.
+		p.add(failover.Step{Act: failover.RollBack, Target: p.In.From,
+			Reason: fmt.Sprintf("%s. Remora cannot read %s, which may still be read-only", why, p.In.From)})
+		return
+	}
 	why = reopen(p, why)
 	again := ReceiveAgain(p)
 	few := p.Policy.Durability == policy.SemiSync && len(repair.Acknowledgers(p.Facts)) < p.WaitCount(from)
-	if len(again) > 0 && (few || p.In.Regroups()) && p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience)) {
+	if len(again) > 0 && (few || p.In.Regroups()) && isPatient(p) {
 		p.add(again...) // its first commit waits for them; or it is open, and the end of the recovery can wait
 		again = nil
 	}

@@ -58,10 +58,11 @@ func FailoverGuards(f *facts.Facts) []failover.Refusal {
 
 // antiFlap refuses a second automatic failover soon after the last one. The period starts at its
 // end, and an acknowledgement ends the period. Switchovers do not count. Neither does the death of
-// the new primary before the failover had ended.
+// the new primary before the failover had ended, or a rollback that left the primary read-only.
 func antiFlap(f *facts.Facts) *failover.Refusal {
 	last := f.Case.Last
-	if last == nil || last.Intent.Kind != failover.KindFailover || last.Acknowledged != nil || last.NewPrimaryDied() {
+	if last == nil || last.Intent.Kind != failover.KindFailover || last.Acknowledged != nil || last.NewPrimaryDied() ||
+		last.Outcome == failover.RolledBack && f.Primary.Fresh() && !f.Primary.State.Writable() {
 		return nil
 	}
 	ended := facts.LastRecoveryEnd(f)

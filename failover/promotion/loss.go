@@ -3,7 +3,6 @@ package promotion
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/facts"
@@ -165,22 +164,22 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 
 // lossByRestart says that the old primary has restarted or lost transactions; empty if it has not.
 func lossByRestart(from *topology.Instance, in *failover.Intent) failover.LostPart {
-	restartedAfter := func(t time.Time) bool { return !t.IsZero() && !from.State.StartedBefore(t, from.ReadAt) }
-	if restartedAfter(in.At) || restartedAfter(in.LastWritable) || !from.State.Lost.Empty() ||
-		in.Code == facts.CodePrimaryLostTransactions {
+	if facts.RestartedDuring(from, in) || !from.State.Lost.Empty() {
 		return failover.LostPart{IsUncounted: true, Message: fmt.Sprintf(
 			"%s restarted and may have lost acknowledged transactions that were not flushed to disk", in.From)}
 	}
 	return failover.LostPart{}
 }
 
-// handedOver says that a switchover was complete: the old primary answers, or it was closed at its
-// last reading and the new one has everything from it. Otherwise the death of the old primary makes
-// it a failover.
+// handedOver says that a switchover was complete: the old primary answers and has not restarted, or
+// it was closed at its last reading and the new one has everything from it. Otherwise the failure
+// of the old primary makes it a failover.
 func handedOver(f *facts.Facts, to *topology.Instance) bool {
 	from := f.Snapshot.Instance(f.Case.Intent.From)
-	return from.Fresh() || from != nil && facts.IsFullyReadOnly(from.State) &&
-		to.State.Executed.Contains(from.State.Executed)
+	if from.Fresh() {
+		return !facts.RestartedDuring(from, f.Case.Intent) && to.State.Executed.Contains(facts.StillLost(from.State))
+	}
+	return from != nil && facts.IsFullyReadOnly(from.State) && to.State.Executed.Contains(from.State.Executed)
 }
 
 // final returns the position that the chosen candidate will have at its promotion.

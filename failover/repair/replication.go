@@ -305,6 +305,11 @@ func HasMore(f *facts.Facts, i *topology.Instance) string {
 		return fmt.Sprintf("%s has %s that the primary does not have: %s", i.Addr, phrase.Count(extra.Count(), "transaction"),
 			facts.ClipSet(extra))
 	}
+	if lost := facts.StillLost(f.Primary.State); !lost.Empty() && !i.Fresh() && f.Policy.Durability == policy.SemiSync &&
+		i.State.SemiSync.ReplicaEnabled && f.Snapshot.ChannelTo(i, f.PrimaryAddr) != nil {
+		return fmt.Sprintf("%s is unavailable and may have acknowledged transactions that the primary has lost: %s",
+			i.Addr, facts.ClipSet(lost))
+	}
 	return ""
 }
 

@@ -184,13 +184,19 @@ func isUsable(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
 // alive, it serves until its data are older than max_lag.
 func isStale(f *facts.Facts, i *topology.Instance) bool {
 	serves := isReader(f, i)
-	if i.State == nil || f.Case.Intent != nil && serves {
+	if i.State == nil || f.Case.Intent != nil && f.Snapshot.Route.Serves(i.Addr) {
 		return false
 	}
 	src := i.State.Source()
+	if src == nil { // the open recovery has detached it
+		return false
+	}
 	lag, known := facts.Staleness(f, i)
 	limit := f.Policy.Readers.MaxLag.D()
-	lag = max(lag, src.Delay.D()) // a delayed replica reaches its delay only after some time
+	lag = max(lag, src.Delay.D())       // a delayed replica reaches its delay only after some time
+	if serves && f.Case.Intent != nil { // the recovery stops its threads, and starts them again
+		return src.SQLErrno != 0 || lag > limit
+	}
 	if serves {
 		return src.IO == topology.ThreadNo || src.SQL == topology.ThreadNo || lag > limit
 	}

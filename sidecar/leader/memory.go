@@ -113,7 +113,7 @@ func (m *memory) noteWriter(s *topology.Snapshot) {
 		return i.Fresh() && i.ReadAt.Add(-i.State.Uptime.D()).Add(-time.Second).After(t.Last)
 	})
 	if w := s.Instance(s.Route.Writer); w.Fresh() && w.State.Writable() {
-		m.watch.Writer, m.watch.Open = w.Addr, w.ReadAt
+		m.watch.Writer, m.watch.Open, m.watch.Boot = w.Addr, w.ReadAt, w.State.Boot
 	}
 }
 

@@ -3219,6 +3219,8 @@ export interface components {
              * @description Open is when the writer was last seen writable.
              */
             open?: string;
+            /** @description Boot identifies the run of the server at that time, see [topology.State]. */
+            boot?: string;
             /** @description See the description of Stopped. */
             writes?: components["schemas"]["Stopped"];
         };
