@@ -366,7 +366,7 @@ func TestThereIsNoChoiceWhileAnUnknownServerMayBeThePrimary(t *testing.T) {
 }
 
 func TestTheAdviceToAttachAServerKeepsItsRelayLog(t *testing.T) {
-	for received, want := range map[string]string{"0-1-100": "must first apply its relay log", "": "first copy the relay log"} {
+	for received, want := range map[string]string{"0-1-100": "must first apply its relay log", "": "first copy the"} {
 		b := primary("a").replica("b").replica("c", under("x"), has(received, "0-1-60"))
 		if received != "" {
 			b.with(logsStartAt("a", "0-1-90"))

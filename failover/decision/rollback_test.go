@@ -136,6 +136,10 @@ func TestARecoveryNeverOpensAPrimaryThatLostData(t *testing.T) {
 	onlyInRelayLog := primary("a").replica("b", behind).replica("c", has("0-1-100", "0-1-90")).replica("d", behind).
 		semiSync(1).switchingOver().returnsWith("0-1-90").unclear("d")
 	source(onlyInRelayLog.inst("c")).IO = topology.ThreadNo
+	deadReplica := func(since time.Duration, isUnsynced bool) *build {
+		return primary("a").replica("b", behind).replica("c", behind).semiSync(1).switchingOver().kill("c").
+			readAgo("c", since).returnsWith("0-1-90").change("a", func(st *topology.State) { st.MayLoseCommits = isUnsynced })
+	}
 	wrongClock := rollback(2).unclear("c").kill("b")
 	wrongClock.c.Intent.At, wrongClock.c.FirstSeen.Intent = noon.Add(time.Hour), noon
 
@@ -155,8 +159,11 @@ func TestARecoveryNeverOpensAPrimaryThatLostData(t *testing.T) {
 		{"the same after the target was detached", rollback(3).returnsWith("0-1-90").unclear("c").
 			change("b", func(st *topology.State) { st.Sources = nil }), "b"},
 		{"a relay log has the last copy", onlyInRelayLog, stays},
-		{"a dead replica may have acknowledged more", primary("a").replica("b", behind).replica("c", behind).semiSync(1).
-			switchingOver().kill("c").returnsWith("0-1-90"), stays},
+		{"a dead replica may have acknowledged more", deadReplica(time.Minute, true), stays},
+		{"it has been dead for a day", deadReplica(24*time.Hour, true), opens},
+		{"the primary flushes each commit", deadReplica(time.Minute, false), opens},
+		{"it has not restarted, but its history was reset long ago", rollback(1).unclear("c").
+			change("a", func(st *topology.State) { st.Lost = gtid.MustParse("0-1-5000").Subtract(st.Executed) }), stays},
 		{"it has restarted writable", rollback(1).returnsWith("0-1-90").
 			change("a", func(st *topology.State) { st.ReadOnly, st.SuperReadOnly = false, false }),
 			"set a:3306 read-only, " + stays},
@@ -205,6 +212,10 @@ func TestAPrimaryThatLostDataIsReplacedByAFailover(t *testing.T) {
 		if d := Examine(&b.c).Decision; d.Intent == nil {
 			t.Errorf("%s: %s", name, d.Message)
 		}
+	}
+	quick.c.ObservedWriter.Open = quick.inst("a").ReadAt // only its clock was set back
+	if d := Examine(&quick.c).Decision; d.Intent != nil {
+		t.Errorf("without a restart: %s", d.Message)
 	}
 	b := lost().ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: at("b"), Force: true})
 	if d := Examine(&b.c).Decision; d.Intent != nil {

@@ -42,10 +42,12 @@ func SetReadOnlyManually(f *Facts) string {
 }
 
 // restartedSinceWritable says that the leader has last seen the primary writable in an earlier run
-// of the server. The uptime cannot show this after a quick restart, because it is in whole seconds.
+// of the server. The uptime alone cannot show a quick restart, because it is in whole seconds. Boot
+// alone cannot either, because it also changes when the server's clock is set back.
 func restartedSinceWritable(f *Facts) bool {
 	w, boot := f.Case.ObservedWriter, f.Primary.State.Boot
-	return w.Writer == f.PrimaryAddr && w.Boot != "" && boot != "" && w.Boot != boot
+	return w.Writer == f.PrimaryAddr && w.Boot != "" && boot != "" && w.Boot != boot &&
+		!f.Primary.State.StartedBefore(w.Open.Add(-2*time.Second), f.Primary.ReadAt)
 }
 
 // RestartedDuring says that the readable old primary of a recovery has restarted since it was last
@@ -55,11 +57,10 @@ func RestartedDuring(from *topology.Instance, in *failover.Intent) bool {
 	return restartedAfter(in.At) || restartedAfter(in.LastWritable) || in.Code == CodePrimaryLostTransactions
 }
 
-// MayHaveLostData says that the old primary of the open recovery is readable, and has restarted or
-// lacks transactions that it had.
+// MayHaveLostData says that the old primary of the open recovery is readable and has restarted.
+// [topology.State.Lost] alone is no evidence, because it can remain from an old `RESET MASTER`.
 func MayHaveLostData(f *Facts) bool {
-	return f.Primary.Fresh() && (RestartedDuring(f.Primary, f.Case.Intent) || restartedSinceWritable(f) ||
-		!StillLost(f.Primary.State).Empty())
+	return f.Primary.Fresh() && (RestartedDuring(f.Primary, f.Case.Intent) || restartedSinceWritable(f))
 }
 
 // StillLost returns the transactions that a server has lost, and whose GTIDs it has not used again.

@@ -177,7 +177,7 @@ func lossByRestart(from *topology.Instance, in *failover.Intent) failover.LostPa
 func handedOver(f *facts.Facts, to *topology.Instance) bool {
 	from := f.Snapshot.Instance(f.Case.Intent.From)
 	if from.Fresh() {
-		return !facts.RestartedDuring(from, f.Case.Intent) && to.State.Executed.Contains(facts.StillLost(from.State))
+		return !facts.RestartedDuring(from, f.Case.Intent)
 	}
 	return from != nil && facts.IsFullyReadOnly(from.State) && to.State.Executed.Contains(from.State.Executed)
 }

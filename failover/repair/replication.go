@@ -305,12 +305,22 @@ func HasMore(f *facts.Facts, i *topology.Instance) string {
 		return fmt.Sprintf("%s has %s that the primary does not have: %s", i.Addr, phrase.Count(extra.Count(), "transaction"),
 			facts.ClipSet(extra))
 	}
-	if lost := facts.StillLost(f.Primary.State); !lost.Empty() && !i.Fresh() && f.Policy.Durability == policy.SemiSync &&
-		i.State.SemiSync.ReplicaEnabled && f.Snapshot.ChannelTo(i, f.PrimaryAddr) != nil {
+	if lost := facts.StillLost(f.Primary.State); !lost.Empty() && mayHaveAcknowledged(f, i) {
 		return fmt.Sprintf("%s is unavailable and may have acknowledged transactions that the primary has lost: %s",
 			i.Addr, facts.ClipSet(lost))
 	}
 	return ""
+}
+
+// mayHaveAcknowledged says that an unreadable replica may have acknowledged commits that the
+// primary had not flushed before its restart. A primary that flushes each commit loses only those
+// that no client knows of. A replica that was gone long before the restart does not count.
+func mayHaveAcknowledged(f *facts.Facts, i *topology.Instance) bool {
+	const longBefore = 10 * time.Minute
+	st := f.Primary.State
+	return !i.Fresh() && f.Policy.Durability == policy.SemiSync && st.MayLoseCommits &&
+		i.State.SemiSync.ReplicaEnabled && f.Snapshot.ChannelTo(i, f.PrimaryAddr) != nil &&
+		!st.StartedBefore(i.ReadAt, f.Primary.ReadAt) && st.StartedBefore(i.ReadAt.Add(longBefore), f.Primary.ReadAt)
 }
 
 // wroteOn is the part of an instance's extra transactions that it wrote after others that the
