@@ -110,7 +110,7 @@ var sabotages = []sabotage{
 			"if !SABOTAGED {\nif err := s.admitWrites(); err != nil {\nreturn err\n}\n}\n"},
 	}},
 	{"forget to open the old primary when a switchover is rolled back", "invariant 8", 254, []edit{
-		never("failover/plan/rollback.go", "!untouched && (!from.Fresh() || !from.State.Writable() || lacking)"),
+		skip("failover/plan/rollback.go", "why = reopen(p, why)"),
 	}},
 	{"take each name for a server", "invariant 11", 291, []edit{
 		prefix("failover/topology/merge.go", "if SABOTAGED {\nreturn instances\n}\n", "return opt.Members.unite(instances)"),
