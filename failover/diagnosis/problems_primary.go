@@ -120,15 +120,19 @@ var primaryProblems = []Problem{
 		match: primaryLostTransactions,
 	},
 	{
-		Code: "PrimaryHistoryShortened", Priority: serious, Title: "The GTID history of primary SUBJECT was reset",
+		Code: facts.CodePrimaryHistoryShortened, Priority: serious,
+		Title: "The GTID history of primary SUBJECT was reset",
 		Meaning: "Transactions have disappeared from the primary's GTID history, for example after `RESET MASTER`. " +
 			"Replicas silently skip new transactions that reuse these GTIDs.",
 		Remedy: "Back up a replica first, because the replicas may have rows that the primary is missing. Then follow " +
 			"docs/how-to/after-failover.md#replicas-that-lack-rows.",
 		match: func(f *facts.Facts) []hit {
 			holder, _ := facts.LostByPrimary(f)
-			return hits(f.Primary.Fresh() && !f.Primary.State.Lost.Empty() && holder == nil, func() hit {
-				lost := f.Primary.State.Lost
+			if !f.Primary.Fresh() || holder != nil {
+				return nil
+			}
+			lost := f.Primary.State.Lost.Union(facts.LostUnobserved(f))
+			return hits(!lost.Empty(), func() hit {
 				return hitf(f.PrimaryAddr, "the executed GTID set on primary %s is missing %s (%s). It may "+
 					"have crashed, or someone may have run `RESET MASTER`", f.PrimaryAddr,
 					phrase.Count(lost.Count(), "transaction"), facts.ClipSet(lost))

@@ -80,6 +80,11 @@ func FactsOf(c *failover.Case) *Facts {
 		}
 	}
 	f.UsesGTID = !WithoutGTIDPositioning(f)
+	if lost := confirmedLoss(f); !lost.Empty() {
+		st := *f.Primary.State
+		st.Lost = st.Lost.Union(lost)
+		f.Primary.State = &st
+	}
 	return f
 }
 

@@ -191,6 +191,59 @@ func LostOn(writer, other *topology.State) gtid.Set {
 	return KeepOrigin(ExtraBeyond(writer, other).Union(other.Received().Intersect(writer.Lost)), writer)
 }
 
+// AheadOfPrimary returns the transactions of the primary that a direct replica has and that the
+// primary's last reading lacks. The replica may just have been read later. MySQL sends a
+// transaction before it counts it as executed, so there the result is empty unless it exceeds the
+// number of sessions.
+func AheadOfPrimary(f *Facts, r *topology.Instance) gtid.Set {
+	st := f.Primary.State
+	if st.Flavor == "mariadb" { // it may remember a deleted domain, or have once used the primary's ID
+		return KeepOrigin(f.Snapshot.ChannelTo(r, f.PrimaryAddr).Received.NewerThan(st.Executed), st)
+	}
+	ahead := KeepOrigin(r.State.Received().Subtract(st.Executed), st)
+	if st.Connections == 0 || ahead.Count() <= uint64(st.Connections) {
+		return gtid.Set{}
+	}
+	return ahead
+}
+
+// CodePrimaryHistoryShortened is the finding about a primary that lacks GTIDs which it had.
+const CodePrimaryHistoryShortened failover.Code = "PrimaryHistoryShortened"
+
+// confirmedLoss is [LostUnobserved] after later readings have confirmed it. One reading is not
+// enough, because a delayed report makes it seem newer than it is.
+func confirmedLoss(f *Facts) gtid.Set {
+	const confirmation = 2 * time.Second
+	for _, x := range f.Case.ActiveFindings {
+		if x.Code == CodePrimaryHistoryShortened && x.Instance == f.PrimaryAddr && f.Primary != nil &&
+			f.Primary.ReadAt.Sub(x.Since) >= confirmation {
+			return LostUnobserved(f)
+		}
+	}
+	return gtid.Set{}
+}
+
+// LostUnobserved returns the transactions that a writable primary seems to have lost while no
+// sidecar was reading it, for example by `RESET MASTER`. All its readable replicas had them well
+// before the primary was read without them. These replicas skip new transactions.
+func LostUnobserved(f *Facts) (lost gtid.Set) {
+	const longestReading = 2 * time.Second
+	if f.Primary == nil || !f.Primary.State.Writable() || !f.UsesGTID {
+		return gtid.Set{}
+	}
+	for _, r := range f.DirectReplicas {
+		if !r.Fresh() || Delayed(r.State) || HasIDOfPrimary(f, r) {
+			continue
+		}
+		since := r.ReadAt.Add(-r.State.UnchangedFor.D())
+		if r.State.UnchangedFor == 0 || f.Primary.ReadAt.Sub(since) < longestReading || AheadOfPrimary(f, r).Empty() {
+			return gtid.Set{}
+		}
+		lost = lost.Union(AheadOfPrimary(f, r))
+	}
+	return lost
+}
+
 // CodePrimaryLostTransactions is the finding about a primary that has less than its replicas.
 const CodePrimaryLostTransactions failover.Code = "PrimaryLostTransactions"
 

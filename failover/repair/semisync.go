@@ -84,11 +84,13 @@ func Unacknowledged(f *facts.Facts) (have []topology.Addr) {
 }
 
 // hasWaiting says that a replica has the transactions that wait for acknowledgements. On MySQL the
-// primary does not count them as executed if it waits after the sync.
+// primary does not count them as executed if it waits after the sync. A replica that is further
+// ahead has other transactions with the same GTIDs.
 func hasWaiting(f *facts.Facts, r *topology.Instance) bool {
 	prim := f.Primary.State
 	ahead := !prim.Executed.Contains(r.State.Received())
-	return r.State.Covers(prim) && (ahead || prim.Flavor != "mysql" || prim.SemiSync.WaitPoint != failover.AfterSync)
+	return r.State.Covers(prim) && facts.AheadOfPrimary(f, r).Empty() &&
+		(ahead || prim.Flavor != "mysql" || prim.SemiSync.WaitPoint != failover.AfterSync)
 }
 
 // semiSyncRepairs configure semi-sync as the policy wants. Replicas come first, one at a time

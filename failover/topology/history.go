@@ -65,6 +65,7 @@ func (h *History) Note(st *State, at time.Time) *State {
 	case st.SemiSync.Waiting == 0:
 		h.changes = nil
 	}
+	complete.UnchangedFor = h.unchangedFor(st, at)
 	if len(h.changes) > 0 {
 		complete.Recent = now.SubtractCertain(h.changes[0])
 	}
@@ -80,6 +81,14 @@ func (h *History) Note(st *State, at time.Time) *State {
 	complete.noteGuarded(h.last, at.Sub(h.at))
 	h.last, h.at = &complete, at
 	return h.last
+}
+
+// unchangedFor computes [State.UnchangedFor].
+func (h *History) unchangedFor(s *State, at time.Time) Duration {
+	if !s.IsReplica() || !h.last.Received().Equal(s.Received()) {
+		return 0
+	}
+	return h.last.UnchangedFor + Duration(at.Sub(h.at))
 }
 
 // noteLostTail computes [State.LostTail].

@@ -88,6 +88,8 @@ type State struct {
 	Lost gtid.Set `json:"lost,omitzero"`
 	// Recent are the transactions that the server did not have some readings ago.
 	Recent gtid.Set `json:"recent,omitzero"`
+	// UnchangedFor is how long a replica has received no transaction. 0: unknown.
+	UnchangedFor Duration `json:"unchanged_for,omitempty"`
 	// Unguarded are the transactions that the server had GuardedFor ago. Since then each commit has
 	// waited for acknowledgements, from the same replicas. GuardedFor is 0 if commits do not wait.
 	Unguarded gtid.Set `json:"unguarded,omitzero"`

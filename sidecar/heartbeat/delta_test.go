@@ -29,6 +29,7 @@ var ignoredFields = map[string]string{
 	"State.UptimeBeforeRestart": "changes with a restart, which is sent",
 	"State.RestartGap":          "changes with a restart, which is sent",
 	"State.Unguarded":           "changes only with semi-sync, which is sent; an older value refuses more",
+	"State.UnchangedFor":        "grows with time; it is compared with the time of its own reading",
 	"State.GuardedFor":          "grows with time",
 	"State.Uptime":              "grows with time; a restart is sent",
 	"State.Connections":         "only a change to or from the maximum is sent",

@@ -4963,6 +4963,8 @@ export interface components {
             lost?: string;
             /** @description Recent are the transactions that the server did not have some readings ago. */
             recent?: string;
+            /** @description UnchangedFor is how long a replica has received no transaction. 0: unknown. */
+            unchanged_for?: string;
             /**
              * @description Unguarded are the transactions that the server had GuardedFor ago. Since then each commit has
              *     waited for acknowledgements, from the same replicas. GuardedFor is 0 if commits do not wait.
