@@ -50,7 +50,10 @@ func (a *Admin) Apply(ctx context.Context, route topology.Route, hg Hostgroups) 
 
 // prepareApply determines from the first read which sessions must end and what others have changed.
 func (a *Admin) prepareApply(t *task) {
-	t.addrs = attachedTo(t.state, t.route, t.hg)
+	t.wasDrained = t.state.isDrained && t.route.Mode == topology.Open
+	if !t.wasDrained {
+		t.addrs = attachedTo(t.state, t.route, t.hg)
+	}
 	if t.state.applied == t.route.Epoch && t.state.epoch == t.route.Epoch {
 		t.drift = a.plan(t.state, t.route, t.hg).drift(t.state, t.hg)
 	}
@@ -107,7 +110,8 @@ func (a *Admin) settle(ctx context.Context, tasks []*task) {
 			return
 		}
 	}
-	if slices.ContainsFunc(settled, func(t *task) bool { return t.written > 0 && t.route.Mode == topology.Open }) {
+	hasOpened := func(t *task) bool { return t.written > 0 && t.route.Mode == topology.Open && !t.wasDrained }
+	if slices.ContainsFunc(settled, hasOpened) {
 		a.forgetConnections(ctx)
 	}
 	for _, t := range settled {
@@ -117,6 +121,19 @@ func (a *Admin) settle(ctx context.Context, tasks []*task) {
 			a.lastReadings[t.cluster] = lastReading{t.subject, t.state, time.Now(), true}
 		}
 		a.conclude(t)
+	}
+}
+
+// prepareOpening makes ProxySQL do now what would delay the route that opens a closed writer. After
+// each read of statistics it runs VACUUM, and its SQLite then parses all table definitions again at
+// the next statement. That takes about as long as a LOAD.
+func (a *Admin) prepareOpening(ctx context.Context, tasks []*task) {
+	hasClosed := func(t *task) bool {
+		return t.finished && t.err == nil && t.written > 0 && t.route.Mode != topology.Open
+	}
+	if slices.ContainsFunc(tasks, hasClosed) && !a.isWaiting(func(*task) bool { return true }) {
+		// The callers have their answers, and ctx ends with them.
+		_, _ = a.query(context.WithoutCancel(ctx), statement{"read the epoch", "SELECT COUNT(*) FROM remora_epoch"})
 	}
 }
 

@@ -110,3 +110,37 @@ func TestAPausedProxyIsDrainedOnlyWithoutConnections(t *testing.T) {
 		eventually(t, "a drained proxy", func() (bool, string) { return b.apply(t, r).Drained, "it is not" })
 	})
 }
+
+// Remora ends the sessions on an old primary. ProxySQL must not keep such connections, whether the
+// pause found the writer drained or not.
+func TestAnOldWriterKeepsNoConnections(t *testing.T) {
+	s, err := lab.ForTest(t, lab.Options{}).Server(within(t), lab.ServerOptions{Name: "db", Writable: true})
+	must(t, err)
+	must(t, s.Exec(within(t), lab.CreateWrites...))
+	for name, isDrained := range map[string]bool{"drained": true, "with a transaction": false} {
+		t.Run(name, func(t *testing.T) {
+			onProxies(t, func(t *testing.T, b *bench) {
+				r := topology.Route{Cluster: "main", Epoch: 1, Writer: topology.Addr(s.Addr), Mode: topology.Open}
+				b.apply(t, r)
+				db, err := sql.Open("mysql", b.DSN(lab.AppUser, "lab"))
+				must(t, err)
+				defer db.Close()
+				tx, err := db.BeginTx(within(t), nil)
+				must(t, err)
+				defer func() { _ = tx.Rollback() }()
+				if isDrained {
+					must(t, tx.Commit())
+				}
+				r.Epoch, r.Mode = 2, topology.Paused
+				eventually(t, "the pause", func() (bool, string) { return b.apply(t, r).Drained == isDrained, name })
+				r.Epoch, r.Mode, r.Writer = 3, topology.Open, "db2:3306"
+				b.apply(t, r)
+				eventually(t, "no connections", func() (bool, string) {
+					row, err := s.Row(within(t), "SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST WHERE USER = '"+
+						lab.AppUser.Name+"'")
+					return row["n"] == "0", fmt.Sprint(row, err)
+				})
+			})
+		})
+	}
+}

@@ -9,7 +9,6 @@ import (
 	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -54,38 +53,6 @@ func RemainingStages(f *facts.Facts) []failover.Stage {
 		p.switchover()
 	}
 	return p.stages
-}
-
-// hasFailed says that From is dead, or that it has lost transactions and all replicas show how many
-// of them remain. A To without a source has already received them, and no later failover would
-// consider it.
-func (p *Planner) hasFailed() bool {
-	return p.Dead(p.In.From) || describeLoss(p) != "" && p.UsesGTID &&
-		(len(facts.RefuseUnread(p.Facts)) == 0 || p.isTargetDetached())
-}
-
-func (p *Planner) isTargetDetached() bool {
-	to := p.Snapshot.Instance(p.In.To)
-	return to.Fresh() && !to.State.IsReplica()
-}
-
-// continuesWithout says that a switchover whose From has failed promotes To with what it has
-// received: if that loses nothing, if an operator forced it, or if the policy would start a
-// failover. A From that accepts no connections may be disconnected only for a moment. It has until
-// the deadline to return with its last transactions.
-func (p *Planner) continuesWithout() bool {
-	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
-	if describeLoss(p) != "" && p.isTargetDetached() {
-		return true
-	}
-	handedOver := p.UsesGTID && describeLoss(p) == "" && facts.IsFullyReadOnly(from.State) &&
-		from.ReadAt.After(p.RecoveryStart()) && to.Fresh() && to.State.HasApplied(from.State.Executed)
-	if p.Policy.Durability == policy.SemiSync || p.In.Forced || p.Passed() || handedOver {
-		return true
-	}
-	ended := slices.ContainsFunc(from.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
-	return len(promotion.FailoverGuards(p.Facts)) == 0 &&
-		(ended || from.Fresh() || !p.Snapshot.TakenAt.Before(facts.SwitchoverDeadline(p.Facts)))
 }
 
 // Planner builds the stages of one intent.

@@ -14,6 +14,38 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
+// hasFailed says that From is dead, or that it has lost transactions and all replicas show how many
+// of them remain. A To without a source has already received them, and no later failover would
+// consider it.
+func (p *Planner) hasFailed() bool {
+	return p.Dead(p.In.From) || describeLoss(p) != "" && p.UsesGTID &&
+		(len(facts.RefuseUnread(p.Facts)) == 0 || p.isTargetDetached())
+}
+
+func (p *Planner) isTargetDetached() bool {
+	to := p.Snapshot.Instance(p.In.To)
+	return to.Fresh() && !to.State.IsReplica()
+}
+
+// continuesWithout says that a switchover whose From has failed promotes To with what it has
+// received: if that loses nothing, if an operator forced it, or if the policy would start a
+// failover. A From that accepts no connections may be disconnected only for a moment. It has until
+// the deadline to return with its last transactions.
+func (p *Planner) continuesWithout() bool {
+	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
+	if describeLoss(p) != "" && p.isTargetDetached() {
+		return true
+	}
+	handedOver := p.UsesGTID && describeLoss(p) == "" && facts.IsFullyReadOnly(from.State) &&
+		from.ReadAt.After(p.RecoveryStart()) && to.Fresh() && to.State.HasApplied(from.State.Executed)
+	if p.Policy.Durability == policy.SemiSync || p.In.Forced || p.Passed() || handedOver {
+		return true
+	}
+	ended := slices.ContainsFunc(from.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
+	return len(promotion.FailoverGuards(p.Facts)) == 0 &&
+		(ended || from.Fresh() || !p.Snapshot.TakenAt.Before(facts.SwitchoverDeadline(p.Facts)))
+}
+
 // giveUp says why the switchover cannot continue; empty if it can.
 func giveUp(p *Planner) string {
 	if why := describeLoss(p); why != "" {

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 func (a *actor) setReadOnly(ctx context.Context, step failover.Step) error {
@@ -181,26 +183,38 @@ func (a *actor) endSessionsExcept(ctx context.Context, s *session, spared func(p
 	return a.end(ctx, s, slices.DeleteFunc(applicationSessions(list, a.keep()), spared))
 }
 
-// end ends sessions and returns how many.
+// killsAtOnce is how many sessions one round trip ends.
+const killsAtOnce = 50
+
+// end ends sessions in the given order and returns how many. It sends many statements at once,
+// because clients may be waiting and connection pools have hundreds of sessions.
 func (a *actor) end(ctx context.Context, s *session, sessions []process) (ended int, err error) {
-	for _, p := range sessions {
-		kill := s.dialect.Kill(p.id)
+	for len(sessions) > 0 {
+		batch := sessions[:min(len(sessions), killsAtOnce)]
 		if err := a.allowed(ctx); err != nil {
-			return ended, a.fail(kill, err)
+			return ended, a.fail(s.dialect.Kill(batch[0].id), err)
 		}
-		switch err := s.Exec(ctx, kill.SQL); {
-		case client.ErrorNumber(err) == client.NoSuchThread:
+		// The server stops at the first error. The number of results shows where.
+		results, err := s.Query(ctx, xslices.Join(batch, ";", func(p process) string {
+			return s.dialect.Kill(p.id).SQL + ";SELECT 1"
+		}))
+		done := min(len(results), len(batch))
+		for _, p := range batch[:done] {
+			a.log.Info("session ended", "id", p.id, "user", p.user, "from", p.host, "command", p.command, "for", p.age)
+		}
+		if ended, sessions = ended+done, sessions[done:]; done == len(batch) {
 			continue
-		case client.ErrorNumber(err) == client.KillDenied:
+		}
+		switch p := sessions[0]; client.ErrorNumber(err) {
+		case client.NoSuchThread:
+		case client.KillDenied:
 			// MySQL protects the sessions of accounts with SYSTEM_USER. The server is read-only
 			// nevertheless.
 			a.log.Warn("session not ended", "id", p.id, "user", p.user, "from", p.host, "error", err)
-			continue
-		case err != nil:
-			return ended, a.fail(kill, err)
+		default:
+			return ended, a.fail(s.dialect.Kill(p.id), cmp.Or(err, sqltext.ErrMalformed))
 		}
-		ended++
-		a.log.Info("session ended", "id", p.id, "user", p.user, "from", p.host, "command", p.command, "for", p.age)
+		sessions = sessions[1:]
 	}
 	return ended, nil
 }

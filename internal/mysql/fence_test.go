@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"database/sql"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -63,6 +64,31 @@ func TestSetReadOnlyEndsApplicationSessionsAndNoOthers(t *testing.T) {
 	if st := look(t, primary); len(st.Replicas) != 1 || st.Writable() {
 		t.Errorf("replicas %v, writable %t", st.Replicas, st.Writable())
 	}
+}
+
+// Sessions are ended in batches. One that has already gone must not save the rest of its batch.
+func TestManySessionsAreEndedInFewRoundTrips(t *testing.T) {
+	primary := startReplication(t, lab.Spec{Servers: 1}).Primary()
+	const open = killsAtOnce + 10
+	for range open {
+		do(t, sessionOf(t, primary, lab.AppUser), "SELECT 1")
+	}
+	s, trips := servers(t, testConfig()), 0
+	s.Confirm = func(context.Context) error { trips++; return nil }
+	must(t, s.as(testContext(t), "test", addr(primary), func(ctx context.Context, a *actor) error {
+		application := func() []process {
+			list, err := a.sessions(ctx)
+			must(t, err)
+			return slices.DeleteFunc(list, func(p process) bool { return p.user != lab.AppUser.Name })
+		}
+		list, gone := application(), process{id: 1 << 30}
+		ended, err := a.end(ctx, a.session, slices.Concat([]process{gone}, list[:3], []process{gone}, list[3:]))
+		if ended != open || trips != 4 {
+			t.Errorf("%d of %d sessions were ended in %d round trips", ended, open, trips)
+		}
+		eventually(t, "no sessions", func() (bool, string) { return len(application()) == 0, fmt.Sprint(application()) })
+		return err
+	}))
 }
 
 func TestSetReadOnlyEndsLocksAndLongStatements(t *testing.T) {

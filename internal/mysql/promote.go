@@ -39,7 +39,12 @@ func (a *actor) promote(ctx context.Context, step failover.Step) error {
 		a.log.Warn("setting not restored", "error", err)
 	}
 	a.startEvents(ctx, r, step.Events)
-	return a.makeWritable(ctx, r, step.SemiSync)
+	if err := a.makeWritable(ctx, r, step.SemiSync); err != nil || r.State.IsReplica() {
+		// Clients are waiting, and the caller reads the server next. If it is not as planned, the step
+		// is repeated without a source, and then says what differs.
+		return err
+	}
+	return a.checkWritable(ctx, step.SemiSync)
 }
 
 // continueNumbers makes the next transaction of a server without a source continue after its last
@@ -127,7 +132,10 @@ func (a *actor) setWritable(ctx context.Context, step failover.Step) error {
 	if step.Events != nil {
 		a.resumeEvents(ctx, r)
 	}
-	return a.makeWritable(ctx, r, step.SemiSync)
+	if err := a.makeWritable(ctx, r, step.SemiSync); err != nil {
+		return err
+	}
+	return a.checkWritable(ctx, step.SemiSync)
 }
 
 // makeWritable sets semi-sync, then makes the server writable. In this order no write is confirmed
@@ -136,17 +144,18 @@ func (a *actor) makeWritable(ctx context.Context, r *dialect.Reading, plan *fail
 	if err := a.setSemiSync(ctx, r, plan); err != nil {
 		return err
 	}
-	set := a.session.dialect.SetReadOnly(false)
-	if err := a.do(ctx, set); err != nil {
-		return err
-	}
+	return a.do(ctx, a.session.dialect.SetReadOnly(false))
+}
+
+// checkWritable verifies the result of makeWritable.
+func (a *actor) checkWritable(ctx context.Context, plan *failover.SemiSyncPlan) error {
 	r, err := a.read(ctx)
 	if err != nil {
 		return err
 	}
 	if !r.State.Writable() {
 		return a.failed("the server is not writable, although %q succeeded; someone else must have set it "+
-			"read-only again", set.Redacted)
+			"read-only again", a.session.dialect.SetReadOnly(false).Redacted)
 	}
 	return a.checkSemiSync(r, plan)
 }

@@ -151,7 +151,15 @@ const spareTime = time.Second
 // keepsSession says whether the next act may use the session of this one, and so needs no login.
 // These acts change nothing in their session, and another act follows while clients wait.
 func keepsSession(act failover.Act) bool {
-	return act == failover.StopReceiving || act == failover.CatchUp || act == opAwaitTransactions
+	return act == failover.StopReceiving || act == failover.CatchUp || act == opAwaitTransactions || act == opConnect
+}
+
+const opConnect = "connect"
+
+// Connect logs in to a server, so that an act within the next second needs no login. If it fails,
+// that act tries again and reports the error.
+func (s *Servers) Connect(ctx context.Context, addr topology.Addr) {
+	_ = s.as(ctx, opConnect, addr, func(context.Context, *actor) error { return nil })
 }
 
 // admit verifies the ID of the server, because its address may belong to another server since the

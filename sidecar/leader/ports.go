@@ -43,6 +43,8 @@ type Tester interface {
 	// AwaitShortTransactions waits until a primary has no long transactions. Other sessions would
 	// have to wait for these while writes are paused.
 	AwaitShortTransactions(ctx context.Context, addr topology.Addr) error
+	// Connect logs in to a server, so that the next step on it starts at once.
+	Connect(ctx context.Context, addr topology.Addr)
 	// RemembersInsertIDs says whether triggers or routines use the ID that an earlier statement of
 	// the session created.
 	RemembersInsertIDs(ctx context.Context, addr topology.Addr) (bool, error)

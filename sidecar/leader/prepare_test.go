@@ -89,8 +89,9 @@ func TestASwitchoverToAReplicaThatLagsIsRefusedAtOnce(t *testing.T) {
 // busyPrimary has a long transaction that ends some time after the first question.
 type busyPrimary struct {
 	Tester
-	long  time.Duration
-	quiet time.Time
+	long      time.Duration
+	quiet     time.Time
+	connected topology.Addr
 }
 
 func (b *busyPrimary) Test(_ context.Context, addr topology.Addr, _ bool) failover.ServerTest {
@@ -100,6 +101,8 @@ func (b *busyPrimary) Test(_ context.Context, addr topology.Addr, _ bool) failov
 func (*busyPrimary) RemembersInsertIDs(context.Context, topology.Addr) (bool, error) {
 	return false, nil
 }
+
+func (b *busyPrimary) Connect(_ context.Context, addr topology.Addr) { b.connected = addr }
 
 func (b *busyPrimary) AwaitShortTransactions(ctx context.Context, _ topology.Addr) error {
 	async.Sleep(ctx, b.long)
@@ -125,6 +128,9 @@ func TestWritesAreNotPausedDuringALongTransaction(t *testing.T) {
 				drain := s.cfg.Clusters["main"].Policy.Switchover.Drain.D()
 				if waited := primary.quiet.Sub(asked); waited < min(long, drain) || waited > drain+time.Second {
 					t.Errorf("it waited for %s", waited)
+				}
+				if to := s.main().Route.Writer; primary.connected != to {
+					t.Errorf("it logged in at %q before the pause, and not at %s", primary.connected, to)
 				}
 				for _, step := range s.main().Recoveries[0].Steps {
 					if step.Step.Act == failover.SetReadOnly && step.Started.Before(primary.quiet) {

@@ -284,8 +284,23 @@ func (h *history) checkNoHarm() []Violation {
 func (h *history) mayBeShunned(o operation) bool {
 	const monitorTime = 5 * time.Second
 	return h.shunsBrokenReplicas && slices.ContainsFunc(h.episodes, func(e episode) bool {
-		return e.effect&breaksReplica != 0 && e.begin.Before(o.done) && o.sent.Sub(e.begin) < monitorTime
+		return e.effect&breaksReplica != 0 && e.begin.Before(o.done) && o.sent.Sub(e.begin) < monitorTime &&
+			h.hasLostReads(e.target.index, e.begin)
 	})
+}
+
+// hasLostReads reports whether a server got reads at a time, and had a finding and no reads soon
+// after it.
+func (h *history) hasLostReads(server int, at time.Time) (lost bool) {
+	isReader := false
+	for _, s := range h.samples {
+		if s.at.Before(at) {
+			isReader = s.readers[server]
+		} else if s.at.Sub(at) < truthTime {
+			lost = lost || s.reported[server] && !s.readers[server]
+		}
+	}
+	return isReader && lost
 }
 
 // cannotConfirmRoute reports whether a node has neither a leader nor access to all servers. It must

@@ -103,6 +103,9 @@ func TestTheChecksOfAHistory(t *testing.T) {
 	killed := fault("kill", server, 0, 10, 40)
 	lockedOut := func(h *history) { h.episodes = append(h.episodes, episode{effect: unreadable, begin: at(5)}) }
 	flushed, shuns := fault("flush", server, 1, 9, 9), func(h *history) { h.shunsBrokenReplicas = true }
+	breaks := func(h *history) {
+		h.samples[11].readers[1], h.samples[11].reported = false, map[int]bool{1: true}
+	}
 	onDB1 := func(o *operation) { o.server = 1 }
 	for _, tt := range []struct {
 		name    string
@@ -133,9 +136,10 @@ func TestTheChecksOfAHistory(t *testing.T) {
 		{"the record ends late", []change{killed, fail(write, 10, 12), recordsOutage(10, 40)}, []string{"outage recorded too long"}},
 		{"an error without a fault", []change{fail(write, 10, 10.01)}, []string{"client errors"}},
 		{"a read ends on a broken replica", []change{flushed, fail(read, 10, 10.01)}, []string{"client errors"}},
-		{"the same with lag limits in ProxySQL", []change{flushed, shuns, fail(read, 10, 10.01)}, nil},
-		{"the same much later", []change{flushed, shuns, fail(read, 20, 20.01)}, []string{"client errors"}},
-		{"the same with a write", []change{flushed, shuns, fail(write, 10, 10.01)}, []string{"client errors"}},
+		{"the same with lag limits in ProxySQL", []change{flushed, shuns, breaks, fail(read, 10, 10.01)}, nil},
+		{"the same, but replication continues", []change{flushed, shuns, fail(read, 10, 10.01)}, []string{"client errors"}},
+		{"the same much later", []change{flushed, shuns, breaks, fail(read, 20, 20.01)}, []string{"client errors"}},
+		{"the same with a write", []change{flushed, shuns, breaks, fail(write, 10, 10.01)}, []string{"client errors"}},
 		{"an error because of a sidecar", []change{fault("kill", sidecar, 0, 9, 12), fail(write, 10, 10.01)}, []string{"client errors"}},
 		{"an error because of an unreadable server", []change{lockedOut, fail(write, 10, 10.01)}, []string{"client errors"}},
 		{"an error because of both", []change{lockedOut, fault("kill", sidecar, 0, 9, 12), fail(write, 10, 10.01)}, nil},
