@@ -18,7 +18,7 @@ const attempts = 3
 // ProxySQL, also with an error if the state is known. If nothing differs, Apply only reads.
 //
 // Apply also ends the sessions on servers that may no longer receive writes. It returns after they
-// have ended.
+// have ended. It does not look for sessions again if a pause has just found none.
 //
 // Errors: ErrStaleEpoch, ErrConflict (both: nothing was changed), ErrUnreachable, ErrRefused,
 // ErrNotReadBack.

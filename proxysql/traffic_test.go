@@ -1,6 +1,7 @@
 package proxysql
 
 import (
+	"context"
 	"database/sql"
 	"fmt"
 	"slices"
@@ -135,11 +136,13 @@ func TestAnOldWriterKeepsNoConnections(t *testing.T) {
 				eventually(t, "the pause", func() (bool, string) { return b.apply(t, r).Drained == isDrained, name })
 				r.Epoch, r.Mode, r.Writer = 3, topology.Open, "db2:3306"
 				b.apply(t, r)
-				eventually(t, "no connections", func() (bool, string) {
+				soon, cancel := context.WithTimeout(within(t), 5*time.Second) // before ProxySQL's own timeouts
+				defer cancel()
+				must(t, lab.Eventually(soon, "no connections", 10*time.Millisecond, func() (bool, string) {
 					row, err := s.Row(within(t), "SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST WHERE USER = '"+
 						lab.AppUser.Name+"'")
 					return row["n"] == "0", fmt.Sprint(row, err)
-				})
+				}))
 			})
 		})
 	}

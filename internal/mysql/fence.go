@@ -212,6 +212,7 @@ func (a *actor) end(ctx context.Context, s *session, sessions []process) (ended 
 			// nevertheless.
 			a.log.Warn("session not ended", "id", p.id, "user", p.user, "from", p.host, "error", err)
 		default:
+			a.noteUnanswered(s, s.dialect.Kill(p.id), err)
 			return ended, a.fail(s.dialect.Kill(p.id), cmp.Or(err, sqltext.ErrMalformed))
 		}
 		sessions = sessions[1:]

@@ -83,7 +83,17 @@ func (k *keptSessions) put(a topology.Addr, s *session) {
 		k.of = map[topology.Addr]*session{}
 	}
 	k.of[a].Close()
-	k.of[a] = s
+	k.of[a], s.keptAt = s, time.Now()
+}
+
+// closeIdle closes the session of a server if nobody has used it for the given time.
+func (k *keptSessions) closeIdle(a topology.Addr, idle time.Duration) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if s := k.of[a]; s != nil && time.Since(s.keptAt) >= idle {
+		s.Close()
+		delete(k.of, a)
+	}
 }
 
 // CloseHeartbeatSessions closes the idle sessions for heartbeats, except those of some servers.

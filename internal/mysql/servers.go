@@ -131,7 +131,7 @@ func (s *Servers) forStep(ctx context.Context, step failover.Step,
 			return
 		}
 		s.spare.put(addr, a.session)
-		time.AfterFunc(spareTime, func() { s.spare.take(addr).Close() })
+		time.AfterFunc(spareTime, func() { s.spare.closeIdle(addr, spareTime) })
 	}()
 	if err := s.admit(a); err != nil {
 		return err

@@ -23,6 +23,7 @@ type session struct {
 	batches  [2]*batch        // the statements that read the state, without the rare parts and with them
 	denied   map[string]error // parts that the account may not read
 	serverID string           // only in an act
+	keptAt   time.Time        // when it was last stored for a later act
 
 	// Only for a session of a prober:
 	opened   time.Time

@@ -26,6 +26,7 @@
 //     happened within a minute.
 //   - Replication was stopped or points to another source: the leader repairs it.
 //   - Semi-sync was changed: the leader sets it as the policy says.
+//   - Sessions were ended (one request ends up to 50): their clients connect again.
 //
 // None of these statements can cause writes to two primaries. An acknowledged write can be lost in
 // only one case: semi-sync was switched off too late, the switchover was rolled back, and the

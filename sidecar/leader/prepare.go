@@ -182,5 +182,6 @@ func (p *preparer) awaitShortTransactions(ctx context.Context, in *failover.Inte
 	})
 	if err := p.tester.AwaitShortTransactions(ctx, in.From); err != nil {
 		p.log.Info("pausing writes despite a long transaction", "instance", in.From, "reason", err)
+		cancel() // the primary may have failed, so do not wait for the login
 	}
 }
