@@ -25,7 +25,8 @@ type StoppedNode struct {
 // OpenStoppedNode locks the data directory of a voter. The caller must close it.
 func OpenStoppedNode(cfg *config.Config) (*StoppedNode, error) {
 	if cfg.IsAgent() || cfg.DataDir == "" {
-		return nil, errors.New("this command requires a voter's configuration file in which data_dir is set")
+		return nil, errors.New("this command requires a voter's configuration file in which data_dir is set; " +
+			"voters without data_dir start a new fleet when all of them are restarted")
 	}
 	if info, err := os.Stat(cfg.DataDir); err == nil {
 		if uid, _ := host.Owner(info); uid != os.Geteuid() {

@@ -603,14 +603,44 @@ func TestAForcedFailoverDoesNotRelyOnAcknowledgementsOfTheOldPrimary(t *testing.
 	}
 }
 
-func TestTheAdviceToForceAFailoverNamesADatabaseThatHasDisappeared(t *testing.T) {
-	b := primary("a").replica("b").semiSync(1).kill("a")
-	b.c.ServerTests = []failover.ServerTest{
-		{Instance: at("a"), Databases: []string{"mysql", "shop"}},
-		{Instance: at("b"), Databases: []string{"mysql"}, Dropped: map[string]time.Time{"shop": noon}},
+// A new leader has seen neither the drop nor the databases of the dead primary.
+func TestTheAdviceToForceAFailoverNamesAMissingDatabase(t *testing.T) {
+	for _, holder := range []string{"a", "c"} {
+		b := primary("a").replica("b").replica("c", gone()).semiSync(1).kill("a")
+		b.c.ServerTests = []failover.ServerTest{
+			{Instance: at(holder), Databases: []string{"admin", "mysql", "shop"}},
+			{Instance: at("b"), Databases: []string{"mysql"}},
+		}
+		lacks := `b:3306 lacks "admin" and "shop" of the databases on ` + holder
+		if got := Examine(&b.c).Writes; !strings.Contains(got.Remedy, lacks) || got.LastResort != "" {
+			t.Errorf("%s has it: %+v", holder, got)
+		}
+		b.ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")})
+		if loss := Examine(&b.c).Decision.Loss; !strings.Contains(strings.Join(loss, "; "), lacks) {
+			t.Errorf("%s has it, and the expected loss is %q", holder, loss)
+		}
 	}
-	if got := Examine(&b.c).Writes; !strings.Contains(got.Remedy, `database "shop" has disappeared from b:3306`) ||
-		got.LastResort != "" {
-		t.Error(got)
+}
+
+func TestNoCloneIsAdvisedForAReplicaThatCannotReachThePrimary(t *testing.T) {
+	fullRelayLog := func(b *build, i *topology.Instance) { silent(time.Minute)(b, i); sqlError("broken")(b, i) }
+	for name, tt := range map[string]struct {
+		change option
+		want   string
+	}{
+		"its relay log may be full": {fullRelayLog, "remora rejoin main b:3306 --clone"},
+		"it receives":               {silent(0), "remora rejoin main b:3306 --clone"},
+		"it connects":               {threads(topology.ThreadConnecting, topology.ThreadYes), ""},
+		"it is silent":              {silent(time.Minute), ""},
+	} {
+		b := primary("a").replica("b", has("0-1-60", "0-1-60"), beats(time.Second), tt.change).semiSync(1).
+			policy(func(p *policy.Policy) { p.Clone.Command = "clone" }).
+			change("a", func(st *topology.State) {
+				st.LogGap = gtid.MustParse("0-1-(45..90)")
+				st.SemiSync.Clients, st.SemiSync.Waiting, st.SemiSync.Stalled = 0, 1, topology.Duration(10*time.Second)
+			})
+		if w := Examine(&b.c).Writes; w.Command != tt.want {
+			t.Errorf("%s: %+v", name, w)
+		}
 	}
 }

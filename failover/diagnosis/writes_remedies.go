@@ -67,7 +67,7 @@ func forcedFailoverAdvice(f *facts.Facts, condition string) facts.Instruction {
 		return ch.Eligible(x) && !x.Refused("filters") && !x.Refused("binlog_filters") && !x.Refused("incomplete")
 	})
 	unsuspected := xslices.Filter(whole, func(x *promotion.Candidate) bool {
-		return facts.VanishedDatabase(f, x.Addr()) == "" && (x == whole[0] || !x.Refused("delayed"))
+		return facts.MissingDatabase(f, x.Addr(), f.PrimaryAddr) == "" && (x == whole[0] || !x.Refused("delayed"))
 	})
 	to := slices.Concat(unsuspected, whole, []*promotion.Candidate{ch.Best})[0]
 	cost := "The most recent transactions may be lost"
@@ -76,9 +76,9 @@ func forcedFailoverAdvice(f *facts.Facts, condition string) facts.Instruction {
 		cost += ". " + to.Refusals[0].Title
 	}
 	command := fmt.Sprintf("remora failover %s --to %s", f.Snapshot.Cluster, to.Addr().ShellWord())
-	if name := facts.VanishedDatabase(f, to.Addr()); name != "" { // so it is not offered as the last resort
-		return facts.Instruct("%s, first check why database %s has disappeared from %s. Run `%s` only if no "+
-			"application needs that database. %s.", condition, phrase.Quote(name), to.Addr(), command, cost)
+	if lacks := facts.DescribeMissingDatabases(f, to.Addr()); lacks != "" { // so it is not offered as the last resort
+		return facts.Instruct("%s, first check why %s. Run `%s` only if no application needs that data. %s.", condition,
+			lacks, command, cost)
 	}
 	return facts.InstructCommand(command, "%s, run COMMAND. %s.", condition, cost)
 }

@@ -171,9 +171,7 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 		if facts.HasSameServerID(i.State, f.Primary.State) {
 			return newServerIDAction(f, i)
 		}
-		if src, stops := facts.StoppedChannel(i); facts.DescribeMissingData(f, i.Addr) == "" &&
-			facts.LacksForever(f, f.Primary.State, i.State).Empty() &&
-			(src == nil || len(stops) == 0 || !repair.NeedsRepairByHand(f, i, stops)) {
+		if !needsClone(f, i) || cannotReachPrimary(f, i) {
 			continue
 		}
 		if facts.KeepsFilteringLog(f, i.Addr) {
@@ -197,6 +195,29 @@ func restoreReplicaAction(f *facts.Facts) facts.Instruction {
 		}
 	}
 	return facts.Instruction{}
+}
+
+// needsClone says that a replica cannot replicate with the data that it has.
+func needsClone(f *facts.Facts, i *topology.Instance) bool {
+	src, stops := facts.StoppedChannel(i)
+	return facts.DescribeMissingData(f, i.Addr) != "" || !facts.LacksForever(f, f.Primary.State, i.State).Empty() ||
+		src != nil && len(stops) > 0 && repair.NeedsRepairByHand(f, i, stops)
+}
+
+// cannotReachPrimary says that the IO thread of a replica runs, but gets no answer from the
+// primary. A clone would delete its data, and it still could not acknowledge anything.
+func cannotReachPrimary(f *facts.Facts, i *topology.Instance) bool {
+	src := f.Snapshot.ChannelTo(i, f.PrimaryAddr)
+	if !i.Fresh() || src == nil || src.IO == topology.ThreadNo || f.Receives(i, f.PrimaryAddr) {
+		return false
+	}
+	if src.IO == topology.ThreadConnecting || src.SQL == topology.ThreadYes {
+		return true
+	}
+	// With a stopped SQL thread, the relay log may just be full. Other replicas show the difference.
+	return slices.ContainsFunc(f.ReplicasOf(f.PrimaryAddr), func(o *topology.Instance) bool {
+		return o.Fresh() && f.Snapshot.ChannelTo(o, f.PrimaryAddr).SQL == topology.ThreadYes && cannotReachPrimary(f, o)
+	})
 }
 
 // withDuplicateID puts the advice first that separates two replicas with one server_id. They

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // A GTID set is a claim. These functions find servers whose data contradict it.
@@ -90,9 +91,29 @@ func describeDroppedDatabase(f *Facts, a topology.Addr) string {
 // empty if there is none. If the databases of the model are unknown, those of all servers count.
 // The difference may be intended, so it justifies no refusal.
 func MissingDatabase(f *Facts, a, model topology.Addr) string {
+	if names, _ := missingDatabases(f, a, model); len(names) > 0 {
+		return names[0]
+	}
+	return ""
+}
+
+// DescribeMissingDatabases says which databases of the primary an instance lacks, by the rule of
+// [MissingDatabase]; empty if it lacks none.
+func DescribeMissingDatabases(f *Facts, a topology.Addr) string {
+	const most = 5
+	names, holders := missingDatabases(f, a, f.PrimaryAddr)
+	shown := xslices.Map(names[:min(len(names), most)], phrase.Quote)
+	if len(names) > most {
+		shown = append(shown, fmt.Sprintf("%d more", len(names)-most))
+	}
+	return phrase.When(len(names) > 0, "%s lacks %s of the databases on %s", a, phrase.List(shown), phrase.List(holders))
+}
+
+// missingDatabases returns all names for [MissingDatabase], and the instances that have some.
+func missingDatabases(f *Facts, a, model topology.Addr) (names []string, holders []topology.Addr) {
 	here, models := f.LastTest(a), f.Case.ServerTests
 	if here == nil || len(here.Databases) == 0 {
-		return ""
+		return nil, nil
 	}
 	if t := f.LastTest(model); t != nil && len(t.Databases) > 0 {
 		models = []failover.ServerTest{*t}
@@ -101,27 +122,12 @@ func MissingDatabase(f *Facts, a, model topology.Addr) string {
 		for _, name := range t.Databases {
 			// This prefix marks a directory that is no database, such as lost+found.
 			if _, exists := slices.BinarySearch(here.Databases, name); !exists && !strings.HasPrefix(name, "#mysql50#") {
-				return name
+				names, holders = append(names, name), append(holders, t.Instance)
 			}
 		}
 	}
-	return ""
-}
-
-// VanishedDatabase names a database that has disappeared from a replica, and that the primary had
-// at its last test; empty if there is none. The primary may have dropped it after that test, so
-// this justifies a warning but no refusal.
-func VanishedDatabase(f *Facts, a topology.Addr) string {
-	here, primary := f.LastTest(a), f.LastTest(f.PrimaryAddr)
-	if here == nil || primary == nil {
-		return ""
-	}
-	for _, name := range primary.Databases {
-		if _, isDropped := here.Dropped[name]; isDropped && !slices.Contains(here.Databases, name) {
-			return name
-		}
-	}
-	return ""
+	slices.Sort(names)
+	return slices.Compact(names), slices.Compact(holders)
 }
 
 // ownTransactionsLost returns the transactions that a read-only server once wrote, that a source

@@ -223,6 +223,9 @@ func (ch *Choice) wouldLose() {
 // as they are known.
 func (ch *Choice) ExpectedLoss() []string {
 	loss := slices.Clone(ch.lost)
+	if lacks := facts.DescribeMissingDatabases(ch.Facts, ch.Best.Addr()); lacks != "" {
+		loss = append(loss, lacks)
+	}
 	if ch.Primary == nil || ch.Primary.State == nil {
 		return append(loss, fmt.Sprintf("Remora does not know which writes primary %s committed, because it never read the "+
 			"primary's status", ch.PrimaryAddr))

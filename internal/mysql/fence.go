@@ -50,9 +50,10 @@ func (a *actor) endWrites(ctx context.Context) error {
 	if err := a.allowed(ctx); err != nil {
 		return a.fail(set, err)
 	}
-	done := make(chan error, 1)
+	done, restore := make(chan error, 1), a.session.DiscardIfCancelled()
 	go func() { done <- a.session.Exec(ctx, set.SQL) }()
-	if err := a.awaitReadOnly(ctx, done); err != nil {
+	err := a.awaitReadOnly(ctx, done)
+	if restore(); err != nil {
 		a.resumeSemiSync(ctx) // first: nobody commits while read_only waits
 		a.noteUnanswered(a.session, set, err)
 		return a.fail(set, err)
@@ -189,6 +190,7 @@ const killsAtOnce = 50
 // end ends sessions in the given order and returns how many. It sends many statements at once,
 // because clients may be waiting and connection pools have hundreds of sessions.
 func (a *actor) end(ctx context.Context, s *session, sessions []process) (ended int, err error) {
+	defer s.DiscardIfCancelled()()
 	for len(sessions) > 0 {
 		batch := sessions[:min(len(sessions), killsAtOnce)]
 		if err := a.allowed(ctx); err != nil {

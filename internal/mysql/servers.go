@@ -96,7 +96,10 @@ func (s *Servers) Do(ctx context.Context, step failover.Step) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, step.Limit())
 	defer cancel()
-	return s.forStep(ctx, step, func(ctx context.Context, a *actor) error { return act(a, ctx, step) })
+	return s.forStep(ctx, step, func(ctx context.Context, a *actor) error {
+		a.isStep = true
+		return act(a, ctx, step)
+	})
 }
 
 // as is forStep for an operation that is not part of a plan.
@@ -185,6 +188,7 @@ type actor struct {
 	getsPasswords func(topology.Addr) bool
 	session       *session
 	lost          *lostStatements
+	isStep        bool // the act is a step of a plan
 	hasLost       bool // a statement was not answered
 	settings      *settings
 	blocksWrites  bool              // writes wait for the server, so it may end sessions
@@ -236,6 +240,9 @@ func (a *actor) open(ctx context.Context) (*session, error) {
 
 // do sends statements while the act may continue, until one fails. Errors contain the statement.
 func (a *actor) do(ctx context.Context, statements ...sqltext.Statement) error {
+	if a.isStep { // another leader may continue the plan; other acts can have open transactions
+		defer a.session.DiscardIfCancelled()()
+	}
 	for _, st := range statements {
 		if err := a.allowed(ctx); err != nil {
 			return a.fail(st, err)

@@ -18,13 +18,15 @@
 //
 // The leader sends each statement that changes a server at most 100 ms after a quorum confirmed the
 // leadership. When a term ends, the contexts of all its actions end, and their connections are
-// closed. So each connection can execute at most one statement too late: a statement that was
-// allowed but not sent yet, or one that waits in the server. The next leader corrects the effect:
+// closed. That discards a statement of a step that the network has not delivered. So each
+// connection can execute at most one statement too late: one that a paused process was allowed to
+// send, or one that waits in the server. The next leader corrects the effect:
 //
 //   - A server was set writable: no proxy routes writes to it, and the leader sets it read-only.
 //   - The primary was set read-only after a rollback: the leader sets it writable again if that
 //     happened within a minute.
-//   - Replication was stopped or points to another source: the leader repairs it.
+//   - Replication was stopped or points to another source: the leader repairs it. A stop after the
+//     end of the recovery looks like that of an operator, so the leader only reports it.
 //   - Semi-sync was changed: the leader sets it as the policy says.
 //   - Sessions were ended (one request ends up to 50): their clients connect again.
 //

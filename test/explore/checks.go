@@ -330,6 +330,16 @@ const lossWarning = "most recent writes may be lost"
 // exactLoss matches the words of a recovery that knows the number of lost transactions.
 var exactLoss = regexp.MustCompile(`^(\d+) transactions?$`)
 
+// lossNotice matches the warning of the status about the loss in a recovery.
+var lossNotice = regexp.MustCompile("lost [^\"]* See `remora recoveries (\\S+)`, then run `remora ack")
+
+// namesDeletedLoss reports whether a status warned of the loss in a recovery whose record is gone
+// at the end, because the fleet has lost its data.
+func (h *history) namesDeletedLoss(s sample) bool {
+	m := lossNotice.FindStringSubmatch(s.text)
+	return m != nil && !slices.ContainsFunc(h.records, func(r record) bool { return r.Intent.ID == m[1] })
+}
+
 // checkDurability judges the acknowledged writes that the holder lacks. With isPromised, none may
 // be lost. Otherwise Remora must have reported the loss.
 func (h *history) checkDurability(holder string, rows rowSet, isPromised bool) (list []Violation) {
@@ -341,8 +351,8 @@ func (h *history) checkDurability(holder string, rows rowSet, isPromised bool) (
 		len(lost), lost[0].server, h.clock(lost[0].done))
 	isReported := slices.ContainsFunc(h.samples, func(s sample) bool {
 		return s.at.After(lost[len(lost)-1].done) && strings.Contains(s.Writes.Remedy, lossWarning) ||
-			s.at.After(lost[0].done) &&
-				slices.ContainsFunc(s.Findings, func(f finding) bool { return slices.Contains(lossFindings, f.Code) })
+			s.at.After(lost[0].done) && (h.namesDeletedLoss(s) ||
+				slices.ContainsFunc(s.Findings, func(f finding) bool { return slices.Contains(lossFindings, f.Code) }))
 	})
 	recorded, isExact := 0, true
 	for _, r := range h.records {

@@ -161,6 +161,10 @@ func TestTheChecksOfAHistory(t *testing.T) {
 }
 
 func TestALossPassesOnlyIfItIsAllowedAndReported(t *testing.T) {
+	warns := func(h *history) {
+		h.samples[5].text = "main may have lost transactions in failover main-2. See `remora recoveries main-2`, then run " +
+			"`remora ack main`."
+	}
 	for _, tt := range []struct {
 		name       string
 		lost       int
@@ -175,6 +179,12 @@ func TestALossPassesOnlyIfItIsAllowedAndReported(t *testing.T) {
 		{"a backup was restored", 2, true, fault("restore-backup", server, 0, 1, 2), []string{"unreported loss"}},
 		{"async and reported", 2, false, recordsLoss("an unknown number of transactions", true, false), nil},
 		{"async", 2, false, recordsLoss("nothing known", false, false), []string{"unreported loss"}},
+		{"async, and the record was deleted after a warning", 2, false, warns, nil},
+		{"async, and a warning contradicts its record", 2, false, func(h *history) {
+			warns(h)
+			recordsLoss("nothing known", false, false)(h)
+			h.records[0].Intent.ID = "main-2"
+		}, []string{"unreported loss"}},
 		{"async and too few", 2, false, recordsLoss("1 transaction", true, false), []string{"loss recorded too small"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -193,6 +193,14 @@ func (c *Conn) ExecRows(ctx context.Context, statement string) (rows int64, err 
 	return rows, err
 }
 
+// DiscardIfCancelled makes a cancellation reset the connection, until restore is called. Otherwise
+// the kernel keeps sending the statement, and the server executes it when a network partition ends.
+// A reset is sent only once. If it is lost, the session and its locks remain on the server.
+func (c *Conn) DiscardIfCancelled() (restore func()) {
+	c.wire.setDiscards(true)
+	return func() { c.wire.setDiscards(false) }
+}
+
 // Verified says whether the server has proved its identity, so that it may receive passwords.
 func (c *Conn) Verified() bool { return c.login.Verified() }
 

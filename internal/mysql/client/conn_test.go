@@ -1,10 +1,12 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -110,5 +112,37 @@ func TestAServerGetsNoLocalFile(t *testing.T) {
 	defer s.Abandon()
 	if _, err := s.QueryOne(testContext(t), "SELECT 1"); err == nil || uint24(<-received) != 0 {
 		t.Errorf("the server got data, or no error: %v", err)
+	}
+}
+
+// Only a reset makes the kernel stop sending a statement that the network has not delivered.
+func TestACancelledStatementResetsTheConnection(t *testing.T) {
+	for name, isAnswered := range map[string]bool{"cancelled": false, "answered": true} {
+		t.Run(name, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(testContext(t))
+			defer cancel()
+			ended := make(chan error, 1)
+			at := fakeserver.Serve(t, func(c net.Conn, _ <-chan struct{}) {
+				fakeserver.AcceptLogin(c) // returns when the statement has arrived
+				if isAnswered {
+					_, _ = c.Write(fakeserver.Packet(1, fakeserver.OK))
+				} else {
+					cancel()
+				}
+				_, err := io.Copy(io.Discard, c)
+				ended <- err
+			})
+			s, err := Connect(testContext(t), "remora", login.Options{Server: string(at), Password: "secret"})
+			must(t, err)
+			restore := s.DiscardIfCancelled()
+			if err := s.Exec(ctx, "STOP REPLICA"); (err == nil) != isAnswered {
+				t.Errorf("the statement returned %v", err)
+			}
+			restore()
+			s.Close()
+			if err := <-ended; errors.Is(err, syscall.ECONNRESET) == isAnswered {
+				t.Errorf("the connection ended with %v", err)
+			}
+		})
 	}
 }

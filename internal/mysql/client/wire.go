@@ -32,6 +32,7 @@ type wire struct {
 	hello    greeting
 	err      error  // the reason why the socket ended, nil while it is open
 	closed   bool   // by Close
+	discards bool   // Close resets the connection
 	left     int    // bytes that the server may still send in this answer
 	notify   func() // called once if the socket ends without Close
 }
@@ -192,14 +193,23 @@ func (w *wire) Write(b []byte) (int, error) {
 // Close implements net.Conn. It does not call the function of OnEnd.
 func (w *wire) Close() error {
 	w.mu.Lock()
-	already := w.closed
+	already, discards := w.closed, w.discards
 	w.closed = true
 	w.changed.Broadcast()
 	w.mu.Unlock()
 	if already {
 		return nil
 	}
+	if socket, ok := w.Conn.(*net.TCPConn); ok && discards {
+		_ = socket.SetLinger(0) // Close reports a problem of the socket
+	}
 	return w.Conn.Close()
+}
+
+func (w *wire) setDiscards(on bool) {
+	w.mu.Lock()
+	w.discards = on
+	w.mu.Unlock()
 }
 
 // SetDeadline limits only writes, because the goroutine always reads. Close ends a Read.
