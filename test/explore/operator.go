@@ -60,20 +60,27 @@ func (r *run) awaitProgress(ctx context.Context) {
 			r.note("no writes are expected: %s", why)
 			return
 		}
-		if time.Now().After(deadline) {
-			rule := "no remedy"
-			if s.Writes.Command+s.Writes.LastResort != "" {
-				rule = "remedy does not work"
-			}
-			if !r.hasFailed(Progress) {
-				r.report(Violation{Progress, rule, fmt.Sprintf("writes did not return within %.0f s (%s). The status said: %s",
-					time.Since(began).Seconds(), h.lastError(write, -1, h.end), s.summary()), true})
-			}
-			r.note("%s", r.cli(ctx, commandTimeout, "status"))
+		// The operator still reads a remedy that appeared just before the deadline.
+		isReading := advice != "" && attempts[advice] == 0 && printedSince.Before(deadline)
+		if time.Now().After(deadline) && !isReading {
+			r.reportNoProgress(ctx, h, s, began)
 			return
 		}
 		sleep(ctx, time.Second)
 	}
+}
+
+// reportNoProgress reports that writes have not returned since a time.
+func (r *run) reportNoProgress(ctx context.Context, h *history, s status, began time.Time) {
+	rule := "no remedy"
+	if s.Writes.Command+s.Writes.LastResort != "" {
+		rule = "remedy does not work"
+	}
+	if !r.hasFailed(Progress) {
+		r.report(Violation{Progress, rule, fmt.Sprintf("writes did not return within %.0f s (%s). The status said: %s",
+			time.Since(began).Seconds(), h.lastError(write, -1, h.end), s.summary()), true})
+	}
+	r.note("%s", r.cli(ctx, commandTimeout, "status"))
 }
 
 // healthyNodes returns the nodes whose sidecar and proxy have no fault.
