@@ -152,9 +152,9 @@ bench: ## Measure outages, or run long tests (ARGS=-list names all; WHAT=kill,ho
 walk: ## Kill the leader at every step of every kind of recovery, on real servers (FLAVOR=mysql for MySQL)
 	@$(MAKE) --no-print-directory bench WHAT=walk
 
-sim: ## Play schedules of faults in the simulated world (N=20000 SEED=1); SEED=7 alone plays one and shows it
+sim: ## Play schedules of faults in the simulated world (N=20000 SEED=1 FLAVOR=mysql); SEED=7 alone plays one and shows it
 	@scripts/deps build
-	SIM_N=$(N) SIM_SEED=$(SEED) SIM_KEEP=$(KEEP) go test -count 1 -timeout 6h -run '^TestSchedules$$' $(if $(N),,-v) ./test/world
+	SIM_FLAVOR=$(FLAVOR) SIM_N=$(N) SIM_SEED=$(SEED) SIM_KEEP=$(KEEP) go test -count 1 -timeout 6h -run '^TestSchedules$$' $(if $(N),,-v) ./test/world
 
 sabotage: ## Prove that the simulation finds mistakes: each within 10,000 schedules (S=lease for some)
 	@scripts/deps build

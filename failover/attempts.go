@@ -3,6 +3,7 @@ package failover
 import (
 	"time"
 
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -21,18 +22,17 @@ type RepairAttempt struct {
 	Last time.Time `json:"last"`
 	// Error is the error of the last attempt.
 	Error string `json:"error,omitempty"`
-	// Solution is what an operator must do before the step can succeed. Why was the reason of the
-	// step at that time. Remora repeats the step only if it has another reason. Empty Solution: the
-	// next attempt may succeed.
+	// Solution is what an operator must do before the step can succeed. It is empty if the next
+	// attempt may succeed.
 	Solution string `json:"solution,omitempty"`
-	// Reason says why the repair was needed.
-	Reason string `json:"reason,omitempty"`
+	// Until contains the transactions of the step that failed with a Solution.
+	Until gtid.Set `json:"until,omitzero"`
 }
 
-// AppliesTo says that the attempt counts for a step. A final failure does not count if the step has
-// a new reason.
+// AppliesTo says that the attempt counts for a step. A final failure does not count if the step is
+// about other transactions.
 func (t *RepairAttempt) AppliesTo(step Step) bool {
-	return t.Step == step.String() && (t.Solution == "" || t.Reason == step.Reason)
+	return t.Step == step.String() && (t.Solution == "" || t.Until.Equal(step.Until))
 }
 
 // FinalError is an error that remains until an operator has applied the solution.
@@ -66,10 +66,8 @@ type ObservedWriter struct {
 	// Writer is the writer of the route.
 	Writer topology.Addr `json:"writer,omitempty"`
 	// Open is when the writer was last seen writable.
-	Open time.Time `json:"open,omitzero"`
-	// Boot identifies the run of the server at that time, see [topology.State].
-	Boot   string  `json:"boot,omitempty"`
-	Writes Stopped `json:"writes,omitzero"`
+	Open   time.Time `json:"open,omitzero"`
+	Writes Stopped   `json:"writes,omitzero"`
 }
 
 // Failed says that the attempt exists and ended with an error.

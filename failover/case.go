@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -49,11 +50,11 @@ type Case struct {
 	Rescued []Rescued `json:"rescued,omitempty"`
 	// Rejoins are the rejoins that are running or have failed.
 	Rejoins []Rejoining `json:"rejoins,omitempty"`
-	// Clonings are the clones that have not ended, also those that an earlier leader started.
-	Clonings []Cloning `json:"clonings,omitempty"`
-	// Incomplete are the instances that may lack rows of a primary.
-	Incomplete []Incomplete `json:"incomplete,omitempty"`
-	FirstSeen  FirstSeen    `json:"first_seen,omitzero"`
+	// Records are the records of the servers in the ledger.
+	Records Records `json:"records,omitempty"`
+	// Claims are the transactions of replicas that the leader has not found on the primary yet.
+	Claims    []Claim   `json:"claims,omitempty"`
+	FirstSeen FirstSeen `json:"first_seen,omitzero"`
 	// ServerTests are the results of the leader's last tests on the instances.
 	ServerTests []ServerTest `json:"server_tests,omitempty"`
 	Heartbeats  Heartbeats   `json:"heartbeats,omitzero"`
@@ -66,19 +67,17 @@ type Case struct {
 	Foreign []topology.Addr `json:"foreign,omitempty"`
 	// Promotable are the instances that every route lists which a proxy may still hold.
 	Promotable []topology.Addr `json:"promotable,omitempty"`
-	// OldPassword are the instances that may still use an earlier replication password.
-	OldPassword []topology.Addr `json:"old_password,omitempty"`
-	// Moves is an operator's last request to change replicas, and Manual is what such moves have left.
+	// Untrusted are the instances that get no password, because their certificates are not trusted.
+	Untrusted []topology.Addr `json:"untrusted,omitempty"`
+	// Moves is an operator's last request to change replicas.
 	Moves *MoveList `json:"moves,omitempty"`
-	// Manual lists the moves of operators that repairs must keep.
-	Manual []ManualState `json:"manual,omitempty"`
 	// Properties are the tags and the other stored properties. Policy.Servers already includes them.
 	Properties []policy.Properties `json:"properties,omitempty"`
 	// FailedQueries are the queries of the policy that have failed.
 	FailedQueries []FailedQuery `json:"failed_queries,omitempty"`
 	// LeaseTime is the longest lease.ttl plus the longest lease.fence_time of the fleet.
 	LeaseTime policy.Duration `json:"lease_time,omitempty"`
-	// PendingStatements are the servers on which a statement from before the open intent may still be
+	// PendingStatements are the servers on which a statement that starts replication may still be
 	// running.
 	PendingStatements []PendingStatement `json:"pending_statements,omitempty"`
 }
@@ -260,3 +259,17 @@ const (
 	StateUnadopted     State = "Unadopted"     // Remora has not found the primary yet
 	StateUnknown       State = "Unknown"       // it is not known whether clients can write
 )
+
+// Claim is a set of transactions that a replica has executed and that claim to be from the primary.
+// No reading of the primary has had them so far, usually because the replica was read later.
+type Claim struct {
+	Instance topology.Addr `json:"instance"`
+	// Set contains the GTIDs of the transactions.
+	Set gtid.Set `json:"set"`
+	// Since is the time of the replica's reading.
+	Since time.Time `json:"since"`
+	// Run is the run of the primary at that time.
+	Run string `json:"run,omitempty"`
+	// Uptime is the uptime of the primary at that time.
+	Uptime topology.Duration `json:"uptime"`
+}

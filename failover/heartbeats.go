@@ -45,6 +45,10 @@ type ReplicaHeartbeat struct {
 	Instance topology.Addr `json:"instance"`
 	// At is the time of the measurement.
 	At time.Time `json:"at"`
+	// Run is the run of the replica at that time.
+	Run string `json:"run,omitempty"`
+	// Written is when the leader began to write the heartbeat that the replica was compared with.
+	Written time.Time `json:"written,omitzero"`
 	// Lag is the measured lag.
 	Lag topology.Duration `json:"lag"`
 	// Missing counts the heartbeats that the replica lacks although its GTID set contains them.

@@ -57,6 +57,8 @@ type Intent struct {
 	ByHand bool `json:"by_hand,omitempty"`
 	// Replicas are the replicas of From at the time of the decision.
 	Replicas []topology.Addr `json:"replicas,omitempty"`
+	// Stopped are those of Replicas that were stopped or unreadable before the recovery.
+	Stopped []topology.Addr `json:"stopped,omitempty"`
 	// OutsideSources are the sources of From that are not part of the cluster. To does not get them.
 	OutsideSources []topology.Addr `json:"outside_sources,omitempty"`
 	// LackingErrant are the instances that may never receive the errant transactions of To. They
@@ -134,8 +136,8 @@ type Recovery struct {
 	Error string `json:"error,omitempty"`
 	// Lost describes the known lost transactions, and the replicas that could not follow.
 	Lost []LostPart `json:"lost,omitempty"`
-	// LostCount is the number of transactions that are known to be lost, see [LostCount].
-	LostCount uint64 `json:"lost_count,omitempty"`
+	// IsCompared says that the old primary has returned, and that Lost has all that only it had.
+	IsCompared bool `json:"is_compared,omitempty"`
 	// MissingReplicas are those of the intent's Replicas that did not replicate from the primary when
 	// the recovery ended.
 	MissingReplicas []topology.Addr `json:"missing_replicas,omitempty"`
@@ -223,11 +225,6 @@ func (i *Intent) Regroups() bool { return i != nil && len(i.Regroup) > 0 }
 
 // CodeRestartedUnsynced marks an outage in which the primary may have lost commits.
 const CodeRestartedUnsynced Code = "PrimaryRestartedUnsynced"
-
-// MayHaveLost says that the record may describe a loss; [Recovery.Loss] decides.
-func (r *Recovery) MayHaveLost() bool {
-	return len(r.Lost) > 0 || r.Intent.Code == CodeRestartedUnsynced
-}
 
 // EndsOutage says that clients can write again after an outage of the primary.
 func (s State) EndsOutage() bool { return s == StateHealthy || s == StateDegraded }

@@ -5,33 +5,29 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
-// LostPart is one fact about the transactions that a recovery has lost.
+// LostPart is one fact about the transactions that a recovery has lost. The loss is the union of
+// all parts.
 type LostPart struct {
 	// Message describes the fact.
 	Message string `json:"message"`
-	// IsEstimate says that the fact comes from the last readings of the old primary.
-	IsEstimate bool `json:"is_estimate,omitempty"`
+	// Instance is the server whose readings the part is based on. It is omitted if no later reading
+	// can correct the part.
+	Instance topology.Addr `json:"instance,omitempty"`
+	// Set contains the GTIDs of the transactions, as far as they are known.
+	Set gtid.Set `json:"set,omitzero"`
+	// Certainty says how well Set describes the transactions.
+	Certainty Certainty `json:"certainty"`
 	// IsUnacknowledged says that no client knows these transactions to be committed.
 	IsUnacknowledged bool `json:"is_unacknowledged,omitempty"`
-	// IsUncounted says that the GTID sets do not show this loss, so its size stays unknown.
-	IsUncounted bool `json:"is_uncounted,omitempty"`
-	// Saved is set when Remora has saved transactions of the old primary as SQL.
-	Saved *SavedPart `json:"saved,omitempty"`
 }
 
 func (x LostPart) String() string { return x.Message }
-
-// SavedPart counts transactions that were saved as SQL.
-type SavedPart struct {
-	// Transactions is the number of saved transactions.
-	Transactions uint64 `json:"transactions"`
-	// IsComplete says that the old primary had no others.
-	IsComplete bool `json:"is_complete,omitempty"`
-}
 
 // Loss says which transactions a recovery has lost, as far as it is known.
 type Loss struct {
@@ -40,42 +36,38 @@ type Loss struct {
 	Summary string `json:"summary"`
 	// HasLoss says that acknowledged transactions are lost, or may be.
 	HasLoss bool `json:"has_loss,omitempty"`
-	// Details name the transactions. Estimates are missing when the final number is known.
+	// Details name the transactions.
 	Details []string `json:"details,omitempty"`
 }
 
-// Loss returns what a recovery has lost. The number of transactions is an estimate from the last
-// readings, until Remora has saved those that only the old primary has.
+// Loss returns what a recovery has lost. It is an estimate from the last readings, until Remora has
+// compared the old primary with the new one.
 func (r *Recovery) Loss() Loss {
 	if r.Intent.Kind == KindSuppressed {
 		return Loss{}
 	}
 	loss := r.lossInWords()
-	_, final := r.SavedCount()
 	for _, x := range r.Lost {
-		if !final || !x.IsEstimate {
-			loss.Details = append(loss.Details, x.Message)
-		}
+		loss.Details = append(loss.Details, x.Message)
 	}
 	return loss
 }
 
 func (r *Recovery) lossInWords() Loss {
 	isFailover := r.Intent.Kind == KindFailover && r.Outcome == Succeeded
-	protected := isFailover && r.Intent.Durability == policy.SemiSync && !r.Intent.Forced
-	saved, final := r.SavedCount()
-	known := max(r.LostCount, saved)
-	switch {
-	case protected && r.lostOnlyUnacknowledged():
-		return Loss{Summary: "no acknowledged transactions (durability: semi_sync)"}
-	case final:
+	known := r.KnownLoss()
+	switch _, certainty := r.LostSet(); {
+	case certainty == LossExact:
 		return Loss{Summary: phrase.Count(known, "transaction"), HasLoss: true}
 	case known > 0:
 		return Loss{Summary: "an estimated " + phrase.Count(known, "transaction") + ", possibly more", HasLoss: true}
-	case len(r.Lost) > 0, r.Intent.Code == CodeRestartedUnsynced:
+	case r.MayHaveLost():
 		return Loss{Summary: "an unknown number of transactions", HasLoss: true}
+	case isFailover && r.Intent.isDurable():
+		return Loss{Summary: "no acknowledged transactions (durability: semi_sync)"}
 	case r.Outcome == InProgress:
 		return Loss{Summary: "not known yet"}
+	case r.IsCompared:
 	case isFailover && r.Intent.Forced:
 		return Loss{Summary: "nothing known, but a forced failover can lose transactions"}
 	case isFailover || r.Intent.Kind == KindOutage:
@@ -87,11 +79,8 @@ func (r *Recovery) lossInWords() Loss {
 // KnownLoss returns how many acknowledged transactions are known to be lost. It is 0 for a loss of
 // unknown size.
 func (r *Recovery) KnownLoss() uint64 {
-	if !r.Loss().HasLoss {
-		return 0
-	}
-	saved, _ := r.SavedCount()
-	return max(r.LostCount, saved)
+	set, _ := r.LostSet()
+	return set.Count()
 }
 
 // DescribeLoss returns the words of [Recovery.Loss] with all details.
@@ -107,20 +96,66 @@ func (r *Recovery) DescribeLoss() string {
 	return loss.Summary + ": " + details
 }
 
-// SavedCount returns how many transactions of the old primary were saved. It is final if all were,
-// because Remora saves them when it can read the old primary again.
-func (r *Recovery) SavedCount() (sum uint64, final bool) {
-	incomplete := false
+// Certainty says how well a loss is known.
+type Certainty string
+
+// The certainties.
+const (
+	LossPossible  Certainty = "possible"  // transactions may be lost, and no GTID names them
+	LossEstimated Certainty = "estimated" // the set is from readings, and may include heartbeats
+	LossExact     Certainty = "exact"     // the set is from the binary log, and has only changes of data
+)
+
+// LostSet returns the acknowledged transactions that are known to be lost, and the lowest certainty
+// of the parts. That is empty if no part says that an acknowledged transaction may be lost.
+func (r *Recovery) LostSet() (set gtid.Set, certainty Certainty) {
+	order := []Certainty{LossPossible, LossEstimated, LossExact, ""}
 	for _, x := range r.Lost {
-		if incomplete = incomplete || x.IsUncounted; x.Saved != nil {
-			sum, final, incomplete = sum+x.Saved.Transactions, true, incomplete || !x.Saved.IsComplete
+		if !x.IsUnacknowledged {
+			set = set.Union(x.Set)
+			certainty = order[max(0, min(slices.Index(order, certainty), slices.Index(order, x.Certainty)))]
 		}
 	}
-	return sum, final && !incomplete
+	if r.Intent.Code == CodeRestartedUnsynced {
+		certainty = LossPossible
+	}
+	return set, certainty
 }
 
-// lostOnlyUnacknowledged says that no client knows the lost transactions to be committed: only the
-// old primary had them, and it was still waiting for acknowledgements.
-func (r *Recovery) lostOnlyUnacknowledged() bool {
-	return !slices.ContainsFunc(r.Lost, func(x LostPart) bool { return x.Saved == nil && !x.IsUnacknowledged })
+// MayHaveLost says that acknowledged transactions are lost, or may be.
+func (r *Recovery) MayHaveLost() bool {
+	return r.Intent.Code == CodeRestartedUnsynced ||
+		slices.ContainsFunc(r.Lost, func(x LostPart) bool { return !x.IsUnacknowledged })
+}
+
+// isDurable says that the recovery has kept every transaction that a replica acknowledged.
+func (i *Intent) isDurable() bool { return i.Durability == policy.SemiSync && !i.Forced }
+
+// Comparison is what Remora has found on the old primary of a recovery after its return.
+type Comparison struct {
+	Recovery string        `json:"recovery"`
+	Instance topology.Addr `json:"instance"`
+	// Extra is everything that only the old primary had, including heartbeats.
+	Extra gtid.Set `json:"extra,omitzero"`
+	// Lost describes the part of Extra that changes data, or may do so.
+	Lost []LostPart `json:"lost,omitempty"`
+	// IsComplete says that the old primary still had everything that it had ever committed.
+	IsComplete bool `json:"is_complete,omitempty"`
+}
+
+// Corrected returns the recovery with the result of a comparison in place of the estimates.
+func (r Recovery) Corrected(x Comparison) Recovery {
+	var parts []LostPart
+	for _, part := range r.Lost {
+		isReplaced := x.IsComplete && part.Instance == x.Instance || !part.Set.Empty() && x.Extra.Contains(part.Set)
+		if part.Set = part.Set.Subtract(x.Extra); !isReplaced {
+			parts = append(parts, part)
+		}
+	}
+	for _, part := range x.Lost {
+		part.IsUnacknowledged = r.Intent.isDurable()
+		parts = append(parts, part)
+	}
+	r.Lost, r.IsCompared = parts, x.IsComplete
+	return r
 }

@@ -87,7 +87,6 @@ func (l *MoveList) Current() *Move {
 // ManualState is the result of a move that repairs must keep. With the action start, they must
 // restore it, because a move was interrupted.
 type ManualState struct {
-	Instance topology.Addr `json:"instance"`
 	// Action is what the operator did.
 	Action MoveAction `json:"action"`
 	// Source is the source after relocate, or the one before detach.

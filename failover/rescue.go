@@ -32,6 +32,10 @@ type Rescued struct {
 	Heartbeats int `json:"heartbeats,omitempty"`
 	// Idle is the number of further transactions that change no data, such as FLUSH.
 	Idle int `json:"idle,omitempty"`
+	// Data contains the GTIDs of the transactions that change data. It is omitted if it is very large.
+	Data gtid.Set `json:"data,omitzero"`
+	// IsCopy says that an earlier file has the same transactions.
+	IsCopy bool `json:"is_copy,omitempty"`
 	// Obsolete says that the instance no longer has these transactions. It may use their GTIDs again.
 	Obsolete bool `json:"obsolete,omitempty"`
 }
@@ -70,7 +74,6 @@ type Rejoining struct {
 // Cloning says that Remora is replacing the data of an instance. The old data are deleted first. So
 // the instance counts as empty until the clone has finished, even if it reports GTIDs.
 type Cloning struct {
-	Instance topology.Addr `json:"instance"`
 	// Donor is the server from which the data is copied.
 	Donor topology.Addr `json:"donor"`
 	// Since is when the clone started.
@@ -87,8 +90,8 @@ type RejoinRequest struct {
 	// AllowDataLoss continues if the discarded transactions could not be saved as SQL, or not all of
 	// them.
 	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
-	// Restored confirms that the data are complete although a clone was interrupted: the operator has
-	// restored them.
+	// Restored confirms that the data are complete, because the operator has restored or checked
+	// them. It ends all doubts about the instance, and accepts its present identity.
 	Restored bool   `json:"restored,omitempty"`
 	By       string `json:"by,omitempty"`
 }

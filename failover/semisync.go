@@ -53,6 +53,9 @@ func (p *SemiSyncPlan) Unmet(st *topology.State) string {
 	if have.ReplicaEnabled != p.Replica {
 		add("replica-side semi-sync is %s", onOff(have.ReplicaEnabled))
 	}
+	if !p.Source && !p.Replica && !have.ReplicaEnabled && st.UsesSemiSync() {
+		add("it acknowledges until its IO thread restarts")
+	}
 	if !p.Source {
 		return strings.Join(words, ", ")
 	}

@@ -21,7 +21,7 @@ type Step struct {
 	// the old source, by the name that Target uses.
 	Source topology.Addr `json:"source,omitempty"`
 	// Until is what Target must have executed for CatchUp. For SaveErrant, Discard and Inject it
-	// contains the transactions concerned.
+	// contains the transactions concerned, and for ReleaseCommits those that the replicas have.
 	Until gtid.Set `json:"until,omitzero"`
 	// Without GTID. CatchUp: the position of its source's binary log that Target must have executed.
 	// Repoint: the position in the log of Source at which Target continues, if it is at

@@ -130,7 +130,7 @@ func (e *examiner) clusterFacts(name string) doctor.Cluster {
 	route.Cluster = name
 	c := e.expected(route)
 	c.Paused, c.Observed = state.PauseOf(name).Current(time.Now()), e.specs().Observes(state, name)
-	c.OldPassword = state.Clusters[name].OldPassword
+	c.OldPassword = state.Clusters[name].OldPassword()
 	if recorded := state.Clusters[name].PasswordDigest; recorded != "" && e.ports.Passwords != nil && !c.Observed {
 		if own, _ := e.ports.Passwords(name); own != recorded { // the change has not begun yet
 			c.OldPassword = xslices.Filter(route.Instances, func(a topology.Addr) bool { return a != route.Writer })

@@ -14,7 +14,6 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Move moves, stops, starts, detaches or attaches replicas.
@@ -95,8 +94,7 @@ func describeProperties(is *api.InstanceStatus, p *policy.Policy, cl *ledger.Clu
 	if stored.PromotionUntil.After(now) && stored.Promotion == server.Promotion {
 		is.PromotionUntil = stored.PromotionUntil
 	}
-	if m, ok := xslices.Find(cl.Manual, func(m failover.ManualState) bool { return m.Instance == is.Addr }); ok &&
-		m.IsHold() {
+	if m := cl.Records.Of(is.Addr).Manual; m.IsHold() {
 		is.Hold = m.Action
 	}
 }

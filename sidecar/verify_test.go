@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -48,7 +49,7 @@ func TestWhichServersAreAdmitted(t *testing.T) {
 	f := newFollower()
 	f.routed(t)
 	f.raft.MustApply(t, ledger.Command{Identify: &ledger.Identify{Cluster: "main",
-		Servers: []ledger.Server{{Addr: fake.A, Identity: topology.Identity{ServerID: 1, Machine: "m"}}}}})
+		Servers: []failover.Record{{Addr: fake.A, Identity: topology.Identity{ServerID: 1, Machine: "m"}}}}})
 	admits := CheckIdentity(&f.ports, "main")
 	tests := []struct {
 		at      topology.Addr

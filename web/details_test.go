@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -106,7 +107,7 @@ func TestRadioButtonsAreVisibleInDarkMode(t *testing.T) {
 
 func TestTheTableOfRecoveriesFitsBesideTheFindings(t *testing.T) {
 	s := partly()
-	s.recoveries[0].Lost, s.recoveries[0].LostCount = []failover.LostPart{{Message: "3 transactions"}}, 3
+	s.recoveries[0].Lost = []failover.LostPart{{Message: "3 transactions", Set: gtid.MustParse("0-1-3")}}
 	for _, width := range []int64{1024, 1280} {
 		p := open(t, serve(t, s), "/ui/clusters/orders", look{width, 800, false})
 		p.sees("Writes stopped")
@@ -122,9 +123,8 @@ func TestTheTableOfRecoveriesFitsBesideTheFindings(t *testing.T) {
 func TestTheFirstNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 	s := partly()
 	r := &s.recoveries[0]
-	r.LostCount = 3
 	r.Lost = []failover.LostPart{{Message: "3 transactions on db1:3306 (last seen 90ms ago) that db2:3306 does not " +
-		"have: 0-1-(101..103)", IsEstimate: true}}
+		"have: 0-1-(101..103)", Set: gtid.MustParse("0-1-(101..103)"), Certainty: failover.LossEstimated}}
 	m := serve(t, s)
 	const estimate = "an estimated 3 transactions, possibly more"
 	open(t, m, "/ui/history", desktop).sees(estimate)
@@ -132,9 +132,8 @@ func TestTheFirstNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 	p := open(t, m, "/ui/recoveries/orders-16", desktop)
 	p.sees("Lost: "+estimate, "last seen 90ms ago")
 	m.set(func(s *state) {
-		r.Lost = append(r.Lost,
-			failover.LostPart{Saved: &failover.SavedPart{Transactions: 5, IsComplete: true},
-				Message: "0-1-(101..105) of db1:3306 were saved as SQL in /r/x.sql on node1 (5 transactions, 7 changes)"})
+		r.Lost = []failover.LostPart{{Set: gtid.MustParse("0-1-(101..105)"), Certainty: failover.LossExact,
+			Message: "0-1-(101..105) of db1:3306 were saved as SQL in /r/x.sql on node1 (5 transactions, 7 changes)"}}
 		s.clusters["orders"].Last.Lost = r.Lost
 	})
 	p.sees("Lost: 5 transactions.", "saved as SQL")

@@ -18,7 +18,7 @@ import (
 func (b *build) restart(d time.Duration, names ...string) *build {
 	for _, name := range names {
 		b.change(name, func(st *topology.State) {
-			st.Uptime = topology.Duration(d)
+			st.Boot, st.Uptime = "2", topology.Duration(d)
 			st.SemiSync = topology.SemiSync{}
 			for n := range st.Sources {
 				st.Sources[n].Received = st.Executed
@@ -55,24 +55,24 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 		why  string // empty: the failover starts
 	}{
 		{"nobody restarted", three().readAgo("a", minute), ""},
-		{"all restarted", three().readAgo("a", minute).restart(10*time.Second, "b", "c"), "b:3306 and c:3306 may have restarted since primary a:3306 was last seen"},
-		{"one of two restarted", three().readAgo("a", minute).restart(10*time.Second, "c"), "c:3306 may have restarted since"},
-		{"they restarted long before", three().restart(minute, "b", "c"), ""},
-		{"they restarted just before", three().restart(time.Second, "b", "c"), "may have restarted since"},
+		{"all restarted", three().readAgo("a", minute).restart(10*time.Second, "b", "c"), "b:3306 and c:3306 restarted, which can discard"},
+		{"one of two restarted", three().readAgo("a", minute).restart(10*time.Second, "c"), "c:3306 restarted, which can discard"},
+		{"they restarted long before", three().restart(minute, "b", "c").change("b", running).change("c", running), ""},
+		{"they restarted just before", three().restart(time.Second, "b", "c"), "restarted, which can discard"},
 		{"they were read after their restart and before the primary was last seen", three().restart(time.Second, "b", "c").change("b", running).change("c", running), ""},
 		{"they were read after their restart, and lack what the primary had logged", three().restart(time.Second, "b", "c").change("b", running).change("c", running).
 			change("a", func(st *topology.State) {
 				st.Executed, st.Recent = gtid.MustParse("0-1-101"), gtid.MustParse("0-1-101")
-			}), "may have restarted since"},
+			}), "restarted, which can discard"},
 		{"one restarted that was not attached", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).change("a", attachedTo("b")), ""},
-		{"the only one restarted that was attached", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).change("a", attachedTo("c")), "may have restarted since"},
+		{"the only one restarted that was attached", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).change("a", attachedTo("c")), "restarted, which can discard"},
 		{"one restarted that had left before, and the newest transactions are nowhere", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).
 			change("a", attachedTo("b")).change("a", func(st *topology.State) {
 			st.Executed, st.Recent = gtid.MustParse("0-1-101"), gtid.MustParse("0-1-101")
-		}), "may have restarted since"},
-		{"one restarted when it received nothing any more", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart(time.Hour)), ""},
-		{"one restarted twice", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart(5*time.Second)), "may have restarted since"},
-		{"the primary was never read", three().change("a", func(st *topology.State) { *st = topology.State{} }).forgotten("a"), "was last seen (never)"},
+		}), "restarted, which can discard"},
+		{"one restarted when it received nothing any more", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart("1")), ""},
+		{"one restarted twice", three().readAgo("a", minute).restart(10*time.Second, "c").change("c", idleRestart("between")), "restarted, which can discard"},
+		{"the primary was never read", three().change("a", func(st *topology.State) { *st = topology.State{} }).forgotten("a"), "no running sidecar has read primary"},
 		{"nobody has what the primary had executed", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")), "b:3306 is missing 5 transactions that primary a:3306 (last seen 300 ms ago) had executed"},
 		{"what nobody has was not acknowledged", three().change("b", executed("0-1-95")).change("c", executed("0-1-95")).
 			change("a", func(st *topology.State) { st.Recent = gtid.MustParse("0-1-(96..100)") }), ""},
@@ -100,10 +100,8 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 	}
 }
 
-func idleRestart(uptime time.Duration) func(*topology.State) {
-	return func(st *topology.State) {
-		st.RestartGap, st.UptimeBeforeRestart = topology.Duration(20*time.Second), topology.Duration(uptime)
-	}
+func idleRestart(run string) func(*topology.State) {
+	return func(st *topology.State) { st.RestartGap, st.FormerRun = topology.Duration(20*time.Second), run }
 }
 
 func running(st *topology.State) { st.ObservedUptime = topology.Duration(time.Second) }
@@ -247,7 +245,7 @@ func TestAReplicaThatWasDownBeforeDoesNotBlockARecovery(t *testing.T) {
 		{"two acknowledgements", 2, true}} {
 		t.Run(tt.name, func(t *testing.T) {
 			b := primary("a").replica("b").replica("c").replica("d").replica("e").semiSync(tt.count)
-			b.semi("a", func(s *topology.SemiSync) { s.Clients = 3 }).kill("e").readAgo("e", time.Hour)
+			b.lists("b", "c", "d").kill("e").readAgo("e", time.Hour)
 			if !tt.known {
 				b.forgotten("e")
 			}

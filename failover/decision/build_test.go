@@ -1,6 +1,7 @@
 package decision
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -47,7 +48,7 @@ func server(name string) *topology.State {
 	return &topology.State{
 		Flavor: "mariadb", Version: "10.11.6-MariaDB", ServerID: uint32(name[0]-'a') + 1, ReadOnly: true,
 		LogBin: true, LogReplicaUpdates: true, BinlogFormat: "ROW", GTIDMode: "ON", GTIDStrict: true,
-		Uptime: topology.Duration(time.Hour),
+		Uptime: topology.Duration(time.Hour), Boot: "1",
 	}
 }
 
@@ -77,6 +78,7 @@ func (b *build) add(name string, st *topology.State, opts []option) *build {
 	for _, o := range b.c.Snapshot.Observers {
 		i.Views = append(i.Views, topology.View{Observer: o, Instance: i.Addr, At: noon, Reach: topology.Answered})
 	}
+	b.ledger(i.Addr, func(r *failover.Record) { r.Run = "1" })
 	for _, opt := range opts {
 		opt(b, &i)
 	}
@@ -174,6 +176,7 @@ func (b *build) semiSync(count int) *build {
 		st := b.c.Snapshot.Instances[n].State
 		if st.IsReplica() {
 			st.SemiSync = topology.SemiSync{ReplicaEnabled: true, ReplicaActive: true}
+			b.ledger(b.c.Snapshot.Instances[n].Addr, func(r *failover.Record) { r.Acks.May = true })
 		} else {
 			st.SemiSync = topology.SemiSync{
 				SourceEnabled: true, SourceActive: true, WaitCount: f.WaitCount(&b.c.Snapshot.Instances[n]), Clients: replicas,
@@ -316,4 +319,30 @@ func (b *build) foreign(names ...string) *build {
 		b.c.Foreign = append(b.c.Foreign, at(name))
 	}
 	return b
+}
+
+// ledger changes the record of a server in the ledger.
+func (b *build) ledger(a topology.Addr, change func(*failover.Record)) *build {
+	b.c.Records = b.c.Records.With(a, change)
+	return b
+}
+
+// endRecovery adds an ended recovery to a case, as the ledger does.
+func endRecovery(c *failover.Case, r *failover.Recovery) {
+	c.Last, c.Records = r, c.Records.AfterRecovery(r)
+}
+
+// recordsAfter returns the records after the leader has committed what the readings show.
+func recordsAfter(c *failover.Case) failover.Records {
+	list := c.Records
+	for _, x := range facts.ChangedRecords(facts.FactsOf(c)) {
+		list = list.With(x.Addr, func(r *failover.Record) { *r = x })
+	}
+	return list
+}
+
+// doubtsAfter returns the doubts of [recordsAfter], and whether they have changed.
+func doubtsAfter(c *failover.Case) (list []failover.Doubt, changed bool) {
+	list = recordsAfter(c).Doubts()
+	return list, !reflect.DeepEqual(list, c.Records.Doubts())
 }

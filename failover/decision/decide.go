@@ -148,8 +148,9 @@ func newIntent(f *facts.Facts, kind failover.Kind, ch *promotion.Choice, reason 
 	in := &failover.Intent{
 		ID: diagnosis.NewID(f), Cluster: f.Snapshot.Cluster, Kind: kind,
 		From: f.PrimaryAddr, To: ch.Best.Addr(), Reason: reason, Replicas: diagnosis.ReplicaAddrs(f, f.PrimaryAddr),
-		At: f.Snapshot.TakenAt, Positions: !f.UsesGTID, OutsideSources: facts.OutsideSources(f),
-		Durability: f.Policy.Durability, LackingErrant: repair.LackingErrant(f.Case, ch.Best.Addr()),
+		Stopped: facts.StoppedReplicas(f), At: f.Snapshot.TakenAt, Positions: !f.UsesGTID,
+		OutsideSources: facts.OutsideSources(f),
+		Durability:     f.Policy.Durability, LackingErrant: repair.LackingErrant(f.Case, ch.Best.Addr()),
 	}
 	if req := f.Case.Request; req != nil {
 		in.Request, in.Forced, in.By, in.Chosen = req.ID, req.Force, byWhom(req), req.To != ""

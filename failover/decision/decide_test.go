@@ -54,7 +54,7 @@ func (b *build) attached(clients int, names ...string) *build {
 	})
 }
 
-func (b *build) last(r *failover.Recovery) *build { b.c.Last = r; return b }
+func (b *build) last(r *failover.Recovery) *build { endRecovery(&b.c, r); return b }
 
 func TestAutomaticFailover(t *testing.T) {
 	dead := func() *build { return primary("a").replica("b").replica("c").kill("a") }
@@ -89,10 +89,10 @@ func TestAutomaticFailover(t *testing.T) {
 		{"semi-sync, all replicas readable", primary("a").replica("b").replica("c").semiSync(1).kill("a"), at("b"), nil},
 		{"semi-sync, the one that died may have acknowledged", primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a", "d"), "", []string{"durability"}},
 		{"semi-sync, the one that died was gone before", primary("a").replica("b").replica("c").replica("d").semiSync(1).
-			change("a", func(st *topology.State) { st.SemiSync.Clients = 2 }).kill("a", "d").readBefore("d"), at("b"), nil},
+			lists("b", "c").kill("a", "d").readBefore("d"), at("b"), nil},
 		{"semi-sync, one that nobody in this term has read may have acknowledged", primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a", "d").neverRead("d"), "", []string{"durability"}},
 		{"semi-sync, one was never read, and all that acknowledged are", primary("a").replica("b").replica("c").replica("d").semiSync(1).
-			change("a", func(st *topology.State) { st.SemiSync.Clients = 2 }).kill("a", "d").neverRead("d"), at("b"), nil},
+			lists("b", "c").kill("a", "d").neverRead("d"), at("b"), nil},
 		{"semi-sync, one of another cluster may have acknowledged", primary("a").replica("b").replica("c").semiSync(1).attached(3, "b", "c", "x").kill("a"), "", []string{"durability"}},
 		{"semi-sync, one without an address", primary("a").replica("b").replica("c").semiSync(1).attached(3, "b", "c", "").kill("a"), "", []string{"durability"}},
 		{"semi-sync, two acknowledge each commit, and all known are read", primary("a").replica("b").replica("c").replica("d").onMySQL().semiSync(2).attached(4, "b", "c", "d", "x").kill("a"), at("b"), nil},

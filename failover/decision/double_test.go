@@ -137,7 +137,7 @@ func TestAFailureDuringARecovery(t *testing.T) {
 			"route writes to b:3306", "finish"}},
 		{"the candidate dies when others were moved to it", func(t *testing.T) *build {
 			b := donorAlone().until(t, failover.Promote)
-			return b.kill("b").until(t, failover.Retarget)
+			return b.died("b").until(t, failover.Retarget)
 		}, []string{"repoint d:3306 to c:3306", "wait for d:3306 to catch up", "apply the relay log on d:3306",
 			"repoint c:3306 to d:3306",
 			"promote d:3306", "route writes to d:3306", "finish"}},
@@ -225,8 +225,8 @@ func TestTheNewPrimaryDiesAfterTheFailoverHasEnded(t *testing.T) {
 
 // conclude ends the open recovery as the ledger does.
 func (b *build) conclude(problem string) {
-	b.c.Last = &failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, To: b.c.Intent.To,
+	endRecovery(&b.c, &failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, To: b.c.Intent.To,
 		EndedAt: b.c.Snapshot.TakenAt,
-		Error:   problem}
+		Error:   problem})
 	b.c.Intent = nil
 }

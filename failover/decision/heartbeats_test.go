@@ -159,7 +159,7 @@ func TestAServerThatHasLostItsOwnTransactions(t *testing.T) {
 		{"MySQL skips them", newPrimary().orphan("a").oracle(map[string]string{"a": "a:1-95", "b": "a:1-100,b:1-10", "c": "a:1-100,b:1-10"}), true, ""},
 	}
 	for _, tt := range tests {
-		list, _ := facts.IncompleteInstances(&tt.b.c)
+		list, _ := doubtsAfter(&tt.b.c)
 		steps := repair.Repairs(&tt.b.c)
 		if (len(list) == 1) != tt.incomplete || failover.Stage(steps).String() != tt.repair ||
 			len(steps) > 0 && (steps[0].SemiSync == nil || !steps[0].SemiSync.Replica) {
@@ -171,7 +171,7 @@ func TestAServerThatHasLostItsOwnTransactions(t *testing.T) {
 func TestAPrimaryThatRestartsWithLessThanItsReplicas(t *testing.T) {
 	restarted := func() *build {
 		return three().change("a", func(st *topology.State) {
-			st.ReadOnly, st.Uptime, st.Executed = true, topology.Duration(time.Minute), gtid.MustParse("0-1-80")
+			st.Boot, st.ReadOnly, st.Uptime, st.Executed = "2", true, topology.Duration(time.Minute), gtid.MustParse("0-1-80")
 		}).policy(func(p *policy.Policy) { p.Clone.Command = "copy" })
 	}
 	if v := Examine(&restarted().c); v.Decision.Intent == nil ||
@@ -244,7 +244,7 @@ func TestWhatSemiSyncCanProve(t *testing.T) {
 		{"commits that wait for a moment", semiSync(three().onMySQL(), func(st *topology.State) { st.SemiSync.Waiting = 5 }), true},
 		{"a consumer acknowledges", semiSync(three(), func(st *topology.State) { st.SemiSync.Clients, st.SemiSync.Unlisted = 1, 1 }), false},
 		{"a large transaction was still being sent", semiSync(three(), large), true},
-		{"a replica may have lost it", semiSync(three().change("c", func(st *topology.State) { st.Uptime = topology.Duration(time.Minute) }), large), false},
+		{"a replica may have lost it", semiSync(three().change("c", func(st *topology.State) { st.Boot, st.Uptime = "2", topology.Duration(time.Minute) }), large), false},
 		{"it was committed without semi-sync", semiSync(three(), func(st *topology.State) { large(st); st.Unguarded = st.Executed }), false},
 	}
 	for _, tt := range tests {
@@ -337,7 +337,7 @@ func TestAnOutsideSourceIsReportedUntilItIsSetUpAgain(t *testing.T) {
 	last := failover.Recovery{Intent: *b.kill("a").begin().c.Intent, Outcome: failover.Succeeded, To: at("b")}
 	for want, after := range map[bool]*build{true: primary("b").replica("c"),
 		false: primary("b", feeds("x")).replica("c")} {
-		after.c.Last = &last
+		endRecovery(&after.c, &last)
 		if v := Examine(&after.c); hasFinding(&v, "OutsideSourceStopped") != want {
 			t.Errorf("afterwards: %v", v.Findings)
 		}
@@ -346,8 +346,8 @@ func TestAnOutsideSourceIsReportedUntilItIsSetUpAgain(t *testing.T) {
 
 func TestWarnings(t *testing.T) {
 	lost := failover.Recovery{Intent: failover.Intent{ID: "main-3", Kind: failover.KindFailover},
-		Outcome: failover.Succeeded, Lost: []failover.LostPart{{Message: "x"}},
-		LostCount: 4}
+		Outcome: failover.Succeeded, Lost: []failover.LostPart{{Message: "x", Set: gtid.MustParse("0-1-4"),
+			Certainty: failover.LossEstimated}}}
 	for want, b := range map[string]*build{
 		"":                                      three(),
 		"main lost an estimated 4 transactions": three().with(func(c *failover.Case) { c.Losses = []failover.Recovery{lost} }),
@@ -363,7 +363,7 @@ func TestWarnings(t *testing.T) {
 func TestARestartWithoutSyncedCommitsIsRecordedAsAPossibleLoss(t *testing.T) {
 	for _, unsynced := range []bool{true, false} {
 		b := three().change("a", func(st *topology.State) {
-			st.ReadOnly, st.Uptime, st.MayLoseCommits = true, topology.Duration(time.Minute), unsynced
+			st.Boot, st.ReadOnly, st.Uptime, st.MayLoseCommits = "2", true, topology.Duration(time.Minute), unsynced
 		})
 		v := Examine(&b.c)
 		in, _ := OutageOf(&b.c, &v)
@@ -456,7 +456,8 @@ func TestANewPrimaryThatRefusesAUserIsReportedBeforeAProxyFails(t *testing.T) {
 		b := three().test("a", failover.ServerTest{Accounts: tt.accounts}).
 			test("c", failover.ServerTest{Accounts: []string{"remora", "shop"}}).
 			proxy("s1", func(p *topology.Proxy) { p.Users = []string{"shop"} }).
-			last(&failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: at("c")}, To: at("a"),
+			last(&failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: at("c"), To: at("a")},
+				To:      at("a"),
 				Outcome: failover.Succeeded, EndedAt: noon.Add(-tt.ago)})
 		if v := Examine(&b.c); v.Writes.Possible != tt.want || hasFinding(&v, "ApplicationCannotLogIn") != tt.isFound {
 			t.Errorf("%+v: %s, %v", tt, v.Writes, codes(b))
@@ -529,11 +530,11 @@ func TestADatabaseThatDisappearsFromAReplica(t *testing.T) {
 
 // A new leader has no measurements, and a dead primary writes no heartbeats.
 func TestSkippedTransactionsAreRememberedWithoutAMeasurement(t *testing.T) {
-	list, changed := facts.IncompleteInstances(&three().measured("b", 0, 3).measured("c", time.Minute, 1).c)
+	list, changed := doubtsAfter(&three().measured("b", 0, 3).measured("c", time.Minute, 1).c)
 	if !changed || len(list) != 1 || list[0].Instance != at("b") {
 		t.Fatalf("recorded: %+v", list)
 	}
-	recorded := func(c *failover.Case) { c.Incomplete = list }
+	recorded := func(c *failover.Case) { c.Records = c.Records.WithDoubts(list) }
 	if v := Examine(&primary("a").replica("b").with(recorded).kill("a").c); len(v.Plan) > 0 {
 		t.Errorf("the replica is promoted: %s", v.Decision.Message)
 	}
@@ -548,7 +549,7 @@ func TestSkippedTransactionsAreRememberedWithoutAMeasurement(t *testing.T) {
 			policy(func(p *policy.Policy) { p.Heartbeat.LagQuery = "SELECT 0" }), true},
 		"it was repaired": {three().measured("b", 0, 0), false},
 	} {
-		now, changed := facts.IncompleteInstances(&tt.b.with(recorded).c)
+		now, changed := doubtsAfter(&tt.b.with(recorded).c)
 		if changed == tt.stays || (len(now) == 1) != tt.stays {
 			t.Errorf("%s: %+v", name, now)
 		}

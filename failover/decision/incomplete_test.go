@@ -21,18 +21,18 @@ import (
 // record saves the incomplete instances in the case, as the ledger does.
 func (b *build) record(t *testing.T, want ...string) *build {
 	t.Helper()
-	list, changed := facts.IncompleteInstances(&b.c)
-	b.c.Incomplete = list
+	list, changed := doubtsAfter(&b.c)
+	b.c.Records = b.c.Records.WithDoubts(list)
 	var got []string
 	for _, x := range list {
-		if !x.Cloned {
+		if !x.IsEnded {
 			got = append(got, x.Instance.Host())
 		}
 	}
 	if strings.Join(got, " ") != strings.Join(want, " ") {
 		t.Errorf("recorded are %v, want %v", got, want)
 	}
-	if _, again := facts.IncompleteInstances(&b.c); changed && again {
+	if _, again := doubtsAfter(&b.c); changed && again {
 		t.Error("it is recorded again and again")
 	}
 	return b
@@ -102,11 +102,11 @@ func TestAPrimaryWithAClosedBinaryLogIsReported(t *testing.T) {
 		t.Errorf("found are %v", found)
 	}
 	b.record(t, "b")
-	b.c.Incomplete[0].Cloned = true // the log is still closed, but the instance must not be recorded again
+	b.c.Records.Of(at("b")).Doubts[0].IsEnded = true // the log is still closed, but the instance must not be recorded again
 	b.record(t)
 	b.change("a", func(st *topology.State) { st.LogClosed = false }).record(t)
-	if len(b.c.Incomplete) != 0 {
-		t.Errorf("what is over stays recorded: %v", b.c.Incomplete)
+	if len(b.c.Records.Doubts()) != 0 {
+		t.Errorf("what is over stays recorded: %v", b.c.Records.Doubts())
 	}
 }
 
@@ -125,7 +125,8 @@ func TestAServerThatReusedLostGTIDsIsNotCloned(t *testing.T) {
 		change("b", func(st *topology.State) {
 			st.Executed, st.Lost = gtid.MustParse("0-1-91"), gtid.MustParse("0-1-(91..100)")
 		})
-	b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: failover.OwnTransactionsSkipped}}
+	b.c.Records = b.c.Records.WithDoubts([]failover.Doubt{{Instance: at("b"), Primary: at("a"),
+		Reason: failover.OwnTransactionsSkipped}})
 	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true}); no == nil ||
 		no.Rule != "last_copy" {
 		t.Errorf("b is cloned: %v", no)
@@ -138,7 +139,8 @@ func TestAServerThatLostItsOwnTransactionsIsNotCloned(t *testing.T) {
 	for _, isUnsynced := range []bool{true, false} {
 		b := primary("a").replica("c").orphan("b").policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).
 			change("b", func(st *topology.State) { st.MayLoseCommits = isUnsynced })
-		b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: failover.OwnTransactionsSkipped}}
+		b.c.Records = b.c.Records.WithDoubts([]failover.Doubt{{Instance: at("b"), Primary: at("a"),
+			Reason: failover.OwnTransactionsSkipped}})
 		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true})
 		if no == nil || no.Rule != "last_copy" {
 			t.Errorf("unsynced: %t, refusal: %v", isUnsynced, no)
@@ -165,7 +167,9 @@ func TestAnEarlierPrimaryWithConflictingRowsIsNotCloned(t *testing.T) {
 
 // MariaDB skips its own transactions when they return, and its position then includes them.
 func TestARestartedMariaDBPrimaryInARingStaysReadOnly(t *testing.T) {
-	b := ring().change("a", func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })
+	b := ring().change("a", func(st *topology.State) {
+		st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute)
+	})
 	w := Examine(&b.c).Writes
 	if steps := repair.Repairs(&b.c); len(steps) > 0 || !strings.Contains(w.Cause, "replication ring") ||
 		w.Command+w.LastResort == "" {
@@ -180,7 +184,7 @@ func TestARestartedMariaDBPrimaryInARingStaysReadOnly(t *testing.T) {
 
 func TestAnUnreadableReplicaLeavesAWayToMakeThePrimaryWritable(t *testing.T) {
 	b := primary("a").replica("b").change("a", func(st *topology.State) {
-		st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute)
+		st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute)
 	})
 	b.inst("b").Reach, b.inst("b").State = topology.Stuck, nil
 	if w := Examine(&b.c).Writes; !strings.Contains(w.LastResort, "SET GLOBAL read_only=0") {
@@ -207,22 +211,27 @@ func TestAReplicaWithALongDelayGetsNoReads(t *testing.T) {
 // The replica has skipped transactions whose GTIDs it has, so nobody can save or count them.
 func TestTheLossAfterThePromotionOfAnIncompleteReplicaIsNeverExact(t *testing.T) {
 	b := primary("a").replica("b").kill("a").begin()
-	b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: failover.HistoryShortened}}
+	b.c.Records = b.c.Records.WithDoubts([]failover.Doubt{{Instance: at("b"), Primary: at("a"),
+		Reason: failover.HistoryShortened}})
 	r := failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, Lost: append(promotion.LostTransactions(&b.c),
-		failover.LostPart{Saved: &failover.SavedPart{Transactions: 30, IsComplete: true}})}
+		failover.LostPart{Set: gtid.MustParse("0-1-30"), Certainty: failover.LossExact})}
 	if got := r.Loss().Summary; !strings.HasPrefix(got, "an estimated 30") {
 		t.Errorf("the loss is %q", got)
 	}
 }
 
 func TestACloneDoesNotEndTheLossWhileThePrimaryLogsTooLittle(t *testing.T) {
-	for reason, isLoss := range map[failover.IncompleteReason]bool{
+	for reason, isLoss := range map[failover.DoubtReason]bool{
 		failover.LogWasFiltered: true, failover.LogWasClosed: true, failover.HistoryShortened: false,
 	} {
 		b := primary("a").replica("b").kill("a").begin()
-		b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: reason, Cloned: true}}
+		b.c.Records = b.c.Records.WithDoubts([]failover.Doubt{{Instance: at("b"), Primary: at("a"), Reason: reason,
+			IsEnded: true}})
 		lost := promotion.LostTransactions(&b.c)
-		if slices.ContainsFunc(lost, func(x failover.LostPart) bool { return x.IsUncounted }) != isLoss {
+		if slices.ContainsFunc(lost, func(x failover.LostPart) bool {
+			return x.Instance == "" &&
+				x.Certainty == failover.LossPossible
+		}) != isLoss {
 			t.Errorf("%s: %v", reason, lost)
 		}
 	}
@@ -251,16 +260,16 @@ func TestReplicasBelowAFilterLackRows(t *testing.T) {
 }
 
 func TestNoSymptomIsNeededToProtectALastCopy(t *testing.T) {
-	lacks := func(instance, primary string, reason failover.IncompleteReason) func(*failover.Case) {
+	lacks := func(instance, primary string, reason failover.DoubtReason) func(*failover.Case) {
 		return func(c *failover.Case) {
-			c.Incomplete = append(c.Incomplete,
-				failover.Incomplete{Instance: at(instance), Primary: at(primary), Reason: reason})
+			c.Records = c.Records.WithDoubts(append(c.Records.Doubts(),
+				failover.Doubt{Instance: at(instance), Primary: at(primary), Reason: reason}))
 		}
 	}
 	broken := func() *build { return primary("a").replica("c").replica("b", failedBy(1236, 0)) }
 	for name, b := range map[string]*build{
 		"an unsynced former primary": broken().with(func(c *failover.Case) {
-			c.Last = &failover.Recovery{Intent: failover.Intent{From: at("b"), WasUnsynced: true}}
+			endRecovery(c, &failover.Recovery{Intent: failover.Intent{From: at("b"), WasUnsynced: true}})
 		}),
 		"a former primary whose log was closed": broken().with(lacks("a", "b", failover.LogWasClosed)),
 		"a primary that was below a filter":     broken().with(lacks("a", "c", failover.SourceWasFiltered)),
@@ -277,7 +286,7 @@ func TestNoSymptomIsNeededToProtectALastCopy(t *testing.T) {
 			with(lacks("a", "b", failover.LogWasClosed)),
 		"a truncated log as the second reason": broken().with(lacks("b", "a", failover.SourceWasFiltered)).
 			change("b", func(st *topology.State) { st.LogTruncated = true }).
-			with(func(c *failover.Case) { c.Incomplete, _ = facts.IncompleteInstances(c) }).
+			with(func(c *failover.Case) { c.Records = recordsAfter(c) }).
 			change("b", func(st *topology.State) { st.LogTruncated = false }),
 	} {
 		b.policy(func(p *policy.Policy) { p.Clone.Command = "copy" })
@@ -308,8 +317,9 @@ func TestARelayLogWithTheLastCopyIsNotDiscarded(t *testing.T) {
 
 func TestAClosedBinaryLogIsRecordedDespiteAnEarlierRecordAndPreventsAClone(t *testing.T) {
 	b := primary("a").replica("b").change("a", func(st *topology.State) { st.LogClosed = true })
-	b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: failover.SourceWasFiltered,
-		Cloned: true}}
+	b.c.Records = b.c.Records.WithDoubts([]failover.Doubt{{Instance: at("b"), Primary: at("a"),
+		Reason:  failover.SourceWasFiltered,
+		IsEnded: true}})
 	b.record(t, "b")
 	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true}); no == nil ||
 		no.Rule != "primary" {
@@ -319,7 +329,8 @@ func TestAClosedBinaryLogIsRecordedDespiteAnEarlierRecordAndPreventsAClone(t *te
 
 func TestAReplicaBelowAFilterIsNoDonor(t *testing.T) {
 	b := primary("a").replica("b", has("0-1-90", "0-1-90")).replica("c").kill("a")
-	b.c.Incomplete = []failover.Incomplete{{Instance: at("c"), Primary: at("a"), Reason: failover.SourceWasFiltered}}
+	b.c.Records = b.c.Records.WithDoubts([]failover.Doubt{{Instance: at("c"), Primary: at("a"),
+		Reason: failover.SourceWasFiltered}})
 	if ch := promotion.Choose(facts.FactsOf(&b.c), promotion.Criteria{Kind: failover.KindFailover}); ch.Donor != nil {
 		t.Errorf("the donor is %s", ch.Donor.Addr())
 	}
@@ -352,12 +363,13 @@ func TestNoCloneWhileThePrimaryKeepsItsFilters(t *testing.T) {
 	for filters, isRefused := range map[string]bool{"binlog_ignore_db=shop": true, "": false} {
 		b := primary("a").replica("b").change("a", func(st *topology.State) { st.BinlogFilters = filters }).
 			policy(func(p *policy.Policy) { p.Clone.Command, p.Rejoin = "copy", policy.RejoinClone })
-		b.c.Incomplete = []failover.Incomplete{{Instance: at("b"), Primary: at("a"), Reason: failover.LogWasFiltered}}
+		b.c.Records = b.c.Records.WithDoubts([]failover.Doubt{{Instance: at("b"), Primary: at("a"),
+			Reason: failover.LogWasFiltered}})
 		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true})
 		if (no != nil) != isRefused {
 			t.Errorf("filters %q: %v", filters, no)
 		}
-		b.c.Clonings = []failover.Cloning{{Instance: at("b"), Donor: at("a")}}
+		b.ledger(at("b"), func(r *failover.Record) { r.Cloning = &failover.Cloning{Donor: at("a")} })
 		steps := repair.Repairs(&b.c)
 		if slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Act == failover.Clone }) == isRefused {
 			t.Errorf("filters %q: the repairs are %v", filters, steps)
@@ -410,10 +422,10 @@ func TestAFailoverThatLosesItsLastCandidateHasARemedy(t *testing.T) {
 func TestARollbackLosesOnlyWhatThePrimaryHadNotFlushed(t *testing.T) {
 	for _, tt := range []struct {
 		isUnsynced, isLoss bool
-		uptime             time.Duration
-	}{{true, true, time.Second}, {false, false, time.Second}, {true, false, time.Hour}} {
+		run                string
+	}{{true, true, "2"}, {false, false, "2"}, {true, false, "1"}} {
 		b := primary("a").replica("b").semiSync(1).
-			change("a", func(st *topology.State) { st.Uptime = topology.Duration(tt.uptime) })
+			change("a", func(st *topology.State) { st.Boot = tt.run })
 		b.c.Intent = &failover.Intent{Kind: failover.KindFailover, From: at("a"), To: at("b"),
 			At: b.c.Snapshot.TakenAt.Add(-time.Minute), WasUnsynced: tt.isUnsynced}
 		if lost := promotion.LostDespiteRollback(&b.c); (len(lost) > 0) != tt.isLoss {
@@ -430,14 +442,14 @@ func TestALostTailMattersOnlyIfThePrimaryLacksIt(t *testing.T) {
 }
 
 func TestAllReplicasMayLackTheRowsThatThePrimaryLostFromItsLog(t *testing.T) {
-	crashed := func(uptime time.Duration, readOnly bool) *build {
+	crashed := func(run string, readOnly bool) *build {
 		return three().kill("c").change("a", func(st *topology.State) {
-			st.LostTail, st.Uptime, st.ReadOnly = gtid.MustParse("0-1-(101..110)"), topology.Duration(uptime), readOnly
+			st.LostTail, st.Boot, st.ReadOnly = gtid.MustParse("0-1-(101..110)"), run, readOnly
 		})
 	}
-	crashed(time.Minute, false).record(t, "b", "c")
-	crashed(time.Minute, true).record(t)     // a failover may follow
-	crashed(1000*time.Hour, false).record(t) // it crashed before its promotion
+	crashed("2", false).record(t, "b", "c")
+	crashed("2", true).record(t)  // a failover may follow
+	crashed("1", false).record(t) // it crashed before its promotion
 }
 
 func TestAForcedPromotionNamesTheServersThatWouldSkipErrantTransactions(t *testing.T) {

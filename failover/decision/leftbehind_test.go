@@ -66,7 +66,7 @@ func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 			b.c.Policy.SemiSync.Manage = false
 		}, joins},
 		{"the policy is asynchronous", func(b *build) { b.c.Policy.Durability = policy.Async }, joins},
-		{"there was no recovery", func(b *build) { b.c.Last = nil }, joins},
+		{"there was no recovery", func(b *build) { b.c.Last, b.c.Records = nil, nil }, joins},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

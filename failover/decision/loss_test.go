@@ -36,14 +36,14 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 			b := promoted(three())
 			a := b.inst("a")
 			a.Reach, a.ReadAt, a.State.Executed = topology.Up, b.c.Snapshot.TakenAt, gtid.MustParse("0-1-95")
-			b.c.Intent.At = a.ReadAt.Add(-a.State.Uptime.D() - time.Second)
+			a.State.Boot, a.State.MayLoseCommits = "2", true
 			return b
 		}(), []string{"were not flushed"}},
-		{"it restarted during the outage, before the failover", func() *build {
+		{"it syncs its commits only since its restart", func() *build {
 			b := promoted(three())
 			a := b.inst("a")
 			a.Reach, a.ReadAt, a.State.Executed = topology.Up, b.c.Snapshot.TakenAt, gtid.MustParse("0-1-95")
-			b.c.Intent.LastWritable = a.ReadAt.Add(-a.State.Uptime.D() - time.Second)
+			a.State.Boot, b.c.Intent.WasUnsynced = "2", true
 			return b
 		}(), []string{"were not flushed"}},
 		{"a replica that was read later than the new primary", promoted(three()).change("c", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-95,0-2-140") }), []string{"5 transactions on a:3306", "may have committed more writes after that"}},

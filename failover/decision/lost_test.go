@@ -1,62 +1,107 @@
 package decision
 
 import (
-	"strings"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
-// Users must not take the first number, which comes from the last readings, for the final one.
-func TestTheNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
+func lostPart(instance, set string, c failover.Certainty) failover.LostPart {
+	return failover.LostPart{Message: "part", Instance: at(instance), Set: gtid.MustParse(set), Certainty: c}
+}
+
+// A loss is the union of its parts, and a comparison with the old primary corrects it.
+func TestALossIsASetWithACertainty(t *testing.T) {
 	const none = "no acknowledged transactions (durability: semi_sync)"
 	var (
-		read    = failover.LostPart{Message: "3 transactions (read 90ms ago)", IsEstimate: true}
-		unread  = failover.LostPart{Message: "later writes are unknown", IsEstimate: true}
-		saved   = failover.LostPart{Message: "saved", Saved: &failover.SavedPart{Transactions: 5, IsComplete: true}}
-		partly  = failover.LostPart{Message: "not all saved", Saved: &failover.SavedPart{Transactions: 4}}
-		unacked = failover.LostPart{Message: "no replica had acknowledged them", IsEstimate: true, IsUnacknowledged: true}
+		read      = lostPart("a", "0-1-(101..103)", failover.LossEstimated)
+		unread    = lostPart("a", "", failover.LossPossible)
+		onReplica = lostPart("c", "0-1-(101..102)", failover.LossEstimated)
+		rows      = failover.LostPart{Certainty: failover.LossPossible}
+		unacked   = failover.LostPart{Instance: at("a"), Set: read.Set, IsUnacknowledged: true}
+		saved     = []failover.LostPart{{Set: gtid.MustParse("0-1-(102..106)"), Certainty: failover.LossExact}}
+		extra     = gtid.MustParse("0-1-(101..106)")
+		returned  = &failover.Comparison{Instance: at("a"), Extra: extra, Lost: saved, IsComplete: true}
+		twice     = &failover.Comparison{Instance: at("a"), Extra: extra, Lost: slices.Concat(saved, saved), IsComplete: true}
+		unsynced  = &failover.Comparison{Instance: at("a"), Extra: extra, Lost: saved}
+		clean     = &failover.Comparison{Instance: at("a"), IsComplete: true}
 	)
+	type parts = []failover.LostPart
 	for name, tc := range map[string]struct {
-		lost       []failover.LostPart
-		known      uint64
+		lost       parts
+		found      *failover.Comparison
 		durability policy.Durability
 		forced     bool
-		want       string
-		some       bool
+		summary    string
+		hasLoss    bool
 	}{
-		"nothing is known":                  {nil, 0, policy.Async, false, "nothing known", false},
-		"from the last readings":            {[]failover.LostPart{read, unread}, 3, policy.Async, false, "an estimated 3 transactions, possibly more", true},
-		"the old primary was not read":      {[]failover.LostPart{unread}, 0, policy.Async, false, "an unknown number of transactions", true},
-		"it has returned":                   {[]failover.LostPart{read, unread, saved}, 3, policy.Async, false, "5 transactions", true},
-		"it has returned, not all is saved": {[]failover.LostPart{read, unread, partly}, 3, policy.Async, false, "an estimated 4 transactions, possibly more", true},
-		"semi-sync":                         {nil, 0, policy.SemiSync, false, none, false},
-		"semi-sync, it has returned":        {[]failover.LostPart{unacked, saved}, 0, policy.SemiSync, false, none, false},
-		"semi-sync, forced":                 {[]failover.LostPart{saved}, 0, policy.SemiSync, true, "5 transactions", true},
-		"semi-sync, others have lost some":  {[]failover.LostPart{saved, {Message: "1 transaction that c:3306 has lost"}}, 0, policy.SemiSync, false, "5 transactions", true},
+		"from the last readings":        {parts{read, unread}, nil, policy.Async, false, "an estimated 3 transactions, possibly more", true},
+		"two servers have the same":     {parts{read, onReplica}, nil, policy.Async, false, "an estimated 3 transactions, possibly more", true},
+		"the old primary was not read":  {parts{unread}, nil, policy.Async, false, "an unknown number of transactions", true},
+		"it has returned":               {parts{read, unread, onReplica}, returned, policy.Async, false, "5 transactions", true},
+		"they were saved twice":         {parts{read, unread}, twice, policy.Async, false, "5 transactions", true},
+		"it did not sync its commits":   {parts{read, unread}, unsynced, policy.Async, false, "an estimated 5 transactions, possibly more", true},
+		"it has nothing more":           {parts{read, unread}, clean, policy.Async, false, "nothing", false},
+		"the new primary lacks rows":    {parts{unread, rows}, clean, policy.Async, false, "an unknown number of transactions", true},
+		"semi-sync":                     {parts{unacked}, nil, policy.SemiSync, false, none, false},
+		"semi-sync, it has returned":    {parts{unacked}, returned, policy.SemiSync, false, none, false},
+		"semi-sync, forced":             {nil, returned, policy.SemiSync, true, "5 transactions", true},
+		"semi-sync, a replica has more": {parts{unacked, onReplica}, nil, policy.SemiSync, false, "an estimated 2 transactions, possibly more", true},
+		"forced, nothing known":         {nil, nil, policy.SemiSync, true, "nothing known, but a forced failover can lose transactions", false},
 	} {
-		r := failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: "a:3306", To: "b:3306",
-			Forced: tc.forced, Durability: tc.durability},
-			Outcome: failover.Succeeded, Lost: tc.lost, LostCount: tc.known}
-		if got := r.Loss(); got.Summary != tc.want || got.HasLoss != tc.some {
-			t.Errorf("%s: %+v, want %q", name, got, tc.want)
+		r := failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, Durability: tc.durability,
+			Forced: tc.forced},
+			Outcome: failover.Succeeded, Lost: tc.lost}
+		if tc.found != nil {
+			r = r.Corrected(*tc.found)
 		}
-		if got := r.DescribeLoss(); !strings.HasPrefix(got, tc.want) ||
-			len(tc.lost) > 0 && !strings.Contains(got, tc.lost[len(tc.lost)-1].Message) {
-			t.Errorf("%s: %q", name, got)
-		}
-		_, final := r.SavedCount()
-		if got := r.DescribeLoss(); final && strings.Contains(got, "read 90ms ago") {
-			t.Errorf("%s: an estimate stands next to the final number: %q", name, got)
+		if loss := r.Loss(); loss.Summary != tc.summary || loss.HasLoss != tc.hasLoss || r.MayHaveLost() != tc.hasLoss {
+			t.Errorf("%s: %+v", name, loss)
 		}
 	}
 }
 
-func TestAFailoverThatNeverRanHasNoLoss(t *testing.T) {
-	r := failover.Recovery{Intent: failover.Intent{Kind: failover.KindSuppressed, From: "a:3306", To: "b:3306"},
-		Outcome: failover.Aborted}
-	if got := r.DescribeLoss(); got != "" {
-		t.Errorf("%q", got)
+// The old primary proves that nothing else was lost only if it still has its whole history.
+func TestAnOldPrimaryIsComparedOnce(t *testing.T) {
+	const isWaiting, isComplete, isPartial = "waiting", "complete", "partial"
+	returned := func(change func(*topology.State)) *build {
+		b := primary("b", has("", "0-1-100,0-2-120")).orphan("a", has("", "0-1-100"), with(change))
+		b.inst("a").Identity.History = gtid.MustParse("0-1-100")
+		return b.last(&failover.Recovery{Intent: failover.Intent{ID: "main-1", Kind: failover.KindFailover, From: at("a"),
+			To: at("b")},
+			Outcome: failover.Succeeded, To: at("b"), EndedAt: noon.Add(-time.Minute)})
+	}
+	file := func(c *failover.Case) {
+		c.Rescued = []failover.Rescued{{Instance: at("a"), Set: gtid.MustParse("0-1-(101..105)"), At: noon, Transactions: 1,
+			Data: gtid.MustParse("0-1-(103)"), Obsolete: true}}
+	}
+	for name, tt := range map[string]struct {
+		b    *build
+		want string
+		lost string
+	}{
+		"it has nothing more":                {returned(func(*topology.State) {}), isComplete, ""},
+		"it has more":                        {returned(executed("0-1-105")), isWaiting, ""},
+		"that was saved and discarded":       {returned(func(*topology.State) {}).with(file), isComplete, "0-1-(103)"},
+		"it is writable":                     {returned(func(st *topology.State) { st.ReadOnly = false }), isWaiting, ""},
+		"it does not sync its commits":       {returned(func(st *topology.State) { st.MayLoseCommits = true }), isPartial, ""},
+		"it was restored from the new one":   {returned(executed("0-1-100,0-2-110")), isPartial, ""},
+		"it was restored from an old backup": {returned(executed("0-1-80")), isPartial, ""},
+	} {
+		got, lost := isWaiting, gtid.Set{}
+		for _, x := range repair.Comparisons(facts.FactsOf(&tt.b.c)) {
+			got = map[bool]string{true: isComplete, false: isPartial}[x.IsComplete]
+			lost, _ = (&failover.Recovery{Lost: x.Lost}).LostSet()
+		}
+		if got != tt.want || lost.String() != tt.lost {
+			t.Errorf("%s: %s, lost %s", name, got, lost)
+		}
 	}
 }

@@ -27,7 +27,7 @@ func movesOf(text string) (list []failover.Move) {
 }
 
 func (b *build) held(name string, action failover.MoveAction, source topology.Addr) *build {
-	b.c.Manual = append(b.c.Manual, failover.ManualState{Instance: at(name), Action: action, Source: source})
+	b.ledger(at(name), func(r *failover.Record) { r.Manual = failover.ManualState{Action: action, Source: source} })
 	return b
 }
 

@@ -88,7 +88,9 @@ func TestAPauseAdvisesNoFailoverOfAPrimaryThatWorks(t *testing.T) {
 }
 
 func TestAReadOnlyPrimaryNamesThePauseOnlyIfNothingElseKeepsItClosed(t *testing.T) {
-	restarted := with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })
+	restarted := with(func(st *topology.State) {
+		st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute)
+	})
 	for name, x := range map[string]struct {
 		b             *build
 		cause, action string

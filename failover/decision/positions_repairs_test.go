@@ -17,9 +17,10 @@ import (
 func TestRepairsByPosition(t *testing.T) {
 	after := func(b *build) *build {
 		anchor := &failover.Anchor{Target: at("b"), Source: place(100), At: topology.Coordinates{File: "own.000001", Pos: 5}}
-		b.c.Last = &failover.Recovery{Intent: failover.Intent{ID: "main-11", Kind: failover.KindFailover, From: at("a"),
-			To: at("b"), Positions: true,
-			Anchor: anchor}, Outcome: failover.Succeeded, To: at("b"), EndedAt: noon.Add(-time.Minute)}
+		endRecovery(&b.c, &failover.Recovery{Intent: failover.Intent{ID: "main-11", Kind: failover.KindFailover,
+			From: at("a"),
+			To:   at("b"), Positions: true,
+			Anchor: anchor}, Outcome: failover.Succeeded, To: at("b"), EndedAt: noon.Add(-time.Minute)})
 		return b
 	}
 	cluster := func(opts ...option) *build {
@@ -45,7 +46,7 @@ func TestRepairsByPosition(t *testing.T) {
 		t.Errorf("the findings do not say so: %s", words)
 	}
 	unknown := cluster()
-	unknown.c.Last = nil
+	unknown.c.Last, unknown.c.Records = nil, nil
 	if got := steps(unknown); got != "" {
 		t.Errorf("without an anchor: %s", got)
 	}
@@ -68,7 +69,7 @@ func TestAReadOnlyPrimaryWithoutGTIDIsOpenedOnlyWhenItsReplicasReceive(t *testin
 	restarted := func(io topology.Thread) *build {
 		b := primary("a").replica("b", threads(io, topology.ThreadYes)).byPosition()
 		st := b.inst("a").State
-		st.ReadOnly, st.SuperReadOnly, st.Uptime = true, true, topology.Duration(time.Second)
+		st.Boot, st.ReadOnly, st.SuperReadOnly, st.Uptime = "2", true, true, topology.Duration(time.Second)
 		b.c.ObservedWriter = failover.ObservedWriter{Writer: at("a"), Since: noon.Add(-time.Hour),
 			Open: noon.Add(-time.Minute)}
 		return b
@@ -105,7 +106,7 @@ func TestTheOldPrimaryOfARingIsNotStartedAutomatically(t *testing.T) {
 		want    string
 	}{{5, ""}, {4, ""}, {9, "start replication on a:3306"}} { // it has continued after a repoint by Remora
 		b := ringed(tt.applied)
-		b.c.Last = &failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, To: at("b"), EndedAt: noon}
+		endRecovery(&b.c, &failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, To: at("b"), EndedAt: noon})
 		for b.c.Intent != nil {
 			b.perform(plan.Remaining(&b.c)[0])
 		}

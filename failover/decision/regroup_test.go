@@ -130,10 +130,10 @@ func TestMovedReplicasFollowTheFinalTarget(t *testing.T) {
 	}
 
 	b = more()
-	b.c.Snapshot.Route.Writer, b.c.Last = at("e"),
-		&failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, To: at("e"),
-			MissingReplicas: []topology.Addr{at("c")}}
-	b.c.Last.Intent.To, b.c.Intent = at("e"), nil
+	b.c.Snapshot.Route.Writer, b.c.Intent.To = at("e"), at("e")
+	endRecovery(&b.c, &failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, To: at("e"),
+		MissingReplicas: []topology.Addr{at("c")}})
+	b.c.Intent = nil
 	if f := facts.FactsOf(&b.c); !repair.LeftBehind(f, at("c"), at("b")) {
 		t.Error("one that the recovery left under its first target is taken for somebody's intention")
 	}

@@ -119,7 +119,7 @@ func TestWhenADivergedServerIsCloned(t *testing.T) {
 			change("a", func(st *topology.State) { st.MayLoseCommits = true }), ""},
 		"not if it syncs them only since its restart": {diverged().rescued("a", "0-1-105", "").with(func(c *failover.Case) {
 			before := three().change("a", func(st *topology.State) { st.MayLoseCommits = true }).kill("a")
-			c.Last = &failover.Recovery{Intent: *Examine(&before.c).Decision.Intent, Outcome: failover.Succeeded}
+			endRecovery(c, &failover.Recovery{Intent: *Examine(&before.c).Decision.Intent, Outcome: failover.Succeeded})
 		}), ""},
 		"not in downtime":                                         {diverged().rescued("a", "0-1-105", "").downtime("a"), ""},
 		"not during another rejoin":                               {diverged().rescued("a", "0-1-105", "").rejoins("a", ""), ""},
@@ -138,7 +138,9 @@ func TestWhenADivergedServerIsCloned(t *testing.T) {
 
 // emptied simulates that a clone of a server has started and not ended.
 func (b *build) emptied(name string) *build {
-	b.c.Clonings = append(b.c.Clonings, failover.Cloning{Instance: at(name), Donor: at("c"), Since: noon.Add(-time.Hour)})
+	b.ledger(at(name), func(r *failover.Record) {
+		r.Cloning = &failover.Cloning{Donor: at("c"), Since: noon.Add(-time.Hour)}
+	})
 	return b
 }
 
@@ -301,7 +303,7 @@ func TestTheFindingAsksToStartAServerAfterItsClone(t *testing.T) {
 	down := primary("a").replica("b").replica("c").rejoins("b", "").kill("b")
 	for _, began := range []bool{false, true} {
 		if began {
-			down.c.Clonings = []failover.Cloning{{Instance: at("b"), Donor: at("c"), Since: noon}}
+			down.ledger(at("b"), func(r *failover.Record) { r.Cloning = &failover.Cloning{Donor: at("c"), Since: noon} })
 		}
 		said := ""
 		for _, x := range diagnosis.Analyze(&down.c) {

@@ -47,8 +47,8 @@ func TestAFindingHasNoCloneCommandThatWouldBeRefused(t *testing.T) {
 
 func TestAMissingTableAfterAFailoverLeadsBackToTheOldPrimary(t *testing.T) {
 	b := primary("a").replica("b").semiSync(1)
-	b.c.Last = &failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: at("b"), To: at("a")},
-		Outcome: failover.Succeeded, To: at("a"), EndedAt: noon.Add(-time.Minute)}
+	endRecovery(&b.c, &failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: at("b"), To: at("a")},
+		Outcome: failover.Succeeded, To: at("a"), EndedAt: noon.Add(-time.Minute)})
 	for n := range b.c.Snapshot.Proxies {
 		b.c.Snapshot.Proxies[n].Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Errno: 1146}}
 	}
@@ -104,7 +104,7 @@ func TestNoFindingAdvisesToDeleteTheLastCopyInARelayLog(t *testing.T) {
 		for b, isLastCopy := range map[*build]bool{
 			stopped("0-1-100"): false, stopped("0-1-90").kill("a"): false, stopped("0-1-100").kill("a"): true,
 			stopped("0-1-100").change("a", func(st *topology.State) {
-				st.ReadOnly, st.Uptime, st.Executed = true, topology.Duration(time.Minute), gtid.MustParse("0-1-95")
+				st.Boot, st.ReadOnly, st.Uptime, st.Executed = "2", true, topology.Duration(time.Minute), gtid.MustParse("0-1-95")
 			}): true,
 			stopped("0-1-105"): true, stopped("").kill("a"): true,
 		} {
@@ -161,7 +161,7 @@ func TestADivergedServerIsNotSimplyMadeAReplica(t *testing.T) {
 
 func TestARefusedSwitchoverDoesNotAdviseToOpenAPrimaryThatLacksData(t *testing.T) {
 	b := three().change("a", func(st *topology.State) {
-		st.ReadOnly, st.Uptime, st.Executed = true, topology.Duration(time.Minute), gtid.MustParse("0-1-95")
+		st.Boot, st.ReadOnly, st.Uptime, st.Executed = "2", true, topology.Duration(time.Minute), gtid.MustParse("0-1-95")
 	}).ask(failover.Request{Kind: failover.KindSwitchover})
 	refusals := Examine(&b.c).Decision.Refusals
 	if len(refusals) == 0 || strings.Contains(refusals[0].Remedy, "read_only=0") {
@@ -242,7 +242,7 @@ func TestALossCanBeAcceptedIfNoReplicaCanApplyTheTransactions(t *testing.T) {
 	for errno, isOffered := range map[int]bool{0: false, topology.OutOfOrderGTID: false, 1146: true, 1062: true} {
 		b := primary("a").replica("b", has("0-1-100", "0-1-90"), threads(topology.ThreadNo, topology.ThreadNo)).
 			change("a", func(st *topology.State) {
-				st.ReadOnly, st.Uptime, st.Executed = true, topology.Duration(time.Minute), gtid.MustParse("0-1-95")
+				st.Boot, st.ReadOnly, st.Uptime, st.Executed = "2", true, topology.Duration(time.Minute), gtid.MustParse("0-1-95")
 			})
 		if src := source(b.inst("b")); errno != 0 {
 			src.SQLErrno, src.SQLError = errno, "it failed"

@@ -15,7 +15,7 @@ func TestRepairsOfHeartbeats(t *testing.T) {
 	oldPassword := func(names ...string) func(*failover.Case) {
 		return func(c *failover.Case) {
 			for _, name := range names {
-				c.OldPassword = append(c.OldPassword, at(name))
+				c.Records = c.Records.With(at(name), func(r *failover.Record) { r.HasOldPassword = true })
 			}
 		}
 	}

@@ -123,6 +123,11 @@ func TestAnOldPrimaryThatARecoveryLeftStoppedIsStarted(t *testing.T) {
 				Replicas: []topology.Addr{at("b"), at("c")}, At: noon.Add(-61 * time.Second)},
 			Outcome: failover.Succeeded, To: at("b"), EndedAt: noon.Add(-time.Minute),
 		})
+		if tt.stopped != time.Minute { // it has replicated since the recovery, and somebody stopped it later
+			state := b.inst("a").State
+			b.inst("a").State = primary("b").replica("a").inst("a").State
+			b.recorded().inst("a").State = state
+		}
 		if got := failover.Stage(repair.Repairs(&b.c)).String(); got != tt.want {
 			t.Errorf("stopped %s ago: repairs are %q, want %q", tt.stopped, got, tt.want)
 		}

@@ -39,7 +39,7 @@ func readOnly() option { return with(func(st *topology.State) { st.ReadOnly = tr
 
 // restarted returns a server that restarted a minute ago and is read-only, as in its option file.
 func restarted() option {
-	return with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })
+	return with(func(st *topology.State) { st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute) })
 }
 
 func (b *build) repair(change func(*policy.Repair)) *build { change(&b.c.Policy.Repair); return b }
@@ -56,6 +56,14 @@ func (b *build) watched(since, open time.Duration) *build {
 	b.c.ObservedWriter.Since = noon.Add(-since)
 	if open > 0 {
 		b.c.ObservedWriter.Writer, b.c.ObservedWriter.Open = at("a"), noon.Add(-open)
+		a := b.inst("a")
+		now, then := *a, *a.State
+		then.ReadOnly, then.SuperReadOnly = false, false
+		if then.Uptime.D() < open {
+			then.Boot = "1"
+		}
+		a.State, a.ReadAt = &then, noon.Add(-open)
+		*b.recorded().inst("a") = now
 	}
 	return b
 }
@@ -157,17 +165,18 @@ func TestRepairsOfTheWriter(t *testing.T) {
 		{"a late statement closed it, just after a roll-back", rolledBack(at("a"), 70*time.Second).watched(time.Hour, 20*time.Second), "set a:3306 writable"},
 		{"a statement closed it long after a roll-back", rolledBack(at("a"), 2*time.Minute).watched(time.Hour, 20*time.Second), ""},
 		{"a late statement closed it before the leader read it", rolledBack(at("a"), 70*time.Second).watched(time.Hour, 71*time.Second), "set a:3306 writable"},
-		{"another leader saw the roll-back", rolledBack(at("a"), 70*time.Second).watched(time.Minute, 0), ""},
+		{"another leader saw the roll-back", rolledBack(at("a"), 70*time.Second).watched(time.Minute, 0), "set a:3306 writable"},
+		{"there was no leader for long after the roll-back", rolledBack(at("a"), time.Hour).watched(time.Minute, 0), ""},
 		{"it restarted before the roll-back that opened it", rerouted(primary("a", restarted()).replica("b").repair(after)).
 			last(&failover.Recovery{Intent: failover.Intent{ID: "main-9", From: at("a"), To: at("c")},
 				Outcome: failover.RolledBack, To: at("a"),
-				EndedAt: noon.Add(-30 * time.Second)}).watched(0, 0), ""},
+				EndedAt: noon.Add(-30 * time.Minute)}).ledger(at("a"), func(r *failover.Record) { r.Run = "2" }).watched(0, 0), ""},
 		{"the roll-back was to another primary", rolledBack(at("b"), 70*time.Second).watched(time.Hour, 20*time.Second), ""},
 		{"someone closed it without a restart", primary("a", readOnly(), with(func(st *topology.State) { st.Uptime = topology.Duration(2 * time.Hour) })).replica("b").repair(after), ""},
 		{"someone closed it after the restart", primary("a", restarted()).replica("b").repair(after).watched(time.Hour, 30*time.Second), ""},
 		{"it was open before the restart", primary("a", restarted()).replica("b").repair(after).watched(time.Hour, 61*time.Second), "set a:3306 writable"},
 		{"a new leader accepts a recent restart", primary("a", restarted()).replica("b").repair(after).watched(0, 0), "set a:3306 writable"},
-		{"a new leader does not accept an old restart", primary("a", restarted(), with(func(st *topology.State) { st.Uptime = topology.Duration(11 * time.Minute) })).replica("b").repair(after).watched(0, 0), ""},
+		{"a new leader does not accept an old restart", primary("a", restarted(), with(func(st *topology.State) { st.Boot, st.Uptime = "2", topology.Duration(11*time.Minute) })).replica("b").repair(after).watched(0, 0), ""},
 		{"another server accepts writes", primary("a", readOnly()).replica("b").orphan("c", writable()).repair(open), "set c:3306 read-only"},
 		{"another server may accept writes", primary("a", readOnly()).replica("b").replica("c", gone()).repair(open), ""},
 		{"a dead server takes no writes", primary("a", readOnly()).replica("b").replica("c").kill("c").repair(open), "set a:3306 writable"},

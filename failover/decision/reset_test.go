@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
@@ -48,10 +47,10 @@ func TestAResetThatNoSidecarHasSeen(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			v := Examine(&tt.b.c)
-			if recorded, _ := facts.IncompleteInstances(&tt.b.c); len(recorded) > 0 {
+			if recorded, _ := doubtsAfter(&tt.b.c); len(recorded) > 0 {
 				t.Errorf("after one reading, the ledger records %v", recorded)
 			}
-			recorded, _ := facts.IncompleteInstances(&tt.b.noticed("PrimaryHistoryShortened", "a", time.Minute).c)
+			recorded, _ := doubtsAfter(&tt.b.noticed("PrimaryHistoryShortened", "a", time.Minute).c)
 			if hasFinding(&v, "PrimaryHistoryShortened") != tt.want || (len(recorded) > 0) != tt.want {
 				t.Errorf("the findings are %q, and the ledger records %v", codes(tt.b), recorded)
 			}

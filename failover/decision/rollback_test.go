@@ -160,7 +160,7 @@ func TestARecoveryNeverOpensAPrimaryThatLostData(t *testing.T) {
 			change("b", func(st *topology.State) { st.Sources = nil }), "b"},
 		{"a relay log has the last copy", onlyInRelayLog, stays},
 		{"a dead replica may have acknowledged more", deadReplica(time.Minute, true), stays},
-		{"it has been dead for a day", deadReplica(24*time.Hour, true), opens},
+		{"it has been dead for a day", deadReplica(24*time.Hour, true).ledger(at("c"), func(r *failover.Record) { r.Acks = failover.Acks{} }), opens},
 		{"the primary flushes each commit", deadReplica(time.Minute, false), opens},
 		{"it has not restarted, but its history was reset long ago", rollback(1).unclear("c").
 			change("a", func(st *topology.State) { st.Lost = gtid.MustParse("0-1-5000").Subtract(st.Executed) }), stays},
@@ -201,19 +201,17 @@ func TestAPrimaryThatLostDataIsReplacedByAFailover(t *testing.T) {
 		return b.last(&failover.Recovery{Intent: failover.Intent{Kind: kind, From: at("a"), To: at("b"), At: noon},
 			Outcome: failover.RolledBack, To: at("a"), EndedAt: b.c.Snapshot.TakenAt.Add(-time.Second)})
 	}
-	quick := lost().change("a", func(st *topology.State) { st.Boot = "second" })
-	quick.c.ObservedWriter = failover.ObservedWriter{Writer: at("a"), Boot: "first",
-		Open: quick.inst("a").ReadAt.Add(-4500 * time.Millisecond)} // the uptime is up to a second too long
+	quick := lost().change("a", func(st *topology.State) { st.Boot, st.Uptime = "clock-2", topology.Duration(time.Hour) })
 	for name, b := range map[string]*build{
 		"a switchover left it read-only": afterRollback(failover.KindSwitchover),
 		"a failover left it read-only":   afterRollback(failover.KindFailover),
-		"it restarted within a second":   quick,
+		"its uptime shows no restart":    quick,
 	} {
 		if d := Examine(&b.c).Decision; d.Intent == nil {
 			t.Errorf("%s: %s", name, d.Message)
 		}
 	}
-	quick.c.ObservedWriter.Open = quick.inst("a").ReadAt // only its clock was set back
+	quick.inst("a").State.Boot = "clock-1" // only its clock was set back
 	if d := Examine(&quick.c).Decision; d.Intent != nil {
 		t.Errorf("without a restart: %s", d.Message)
 	}

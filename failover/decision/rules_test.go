@@ -116,7 +116,9 @@ func TestADryRunShowsWhyACandidateIsRefused(t *testing.T) {
 		"semi_sync_plugin": two(with(func(st *topology.State) { st.SemiSync.NoSource = true })),
 	}
 	tests["busy"].c.Rejoins = []failover.Rejoining{{Instance: at("b"), Since: noon}}
-	tests["clone"].c.Clonings = []failover.Cloning{{Instance: at("b"), Donor: at("a"), Since: noon.Add(-time.Minute)}}
+	tests["clone"].ledger(at("b"), func(r *failover.Record) {
+		r.Cloning = &failover.Cloning{Donor: at("a"), Since: noon.Add(-time.Minute)}
+	})
 	tests["semi_sync_plugin"].semiSync(1).inst("b").State.SemiSync.NoSource = true
 	for rule, b := range tests {
 		d := Decide(&b.ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: at("b")}).c, nil)

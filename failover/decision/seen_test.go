@@ -8,7 +8,6 @@ import (
 	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
 )
 
 // behind simulates a new leader whose clock is one hour behind that of the earlier leader.
@@ -111,7 +110,7 @@ func TestARouteWithAWrongClockDoesNotKeepAPrimaryReadOnly(t *testing.T) {
 	b.c.Snapshot.Route.At = noon.Add(24 * time.Hour)
 	b.c.ObservedWriter = failover.ObservedWriter{Since: noon.Add(-time.Hour)}
 	b.inst("a").State.ReadOnly = true
-	b.inst("a").State.Uptime = topology.Duration(time.Minute)
+	b.inst("a").State.Boot = "2"
 	if why := facts.SetReadOnlyManually(facts.FactsOf(&b.c)); why != "" {
 		t.Error(why)
 	}

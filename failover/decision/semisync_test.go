@@ -27,9 +27,9 @@ func deaf(s *topology.SemiSync) { s.ReplicaEnabled, s.ReplicaActive = false, fal
 
 // forcedOpen simulates that an operator has forced the promotion of the primary.
 func forcedOpen(b *build) *build {
-	b.c.Last = &failover.Recovery{Intent: failover.Intent{ID: "main-10", Kind: failover.KindFailover, Forced: true,
+	endRecovery(&b.c, &failover.Recovery{Intent: failover.Intent{ID: "main-10", Kind: failover.KindFailover, Forced: true,
 		To: at("a")}, Outcome: failover.Succeeded,
-		To: at("a"), EndedAt: noon.Add(-time.Hour)}
+		To: at("a"), EndedAt: noon.Add(-time.Hour)})
 	return b
 }
 
@@ -49,7 +49,7 @@ func filled(name string, n int) func(*build) {
 }
 
 func bootedLater(name string) func(*build) {
-	return func(b *build) { b.inst(name).State.Uptime = topology.Duration(time.Minute) }
+	return func(b *build) { b.inst(name).State.Boot = "2" }
 }
 
 func stops(name string) func(*build) {
@@ -244,9 +244,9 @@ func TestBlockedCommitsWithEnoughReplicasAreFound(t *testing.T) {
 		}
 		return b
 	}
-	marked := func(reason failover.IncompleteReason) *build {
+	marked := func(reason failover.DoubtReason) *build {
 		b := behind("c")(stalledFrom(repair.StalledFor))
-		b.c.Incomplete = []failover.Incomplete{{Instance: at("c"), Primary: at("a"), Reason: reason}}
+		b.c.Records = b.c.Records.WithDoubts([]failover.Doubt{{Instance: at("c"), Primary: at("a"), Reason: reason}})
 		return b
 	}
 	tests := []struct {

@@ -45,9 +45,9 @@ func TestWrites(t *testing.T) {
 		"it only lacks a replica":    {three().unreachable("b", "s2"), failover.WritesPossible, "", "-"},
 		"a replica is dead":          {three().kill("c"), failover.WritesPossible, "", "-"},
 		"someone closed the primary": {primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), failover.WritesImpossible, "someone must have set it read-only", "`SET GLOBAL read_only=0` on a:3306"},
-		"the primary is closed after a restart": {primary("a", with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })).replica("b"),
+		"the primary is closed after a restart": {primary("a", with(func(st *topology.State) { st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute) })).replica("b"),
 			failover.WritesImpossible, "Remora is making it writable", "-"},
-		"closed and in downtime": {primary("a", with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })).replica("b").downtime("a"),
+		"closed and in downtime": {primary("a", with(func(st *topology.State) { st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute) })).replica("b").downtime("a"),
 			failover.WritesImpossible, "is in downtime", "remora downtime end main a:3306"},
 		"offline":                     {primary("a", with(func(st *topology.State) { st.OfflineMode = true })).replica("b"), failover.WritesImpossible, "offline_mode is on", "Fix the cause on a:3306"},
 		"no connection is free":       {primary("a", with(func(st *topology.State) { st.Connections, st.MaxConnections = 9, 9 })).replica("b"), failover.WritesPartly, "max_connections", "max_connections"},
@@ -67,7 +67,7 @@ func TestWrites(t *testing.T) {
 			failover.WritesUnknown, "are not affected", "Start b:3306 and c:3306"},
 		"clients wait despite a filter": {blocked(three().semiSync(1).kill("b", "c")).change("a", func(st *topology.State) { st.BinlogFilters, st.SemiSync.Waiting = "binlog_ignore_db=mysql", 5 }),
 			failover.WritesImpossible, "Waiting does not lose data", "Start b:3306 and c:3306"},
-		"closed, and a replica refuses the login": {denied("b")(primary("a", with(func(st *topology.State) { st.ReadOnly, st.Uptime = true, topology.Duration(time.Minute) })).replica("b")),
+		"closed, and a replica refuses the login": {denied("b")(primary("a", with(func(st *topology.State) { st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute) })).replica("b")),
 			failover.WritesImpossible, "might be writable", "Restore the sidecars' access to b:3306"},
 		"one replica stopped": {primary("a").replica("b", stopped).replica("c").semiSync(1), failover.WritesPossible, "", "-"},
 		"all proxies closed":  {closed3(three(), func(p *topology.Proxy) { *p = topology.Proxy{Node: p.Node, Seen: p.Seen, Mode: topology.Fenced} }), failover.WritesImpossible, "s3 is not routing writes", "-"},
@@ -107,9 +107,9 @@ func TestWrites(t *testing.T) {
 
 // after simulates a failover that ended d ago.
 func (b *build) after(d time.Duration) *build {
-	b.c.Last = &failover.Recovery{Intent: failover.Intent{ID: "main-5", Kind: failover.KindFailover, From: at("z"),
+	endRecovery(&b.c, &failover.Recovery{Intent: failover.Intent{ID: "main-5", Kind: failover.KindFailover, From: at("z"),
 		To: at("a")}, Outcome: failover.Succeeded,
-		To: at("a"), EndedAt: noon.Add(-d)}
+		To: at("a"), EndedAt: noon.Add(-d)})
 	return b
 }
 

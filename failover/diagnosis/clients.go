@@ -55,8 +55,8 @@ var clientProblems = []Problem{
 // usersLeftBehind names the users of the proxies that could log in to the previous primary, but
 // cannot log in to the present one; empty if there are none.
 func usersLeftBehind(f *facts.Facts) string {
-	if last := f.Case.Last; last != nil && last.To == f.PrimaryAddr {
-		return facts.CompareAccounts(f, last.To, last.Intent.From)
+	if h := f.Promotion(); h != nil {
+		return facts.CompareAccounts(f, h.To, h.From)
 	}
 	return ""
 }
@@ -184,8 +184,8 @@ func switchBackAdvice(f *facts.Facts) (advice facts.Instruction) {
 		}
 	}
 	for _, isForced := range []bool{false, true} {
-		if last := f.Case.Last; last != nil && isPossible(last.Intent.From, isForced) {
-			return advice.Then(switchoverAdvice(f, last.Intent.From, "If the old primary still has the missing data",
+		if h := f.Promotion(); h != nil && isPossible(h.From, isForced) {
+			return advice.Then(switchoverAdvice(f, h.From, "If the old primary still has the missing data",
 				phrase.When(isForced, " --force")))
 		}
 	}

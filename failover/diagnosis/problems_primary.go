@@ -128,7 +128,7 @@ var primaryProblems = []Problem{
 			"docs/how-to/after-failover.md#replicas-that-lack-rows.",
 		match: func(f *facts.Facts) []hit {
 			holder, _ := facts.LostByPrimary(f)
-			if !f.Primary.Fresh() || holder != nil {
+			if !f.Primary.Fresh() || holder != nil || facts.IsResetHarmless(f) {
 				return nil
 			}
 			lost := f.Primary.State.Lost.Union(facts.LostUnobserved(f))

@@ -55,11 +55,11 @@ var rejoinProblems = []Problem{
 		Remedy:  "Fix the cause of the error, and run `remora rejoin` again.",
 		match: func(f *facts.Facts) []hit {
 			var found []hit
-			for _, x := range f.Case.Clonings {
-				if facts.ActiveRejoin(f, x.Instance) == nil && f.Snapshot.Instance(x.Instance) != nil {
-					found = append(found, hitf(x.Instance, "%s. Run `remora rejoin` with --clone to clone again, or "+
+			for _, i := range f.Members() {
+				if facts.ActiveRejoin(f, i.Addr) == nil && f.UnfinishedClone(i.Addr) != nil {
+					found = append(found, hitf(i.Addr, "%s. Run `remora rejoin` with --clone to clone again, or "+
 						"with --restored if you have restored the data yourself%s",
-						facts.DescribeUnfinishedClone(f, x.Instance), rejoinFailure(f, x.Instance)))
+						facts.DescribeUnfinishedClone(f, i.Addr), rejoinFailure(f, i.Addr)))
 				}
 			}
 			for _, r := range f.Case.Rejoins {

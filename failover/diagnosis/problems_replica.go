@@ -40,7 +40,8 @@ var replicaProblems = []Problem{
 					i.Reach == topology.Down && facts.ReplacedView(i) == nil
 			}))
 			for n, h := range found {
-				if last := f.Case.Last; last != nil && last.Intent.Kind == failover.KindFailover && last.Intent.From == h.instance {
+				if last := f.Record(h.instance).Handover; last != nil && last.Kind == failover.KindFailover &&
+					last.From == h.instance {
 					found[n].remedy = "Start the old primary with `read_only=ON`. Remora will not route writes to " +
 						"it, and will report any transactions that exist only there. Run `remora forget` only if the " +
 						"server's data is permanently lost."
@@ -61,7 +62,7 @@ var replicaProblems = []Problem{
 					return "", false
 				}
 				if source := f.Snapshot.SourceOf(i.Addr); repair.LeftBehind(f, i.Addr, source) {
-					return fmt.Sprintf("replica %s replicates from %s%s", i.Addr, repair.DescribeFormerSource(f, source),
+					return fmt.Sprintf("replica %s replicates from %s%s", i.Addr, repair.DescribeFormerSource(f, i.Addr, source),
 						plan.WrongSourceReason(f, i)), true
 				}
 				if f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {

@@ -122,6 +122,20 @@ var structureProblems = []Problem{
 		},
 	},
 	{
+		Code: "PartlyUnreadable", Priority: Advice, Title: "Remora cannot read a part of the status of SUBJECT",
+		Meaning: "A query that Remora can do without fails on the server. Remora still uses the server. If the query " +
+			"reads the scheduled events, Remora cannot enable or disable them there.",
+		Remedy: "Fix the cause of the error. After an upgrade of MariaDB, run `mariadb-upgrade`.",
+		match: func(f *facts.Facts) []hit {
+			return each(f.Members(), func(i *topology.Instance) (string, bool) {
+				if !i.Fresh() {
+					return "", false
+				}
+				return fmt.Sprintf("on %s, Remora %s", i.Addr, i.State.Unread), i.State.Unread != ""
+			})
+		},
+	},
+	{
 		Code: "BinlogFiltered", Priority: weak, Title: "SUBJECT {has|have} binary log filters",
 		Meaning: "The replica's binary log excludes databases that the primary logs, so Remora does not promote this " +
 			"replica.",
@@ -280,13 +294,7 @@ func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, a
 			add(f.PrimaryAddr, "settings on primary %s do not match the policy: %s", f.PrimaryAddr, unmet)
 		}
 	}
-	acknowledge := 0
-	for _, r := range f.DirectReplicas {
-		if r.State.SemiSync.ReplicaEnabled {
-			acknowledge++
-		}
-	}
-	if words := promotion.UnknownReplicas(f, acknowledge, acknowledge); words != "" {
+	if words := f.QuorumFor(nil, nil).Strangers; words != "" {
 		add(f.PrimaryAddr, "automatic failover is not possible, because %s. %s", words,
 			phrase.Capitalize(promotion.RegisterReplica))
 	}
@@ -323,7 +331,7 @@ func failing(f *facts.Facts) []hit {
 		}
 		if t.Solution != "" && !step.RetriesForever() {
 			words = fmt.Sprintf("the repair \"%s\" failed: %s. The repair will keep failing until you fix the cause. "+
-				"Remora will retry in %s, or sooner if the state of the cluster changes",
+				"Remora will retry in %s, or when the server restarts",
 				step, t.Error, phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))
 		} else if !step.RetriesForever() {
 			words += fmt.Sprintf("; Remora will retry in %s",

@@ -21,7 +21,7 @@ var writerProblems = []Problem{
 		match: func(f *facts.Facts) []hit {
 			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
 				words := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, f.PrimaryAddr)
-				if last := f.Case.Last; last != nil && last.Intent.From == i.Addr && last.Intent.Code == "PrimaryCannotCommit" {
+				if h := f.Record(i.Addr).Handover; h != nil && h.From == i.Addr && h.Code == "PrimaryCannotCommit" {
 					words += ". The writable server is the old primary, which was replaced because its commits hung. Attempts " +
 						"to set it read-only may also hang until its disk recovers"
 				}

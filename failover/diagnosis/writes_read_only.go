@@ -60,7 +60,7 @@ func manualOpening(f *facts.Facts) facts.Instruction {
 // restarted and lacks its own transactions, a failover comes first, because that keeps them.
 func openingByHand(f *facts.Facts) facts.Instruction {
 	warning := warnOfReplicaAhead(f)
-	if warning != "" && facts.RestartedAsPrimary(f) {
+	if warning != "" && f.Record(f.PrimaryAddr).RestartedAsPrimary {
 		if r := forcedFailoverAdvice(f, "To promote another server"); r.Command != "" {
 			return facts.Instruct("Do not make the primary writable, because another server has transactions that " +
 				"the primary wrote and no longer reports.").Else(r)
@@ -75,8 +75,8 @@ func removeObstacle(f *facts.Facts, opens string) facts.Instruction {
 	for _, i := range otherInstances(f) {
 		switch {
 		case i.Reach == topology.Down && i.State != nil && repair.HasMore(f, i) != "":
-			return makeWritable(f, fmt.Sprintf("Start %s. If you cannot, and you accept losing the "+
-				"transactions that exist only on that server, run", i.Addr))
+			return facts.Instruct("Start %s.", i.Addr).Else(makeWritable(f,
+				"If you cannot, and you accept losing the transactions that exist only on that server, run"))
 		case i.Reach == topology.Down:
 		case !i.Fresh() && i.State != nil && repair.HasMore(f, i) != "":
 			return facts.Instruct("Restore the sidecars' access to %s.", i.Addr).Else(makeWritable(f,

@@ -22,10 +22,10 @@ func WithoutGTIDPositioning(f *Facts) bool {
 			replicas++
 		}
 	}
-	switch last := f.Case.Last; {
+	switch h := f.Record(f.PrimaryAddr).Handover; {
 	case replicas > 0:
 		return true
-	case last != nil && last.Intent.Positions && last.To == f.PrimaryAddr:
+	case h != nil && h.Positions:
 		return true
 	default:
 		return f.Primary != nil && f.Primary.State != nil && f.Primary.State.GTIDMode == "OFF"
@@ -35,8 +35,8 @@ func WithoutGTIDPositioning(f *Facts) bool {
 // mayBeDrained says that a channel may lack GTID positioning only because a recovery drained it: on
 // MariaDB that disables GTID until the next repoint.
 func mayBeDrained(f *Facts, i *topology.Instance, src *topology.Source) bool {
-	last := f.Case.Last
-	return last != nil && !last.Intent.Positions && i.State.Flavor == "mariadb" && !src.GTID && src.IO == topology.ThreadNo
+	h := f.Record(i.Addr).Handover
+	return h != nil && !h.Positions && i.State.Flavor == "mariadb" && !src.GTID && src.IO == topology.ThreadNo
 }
 
 // ChannelByPosition is the channel by which an instance replicates directly from another one

@@ -116,7 +116,7 @@ func (f *Facts) Ago(t time.Time) string {
 
 // LastSeen says when an instance was last read: "last seen 3 s ago" or "never seen".
 func (f *Facts) LastSeen(i *topology.Instance) string {
-	if i.ReadAt.IsZero() {
+	if i == nil || i.ReadAt.IsZero() {
 		return "never seen"
 	}
 	return "last seen " + f.Ago(i.ReadAt)

@@ -51,12 +51,16 @@ type Facts struct {
 	// any instance that has its transactions. Otherwise it can change its source only at the [Anchor]
 	// of a recovery.
 	UsesGTID bool
+
+	// Doubts are those in the ledger about all servers.
+	Doubts  []failover.Doubt
+	records map[topology.Addr]*failover.Record
 }
 
 // FactsOf computes the facts of a case. It does not change the case.
 func FactsOf(c *failover.Case) *Facts {
 	s := c.Snapshot.Sorted()
-	f := &Facts{Case: c, Policy: &c.Policy, Snapshot: &s}
+	f := &Facts{Case: c, Policy: &c.Policy, Snapshot: &s, Doubts: c.Records.Doubts()}
 	kept := s.Instances[:0]
 	for _, i := range s.Instances {
 		twice := len(kept) > 0 && kept[len(kept)-1].Addr == i.Addr // only possible in an edited snapshot
@@ -71,8 +75,8 @@ func FactsOf(c *failover.Case) *Facts {
 	}
 	f.Primary = s.Instance(f.PrimaryAddr)
 	f.DirectReplicas = f.ReplicasOf(f.PrimaryAddr)
-	if last := c.Last; last.NewPrimaryDied() && last.To == f.PrimaryAddr {
-		f.Orphans = f.Under(last.Intent.From)
+	if h := f.Promotion(); h != nil && h.TargetDied {
+		f.Orphans = f.Under(h.From)
 	}
 	for _, r := range f.DirectReplicas {
 		if f.Primary != nil && s.ChannelTo(f.Primary, r.Addr) != nil {
@@ -85,6 +89,7 @@ func FactsOf(c *failover.Case) *Facts {
 		st.Lost = st.Lost.Union(lost)
 		f.Primary.State = &st
 	}
+	f.updateRecords()
 	return f
 }
 
@@ -153,14 +158,7 @@ const largeEvent = 10 * time.Second
 
 // UnfinishedClone is a clone of an instance that has started and not finished; nil without one. The
 // data of the instance count as lost.
-func (f *Facts) UnfinishedClone(a topology.Addr) *failover.Cloning {
-	for n := range f.Case.Clonings {
-		if x := &f.Case.Clonings[n]; x.Instance == a {
-			return x
-		}
-	}
-	return nil
-}
+func (f *Facts) UnfinishedClone(a topology.Addr) *failover.Cloning { return f.Record(a).Cloning }
 
 // DescribeUnfinishedClone says that a clone of an instance has not ended; empty if there is none.
 func DescribeUnfinishedClone(f *Facts, a topology.Addr) string {
@@ -275,4 +273,13 @@ func (f *Facts) Reach(a topology.Addr) topology.Verdict {
 		return i.Reach
 	}
 	return topology.Unclear
+}
+
+// Promotion returns the recovery that has promoted the primary; nil if there was none, or if
+// another one was rolled back since.
+func (f *Facts) Promotion() *failover.Handover {
+	if h := f.Record(f.PrimaryAddr).Handover; h != nil && h.To == f.PrimaryAddr {
+		return h
+	}
+	return nil
 }

@@ -92,11 +92,7 @@ func (f *Facts) Covers(source, replica *topology.State) bool {
 
 // IsUnsettled says that the last reading of an instance proves nothing about its replication for
 // that reason.
-func IsUnsettled(f *Facts, i *topology.Instance) bool {
-	return slices.ContainsFunc(f.Case.PendingStatements, func(u failover.PendingStatement) bool {
-		return u.Instance == i.Addr && (u.Until.IsZero() || !i.ReadAt.After(u.Until))
-	})
-}
+func IsUnsettled(f *Facts, i *topology.Instance) bool { return !isSettledAt(f, i.Addr, i.ReadAt) }
 
 // LocalTime is a time from the clock of an earlier leader. A time in the future comes from a wrong
 // clock, and becomes zero.
@@ -162,4 +158,11 @@ func StoppedByHook(f *Facts) *failover.Refusal {
 		Remedy: fmt.Sprintf("Remora will retry in %s. To see the hook's output, run `remora recoveries %s`. A forced "+
 			"failover ignores the hook's result", phrase.Duration(until.Sub(f.Snapshot.TakenAt)), last.Intent.ID),
 	}
+}
+
+// isSettledAt says that no statement of Remora can start replication on a server after a time.
+func isSettledAt(f *Facts, a topology.Addr, t time.Time) bool {
+	return !slices.ContainsFunc(f.Case.PendingStatements, func(u failover.PendingStatement) bool {
+		return u.Instance == a && (u.Until.IsZero() || !t.After(u.Until))
+	})
 }

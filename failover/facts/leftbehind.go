@@ -18,13 +18,13 @@ import (
 // ProxiesStillWritingTo names the proxies that may still send writes to an old primary that waits
 // for acknowledgements, or can be configured to.
 func ProxiesStillWritingTo(f *Facts, i *topology.Instance) (nodes []string) {
-	in := lastChange(f)
+	in := lastChange(f, i)
 	if in == nil || f.Policy.Durability != policy.SemiSync || !mayWaitForReplicas(f, i, in) {
 		return nil
 	}
 	// The promotion contradicts the old route, but a lease from before that may not have ended.
 	isRecent := in.Kind == failover.KindFailover &&
-		(in == f.Case.Intent || f.Snapshot.TakenAt.Sub(LastRecoveryEnd(f)) < f.Case.LeaseTime.D())
+		(in != f.Record(i.Addr).Handover || f.Snapshot.TakenAt.Sub(f.endOf(in)) < f.Case.LeaseTime.D())
 	for _, x := range f.Snapshot.Proxies {
 		if x.IsSilentAgent() && in.Kind == failover.KindSwitchover && i.Fresh() && IsFullyReadOnly(i.State) {
 			continue
@@ -39,7 +39,7 @@ func ProxiesStillWritingTo(f *Facts, i *topology.Instance) (nodes []string) {
 // mayWaitForReplicas says that an instance is an old primary that waits for acknowledgements. The
 // one of the last change may also be set to wait, because a restart after a crash restores its
 // configuration.
-func mayWaitForReplicas(f *Facts, i *topology.Instance, in *failover.Intent) bool {
+func mayWaitForReplicas(f *Facts, i *topology.Instance, in *failover.Handover) bool {
 	switch {
 	case i.State == nil || i.State.IsReplica() && i.Addr != in.From:
 		return false
@@ -64,16 +64,13 @@ func KeepWaitingForReplicas(f *Facts, i *topology.Instance, nodes []string) (fai
 	}, unmet != "" && f.Policy.SemiSync.Manage && !i.State.SemiSync.NoSource && !i.State.IsReplica()
 }
 
-// lastChange is the newest change of the primary for which proxies had to drop the old one; nil
+// lastChange is the newest change of the primary for which proxies had to drop a server; nil
 // without one.
-func lastChange(f *Facts) *failover.Intent {
-	switch {
-	case f.Case.Intent != nil && !f.Case.Intent.Regroups():
-		return f.Case.Intent
-	case f.Case.Last != nil:
-		return &f.Case.Last.Intent
+func lastChange(f *Facts, i *topology.Instance) *failover.Handover {
+	if in := f.Case.Intent; in != nil && !in.Regroups() {
+		return &failover.Handover{Kind: in.Kind, Epoch: in.Epoch, From: in.From, To: in.To}
 	}
-	return nil
+	return f.Record(i.Addr).Handover
 }
 
 // ServedWords says that the proxies of some nodes may still send writes to an old primary.

@@ -269,6 +269,6 @@ func RefuseUnread(f *Facts) (list []failover.Refusal) {
 
 // WasPrimary says that an instance has written a part of the history of the cluster.
 func WasPrimary(f *Facts, i *topology.Instance) bool {
-	return f.Case.Last != nil && f.Case.Last.Intent.From == i.Addr ||
-		!KeepOrigin(f.Primary.State.Executed, i.State).Empty()
+	h := f.Record(i.Addr).Handover
+	return h != nil && h.From == i.Addr || !KeepOrigin(f.Primary.State.Executed, i.State).Empty()
 }

@@ -6,7 +6,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // IsMoving says that an operator's move is changing an instance.
@@ -16,10 +15,7 @@ func (f *Facts) IsMoving(a topology.Addr) bool {
 }
 
 // Manual returns what the last move of an instance has left; the zero value if nothing applies.
-func (f *Facts) Manual(a topology.Addr) failover.ManualState {
-	m, _ := xslices.Find(f.Case.Manual, func(m failover.ManualState) bool { return m.Instance == a })
-	return m
-}
+func (f *Facts) Manual(a topology.Addr) failover.ManualState { return f.Record(a).Manual }
 
 // DescribeHold says that an operator has stopped or detached a replica; empty if not.
 func DescribeHold(f *Facts, a topology.Addr) string {

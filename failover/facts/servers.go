@@ -171,7 +171,7 @@ func MayBeForeignPrimary(f *Facts, i *topology.Instance) bool {
 		f.Snapshot.Route.Reads(i.Addr) {
 		return false
 	}
-	if last := f.Case.Last; last != nil && (last.Intent.From == i.Addr || last.Intent.To == i.Addr) {
+	if h := f.Record(i.Addr).Handover; h != nil && (h.From == i.Addr || h.To == i.Addr) {
 		return false
 	}
 	stranger := func(a topology.Addr) bool { return f.Snapshot.Instance(f.Snapshot.Resolve(a)) == nil }

@@ -57,7 +57,9 @@ func project(c *failover.Case, m failover.Move) {
 		st.Sources = nil
 	}
 	i.State = &st
-	c.Manual = append([]failover.ManualState{{Instance: i.Addr, Action: m.Action, Source: source}}, c.Manual...)
+	c.Records = c.Records.With(i.Addr, func(r *failover.Record) {
+		r.Manual = failover.ManualState{Action: m.Action, Source: source}
+	})
 }
 
 // sourceOf returns the source that a replica has after a move; for detach, the one before it.
@@ -209,10 +211,11 @@ func otherAcknowledgers(f *facts.Facts, i *topology.Instance) []*topology.Instan
 
 // EndedStates returns the instances whose manual state no longer applies, because they replicate.
 func EndedStates(c *failover.Case) (list []topology.Addr) {
-	for _, m := range c.Manual {
-		if m.Action != failover.MoveRelocate && c.Moves.Current() == nil &&
-			facts.Replicates(c.Snapshot.Instance(m.Instance)) {
-			list = append(list, m.Instance)
+	for _, r := range c.Records {
+		a := c.Snapshot.Resolve(r.Addr)
+		if r.Manual.Action != "" && r.Manual.Action != failover.MoveRelocate && c.Moves.Current() == nil &&
+			facts.Replicates(c.Snapshot.Instance(a)) {
+			list = append(list, a)
 		}
 	}
 	return list

@@ -85,7 +85,7 @@ func (s *selection) PickDonor(x *Candidate, sources []*Candidate) *Candidate {
 // not matter if its log has GTIDs.
 func (s *selection) serves(donor *Candidate, x *Candidate) bool {
 	logs := donor.St.LogBin && donor.St.LogReplicaUpdates && (donor.St.GTIDMode == "ON" || !donor.Refused("gtid"))
-	isBelowFilter := slices.ContainsFunc(s.Case.Incomplete, func(r failover.Incomplete) bool {
+	isBelowFilter := slices.ContainsFunc(s.Doubts, func(r failover.Doubt) bool {
 		return r.Instance == donor.Addr() && r.Primary == s.PrimaryAddr && r.Reason == failover.SourceWasFiltered
 	})
 	return logs && !isBelowFilter &&

@@ -51,7 +51,7 @@ func LostTransactions(c *failover.Case) []failover.LostPart {
 		}
 		sentence := fmt.Sprintf("%s on %s (last seen %s) that %s does not have: %s", phrase.Count(rest.Count(),
 			"transaction"), i.Addr, f.Ago(i.ReadAt), c.Intent.To, facts.ClipSet(rest))
-		part := failover.LostPart{Message: sentence, IsEstimate: i.Addr == c.Intent.From}
+		part := failover.LostPart{Message: sentence, Instance: i.Addr, Set: rest, Certainty: failover.LossEstimated}
 		if i.Addr == c.Intent.From && f.Policy.Durability == policy.SemiSync && !c.Intent.Forced {
 			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged any of these "+
 				"transactions", true
@@ -60,7 +60,7 @@ func LostTransactions(c *failover.Case) []failover.LostPart {
 	}
 	lost = append(lost, discardedTransactions(f, to)...)
 	if x := facts.MayLackRowsOf(f, to.Addr, c.Intent.From); x != nil {
-		lost = append(lost, failover.LostPart{IsUncounted: true, Message: describeMissingRows(x)})
+		lost = append(lost, failover.LostPart{Certainty: failover.LossPossible, Message: describeMissingRows(x)})
 	}
 	if unknown := unknownLoss(f, c.Intent); unknown.Message != "" {
 		lost = append(lost, unknown)
@@ -68,31 +68,8 @@ func LostTransactions(c *failover.Case) []failover.LostPart {
 	return lost
 }
 
-func describeMissingRows(x *failover.Incomplete) string {
+func describeMissingRows(x *failover.Doubt) string {
 	return fmt.Sprintf("%s may be missing more rows than the GTID sets show: %s", x.Instance, x.Reason)
-}
-
-// LostCount returns how many transactions the new primary is known to lack at the end of a
-// recovery. With durability: semi_sync it ignores those of the old primary that no replica had
-// acknowledged, because no client knows them to be committed.
-func LostCount(c *failover.Case) uint64 {
-	f := facts.FactsOf(c)
-	if c.Intent == nil || c.Intent.Positions {
-		return 0
-	}
-	to := f.Snapshot.Instance(c.Intent.To)
-	if to == nil || to.State == nil || c.Intent.Kind == failover.KindSwitchover && handedOver(f, to) {
-		return 0
-	}
-	var lost gtid.Set
-	for _, i := range f.Members() {
-		unacknowledged := i.Addr == c.Intent.From && f.Policy.Durability == policy.SemiSync && !c.Intent.Forced
-		if i.Addr == c.Intent.To || i.State == nil || i.State.ManagedBy != "" || unacknowledged {
-			continue
-		}
-		lost = lost.Union(facts.DropOrigin(i.State.MissingFrom(i.State.Received(), to.State.Executed), to.State))
-	}
-	return lost.Count()
 }
 
 // discardedTransactions names transactions that servers had received and have lost, and that
@@ -109,7 +86,7 @@ func discardedTransactions(f *facts.Facts, to *topology.Instance) []failover.Los
 		}
 		if rest := facts.KeepOrigin(i.State.Lost,
 			from).SubtractCertain(to.State.Executed.Union(from.Executed)); !rest.Empty() {
-			lost = append(lost, failover.LostPart{Message: fmt.Sprintf(
+			lost = append(lost, failover.LostPart{Set: rest, Certainty: failover.LossEstimated, Message: fmt.Sprintf(
 				"the new primary %s is missing %s that %s received and later lost: %s",
 				to.Addr, phrase.Count(rest.Count(), "transaction"), i.Addr, facts.ClipSet(rest))})
 		}
@@ -134,10 +111,10 @@ func MissingReplicas(c *failover.Case, primary topology.Addr) []topology.Addr {
 // commits that it had not flushed before a restart. What the replicas lack is no loss then.
 func LostDespiteRollback(c *failover.Case) []failover.LostPart {
 	in, from := c.Intent, c.Snapshot.Instance(c.Intent.From)
-	if !from.Fresh() || !in.WasUnsynced && !from.State.MayLoseCommits && from.State.Lost.Empty() {
+	if !from.Fresh() {
 		return nil
 	}
-	if part := lossByRestart(from, in); part.Message != "" {
+	if part := lossByRestart(facts.FactsOf(c), from, in); part.Message != "" {
 		return []failover.LostPart{part}
 	}
 	return nil
@@ -151,21 +128,21 @@ func unknownLoss(f *facts.Facts, in *failover.Intent) failover.LostPart {
 	case f.Policy.Durability == policy.SemiSync && !in.Forced:
 		return failover.LostPart{}
 	case from == nil || from.State == nil:
-		return failover.LostPart{IsEstimate: true,
+		return failover.LostPart{Instance: in.From, Certainty: failover.LossPossible,
 			Message: fmt.Sprintf("%s may have committed writes that no replica received; Remora has never read its status",
 				in.From)}
 	case !from.Fresh():
-		return failover.LostPart{IsEstimate: true,
+		return failover.LostPart{Instance: in.From, Certainty: failover.LossPossible,
 			Message: fmt.Sprintf("%s was last seen %s before the %s started, and may have committed more writes after "+
 				"that", in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
 	}
-	return lossByRestart(from, in)
+	return lossByRestart(f, from, in)
 }
 
-// lossByRestart says that the old primary has restarted or lost transactions; empty if it has not.
-func lossByRestart(from *topology.Instance, in *failover.Intent) failover.LostPart {
-	if facts.RestartedDuring(from, in) || !from.State.Lost.Empty() {
-		return failover.LostPart{IsUncounted: true, Message: fmt.Sprintf(
+// lossByRestart says that the old primary may have lost commits; empty if it has not.
+func lossByRestart(f *facts.Facts, from *topology.Instance, in *failover.Intent) failover.LostPart {
+	if facts.HasFailedAndReturned(f, from) && (in.WasUnsynced || from.State.MayLoseCommits) || !from.State.Lost.Empty() {
+		return failover.LostPart{Certainty: failover.LossPossible, Message: fmt.Sprintf(
 			"%s restarted and may have lost acknowledged transactions that were not flushed to disk", in.From)}
 	}
 	return failover.LostPart{}
@@ -177,7 +154,7 @@ func lossByRestart(from *topology.Instance, in *failover.Intent) failover.LostPa
 func handedOver(f *facts.Facts, to *topology.Instance) bool {
 	from := f.Snapshot.Instance(f.Case.Intent.From)
 	if from.Fresh() {
-		return !facts.RestartedDuring(from, f.Case.Intent)
+		return !facts.HasFailedAndReturned(f, from)
 	}
 	return from != nil && facts.IsFullyReadOnly(from.State) && to.State.Executed.Contains(from.State.Executed)
 }
@@ -206,7 +183,7 @@ func (ch *Choice) wouldLose() {
 		}
 		rest := ch.final().Missing(x.received)
 		if !x.errant.Empty() {
-			rest = ch.final().Missing(writtenByPrimary(ch.Facts, x.St.Received()))
+			rest = ch.final().Missing(writtenByPrimary(ch.Facts, ch.ReceivedFromPrimary(x.Inst)))
 		}
 		if !rest.Empty() {
 			ch.lost = append(ch.lost, fmt.Sprintf("%s will be missing %s that %s (last seen %s) received: %s",

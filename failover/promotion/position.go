@@ -54,7 +54,7 @@ func stoppedInTransaction(f *facts.Facts, i *topology.Instance) bool {
 // replicas cannot follow it.
 func lossWithoutGTID(f *facts.Facts, in *failover.Intent) (lost []failover.LostPart) {
 	for _, message := range replicasLeftOut(f, in) {
-		lost = append(lost, failover.LostPart{Message: message})
+		lost = append(lost, failover.LostPart{Message: message, Certainty: failover.LossPossible})
 	}
 	if unknown := unknownLoss(f, in); unknown.Message != "" && (in.Anchor == nil || !in.Anchor.Complete) {
 		lost = append(lost, unknown)

@@ -9,15 +9,14 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// lastAnchor is the intent of the last recovery, if that has an anchor and concerned the present
-// primary; otherwise nil.
-func lastAnchor(f *facts.Facts) *failover.Intent {
-	last := f.Case.Last
-	if last == nil || last.Intent.Anchor == nil || f.PrimaryAddr != last.Intent.Anchor.Target &&
-		f.PrimaryAddr != last.Intent.From {
+// lastAnchor is the last recovery in which the primary took part, if that has an anchor in its log;
+// otherwise nil.
+func lastAnchor(f *facts.Facts) *failover.Handover {
+	h := f.Record(f.PrimaryAddr).Handover
+	if h == nil || h.Anchor == nil || f.PrimaryAddr != h.Anchor.Target && f.PrimaryAddr != h.From {
 		return nil
 	}
-	return &last.Intent
+	return h
 }
 
 // JoinAtAnchor repoints an instance that is at the anchor of the last recovery. Otherwise it says

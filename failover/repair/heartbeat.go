@@ -23,7 +23,7 @@ func heartbeatRepair(f *facts.Facts) []failover.Step {
 	for _, r := range f.DirectReplicas {
 		step := failover.Step{Act: failover.Repoint, Target: r.Addr, Source: f.Snapshot.ChannelTo(r, f.PrimaryAddr).Addr,
 			SemiSync: facts.ReplicaSemiSync(f, r), Reason: phrase.When(f.Policy.Repair.Heartbeat, "%s", WrongHeartbeat(f, r))}
-		if slices.Contains(f.Case.OldPassword, r.Addr) && allReceive(f) {
+		if hasOldPassword(f, r) && allReceive(f) {
 			step.NewPassword, step.Reason = true, fmt.Sprintf("replica %s still has the old replication password", r.Addr)
 		}
 		if step.Reason != "" && canBeRepointed(f, r) && !IsExhausted(f, step) {
@@ -36,10 +36,10 @@ func heartbeatRepair(f *facts.Facts) []failover.Step {
 // indirectPasswordRepair gives the current password to one replica of an intermediate source. That
 // source must be up to date, so that it has the changed account.
 func indirectPasswordRepair(f *facts.Facts) []failover.Step {
-	for _, a := range f.Case.OldPassword {
-		r, source := f.Snapshot.Instance(a), f.Snapshot.Instance(f.Snapshot.SourceOf(a))
-		if !r.Fresh() || !source.Fresh() || source == f.Primary || r.State.MultiSource() ||
-			slices.Contains(f.Case.OldPassword, source.Addr) {
+	for _, r := range f.Members() {
+		a, source := r.Addr, f.Snapshot.Instance(f.Snapshot.SourceOf(r.Addr))
+		if !hasOldPassword(f, r) || !r.Fresh() || !source.Fresh() || source == f.Primary || r.State.MultiSource() ||
+			hasOldPassword(f, source) {
 			continue
 		}
 		src := r.State.Source()
@@ -58,7 +58,7 @@ func indirectPasswordRepair(f *facts.Facts) []failover.Step {
 // allReceive says that no replica has failed to connect, as it would with a wrong password.
 func allReceive(f *facts.Facts) bool {
 	return !slices.ContainsFunc(f.Members(), func(r *topology.Instance) bool {
-		return r.Fresh() && !slices.Contains(f.Case.OldPassword, r.Addr) &&
+		return r.Fresh() && !hasOldPassword(f, r) &&
 			slices.ContainsFunc(r.State.Sources, func(src topology.Source) bool {
 				return src.IOErrno == topology.AccessDenied && f.Snapshot.Instance(f.Snapshot.Resolve(src.Addr)) != nil
 			})
@@ -96,4 +96,9 @@ func canBeRepointed(f *facts.Facts, r *topology.Instance) bool {
 	needed := f.Policy.Durability == policy.SemiSync && len(Acknowledgers(f)) <= f.WaitCount(f.Primary)
 	return !f.LeftAlone(r) && src.GTID && mayReconnect(f, r) && known && lag-src.Delay.D() <= keepsUp &&
 		facts.ActiveRejoin(f, r.Addr) == nil && !needed && !(facts.Delayed(r.State) && r.State.Flavor == "mariadb")
+}
+
+// hasOldPassword says that a replica needs the current replication password, and may get it.
+func hasOldPassword(f *facts.Facts, r *topology.Instance) bool {
+	return f.Record(r.Addr).HasOldPassword && !slices.Contains(f.Case.Untrusted, r.Addr)
 }

@@ -41,6 +41,8 @@ func WhyNotInject(f *facts.Facts, i *topology.Instance) string {
 		return "MariaDB orders the transactions in a domain by sequence number, so Remora cannot inject transactions " +
 			"with earlier sequence numbers. Rejoin the replica with --discard to revert the errant transactions, or with " +
 			"--clone to replace all data"
+	case !f.Record(i.Addr).Errant.Empty():
+		return "the transactions claim to be from the primary, which may need their GTIDs"
 	case !f.Primary.Fresh() || !f.Primary.State.Writable():
 		return fmt.Sprintf("primary %s is not writable", f.PrimaryAddr)
 	case !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr):

@@ -35,9 +35,9 @@ func refuseLastCopy(f *facts.Facts, i *topology.Instance, r failover.RejoinReque
 // GTID identifies; empty if there is none. It does not depend on a replication error, because a
 // crash can leave such rows without any symptom.
 func whyLastCopy(f *facts.Facts, i *topology.Instance) string {
-	isRecorded := func(reason failover.IncompleteReason) bool {
-		return slices.ContainsFunc(f.Case.Incomplete, func(x failover.Incomplete) bool {
-			return x.Instance == i.Addr && x.Reason == reason && !x.Cloned && !x.Affects(f.Case.Incomplete, f.PrimaryAddr)
+	isRecorded := func(reason failover.DoubtReason) bool {
+		return slices.ContainsFunc(f.Doubts, func(x failover.Doubt) bool {
+			return x.Instance == i.Addr && x.Reason == reason && !x.IsEnded && !x.Affects(f.Doubts, f.PrimaryAddr)
 		})
 	}
 	switch lacking := facts.LacksRowsOf(f, f.PrimaryAddr, i.Addr); {
@@ -68,8 +68,7 @@ func whyLastCopy(f *facts.Facts, i *topology.Instance) string {
 // wasUnsynced says that an instance does not sync its commits to disk, or did not when it failed as
 // the primary. Its restart may have changed the setting.
 func wasUnsynced(f *facts.Facts, i *topology.Instance) bool {
-	was := func(r failover.Recovery) bool { return r.Intent.From == i.Addr && r.Intent.WasUnsynced }
-	return i.State.MayLoseCommits || f.Case.Last != nil && was(*f.Case.Last) || slices.ContainsFunc(f.Case.Losses, was)
+	return i.State.MayLoseCommits || f.Record(i.Addr).WasUnsynced
 }
 
 // hasUnexplainedRows says that replication on a former primary has found a row or a GTID that no
@@ -114,8 +113,8 @@ func KeepRelayLog(f *facts.Facts, i *topology.Instance) string {
 // mayHoldLostHistory says that a primary of the instance has lost a part of its history. Each
 // replica may have kept another part, so a failover to one of them does not change this.
 func mayHoldLostHistory(f *facts.Facts, i *topology.Instance) bool {
-	return slices.ContainsFunc(f.Case.Incomplete, func(x failover.Incomplete) bool {
-		return x.Instance == i.Addr && !x.Cloned &&
+	return slices.ContainsFunc(f.Doubts, func(x failover.Doubt) bool {
+		return x.Instance == i.Addr && !x.IsEnded &&
 			(x.Reason == failover.HistoryShortened || x.Reason == failover.PrimaryLogWasTruncated)
 	})
 }

@@ -2,7 +2,6 @@ package repair
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -192,9 +191,8 @@ func CloneWithoutSaving(f *facts.Facts, i *topology.Instance) facts.Instruction 
 // trustData returns a case in which the data of an instance are complete.
 func trustData(c *failover.Case, a topology.Addr) *failover.Case {
 	trusted := *c
-	trusted.Clonings = slices.DeleteFunc(slices.Clone(c.Clonings),
-		func(x failover.Cloning) bool { return x.Instance == a })
-	trusted.Incomplete = failover.AfterCopy(c.Incomplete, a, c.Snapshot.Route.Writer)
+	trusted.Records = c.Records.WithDoubts(failover.AfterCopy(c.Records.Doubts(), a, c.Snapshot.Route.Writer)).
+		With(a, func(r *failover.Record) { r.Cloning, r.Errant = nil, gtid.Set{} })
 	trusted.Heartbeats.Replicas, trusted.ServerTests = nil, nil
 	for _, t := range c.ServerTests { // a restore does not change the binary logs of the primary
 		if t.Instance == c.Snapshot.Route.Writer {
@@ -278,8 +276,7 @@ func mayRejoinManaged(f *facts.Facts, i *topology.Instance, r failover.RejoinReq
 		return no("primary", "wait until the primary is reachable",
 			"Remora cannot compare the instance with primary %s, which is unavailable (%s)", f.PrimaryAddr, primaryReach(f).Describe())
 	case !i.Fresh() && facts.ReplacedView(i) != nil:
-		return no("replaced", "if you replaced the server on purpose, configure the new one as a "+
-			"replica of the primary",
+		return no("replaced", "if you have restored it from a backup of the primary, use --restored",
 			"the identity of the server at %s has changed: %s", i.Addr, facts.ReplacedView(i).Error)
 	case !i.Fresh():
 		return no("stale", "start the instance, and wait until it is reachable", "%s is unavailable (%s)", i.Addr,

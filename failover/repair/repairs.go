@@ -262,28 +262,23 @@ func wrongSource(f *facts.Facts, i, source *topology.Instance) string {
 	case !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) && !(source.Fresh() && source.State.IsReplica()):
 		return fmt.Sprintf("%s, which does not replicate from primary %s", source.Addr, f.PrimaryAddr)
 	case LeftBehind(f, i.Addr, source.Addr):
-		return DescribeFormerSource(f, source.Addr)
+		return DescribeFormerSource(f, i.Addr, source.Addr)
 	}
 	return ""
 }
 
-// LeftBehind says that the last recovery ended before it had moved a replica to its place. The
-// replica still replicates from the other primary or from an earlier target. Other chains are
-// intended.
+// LeftBehind says that a recovery ended before it had moved a replica to the primary. The replica
+// still replicates from another server of that recovery. Other chains are intended.
 func LeftBehind(f *facts.Facts, replica, source topology.Addr) bool {
-	last := f.Case.Last
-	if last == nil || last.To != f.PrimaryAddr || source == f.PrimaryAddr ||
-		!slices.Contains(last.MissingReplicas, replica) || f.Manual(replica).Source == source {
-		return false
-	}
-	return source == last.Intent.From || source == last.Intent.To || slices.Contains(last.Intent.Replicas, source)
+	r, h := f.Record(replica), f.Record(source).Handover
+	return r.Source != "" && source != f.PrimaryAddr && h != nil && r.Handover != nil && h.Epoch >= r.Handover.Epoch
 }
 
 // DescribeFormerSource names a source that a replica should have left.
-func DescribeFormerSource(f *facts.Facts, source topology.Addr) string {
-	return fmt.Sprintf("%s, but was a direct replica of the primary before the %s at %s "+
-		"UTC", source, f.Case.Last.Intent.Kind,
-		f.Case.Last.EndedAt.UTC().Format(time.DateTime))
+func DescribeFormerSource(f *facts.Facts, replica, source topology.Addr) string {
+	h := cmp.Or(f.Record(replica).Handover, &failover.Handover{})
+	return fmt.Sprintf("%s, but was a direct replica of the primary before the %s at %s UTC", source, h.Kind,
+		h.EndedAt.UTC().Format(time.DateTime))
 }
 
 // newSourceFor selects the new source for a replica of a dead intermediate primary. Usually that is

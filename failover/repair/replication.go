@@ -148,20 +148,9 @@ func whyNotFollow(f *facts.Facts, i, source *topology.Instance) string {
 	return ""
 }
 
-// stoppedByRecovery says that the last recovery stopped a replica and could not start it again.
+// stoppedByRecovery says that a recovery stopped a replica and could not start it again.
 func stoppedByRecovery(f *facts.Facts, i *topology.Instance) bool {
-	last := f.Case.Last
-	if last == nil || !f.UsesGTID || last.To != f.PrimaryAddr {
-		return false
-	}
-	drained := func(s failover.StepResult) bool { return s.Step.Act == failover.Drain && s.Step.Target == i.Addr }
-	if last.Intent.From != i.Addr && !slices.Contains(last.Intent.Replicas, i.Addr) &&
-		!slices.ContainsFunc(last.Steps, drained) {
-		return false
-	}
-	since := f.Snapshot.TakenAt.Add(-stoppedFor(f, i))
-	return since.Before(f.Snapshot.TakenAt) && !since.Before(last.Intent.At) &&
-		!since.After(facts.LastRecoveryEnd(f).Add(settleTime))
+	return f.UsesGTID && f.Record(i.Addr).StoppedBy != ""
 }
 
 // stoppedFor returns how long replication has been stopped. If the old primary was dead for a
@@ -169,9 +158,6 @@ func stoppedByRecovery(f *facts.Facts, i *topology.Instance) bool {
 func stoppedFor(f *facts.Facts, i *topology.Instance) time.Duration {
 	return max(lastsFor(f, "ReplicationStopped", i.Addr), lastsFor(f, "ReplicationBroken", i.Addr))
 }
-
-// settleTime is how long the last optional steps may continue after the end of a recovery.
-const settleTime = 2 * time.Second
 
 // NeedsRepairByHand says that errors stopped a replica and a start does not help. If the source was
 // an intermediate primary that lacked the next transaction, the new source may have it. So may a
@@ -219,7 +205,7 @@ func openPrimary(f *facts.Facts) (failover.Step, bool) {
 	}
 	if f.Policy.Durability == policy.SemiSync {
 		step.SemiSync = facts.SourceSemiSync(f, f.WaitCount(f.Primary))
-	} else if started := f.Primary.ReadAt.Add(-st.Uptime.D()); started.After(f.Snapshot.Route.Began()) {
+	} else if f.HasRestarted(f.Primary) {
 		step.Reason += ". The primary has restarted. If its host crashed, acknowledged transactions that were not flushed " +
 			"to disk may be lost"
 	}
@@ -255,7 +241,7 @@ func WhyLeftReadOnly(f *facts.Facts) string {
 	case st.IsReplica() && (f.CoPrimary == nil || st.MultiSource()):
 		// In a ring, the source is one of the instances that are checked below.
 		return fmt.Sprintf("it replicates from %s", f.Snapshot.SourceOf(f.PrimaryAddr))
-	case st.IsReplica() && st.Flavor == "mariadb" && facts.RestartedAsPrimary(f):
+	case st.IsReplica() && st.Flavor == "mariadb" && f.Record(f.PrimaryAddr).RestartedAsPrimary:
 		// MariaDB skips its own transactions in a ring, and still counts them as executed.
 		return "the primary restarted in a replication ring, so its GTID position does not prove that its data is complete"
 	}
@@ -314,13 +300,10 @@ func HasMore(f *facts.Facts, i *topology.Instance) string {
 
 // mayHaveAcknowledged says that an unreadable replica may have acknowledged commits that the
 // primary had not flushed before its restart. A primary that flushes each commit loses only those
-// that no client knows of. A replica that was gone long before the restart does not count.
+// that no client knows of.
 func mayHaveAcknowledged(f *facts.Facts, i *topology.Instance) bool {
-	const longBefore = 10 * time.Minute
-	st := f.Primary.State
-	return !i.Fresh() && f.Policy.Durability == policy.SemiSync && st.MayLoseCommits &&
-		i.State.SemiSync.ReplicaEnabled && f.Snapshot.ChannelTo(i, f.PrimaryAddr) != nil &&
-		!st.StartedBefore(i.ReadAt, f.Primary.ReadAt) && st.StartedBefore(i.ReadAt.Add(longBefore), f.Primary.ReadAt)
+	return !i.Fresh() && f.Policy.Durability == policy.SemiSync && f.Primary.State.MayLoseCommits &&
+		f.HasRestarted(f.Primary) && f.Record(i.Addr).Acks.May
 }
 
 // wroteOn is the part of an instance's extra transactions that it wrote after others that the
@@ -338,10 +321,7 @@ func wroteOn(f *facts.Facts, i *topology.Instance, extra gtid.Set) gtid.Set {
 // lost since. A restart proves nothing: the writer may have been read-only before, and may have
 // lost something since. Zero: unknown.
 func lastServed(f *facts.Facts) time.Time {
-	var last time.Time
-	if r := f.Case.Last; r != nil && r.To == f.PrimaryAddr && r.Outcome == failover.Succeeded {
-		last = facts.LocalTime(f, r.RoutedAt)
-	}
+	last := facts.LocalTime(f, f.Snapshot.Route.Began())
 	if w := f.Case.ObservedWriter; w.Writer == f.PrimaryAddr && w.Open.After(last) {
 		last = w.Open
 	}

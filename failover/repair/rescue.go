@@ -202,3 +202,53 @@ func saveStep(f *facts.Facts, i *topology.Instance, set gtid.Set) failover.Step 
 			facts.ClipSet(set)),
 	}
 }
+
+// Comparisons returns what Remora has found on old primaries that have returned, as soon as it has
+// tried to save their extra transactions.
+func Comparisons(f *facts.Facts) (list []failover.Comparison) {
+	for _, i := range f.Members() {
+		h := f.Record(i.Addr).Handover
+		if h == nil || !h.AwaitsComparison || f.Case.Intent != nil || !f.Primary.Fresh() || !i.Fresh() ||
+			!facts.IsFullyReadOnly(i.State) || f.UnfinishedClone(i.Addr) != nil {
+			continue
+		}
+		x := failover.Comparison{Recovery: h.Recovery, Instance: i.Addr, IsComplete: hasWholeHistory(f, i)}
+		for _, r := range f.Case.Rescued {
+			if r.Instance == i.Addr && !r.IsCopy && !r.At.Before(h.EndedAt) {
+				x.Extra, x.Lost = x.Extra.Union(r.Set), append(x.Lost, savedPart(r)...)
+			}
+		}
+		unsaved := extraTransactions(f, i).Subtract(x.Extra)
+		if !unsaved.Empty() && f.Policy.Repair.SaveErrant {
+			continue
+		}
+		if x.Extra = x.Extra.Union(unsaved); !unsaved.Empty() {
+			x.Lost = append(x.Lost, failover.LostPart{Set: unsaved, Certainty: failover.LossEstimated,
+				Message: fmt.Sprintf("%s of %s are not on the primary", facts.ClipSet(unsaved), i.Addr)})
+		}
+		list = append(list, x)
+	}
+	return list
+}
+
+// savedPart returns the loss that a file shows, if any.
+func savedPart(r failover.Rescued) []failover.LostPart {
+	part := failover.LostPart{Set: r.Data, Certainty: failover.LossExact,
+		Message: fmt.Sprintf("%s of %s were %s", facts.ClipSet(r.Set), r.Instance, r)}
+	switch {
+	case r.IsHarmless():
+		return nil
+	case !r.IsComplete() || r.Data.Empty():
+		part.Set, part.Certainty = r.Set, failover.LossEstimated
+	}
+	return []failover.LostPart{part}
+}
+
+// hasWholeHistory says that the GTID set of an old primary shows everything that it has committed.
+// It does not after a crash without synced commits, or after its data were replaced.
+func hasWholeHistory(f *facts.Facts, i *topology.Instance) bool {
+	st := i.State
+	return i != f.Primary && st.GTIDMode == "ON" && !wasUnsynced(f, i) && st.Lost.Empty() && !st.IsReplica() &&
+		!st.Executed.Empty() && st.Executed.Contains(i.Identity.History) && len(f.Record(i.Addr).Doubts) == 0 &&
+		facts.KeepOrigin(st.Executed.Subtract(i.Identity.History), f.Primary.State).Empty()
+}

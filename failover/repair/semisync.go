@@ -67,13 +67,10 @@ func Unacknowledged(f *facts.Facts) (have []topology.Addr) {
 		return nil
 	}
 	// Errant transactions from before the promotion are older than any waiting commit.
-	c := *f.Case
-	c.Incomplete = xslices.Filter(c.Incomplete, func(x failover.Incomplete) bool {
-		return x.Reason != failover.ErrantWasPromoted
-	})
-	recent := facts.FactsOf(&c)
+	recent := *f
+	recent.Doubts = xslices.Filter(f.Doubts, func(x failover.Doubt) bool { return x.Reason != failover.ErrantWasPromoted })
 	for _, r := range Acknowledgers(f) {
-		if hasWaiting(f, r) && facts.DescribeMissingData(recent, r.Addr) == "" {
+		if hasWaiting(f, r) && facts.DescribeMissingData(&recent, r.Addr) == "" {
 			have = append(have, r.Addr)
 		}
 	}
@@ -100,7 +97,7 @@ func semiSyncRepairs(f *facts.Facts) []failover.Step {
 		return unblockAppliers(f)
 	}
 	if have := Unacknowledged(f); len(have) > 0 {
-		return []failover.Step{{Act: failover.ReleaseCommits, Target: f.PrimaryAddr,
+		return []failover.Step{{Act: failover.ReleaseCommits, Target: f.PrimaryAddr, Until: f.Primary.State.Executed,
 			Reason: fmt.Sprintf("commits on primary %s are waiting for acknowledgements, but the transactions are already on %s",
 				f.PrimaryAddr, topology.JoinAddrs(have))}}
 	}
@@ -193,8 +190,7 @@ func isFirstCatchUp(f *facts.Facts, want int) bool {
 			filled++
 		}
 	}
-	restarted := f.Primary.ReadAt.Add(-f.Primary.State.Uptime.D()).After(f.Snapshot.Route.Began())
-	return filled < want && !restarted
+	return filled < want && !f.Record(f.PrimaryAddr).RestartedAsPrimary
 }
 
 // filledWithin is how many transactions may be missing on a replica that once had all.
@@ -214,14 +210,13 @@ func hasCaughtUpOnce(f *facts.Facts, i *topology.Instance) bool {
 // wasForced says that an operator forced the promotion of the primary. Then commits may wait for
 // fewer replicas until enough have returned.
 func wasForced(f *facts.Facts) bool {
-	last := f.Case.Last
-	return last != nil && last.Outcome == failover.Succeeded && last.To == f.PrimaryAddr && last.Intent.Forced
+	return f.Promotion() != nil && f.Promotion().Forced
 }
 
 // isNeeded says that a delayed replica still acknowledges, and that commits would be blocked
 // without it.
 func isNeeded(f *facts.Facts, r *topology.Instance) bool {
-	return facts.Delayed(r.State) && r.State.SemiSync.ReplicaEnabled && len(Acknowledgers(f)) < f.WaitCount(f.Primary)
+	return facts.Delayed(r.State) && r.State.UsesSemiSync() && len(Acknowledgers(f)) < f.WaitCount(f.Primary)
 }
 
 // BlockedCode is the finding that must last for semi_sync.degrade_after before `degrade` takes

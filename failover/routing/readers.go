@@ -55,8 +55,8 @@ func isServing(r topology.Reader) bool { return !r.Leaving }
 func interruptsReplica(f *facts.Facts, s failover.Step) bool {
 	st := f.Snapshot.State(s.Target)
 	return s.Undo != "" || s.Act == failover.StopReplica ||
-		s.Act == failover.SetSemiSync && s.SemiSync != nil && s.SemiSync.Replica &&
-			s.Target != f.PrimaryAddr && st != nil && !(st.SemiSync.ReplicaEnabled && st.SemiSync.ReplicaActive)
+		s.Act == failover.SetSemiSync && s.SemiSync != nil && s.Target != f.PrimaryAddr && st != nil &&
+			(s.SemiSync.Replica != st.SemiSync.ReplicaActive || s.SemiSync.Replica && !st.SemiSync.ReplicaEnabled)
 }
 
 // WithdrawalWait is how long a repair waits for the proxies to stop sending reads to its target.
@@ -119,7 +119,7 @@ func eligibleReaders(f *facts.Facts, writer topology.Addr, stopped ...topology.A
 		return nil
 	}
 	var list []topology.Reader
-	serve := 0
+	var serving []topology.Addr
 	for _, i := range f.Members() {
 		if i.Addr == writer {
 			continue
@@ -133,11 +133,12 @@ func eligibleReaders(f *facts.Facts, writer topology.Addr, stopped ...topology.A
 			continue // running reads could end while it was leaving
 		}
 		if r.Leaving = leaving || r.Stale; !r.Leaving {
-			serve++
+			serving = append(serving, i.Addr)
 		}
 		list = append(list, r)
 	}
-	if f.Policy.Readers.Writer == policy.WriterAlways || f.Policy.Readers.Writer == policy.WriterFallback && serve == 0 {
+	if f.Policy.Readers.Writer == policy.WriterAlways || f.Policy.Readers.Writer == policy.WriterFallback &&
+		!canAllRead(f, serving) {
 		list = append(list, topology.Reader{Addr: writer, Weight: f.Policy.Server(writer).Weight})
 	}
 	slices.SortFunc(list, func(a, b topology.Reader) int { return cmp.Compare(a.Addr, b.Addr) })
@@ -235,4 +236,16 @@ func hasStoppedSource(f *facts.Facts, i *topology.Instance) bool {
 		}
 	}
 	return false
+}
+
+// canAllRead says that every proxy can use one of the readers. ProxySQL shuns a server by its own
+// rules, such as max_replication_lag.
+func canAllRead(f *facts.Facts, readers []topology.Addr) bool {
+	return len(readers) > 0 && !slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool {
+		return !p.Silent && !slices.ContainsFunc(readers, func(a topology.Addr) bool {
+			return !slices.ContainsFunc(p.Failures, func(x topology.ServerFailure) bool {
+				return x.Server == a && !x.Writer && (x.Shunned || x.Lagged)
+			})
+		})
+	})
 }

@@ -47,7 +47,8 @@ func (h *History) Note(st *State, at time.Time) *State {
 		*h = History{last: st, at: at, began: at}
 		return st
 	}
-	if st.Boot == "" || st.Boot != h.last.Boot {
+	restarted := st.RestartedSince(h.last.Run())
+	if st.Boot == "" || restarted {
 		h.began = at
 	}
 	before, now := h.last.Received(), st.Received()
@@ -56,7 +57,8 @@ func (h *History) Note(st *State, at time.Time) *State {
 	if h.last.IsReplica() == st.IsReplica() { // a promotion discards the rest of the relay log on purpose
 		complete.Lost = st.Lost.Union(h.lost(st))
 	}
-	if !st.LogEmpty || st.Boot != h.last.Boot {
+	complete.LostInRestart = !complete.Lost.Empty() && (restarted || h.last.LostInRestart)
+	if !st.LogEmpty || restarted {
 		h.lostBeforeReset = complete.Lost
 	}
 	switch {
@@ -70,12 +72,12 @@ func (h *History) Note(st *State, at time.Time) *State {
 		complete.Recent = now.SubtractCertain(h.changes[0])
 	}
 	switch since := Duration(at.Sub(h.at)); {
-	case st.Boot != h.last.Boot: // Uptime is in whole seconds, and so does not prove a restart
+	case restarted:
 		if !h.last.receives() {
-			complete.RestartGap, complete.UptimeBeforeRestart = since, h.last.Uptime
+			complete.RestartGap, complete.FormerRun = since, h.last.Run()
 		}
 	case h.last.RestartGap > 0:
-		complete.RestartGap, complete.UptimeBeforeRestart = h.last.RestartGap+since, h.last.UptimeBeforeRestart
+		complete.RestartGap, complete.FormerRun = h.last.RestartGap+since, h.last.FormerRun
 	}
 	complete.LogTruncated, complete.LostTail = h.isTruncated(st), h.noteLostTail(st, at)
 	complete.noteGuarded(h.last, at.Sub(h.at))
@@ -93,7 +95,7 @@ func (h *History) unchangedFor(s *State, at time.Time) Duration {
 
 // noteLostTail computes [State.LostTail].
 func (h *History) noteLostTail(s *State, at time.Time) gtid.Set {
-	before, restarted := h.last, s.Boot != h.last.Boot
+	before, restarted := h.last, s.RestartedSince(h.last.Run())
 	if restarted && !before.Executed.Contains(s.Executed) { // it has been cloned or rejoined meanwhile
 		return gtid.Set{}
 	}
@@ -117,7 +119,7 @@ func (h *History) noteLostTail(s *State, at time.Time) gtid.Set {
 // isTruncated computes [State.LogTruncated].
 func (h *History) isTruncated(s *State) bool {
 	return !s.Unlogged.Empty() &&
-		(h.last.LogTruncated || s.Boot != h.last.Boot && h.last.Executed.Contains(s.Unlogged))
+		(h.last.LogTruncated || s.RestartedSince(h.last.Run()) && h.last.Executed.Contains(s.Unlogged))
 }
 
 // lost returns the transactions that the last reading had, or had lost, and a new one lacks.
@@ -127,7 +129,7 @@ func (h *History) lost(s *State) (lost gtid.Set) {
 		lost = had.SubtractCertain(now)
 	}
 	switch {
-	case s.IsReplica() || s.Writable() || s.Boot != before.Boot:
+	case s.IsReplica() || s.Writable() || s.RestartedSince(before.Run()):
 		return lost
 	case s.LogEmpty: // a reset removes all GTIDs until the position is set again, but no rows
 		return lost.Union(before.Lost.Intersect(h.lostBeforeReset))
@@ -142,7 +144,7 @@ func (h *History) lost(s *State) (lost gtid.Set) {
 func (s *State) noteGuarded(before *State, age time.Duration) {
 	const longestGap = 5 * time.Second // semi-sync may have been off in a longer one
 	if s.Flavor != "mariadb" || !s.SemiSync.WaitsWithoutLimit() || !before.SemiSync.WaitsWithoutLimit() ||
-		s.Boot != before.Boot || s.SemiSync.Clients != before.SemiSync.Clients || age > longestGap {
+		s.RestartedSince(before.Run()) || s.SemiSync.Clients != before.SemiSync.Clients || age > longestGap {
 		return
 	}
 	s.Unguarded, s.GuardedFor = before.Unguarded, before.GuardedFor+Duration(age)
@@ -170,7 +172,7 @@ func (s *State) withLost(o *State) *State {
 		return s
 	}
 	complete := *s
-	complete.Lost = known
+	complete.Lost, complete.LostInRestart = known, s.LostInRestart || o.LostInRestart || s.RestartedSince(o.Run())
 	return &complete
 }
 
@@ -210,15 +212,3 @@ func (s *State) SameServer(o *State) bool {
 // ReceivedEarlier returns the transactions that the server had received some readings ago. Its
 // clients may know them to be committed, and its replicas had enough time to receive them.
 func (s *State) ReceivedEarlier() gtid.Set { return s.Received().Subtract(s.Recent) }
-
-// RestartedWhileIdle says that Lost contains everything that restarts have discarded since `from`.
-// The server ran from then on, was read after `until` when it received nothing, and restarted only
-// after that. The state was read at `read`.
-func (s *State) RestartedWhileIdle(from, until, read time.Time) bool {
-	idle := read.Add(-s.RestartGap.D())
-	return s.RestartGap > 0 && idle.After(until) && idle.Add(-s.UptimeBeforeRestart.D()).Before(from)
-}
-
-// StartedBefore says that the server has not restarted since t. The state was read at `read`.
-// Servers report their uptime in whole seconds, so the result is exact only to one second.
-func (s *State) StartedBefore(t, read time.Time) bool { return read.Add(-s.Uptime.D()).Before(t) }

@@ -63,6 +63,11 @@ func (m *Members) takesOver(s *Snapshot, v View) bool {
 	if known.Machine == v.State.Machine && known.hasMostDataIn(v.State) && m.sharesID(known) && !m.isAnother(v) {
 		return true
 	}
+	// A backup of the primary has replaced the data. Its GTID position names only the newest origin.
+	if w := s.State(m.Writer); known.Machine != "" && known.SameIDs(v.State.Identity()) && w != nil &&
+		!v.State.Writable() && !v.State.Executed.Empty() && w.Executed.Contains(v.State.Executed) {
+		return true
+	}
 	// A power failure soon after a promotion can remove all transactions of the newest origin. The
 	// sequence numbers of a domain continue across origins, so they still show how much is left.
 	left, had := v.State.Executed.Last().Count(), known.History.Count()

@@ -2,6 +2,7 @@ package topology
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -22,7 +23,7 @@ type State struct {
 	// changes with each start of the server. If both are equal, two addresses lead to the same
 	// server.
 	Machine string `json:"machine,omitempty"`
-	// Boot changes with each start of the server.
+	// Boot changes with each start of the server, and when its clock is set back.
 	Boot string `json:"boot,omitempty"`
 
 	// ReportedAs is the address that the instance reports to its source (report_host, report_port).
@@ -100,8 +101,10 @@ type State struct {
 	// that. Then Lost contains everything that the restart discarded. The value is the time between
 	// that reading and this one.
 	RestartGap Duration `json:"restart_gap,omitempty"`
-	// UptimeBeforeRestart is the Uptime at that last reading. It is set together with RestartGap.
-	UptimeBeforeRestart Duration `json:"uptime_before_restart,omitempty"`
+	// FormerRun is the run of the server at that last reading. It is set together with RestartGap.
+	FormerRun string `json:"former_run,omitempty"`
+	// LostInRestart says that a restart has removed a part of Lost. So its rows may be gone too.
+	LostInRestart bool `json:"lost_in_restart,omitempty"`
 	// ObservedUptime is the time between the first reading after the start of the server and this
 	// one. It is more exact than Uptime, which is in whole seconds. 0: unknown.
 	ObservedUptime Duration `json:"observed_uptime,omitempty"`
@@ -126,6 +129,8 @@ type State struct {
 	// Events describes the scheduled events. Nil: not read.
 	Events *Events `json:"events,omitempty"`
 
+	// Unread says which optional parts of this reading are missing, with the errors of the server.
+	Unread string `json:"unread,omitempty"`
 	// ManagedBy is the cluster technology that manages the server: "group_replication" or "galera".
 	// Empty: normal replication.
 	ManagedBy string `json:"managed_by,omitempty"`
@@ -375,4 +380,19 @@ const OutOfOrderGTID = 1950
 // IsPastStrictError says that strict mode has stopped an SQL thread, and has been turned off since.
 func (s *State) IsPastStrictError(src *Source) bool {
 	return src.SQLErrno == OutOfOrderGTID && !s.GTIDStrict
+}
+
+// Run identifies the run of the server. It is the end of Boot: the start time that the server keeps
+// for UUID_SHORT(), which no change of its clock affects. It is empty if that is unknown.
+func (s *State) Run() string { return s.Boot[strings.LastIndexByte(s.Boot, '-')+1:] }
+
+// RestartedSince is the only definition of a restart: the reading is from another run than the
+// known one. It is false if no run is known.
+func (s *State) RestartedSince(run string) bool { return s != nil && run != "" && s.Run() != run }
+
+// UsesSemiSync says that a replica acknowledges what it receives, or will when it connects. A
+// running IO thread keeps the setting with which it started (MySQL's semisync_replica.cc).
+func (s *State) UsesSemiSync() bool {
+	return s.SemiSync.ReplicaEnabled || s.SemiSync.ReplicaActive &&
+		slices.ContainsFunc(s.Sources, func(src Source) bool { return src.IO != ThreadNo })
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -156,9 +157,9 @@ func failedOver() failover.Recovery {
 		},
 		Outcome: failover.Succeeded, To: "b:3306", Steps: steps(), RoutedAt: at(130), EndedAt: at(2620), WritesHeldAt: at(22),
 		WritesOpenedAt: at(150),
-		Lost:           []failover.LostPart{{Message: "0-1-77 was executed on a:3306 only"}},
-		LostCount:      1,
-		Acknowledged:   &failover.Acknowledgement{By: "alice", Comment: "disk replaced", At: at(3_600_000)},
+		Lost: []failover.LostPart{{Message: "0-1-77 was executed on a:3306 only", Set: gtid.MustParse("0-1-(77)"),
+			Certainty: failover.LossEstimated}},
+		Acknowledged: &failover.Acknowledgement{By: "alice", Comment: "disk replaced", At: at(3_600_000)},
 	}
 }
 
@@ -199,7 +200,7 @@ func hooked() failover.Recovery {
 func stopped() failover.Recovery {
 	r := failedOver()
 	r.Outcome, r.To, r.Steps, r.RoutedAt, r.Acknowledged = failover.Aborted, "a:3306", nil, time.Time{}, nil
-	r.Lost, r.LostCount = nil, 0
+	r.Lost = nil
 	r.WritesHeldAt, r.WritesOpenedAt = time.Time{}, time.Time{}
 	r.Intent.Epoch = 0
 	r.Error = `hook before_failover 1 failed on r1: it exited with code 3; it said "not now"`

@@ -51,6 +51,9 @@ func viewRescued(p *page, files []api.RescuedFile) {
 		p.row(0, cell{f.ID, bold})
 		p.say(2, plain, "%s from %s in cluster %s, saved on node %s at %s", phrase.Count(f.Transactions, "transaction"),
 			f.Instance, f.Cluster, f.Node, p.instant(f.At))
+		if f.IsCopy {
+			p.say(2, warn, "An earlier file has the same transactions. Apply only one of the two.")
+		}
 		if !f.IsComplete() {
 			p.say(2, warn, "Incomplete: %s", f.Note)
 		}

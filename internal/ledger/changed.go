@@ -48,11 +48,10 @@ func sameNode(a, b Node) bool {
 func (c *Cluster) sameAs(o *Cluster) bool {
 	return sameRoute(&c.Route, &o.Route) && c.Intent == o.Intent && c.Recovery == o.Recovery &&
 		sameList(c.Instances, o.Instances) && sameList(c.Recoveries, o.Recoveries) && sameList(c.Downtimes, o.Downtimes) &&
-		sameList(c.Rescued, o.Rescued) && sameList(c.Clonings, o.Clonings) && sameList(c.Incomplete, o.Incomplete) &&
-		sameList(c.Servers, o.Servers) && c.Paused == o.Paused && c.Observed == o.Observed &&
+		sameList(c.Rescued, o.Rescued) && sameList(c.Records, o.Records) && c.Paused == o.Paused &&
+		c.Observed == o.Observed &&
 		sameList(c.Promotable, o.Promotable) && sameList(c.Overrides, o.Overrides) &&
-		sameList(c.OldPassword, o.OldPassword) && c.Moves == o.Moves && sameList(c.Manual, o.Manual) &&
-		sameList(c.Properties, o.Properties)
+		c.Moves == o.Moves && sameList(c.Properties, o.Properties)
 }
 
 func sameRoute(a, b *topology.Route) bool {

@@ -21,49 +21,51 @@ type Command struct {
 	// By is the person who requested the command, for its event.
 	By string `json:"by,omitempty"`
 
-	Found            *Found            `json:"found,omitempty" action:"start the fleet"`
-	Configure        *Configure        `json:"configure,omitempty" action:"change the configuration"`
-	RecordVoter      *RecordVoter      `json:"record_voter,omitempty" action:"record the voter"`
-	SetPhase         *SetPhase         `json:"set_phase,omitempty" action:"drain the node"`
-	RecordPassword   *RecordPassword   `json:"record_password,omitempty" action:"record the password"`
-	RegisterNode     *RegisterNode     `json:"register_node,omitempty" action:"register the node"`
-	ForgetNode       *ForgetNode       `json:"forget_node,omitempty" action:"remove the node"`
-	Discover         *Discover         `json:"discover,omitempty" action:"add instances"`
-	Forget           *Forget           `json:"forget,omitempty" action:"remove the instance"`
-	SetRoute         *SetRoute         `json:"set_route,omitempty" action:"set the route"`
-	Begin            *Begin            `json:"begin,omitempty" action:"start the recovery"`
-	Retarget         *Retarget         `json:"retarget,omitempty" action:"change the new primary"`
-	Anchor           *Anchor           `json:"anchor,omitempty" action:"record the binlog position"`
-	HoldWrites       *HoldWrites       `json:"hold_writes,omitempty" action:"hold writes"`
-	Decline          *Decline          `json:"decline,omitempty" action:"cancel the recovery"`
-	Abort            *Abort            `json:"abort,omitempty" action:"abort the recovery"`
-	CommitRoute      *CommitRoute      `json:"commit_route,omitempty" action:"commit the route"`
-	Conclude         *Conclude         `json:"conclude,omitempty" action:"end the recovery"`
-	Acknowledge      *Acknowledge      `json:"acknowledge,omitempty" action:"acknowledge"`
-	SetDowntime      *SetDowntime      `json:"set_downtime,omitempty" action:"start the downtime"`
-	EndDowntime      *EndDowntime      `json:"end_downtime,omitempty" action:"end the downtime"`
-	BeginClone       *BeginClone       `json:"begin_clone,omitempty" action:"start the clone"`
-	EndClone         *EndClone         `json:"end_clone,omitempty" action:"end the clone"`
-	RecordIncomplete *RecordIncomplete `json:"record_incomplete,omitempty" action:"record missing rows"`
-	Rescue           *Rescue           `json:"rescue,omitempty" action:"record saved transactions"`
-	ExpireRescues    *ExpireRescues    `json:"expire_rescues,omitempty" action:"expire saved transactions"`
-	RecordHook       *RecordHook       `json:"record_hook,omitempty" action:"record the hook"`
-	AddToken         *AddToken         `json:"add_token,omitempty" action:"create the token"`
-	RevokeToken      *RevokeToken      `json:"revoke_token,omitempty" action:"revoke the token"`
-	Identify         *Identify         `json:"identify,omitempty" action:"record the server IDs"`
-	Pause            *Pause            `json:"pause,omitempty" action:"pause"`
-	Resume           *Resume           `json:"resume,omitempty" action:"resume"`
-	Manage           *Manage           `json:"manage,omitempty" action:"manage the cluster"`
-	RecordEvents     *RecordEvents     `json:"record_events,omitempty" action:"record events"`
-	Expire           *Expire           `json:"expire,omitempty" action:"expire pauses"`
-	Settle           *Settle           `json:"settle,omitempty" action:"record the stored routes"`
-	RecordOverride   *RecordOverride   `json:"record_override,omitempty" action:"record the change of a proxy"`
-	Release          *Release          `json:"release,omitempty" action:"release the cluster"`
-	BeginMoves       *BeginMoves       `json:"begin_moves,omitempty" action:"change the replicas"`
-	EndMove          *EndMove          `json:"end_move,omitempty" action:"end the move"`
-	EndManual        *EndManual        `json:"end_manual,omitempty" action:"record running replicas"`
-	SetProperties    *SetProperties    `json:"set_properties,omitempty" action:"change the properties"`
-	Upgrade          *Upgrade          `json:"upgrade,omitempty" action:"upgrade the fleet"`
+	Found          *Found          `json:"found,omitempty" action:"start the fleet"`
+	Configure      *Configure      `json:"configure,omitempty" action:"change the configuration"`
+	RecordVoter    *RecordVoter    `json:"record_voter,omitempty" action:"record the voter"`
+	SetPhase       *SetPhase       `json:"set_phase,omitempty" action:"drain the node"`
+	RecordPassword *RecordPassword `json:"record_password,omitempty" action:"record the password"`
+	RegisterNode   *RegisterNode   `json:"register_node,omitempty" action:"register the node"`
+	ForgetNode     *ForgetNode     `json:"forget_node,omitempty" action:"remove the node"`
+	Discover       *Discover       `json:"discover,omitempty" action:"add instances"`
+	Forget         *Forget         `json:"forget,omitempty" action:"remove the instance"`
+	SetRoute       *SetRoute       `json:"set_route,omitempty" action:"set the route"`
+	Begin          *Begin          `json:"begin,omitempty" action:"start the recovery"`
+	Retarget       *Retarget       `json:"retarget,omitempty" action:"change the new primary"`
+	Anchor         *Anchor         `json:"anchor,omitempty" action:"record the binlog position"`
+	HoldWrites     *HoldWrites     `json:"hold_writes,omitempty" action:"hold writes"`
+	Decline        *Decline        `json:"decline,omitempty" action:"cancel the recovery"`
+	Abort          *Abort          `json:"abort,omitempty" action:"abort the recovery"`
+	CommitRoute    *CommitRoute    `json:"commit_route,omitempty" action:"commit the route"`
+	Conclude       *Conclude       `json:"conclude,omitempty" action:"end the recovery"`
+	Acknowledge    *Acknowledge    `json:"acknowledge,omitempty" action:"acknowledge"`
+	SetDowntime    *SetDowntime    `json:"set_downtime,omitempty" action:"start the downtime"`
+	EndDowntime    *EndDowntime    `json:"end_downtime,omitempty" action:"end the downtime"`
+	BeginClone     *BeginClone     `json:"begin_clone,omitempty" action:"start the clone"`
+	EndClone       *EndClone       `json:"end_clone,omitempty" action:"end the clone"`
+	UpdateRecords  *UpdateRecords  `json:"update_records,omitempty" action:"update the server records"`
+	MayAcknowledge *MayAcknowledge `json:"may_acknowledge,omitempty" action:"record the semi-sync replica"`
+	CorrectLoss    *CorrectLoss    `json:"correct_loss,omitempty" action:"correct the loss"`
+	Rescue         *Rescue         `json:"rescue,omitempty" action:"record saved transactions"`
+	ExpireRescues  *ExpireRescues  `json:"expire_rescues,omitempty" action:"expire saved transactions"`
+	RecordHook     *RecordHook     `json:"record_hook,omitempty" action:"record the hook"`
+	AddToken       *AddToken       `json:"add_token,omitempty" action:"create the token"`
+	RevokeToken    *RevokeToken    `json:"revoke_token,omitempty" action:"revoke the token"`
+	Identify       *Identify       `json:"identify,omitempty" action:"record the server IDs"`
+	Pause          *Pause          `json:"pause,omitempty" action:"pause"`
+	Resume         *Resume         `json:"resume,omitempty" action:"resume"`
+	Manage         *Manage         `json:"manage,omitempty" action:"manage the cluster"`
+	RecordEvents   *RecordEvents   `json:"record_events,omitempty" action:"record events"`
+	Expire         *Expire         `json:"expire,omitempty" action:"expire pauses"`
+	Settle         *Settle         `json:"settle,omitempty" action:"record the stored routes"`
+	RecordOverride *RecordOverride `json:"record_override,omitempty" action:"record the change of a proxy"`
+	Release        *Release        `json:"release,omitempty" action:"release the cluster"`
+	BeginMoves     *BeginMoves     `json:"begin_moves,omitempty" action:"change the replicas"`
+	EndMove        *EndMove        `json:"end_move,omitempty" action:"end the move"`
+	EndManual      *EndManual      `json:"end_manual,omitempty" action:"record running replicas"`
+	SetProperties  *SetProperties  `json:"set_properties,omitempty" action:"change the properties"`
+	Upgrade        *Upgrade        `json:"upgrade,omitempty" action:"upgrade the fleet"`
 }
 
 // RegisterNode adds a sidecar or changes its data. With another ID it replaces the sidecar of that
@@ -94,8 +96,8 @@ type Discover struct {
 
 // Identify records which servers answer at the addresses of a cluster.
 type Identify struct {
-	Cluster string   `json:"cluster"`
-	Servers []Server `json:"servers"`
+	Cluster string            `json:"cluster"`
+	Servers []failover.Record `json:"servers"` // only Addr, Names and Identity count
 }
 
 // Forget removes an instance from a cluster. The ledger refuses this if the instance is in the
@@ -201,6 +203,7 @@ type CommitRoute struct {
 	Writer      topology.Addr         `json:"writer"`
 	Readers     []topology.Reader     `json:"readers,omitempty"`
 	Steps       []failover.StepResult `json:"steps,omitempty"` // executed steps that are not recorded yet
+	Run         string                `json:"run,omitempty"`   // of the writer
 	Replication []topology.Link       `json:"replication,omitempty"`
 }
 
@@ -216,10 +219,9 @@ type Conclude struct {
 	Lost            []failover.LostPart   `json:"lost,omitempty"`
 	MissingReplicas []topology.Addr       `json:"missing_replicas,omitempty"`
 	PendingHooks    policy.HookPoint      `json:"pending_hooks,omitempty"` // the hooks that must run now
-	// WritesHeldAt, WritesOpenedAt and LostCount are those of [failover.Recovery].
+	// WritesHeldAt and WritesOpenedAt are those of [failover.Recovery].
 	WritesHeldAt   time.Time `json:"writes_held_at,omitzero"`
 	WritesOpenedAt time.Time `json:"writes_opened_at,omitzero"`
-	LostCount      uint64    `json:"lost_count,omitempty"`
 }
 
 // Acknowledge records that an operator has seen one or all ended recoveries.
@@ -244,8 +246,9 @@ type EndDowntime struct {
 // BeginClone records that Remora is going to replace the data of an instance. The instance cannot
 // become the primary until EndClone. After an interrupted clone, another BeginClone is possible.
 type BeginClone struct {
-	Cluster string           `json:"cluster"`
-	Cloning failover.Cloning `json:"cloning"` // zero Since: the time of the command
+	Cluster  string           `json:"cluster"`
+	Instance topology.Addr    `json:"instance"`
+	Cloning  failover.Cloning `json:"cloning"` // zero Since: the time of the command
 }
 
 // EndClone records that the data of an instance are complete again.
@@ -254,12 +257,8 @@ type EndClone struct {
 	Instance topology.Addr `json:"instance"`
 	// Unchanged says that the clone has not changed the data.
 	Unchanged bool `json:"unchanged,omitempty"`
-}
-
-// RecordIncomplete replaces the list of instances that may lack rows, see [failover.Incomplete].
-type RecordIncomplete struct {
-	Cluster    string                `json:"cluster"`
-	Incomplete []failover.Incomplete `json:"incomplete,omitempty"`
+	// IsRestored says that an operator has replaced the data, which may have changed the identity.
+	IsRestored bool `json:"is_restored,omitempty"`
 }
 
 // RecordHook adds the result of a hook to an open or ended recovery. Done says that all due hooks

@@ -72,12 +72,23 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 				Untag: []string{p.pick("a", "c")}}
 		},
 		func() any {
-			return &RecordIncomplete{Cluster: p.cluster(),
-				Incomplete: []failover.Incomplete{{Instance: p.addr(), Primary: p.addr(), Reason: "the GTID history was reset"}}}
+			cluster, addr := p.cluster(), p.addr()
+			r := p.s.Clusters[cluster].Records.Of(addr)
+			r.Doubts = []failover.Doubt{{Instance: addr, Primary: p.addr(), Reason: failover.HistoryShortened}}
+			return &UpdateRecords{Cluster: cluster, Records: []failover.Record{r}}
+		},
+		func() any { return &MayAcknowledge{Cluster: p.cluster(), Instance: p.addr()} },
+		func() any {
+			cluster, x := p.cluster(), failover.Comparison{Instance: p.addr(), IsComplete: true}
+			if last := p.s.Clusters[cluster].Last(); last != nil {
+				x.Recovery, x.Instance = last.Intent.ID, last.Intent.From
+			}
+			return &CorrectLoss{Cluster: cluster, Comparison: x}
 		},
 		func() any { return &AddToken{Token: token(p.pick("t1", "t2", "t3"))} },
 		func() any {
-			return &Identify{Cluster: p.cluster(), Servers: []Server{identified(p.addr(), 1, p.addr()), identified(p.addr(), 2)}}
+			return &Identify{Cluster: p.cluster(), Servers: []failover.Record{identified(p.addr(), 1, p.addr()),
+				identified(p.addr(), 2)}}
 		},
 		func() any {
 			return &Pause{Cluster: p.pick("", "main"), Paused: failover.Paused{By: "ann",
@@ -107,10 +118,10 @@ func (p *randomLog) recordEvents() any {
 // instance cannot be promoted during its clone.
 func (p *randomLog) clone() any {
 	cluster := p.cluster()
-	if list := p.s.Clusters[cluster].Clonings; len(list) > 0 {
-		return &EndClone{Cluster: cluster, Instance: mostly(p, list[0].Instance, p.addr)}
+	if list := clonings(p.s.Clusters[cluster]); len(list) > 0 {
+		return &EndClone{Cluster: cluster, Instance: mostly(p, list[0], p.addr)}
 	}
-	return &BeginClone{Cluster: cluster, Cloning: failover.Cloning{Instance: p.addr(), Donor: a}}
+	return &BeginClone{Cluster: cluster, Instance: p.addr(), Cloning: failover.Cloning{Donor: a}}
 }
 
 func (p *randomLog) pick(values ...string) string { return rapid.SampledFrom(values).Draw(p.t, "name") }
@@ -233,4 +244,13 @@ func (p *randomLog) conclude() any {
 
 func (p *randomLog) acknowledge() any {
 	return &Acknowledge{Cluster: p.cluster(), RecoveryID: p.pick("", "i1", "i2"), Ack: failover.Acknowledgement{By: "ann"}}
+}
+
+func clonings(c Cluster) (list []topology.Addr) {
+	for _, r := range c.Records {
+		if r.Cloning != nil {
+			list = append(list, r.Addr)
+		}
+	}
+	return list
 }

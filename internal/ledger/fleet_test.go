@@ -116,8 +116,8 @@ func TestANewPasswordConcernsAllReplicas(t *testing.T) {
 	}{{RecordPassword{Digest: "1"}, "[]"}, {RecordPassword{Digest: "2"}, "[" + string(b) + "]"},
 		{RecordPassword{Digest: "2", Updated: b}, "[]"}} {
 		step.op.Cluster = "main"
-		if do(&step.op); fmt.Sprint(s.Clusters["main"].OldPassword) != step.want {
-			t.Errorf("after %+v: %v", step.op, s.Clusters["main"].OldPassword)
+		if do(&step.op); fmt.Sprint(s.Clusters["main"].OldPassword()) != step.want {
+			t.Errorf("after %+v: %v", step.op, s.Clusters["main"].OldPassword())
 		}
 	}
 }

@@ -42,9 +42,11 @@ func TestInvariants(t *testing.T) {
 func missing(executed map[string]int) (never []string) {
 	command := reflect.TypeFor[Command]()
 	for f := range command.Fields() {
-		// An upgrade needs a second format, see TestUpgrade. fleet_test.go has the others.
+		// An upgrade needs a second format, see TestUpgrade. fleet_test.go and rescue_test.go have the
+		// others.
 		if f.Type.Kind() == reflect.Pointer && executed[f.Name] == 0 &&
-			!slices.Contains([]string{"Upgrade", "Found", "Configure", "RecordVoter", "SetPhase", "RecordPassword"}, f.Name) {
+			!slices.Contains([]string{"Upgrade", "Found", "Configure", "RecordVoter", "SetPhase", "RecordPassword",
+				"CorrectLoss"}, f.Name) {
 			never = append(never, f.Name)
 		}
 	}

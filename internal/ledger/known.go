@@ -54,10 +54,13 @@ func (f *Forget) change(s *State, c *Cluster, e entry) Result {
 		return c.refuseRunning()
 	}
 	c.Instances = slices.Concat(c.Instances[:i], c.Instances[i+1:])
-	c.Incomplete = c.withoutDataOf(f.Addr, c.Incomplete)
-	c.Servers = withoutAddr(c.Servers, f.Addr)
-	c.Manual, c.Properties = withoutManual(c.Manual, f.Addr), withoutProperties(c.Properties, f.Addr)
-	// Clonings stay: the instance may return with incomplete data.
+	c.Records = c.Records.WithDoubts(c.withoutDataOf(f.Addr, c.Records.Doubts()))
+	c.dropName(f.Addr)
+	// The instance may return with incomplete data.
+	c.Records = c.Records.With(f.Addr, func(r *failover.Record) {
+		*r = failover.Record{Addr: r.Addr, Version: r.Version, Cloning: r.Cloning, Doubts: r.Doubts}
+	})
+	c.Properties = withoutProperties(c.Properties, f.Addr)
 	c.Downtimes = without(c.Downtimes, f.Addr)
 	s.note(e, changed(event.InstanceForgotten, c.Name, f.Addr, "", "Removed %s from %s.", f.Addr, c.Name))
 	return Result{}

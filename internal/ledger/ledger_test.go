@@ -133,8 +133,12 @@ func command(id string, at time.Time, op any) Command {
 		cmd.BeginClone = op
 	case *EndClone:
 		cmd.EndClone = op
-	case *RecordIncomplete:
-		cmd.RecordIncomplete = op
+	case *UpdateRecords:
+		cmd.UpdateRecords = op
+	case *MayAcknowledge:
+		cmd.MayAcknowledge = op
+	case *CorrectLoss:
+		cmd.CorrectLoss = op
 	case *AddToken:
 		cmd.AddToken = op
 	case *RevokeToken:

@@ -9,7 +9,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // BeginMoves stores a list of moves, which the leader then executes.
@@ -61,14 +60,17 @@ func (x *EndMove) change(s *State, c *Cluster, e entry) Result {
 	m, list := *c.Moves.Current(), *c.Moves
 	list.Done++
 	c.Moves = &list
-	state := failover.ManualState{Instance: m.Instance, Action: m.Action, Source: m.Source, By: list.By}
+	state := failover.ManualState{Action: m.Action, Source: m.Source, By: list.By}
 	if m.Action == failover.MoveDetach {
-		old, _ := xslices.Find(c.Manual, func(o failover.ManualState) bool { return o.Instance == m.Instance })
-		state.Source = cmp.Or(x.Source, old.Source)
+		state.Source = cmp.Or(x.Source, c.Records.Of(m.Instance).Manual.Source)
 	}
-	if c.Manual = withoutManual(c.Manual, m.Instance); state.IsHold() || m.Action == failover.MoveRelocate {
-		c.Manual = append(c.Manual, state)
-	}
+	c.Records = c.Records.With(m.Instance, func(r *failover.Record) {
+		if r.Manual, r.StoppedBy = state, ""; m.Action == failover.MoveRelocate {
+			r.Source = ""
+		} else if !state.IsHold() {
+			r.Manual = failover.ManualState{}
+		}
+	})
 	done := map[failover.MoveAction]string{
 		failover.MoveRelocate: "Moved %s", failover.MoveStart: "Started replication on %s",
 		failover.MoveStop: "Stopped replication on %s", failover.MoveDetach: "Detached %s",
@@ -88,12 +90,11 @@ func (s *State) failMove(c *Cluster, e entry, why string) {
 	list := *c.Moves
 	list.Error = why
 	c.Moves = &list
-	isHeld := slices.ContainsFunc(c.Manual, func(x failover.ManualState) bool {
-		return x.Instance == m.Instance && x.IsHold()
-	})
+	isHeld := c.Records.Of(m.Instance).Manual.IsHold()
 	if slices.Contains(list.Replicating, m.Instance) && (!isHeld || m.Action == failover.MoveStart) {
-		c.Manual = append(withoutManual(c.Manual, m.Instance),
-			failover.ManualState{Instance: m.Instance, Action: failover.MoveStart})
+		c.Records = c.Records.With(m.Instance, func(r *failover.Record) {
+			r.Manual = failover.ManualState{Action: failover.MoveStart}
+		})
 	}
 	s.note(e, changed(event.ReplicaChanged, c.Name, m.Instance, list.By, "Could not %s: %s.", m, why))
 }
@@ -102,7 +103,11 @@ func (s *State) failMove(c *Cluster, e entry, why string) {
 // earlier relocations no longer apply.
 func (s *State) cancelMoves(c *Cluster, e entry) {
 	s.failMove(c, e, fmt.Sprintf("%s %s has cancelled it", c.Intent.Kind, c.Intent.ID))
-	c.Manual = filtered(c.Manual, func(m failover.ManualState) bool { return m.Action == failover.MoveRelocate })
+	c.Records = c.Records.WithAll(func(r *failover.Record) {
+		if r.Manual.Action == failover.MoveRelocate {
+			endManual(r)
+		}
+	})
 }
 
 // EndManual removes the manual states of instances that replicate again.
@@ -114,10 +119,10 @@ type EndManual struct {
 func (x *EndManual) cluster() string { return x.Cluster }
 
 func (x *EndManual) change(_ *State, c *Cluster, _ entry) Result {
-	c.Manual = withoutManual(c.Manual, x.Instances...)
+	for _, a := range x.Instances {
+		c.Records = c.Records.With(a, endManual)
+	}
 	return Result{}
 }
 
-func withoutManual(list []failover.ManualState, instances ...topology.Addr) []failover.ManualState {
-	return filtered(list, func(m failover.ManualState) bool { return slices.Contains(instances, m.Instance) })
-}
+func endManual(r *failover.Record) { r.Manual = failover.ManualState{} }

@@ -19,8 +19,9 @@ func TestARecoveryCancelsMovesAndKeepsHolds(t *testing.T) {
 	bk.must(&EndMove{Cluster: "main", ID: "m"})
 	bk.refuses(&EndMove{Cluster: "main", ID: "m"}, RuleDone, "cannot end the move: it has already ended")
 	bk.must(begin("f", failover.KindFailover, bk.main().Route.Epoch))
-	want := []failover.ManualState{{Instance: c, Action: failover.MoveStop}, {Instance: b, Action: failover.MoveStart}}
-	if diff := cmp.Diff(want, bk.main().Manual); diff != "" || bk.main().Moves.Current() != nil {
+	want := []failover.ManualState{{Action: failover.MoveStop}, {Action: failover.MoveStart}}
+	got := []failover.ManualState{bk.main().Records.Of(c).Manual, bk.main().Records.Of(b).Manual}
+	if diff := cmp.Diff(want, got); diff != "" || bk.main().Moves.Current() != nil {
 		t.Errorf("%+v\n%s", bk.main().Moves, diff)
 	}
 }

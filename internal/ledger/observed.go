@@ -52,7 +52,7 @@ func (r *Release) change(s *State, c *Cluster, e entry) Result {
 		return c.refuseStale(r.Expect)
 	}
 	s.failMove(c, e, "the cluster was released")
-	c.Observed, c.Manual = true, nil
+	c.Observed, c.Records = true, c.Records.WithAll(endManual)
 	c.setRoute(c.Route.Writer, c.Route.Readers, nil, e)
 	s.note(e, observedEvent(c.Name))
 	return Result{Epoch: e.epoch}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -68,7 +69,7 @@ func (c Cluster) checkTarget(from, to topology.Addr) Result {
 		return refuse(RuleCommand, "%s is already the primary", to)
 	case !c.knows(to):
 		return c.refuseUnknown(to)
-	case slices.ContainsFunc(c.Clonings, func(x failover.Cloning) bool { return x.Instance == to }):
+	case c.Records.Of(to).Cloning != nil:
 		return refuse(RuleInUse, "a clone operation is overwriting the data on %s", to)
 	}
 	return Result{}
@@ -164,7 +165,9 @@ func (r *CommitRoute) change(s *State, c *Cluster, e entry) Result {
 	rec := *c.Recovery
 	if !c.Routed() {
 		rec.RoutedAt = latest(e.at, rec.Intent.At)
-		c.Incomplete = c.afterPromotion(rec.RoutedAt)
+		c.Records = c.Records.WithDoubts(c.afterPromotion(rec.RoutedAt)).With(r.Writer, func(x *failover.Record) {
+			x.Run, x.RestartedAsPrimary, x.Acks, x.Errant = r.Run, false, failover.Acks{}, gtid.Set{}
+		})
 	}
 	rec.Steps = keepNewest(KeptSteps, rec.Steps, r.Steps...)
 	c.Recovery = &rec
@@ -193,11 +196,11 @@ func (d *Conclude) change(s *State, c *Cluster, e entry) Result {
 	rec.EndedAt = latest(e.at, rec.Intent.At, rec.RoutedAt)
 	rec.Steps = keepNewest(KeptSteps, rec.Steps, d.Steps...)
 	rec.Lost, rec.MissingReplicas, rec.PendingHooks = d.Lost, d.MissingReplicas, d.PendingHooks
-	rec.WritesHeldAt, rec.WritesOpenedAt, rec.LostCount = d.WritesHeldAt, d.WritesOpenedAt, d.LostCount
+	rec.WritesHeldAt, rec.WritesOpenedAt = d.WritesHeldAt, d.WritesOpenedAt
 	rec.Intent.Regroup = nil               // no more replicas will be moved
 	rec.Error = cmp.Or(d.Error, rec.Error) // the reason of an Abort stays
 	c.Intent, c.Recovery = nil, nil
-	c.Recoveries = withRecovery(c.Recoveries, rec)
+	c.Recoveries, c.Records = withRecovery(c.Recoveries, rec), c.Records.AfterRecovery(&rec)
 	s.note(e, append(stepEvents(&rec.Intent, d.Steps), endedEvent(&rec))...)
 	return Result{Epoch: c.Route.Epoch}
 }

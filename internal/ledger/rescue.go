@@ -1,16 +1,13 @@
 package ledger
 
 import (
-	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
 )
 
 func (r *Rescue) cluster() string { return r.Cluster }
 
-// change records the saved transactions. It also adds them to the last recovery that replaced this
-// instance as the primary.
 func (r *Rescue) change(_ *State, c *Cluster, e entry) Result {
 	switch {
 	case !c.knows(r.Rescued.Instance):
@@ -22,27 +19,14 @@ func (r *Rescue) change(_ *State, c *Cluster, e entry) Result {
 	if x.At.IsZero() {
 		x.At = e.at
 	}
-	isRepeated := slices.ContainsFunc(c.Rescued, func(old failover.Rescued) bool {
-		return old.Instance == x.Instance && !old.Obsolete && !old.Set.Intersect(x.Set).Empty()
-	})
-	c.Rescued = keepNewest(KeptRescues, c.Rescued, x)
-	for n := len(c.Recoveries) - 1; n >= 0; n-- {
-		if c.Recoveries[n].Intent.From != x.Instance {
-			continue
+	var earlier gtid.Set
+	for _, old := range c.Rescued {
+		if old.Instance == x.Instance && !old.Obsolete && old.IsComplete() {
+			earlier = earlier.Union(old.Set)
 		}
-		c.Recoveries = slices.Clone(c.Recoveries)
-		rec := &c.Recoveries[n]
-		if !isRepeated {
-			rec.LostCount -= min(rec.LostCount, uint64(max(0, x.Heartbeats+x.Idle))) // the estimate included them
-		}
-		if lost := rec.Lost; len(lost) < KeptRescues && !x.IsHarmless() {
-			c.Recoveries[n].Lost = append(slices.Clip(lost), failover.LostPart{
-				Message: fmt.Sprintf("%s of %s were %s", x.Set, x.Instance, x),
-				Saved:   &failover.SavedPart{Transactions: uint64(x.Transactions), IsComplete: x.IsComplete()},
-			})
-		}
-		break
 	}
+	x.IsCopy = earlier.Contains(x.Set)
+	c.Rescued = keepNewest(KeptRescues, c.Rescued, x)
 	return Result{}
 }
 

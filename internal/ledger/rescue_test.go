@@ -18,20 +18,16 @@ func TestSavedTransactionsAreRecorded(t *testing.T) {
 	if len(got) != 1 || got[0].File != saved.File || got[0].At.IsZero() {
 		t.Errorf("recorded are %+v", got)
 	}
-	lost := bk.main().Last().Lost
-	want := "0-1-(101..105) of a:3306 were saved as SQL in /r/x.sql on n1 (5 transactions, 7 changes)"
-	if len(lost) == 0 || lost[len(lost)-1].Message != want {
-		t.Errorf("the history says %q, want %q", lost, want)
+	if bk.must(&Rescue{Cluster: "main", Rescued: saved}); got[0].IsCopy || !bk.main().Rescued[1].IsCopy {
+		t.Errorf("only the second file is a copy: %+v", bk.main().Rescued)
 	}
-	if len(oldHistory[len(oldHistory)-1].Lost) == len(lost) {
-		t.Error("a history that a reader holds has changed")
+	found := &CorrectLoss{Cluster: "main", Comparison: failover.Comparison{Recovery: bk.main().Last().Intent.ID,
+		Instance: a,
+		Lost:     []failover.LostPart{{Set: saved.Set, Certainty: failover.LossExact}}, IsComplete: true}}
+	if bk.must(found); bk.main().Last().KnownLoss() != 5 || oldHistory[len(oldHistory)-1].KnownLoss() != 0 {
+		t.Errorf("the history says %q, and that of a reader says %q", bk.main().Last().Lost, oldHistory[0].Lost)
 	}
-
-	saved.Instance = c // it never was the primary
-	bk.must(&Rescue{Cluster: "main", Rescued: saved})
-	if n := len(bk.main().Last().Lost); n != len(lost) {
-		t.Errorf("the history has %d losses", n)
-	}
+	bk.refuses(found, RuleDone, "cannot correct the loss: a:3306 was already compared")
 	for range KeptRescues {
 		bk.must(&Rescue{Cluster: "main", Rescued: saved})
 	}

@@ -77,7 +77,7 @@ func (c *Cluster) setRoute(writer topology.Addr, readers []topology.Reader, repl
 	}
 	c.Route = topology.Route{Cluster: c.Name, Epoch: e.epoch, Writer: writer, Mode: topology.Open, Readers: readers,
 		Replication: append([]topology.Link(nil), replication...), Rows: old.Rows, At: e.at, Since: since}
-	c.Manual = withoutManual(c.Manual, writer)
+	c.Records = c.Records.With(writer, endManual)
 	listed := c.Route.Listed()
 	if c.Observed { // no proxy holds an older route
 		c.Promotable = listed

@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -67,7 +68,7 @@ func (c Cluster) check(name string) error {
 		return errors.New("its intent and recovery fields must both be set or both be empty")
 	case !slices.IsSorted(c.Instances):
 		return errors.New("its instances are not sorted")
-	case !slices.IsSortedFunc(c.Servers, func(a, b Server) int { return compareAddr(a.Addr, b.Addr) }):
+	case !slices.IsSortedFunc(c.Records, func(a, b failover.Record) int { return compareAddr(a.Addr, b.Addr) }):
 		return errors.New("its servers are not sorted")
 	}
 	return nil

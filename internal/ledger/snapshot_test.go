@@ -27,7 +27,7 @@ func TestSnapshotFormat(t *testing.T) {
 	bk.must(&Acknowledge{Cluster: "main", Ack: failover.Acknowledgement{By: "ann"}})
 	bk.must(&AddToken{Token: Token{Name: "oncall", Role: "operate", Hash: token("").Hash, By: "ann (certificate of n1)",
 		Expires: epochZero.Add(time.Hour)}})
-	bk.must(&BeginClone{Cluster: "main", Cloning: failover.Cloning{Instance: a, Donor: c}})
+	bk.must(&BeginClone{Cluster: "main", Instance: a, Cloning: failover.Cloning{Donor: c}})
 	in := begin("s", failover.KindSwitchover, 12)
 	in.Intent.From, in.Intent.To = b, c
 	bk.must(in)

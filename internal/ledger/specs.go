@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/api/event"
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -184,12 +185,19 @@ func (r *RecordPassword) cluster() string { return r.Cluster }
 
 func (r *RecordPassword) change(s *State, c *Cluster, e entry) Result {
 	if c.PasswordDigest != "" && c.PasswordDigest != r.Digest {
-		c.OldPassword = filtered(c.Instances, func(a topology.Addr) bool { return a == c.Route.Writer && c.Intent == nil })
+		for _, a := range c.Instances {
+			c.Records = c.Records.With(a, func(x *failover.Record) { x.HasOldPassword = a != c.Route.Writer || c.Intent != nil })
+		}
 		s.note(e, event.Event{Kind: event.ConfigChanged, Cluster: c.Name, Title: "The replication password changed",
 			Message: "The replication password for cluster " + c.Name + " has changed. Remora will update the replicas " +
 				"one at a time."})
 	}
 	c.PasswordDigest = r.Digest
-	c.OldPassword = filtered(c.OldPassword, func(a topology.Addr) bool { return a == r.Updated || !c.knows(a) })
+	c.Records = c.Records.With(r.Updated, func(x *failover.Record) { x.HasOldPassword = false })
 	return Result{}
+}
+
+// OldPassword lists the instances that may still use an earlier replication password.
+func (c Cluster) OldPassword() []topology.Addr {
+	return filtered(c.Instances, func(a topology.Addr) bool { return !c.Records.Of(a).HasOldPassword })
 }

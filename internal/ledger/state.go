@@ -63,22 +63,16 @@ type Cluster struct {
 	Intent   *failover.Intent   `json:"intent,omitempty"`
 	Recovery *failover.Recovery `json:"recovery,omitempty"`
 	// Recoveries are the ended ones, the newest last; at most [KeptRecoveries].
-	Recoveries []failover.Recovery   `json:"recoveries,omitempty"`
-	Downtimes  []failover.Downtime   `json:"downtimes,omitempty"` // sorted by instance
-	Rescued    []failover.Rescued    `json:"rescued,omitempty"`   // newest last; at most [KeptRescues]
-	Clonings   []failover.Cloning    `json:"clonings,omitempty"`  // not ended, newest last
-	Incomplete []failover.Incomplete `json:"incomplete,omitempty"`
-	// Servers are the servers that answered at the known addresses, sorted by address.
-	Servers []Server `json:"servers,omitempty"`
-	// PasswordDigest identifies the replication account. OldPassword are the instances that may still
-	// use an earlier one, sorted.
-	PasswordDigest string          `json:"password_digest,omitempty"`
-	OldPassword    []topology.Addr `json:"old_password,omitempty"`
-	// Moves is an operator's last request to change replicas; nil: none. Manual is what moves have
-	// left, with at most one entry for each instance.
-	Moves      *failover.MoveList     `json:"moves,omitempty"`
-	Manual     []failover.ManualState `json:"manual,omitempty"`
-	Properties []policy.Properties    `json:"properties,omitempty"` // sorted by instance
+	Recoveries []failover.Recovery `json:"recoveries,omitempty"`
+	Downtimes  []failover.Downtime `json:"downtimes,omitempty"` // sorted by instance
+	Rescued    []failover.Rescued  `json:"rescued,omitempty"`   // newest last; at most [KeptRescues]
+	// Records has one record for each server.
+	Records failover.Records `json:"records,omitempty"`
+	// PasswordDigest identifies the replication account.
+	PasswordDigest string `json:"password_digest,omitempty"`
+	// Moves is an operator's last request to change replicas; nil: none.
+	Moves      *failover.MoveList  `json:"moves,omitempty"`
+	Properties []policy.Properties `json:"properties,omitempty"` // sorted by instance
 	// Observed says that Remora only monitors the cluster. Another tool controls it, and the route
 	// follows what that tool does. [Manage] ends this, and [Release] starts it again.
 	Observed bool `json:"observed,omitempty"`

@@ -274,15 +274,11 @@ func TestDowntimes(t *testing.T) {
 func TestClones(t *testing.T) {
 	bk := routed(t)
 	start := func(x topology.Addr) {
-		bk.must(&BeginClone{Cluster: "main", Cloning: failover.Cloning{Instance: x, Donor: a, Since: epochZero}})
+		bk.must(&BeginClone{Cluster: "main", Instance: x, Cloning: failover.Cloning{Donor: a, Since: epochZero}})
 	}
 	want := func(instances ...topology.Addr) {
 		t.Helper()
-		var got []topology.Addr
-		for _, c := range bk.main().Clonings {
-			got = append(got, c.Instance)
-		}
-		if diff := cmp.Diff(instances, got); diff != "" {
+		if diff := cmp.Diff(topology.SortAddrs(instances), clonings(bk.main())); diff != "" {
 			t.Error(diff)
 		}
 	}

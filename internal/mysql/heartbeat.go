@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,9 @@ const (
 	// keptHeartbeats is how many rows a cluster keeps. They are deleted in groups of
 	// prunedHeartbeats.
 	keptHeartbeats, prunedHeartbeats = 600, 60
+	// highestStart limits the sequence number from which a new leader continues. Applications can
+	// insert rows too, and no such row must leave too few numbers.
+	highestStart = 1 << 62
 	// whileWritable is evaluated under the lock that SET read_only waits for. So a late statement
 	// writes nothing on a read-only server, although Remora's account could.
 	whileWritable = dialect.WhileWritable
@@ -54,6 +58,9 @@ var ErrReadOnly = errors.New("the server is read-only")
 // ErrNoHeartbeatTable is the error of a heartbeat if privileges are missing, or the table is not
 // Remora's.
 var ErrNoHeartbeatTable = errors.New("the table remora.heartbeat cannot be used")
+
+// ErrHeartbeatRefused is the error of a heartbeat that the server has refused for another reason.
+var ErrHeartbeatRefused = errors.New("the server refuses the row")
 
 // storageErrors are the numbers with which a write fails on a full or broken disk.
 var storageErrors = []int{3, 1021, 1026, 1030, 1114, 1180, 1598}
@@ -159,25 +166,31 @@ func (a *actor) isHeartbeat(line sqltext.Row) bool {
 }
 
 // WriteHeartbeat appends a row to the heartbeat table of a primary, creates the table if necessary,
-// and returns the rows after the commit. It waits for the commit until ctx ends.
+// and returns the rows after the commit. `last` is the number of the previous heartbeat; 0 if it is
+// not known. It waits for the commit until ctx ends.
 //
-// Errors: [ErrReadOnly], [ErrCannotCommit], [ErrNoHeartbeatTable], and others of type [*Error].
+// Errors: [ErrReadOnly], [ErrCannotCommit], [ErrNoHeartbeatTable], [ErrHeartbeatRefused], and
+// others of type [*Error].
 func (s *Servers) WriteHeartbeat(ctx context.Context, addr topology.Addr, cluster string,
-	epoch uint64) (rows failover.HeartbeatRows, err error) {
+	epoch, last uint64) (rows failover.HeartbeatRows, err error) {
 	err = s.withKeptSession(ctx, addr, func(a *actor) error {
-		rows, err = a.writeHeartbeat(ctx, cluster, epoch)
+		rows, err = a.writeHeartbeat(ctx, cluster, epoch, last)
 		return err
 	})
-	return rows, classifyHeartbeatError(err)
+	if err = classifyHeartbeatError(err); client.ErrorNumber(err) != 0 {
+		return rows, fmt.Errorf("%w with error %d", ErrHeartbeatRefused, client.ErrorNumber(err))
+	}
+	return rows, err
 }
 
-func (a *actor) writeHeartbeat(ctx context.Context, cluster string, epoch uint64) (failover.HeartbeatRows, error) {
+func (a *actor) writeHeartbeat(ctx context.Context, cluster string, epoch, last uint64) (failover.HeartbeatRows,
+	error) {
 	// As a statement, the condition would be evaluated on the replicas. A revert needs the whole row.
 	if err := a.doHeartbeat(ctx, "SET SESSION binlog_format='ROW', binlog_row_image='FULL', sql_log_bin=1, "+
 		noRowLockWait); err != nil {
 		return failover.HeartbeatRows{}, err
 	}
-	rows, err := a.readHeartbeats(ctx, cluster)
+	rows, err := a.readHeartbeats(ctx, cluster, cmp.Or(last, highestStart))
 	if isMissingTable(err) {
 		err = a.createHeartbeats(ctx)
 	}
@@ -185,7 +198,7 @@ func (a *actor) writeHeartbeat(ctx context.Context, cluster string, epoch uint64
 		return rows, err
 	}
 	rows.Newest++
-	insert := sqltext.Plain("INSERT INTO %s SELECT %s, %d, %d, UTC_TIMESTAMP(6) FROM DUAL WHERE %s", heartbeatTable,
+	insert := sqltext.Plain("REPLACE INTO %s SELECT %s, %d, %d, UTC_TIMESTAMP(6) FROM DUAL WHERE %s", heartbeatTable,
 		sqltext.Quote(cluster), epoch, rows.Newest, whileWritable)
 	if err := a.allowed(ctx); err != nil {
 		return rows, a.fail(insert, err)
@@ -304,11 +317,12 @@ func isMissingTable(err error) bool {
 	return n == client.NoSuchDatabase || n == client.NoSuchTable
 }
 
-// ReadHeartbeats returns the heartbeats of a cluster on a server. A missing table has none.
-func (s *Servers) ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string) (rows failover.HeartbeatRows,
-	err error) {
+// ReadHeartbeats returns the heartbeats of a cluster on a server, up to the number `last`. Remora
+// has not written the rows after it. A missing table has none.
+func (s *Servers) ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string,
+	last uint64) (rows failover.HeartbeatRows, err error) {
 	err = s.withKeptSession(ctx, addr, func(a *actor) error {
-		if rows, err = a.readHeartbeats(ctx, cluster); isMissingTable(err) {
+		if rows, err = a.readHeartbeats(ctx, cluster, last); isMissingTable(err) {
 			return nil
 		}
 		return err
@@ -316,10 +330,10 @@ func (s *Servers) ReadHeartbeats(ctx context.Context, addr topology.Addr, cluste
 	return rows, err
 }
 
-func (a *actor) readHeartbeats(ctx context.Context, cluster string) (failover.HeartbeatRows, error) {
+func (a *actor) readHeartbeats(ctx context.Context, cluster string, last uint64) (failover.HeartbeatRows, error) {
 	res, err := a.session.QueryOne(ctx, fmt.Sprintf("%sSELECT MAX(sequence) AS newest,"+
-		" MAX(sequence) - MIN(sequence) + 1 - COUNT(DISTINCT sequence) AS gaps FROM %s WHERE cluster = %s",
-		heartbeatMark, heartbeatTable, sqltext.Quote(cluster)))
+		" MAX(sequence) - MIN(sequence) + 1 - COUNT(DISTINCT sequence) AS gaps FROM %s WHERE cluster = %s AND sequence <= %d",
+		heartbeatMark, heartbeatTable, sqltext.Quote(cluster), last))
 	newest, _ := strconv.ParseUint(res.First()["newest"], 10, 64) // NULL without rows
 	gaps, _ := strconv.ParseUint(res.First()["gaps"], 10, 64)
 	return failover.HeartbeatRows{Newest: newest, Gaps: gaps}, a.fail(sqltext.Plain("read %s", heartbeatTable), err)

@@ -22,7 +22,7 @@ func TestHeartbeatsAreReplicatedAndShowGaps(t *testing.T) {
 	primary, replica, s := top.Servers[0], top.Servers[1], servers(t, testConfig())
 	before := look(t, primary).Executed
 	for n := range uint64(3) {
-		rows, err := s.WriteHeartbeat(testContext(t), addr(primary), "main", 7)
+		rows, err := s.WriteHeartbeat(testContext(t), addr(primary), "main", 7, n)
 		if err != nil || rows != (failover.HeartbeatRows{Newest: n + 1}) {
 			t.Fatalf("%+v, %v", rows, err)
 		}
@@ -30,7 +30,7 @@ func TestHeartbeatsAreReplicatedAndShowGaps(t *testing.T) {
 	has := func(want failover.HeartbeatRows) {
 		t.Helper()
 		eventually(t, "the heartbeats on the replica", func() (bool, string) {
-			rows, err := s.ReadHeartbeats(testContext(t), addr(replica), "main")
+			rows, err := s.ReadHeartbeats(testContext(t), addr(replica), "main", 3)
 			return err == nil && rows == want, fmt.Sprint(rows, err)
 		})
 	}
@@ -54,12 +54,12 @@ func TestNoHeartbeatReachesAReadOnlyServer(t *testing.T) {
 	for _, state := range []string{"without the table", "with the table"} {
 		must(t, p.SetWritable(testContext(t), false))
 		before := look(t, p).Executed
-		if _, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1); !errors.Is(err, ErrReadOnly) ||
+		if _, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1, 0); !errors.Is(err, ErrReadOnly) ||
 			!look(t, p).Executed.Equal(before) {
 			t.Errorf("%s: %v", state, err)
 		}
 		must(t, p.SetWritable(testContext(t), true))
-		_, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1)
+		_, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1, 0)
 		must(t, err)
 	}
 }
@@ -67,7 +67,7 @@ func TestNoHeartbeatReachesAReadOnlyServer(t *testing.T) {
 func TestALockExplainsAStallAndHeartbeatsDoNotPileUp(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 1})
 	p, s := top.Primary(), servers(t, testConfig())
-	_, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1)
+	_, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1, 0)
 	must(t, err)
 	backup, err := p.DB().Conn(testContext(t))
 	must(t, err)
@@ -77,7 +77,7 @@ func TestALockExplainsAStallAndHeartbeatsDoNotPileUp(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(testContext(t))
 	done := make(chan error, 3)
-	beat := func() { _, err := s.WriteHeartbeat(ctx, addr(p), "main", 1); done <- err }
+	beat := func() { _, err := s.WriteHeartbeat(ctx, addr(p), "main", 1, 0); done <- err }
 	go beat()
 	eventually(t, "the lock to explain the stall", func() (bool, string) {
 		found, err := s.ExplainStall(testContext(t), addr(p), time.Second)
@@ -85,7 +85,7 @@ func TestALockExplainsAStallAndHeartbeatsDoNotPileUp(t *testing.T) {
 	})
 	later, stop := context.WithTimeout(ctx, time.Second) // such as the heartbeat of the next leader
 	defer stop()
-	go func() { _, err := s.WriteHeartbeat(later, addr(p), "main", 1); done <- err }()
+	go func() { _, err := s.WriteHeartbeat(later, addr(p), "main", 1, 0); done <- err }()
 	most := "0"
 	eventually(t, "the later heartbeat to give up", func() (bool, string) {
 		row, err := p.Row(testContext(t), "SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST"+
@@ -194,7 +194,7 @@ func TestAnEventOfARoleKeepsItsDefiner(t *testing.T) {
 func TestALockOnTheHeartbeatTableIsNoStall(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 1})
 	p, s := top.Primary(), servers(t, testConfig())
-	_, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1)
+	_, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1, 0)
 	must(t, err)
 	reader, err := p.DB().Conn(testContext(t))
 	must(t, err)
@@ -208,13 +208,13 @@ func TestALockOnTheHeartbeatTableIsNoStall(t *testing.T) {
 	run("BEGIN", "SELECT * FROM remora.heartbeat LOCK IN SHARE MODE")
 	ctx, cancel := context.WithTimeout(testContext(t), 20*time.Second)
 	defer cancel()
-	if _, err := s.WriteHeartbeat(ctx, addr(p), "main", 1); err == nil || errors.Is(err, ErrCannotCommit) ||
+	if _, err := s.WriteHeartbeat(ctx, addr(p), "main", 1, 0); err == nil || errors.Is(err, ErrCannotCommit) ||
 		ctx.Err() != nil {
 		t.Errorf("with locked rows: %v", err)
 	}
 	run("COMMIT", "LOCK TABLES remora.heartbeat READ")
 	done := make(chan error, 1)
-	go func() { _, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1); done <- err }()
+	go func() { _, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1, 0); done <- err }()
 	eventually(t, "the heartbeat to wait", func() (bool, string) {
 		row, err := p.Row(testContext(t), "SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST"+
 			" WHERE INFO LIKE '/* remora heartbeat%' AND STATE LIKE 'Waiting%'")

@@ -113,6 +113,7 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 			p.lasting.note(v.At, r)
 			p.stall.Note(v.At, r.State)
 			p.lastLag.Note(v.At, r.State)
+			r.State.Unread = p.session.failures()
 			p.state, p.stateAt = r.State, v.At
 		}
 		v.Error = p.session.missing()

@@ -17,6 +17,8 @@ type Saved struct {
 	Transactions, Changes int // without those in Heartbeats and Idle
 	// Heartbeats counts Remora's heartbeats, and Idle the transactions that change no data.
 	Heartbeats, Idle int
+	// Data are the GTIDs of the transactions that Transactions counts.
+	Data gtid.Set
 	// Purged are the requested transactions whose binary logs were purged.
 	Purged gtid.Set
 	// NotFound are the other requested transactions that are in no binary log.
@@ -56,7 +58,7 @@ func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want
 				return binlog.ErrTooLarge
 			}
 			written += len(text)
-			saved.Transactions++
+			saved.Transactions, saved.Data = saved.Transactions+1, saved.Data.Union(t.ID)
 			saved.Changes += len(t.Changes)
 			if saved.Comments += len(notes); saved.Why == "" && len(notes) > 0 {
 				saved.Why = notes[0]

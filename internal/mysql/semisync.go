@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
@@ -61,7 +60,7 @@ func (a *actor) checkSemiSync(r *dialect.Reading, plan *failover.SemiSyncPlan) e
 // have. On MySQL another transaction does this, even if it contains no data. MariaDB writes none
 // before the first wait is over, so endCommitWaits kills the query of the session, which then
 // succeeds.
-func (a *actor) endCommitWaits(ctx context.Context, _ failover.Step) error {
+func (a *actor) endCommitWaits(ctx context.Context, step failover.Step) error {
 	if text := a.session.dialect.Texts().NoChange; text != "" {
 		// Without an acknowledgement, not even KILL ends this statement. It changes no data, so it is
 		// not stored as lost, which would block all later acts on the primary.
@@ -74,16 +73,21 @@ func (a *actor) endCommitWaits(ctx context.Context, _ failover.Step) error {
 		}
 		return nil
 	}
-	list, err := a.processes(ctx, a.session)
+	// The waits are listed before the history is read, and are ended by the ID of their statement. So
+	// no later commit is confirmed, which the replicas may lack.
+	list, err := a.ask(ctx, "SELECT QUERY_ID AS id FROM information_schema.PROCESSLIST"+
+		" WHERE STATE LIKE 'Waiting for semi-sync ACK%'")
 	if err != nil {
 		return err
 	}
+	r, err := a.read(ctx)
+	if err != nil || !step.Until.Contains(r.State.Executed) { // the planned wait has ended
+		return err
+	}
+	const noSuchQuery = 1957 // ER_NO_SUCH_QUERY
 	for _, line := range list {
-		if !strings.HasPrefix(line["State"], "Waiting for semi-sync ACK") {
-			continue
-		}
-		if err := a.do(ctx, sqltext.Plain("KILL QUERY %d", line.Integer("Id"))); err != nil &&
-			client.ErrorNumber(err) != client.NoSuchThread {
+		if err := a.do(ctx, sqltext.Plain("KILL QUERY ID %d", line.Integer("id"))); err != nil &&
+			client.ErrorNumber(err) != noSuchQuery {
 			return err
 		}
 	}
@@ -110,8 +114,8 @@ func (a *actor) adjustSemiSync(ctx context.Context, step failover.Step) error {
 	c := r.DefaultChannel()
 	have := r.State.SemiSync
 	isAcknowledging := have.ReplicaEnabled && have.ReplicaActive
-	restarts := step.SemiSync.Replica && c != nil && c.IO == topology.ThreadYes && c.SQL == topology.ThreadYes &&
-		!isAcknowledging
+	restarts := c != nil && c.IO == topology.ThreadYes && c.SQL == topology.ThreadYes &&
+		(step.SemiSync.Replica && !isAcknowledging || !step.SemiSync.Replica && !step.SemiSync.Source && have.ReplicaActive)
 	if restarts && slices.ContainsFunc(list, stopsReplication) {
 		return a.failed("another session is stopping replication on this server")
 	}

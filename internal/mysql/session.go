@@ -21,7 +21,7 @@ type session struct {
 	*client.Conn
 	dialect  dialect.Dialect
 	batches  [2]*batch        // the statements that read the state, without the rare parts and with them
-	denied   map[string]error // parts that the account may not read
+	denied   map[string]error // optional parts whose query has failed
 	serverID string           // only in an act
 	keptAt   time.Time        // when it was last stored for a later act
 
@@ -64,8 +64,8 @@ func (s *session) Abandon() {
 	}
 }
 
-// read reads the state of the server in one round trip. If the account may not read a part, that
-// part is omitted from then on; see missing.
+// read reads the state of the server in one round trip. If the query of an optional part fails,
+// that part is omitted from then on; see missing.
 func (s *session) read(ctx context.Context) (*dialect.Reading, error) {
 	return s.readAfter(ctx, "")
 }
@@ -78,7 +78,7 @@ func (s *session) readAfter(ctx context.Context, first string) (*dialect.Reading
 		text, want = first+";"+text, want+1
 	}
 	results, err := s.Query(ctx, text)
-	if client.LacksPrivilege(err) {
+	if client.LacksPrivilege(err) || first == "" && client.ErrorNumber(err) != 0 {
 		return s.readOneByOne(ctx)
 	}
 	if err != nil {
@@ -119,7 +119,7 @@ func (s *session) readRare(ctx context.Context, others map[string]sqltext.Result
 			continue
 		}
 		res, err := s.QueryOne(ctx, p.SQL)
-		if client.LacksPrivilege(err) {
+		if client.ErrorNumber(err) != 0 {
 			s.rareAt = time.Time{}
 			return s.readOneByOne(ctx)
 		}
@@ -197,18 +197,21 @@ func (s *session) compose(rare bool) *batch {
 	return b
 }
 
-// readOneByOne determines which parts are denied.
+// readOneByOne determines which parts cannot be read.
 func (s *session) readOneByOne(ctx context.Context) (*dialect.Reading, error) {
 	byName := map[string]sqltext.Result{}
 	var essential error
+	if s.denied == nil {
+		s.denied = map[string]error{}
+	}
 	defer func() { s.batches = [2]*batch{} }()
 	for _, p := range s.batch().parts {
 		res, err := s.QueryOne(ctx, p.SQL)
 		switch {
+		case client.ErrorNumber(err) != 0 && !client.LacksPrivilege(err) && !p.Essential:
+			s.denied[p.Name] = fmt.Errorf("cannot read the %s: %w", p.Name, err)
+			continue
 		case client.LacksPrivilege(err):
-			if s.denied == nil {
-				s.denied = map[string]error{}
-			}
 			s.denied[p.Name] = fmt.Errorf("cannot read the %s (requires %s): %w", p.Name, p.Privilege, err)
 			if p.Essential {
 				essential = s.denied[p.Name]
@@ -229,7 +232,7 @@ func (s *session) readOneByOne(ctx context.Context) (*dialect.Reading, error) {
 	return r, err
 }
 
-// missing says which parts the account may not read; empty if it may read all.
+// missing says which parts cannot be read; empty if all can.
 func (s *session) missing() string {
 	return xslices.Join(slices.Sorted(maps.Keys(s.denied)), "; ",
 		func(name string) string { return s.denied[name].Error() })
@@ -252,4 +255,12 @@ func (s *session) showFirstWorkerError(ctx context.Context, r *dialect.Reading) 
 		c.SQLErrno, c.SQLError = first.Integer("number"), sqltext.WithoutValues(first["message"])
 		r.State.Sources[i].SQLErrno, r.State.Sources[i].SQLError = c.SQLErrno, c.SQLError
 	}
+}
+
+// failures is [session.missing] without the missing privileges, which the doctor reports.
+func (s *session) failures() string {
+	names := xslices.Filter(slices.Sorted(maps.Keys(s.denied)), func(name string) bool {
+		return !client.LacksPrivilege(s.denied[name])
+	})
+	return xslices.Join(names, "; ", func(name string) string { return topology.ErrorText(s.denied[name]) })
 }

@@ -147,15 +147,14 @@ func viewChanged(a, b topology.View) bool {
 		return false
 	}
 	x, y := a.State, b.State
-	booted := b.StateAt.Add(-y.Uptime.D()).Sub(a.StateAt.Add(-x.Uptime.D()))
-	return booted.Abs() > 2*time.Second || // servers report their uptime in seconds
-		(x.Connections >= x.MaxConnections) != (y.Connections >= y.MaxConnections) || !sameState(x, y)
+	return (x.Connections >= x.MaxConnections) != (y.Connections >= y.MaxConnections) || !sameState(x, y)
 }
 
 func sameState(x, y *topology.State) bool {
 	return sameIdentity(x, y) && sameSettings(x, y) && sameEvents(x.Events, y.Events) && x.ManagedBy == y.ManagedBy &&
 		x.Lost.Empty() == y.Lost.Empty() && x.LostTail.Empty() == y.LostTail.Empty() &&
-		x.LogGap.Equal(y.LogGap) && slices.Equal(x.Replicas, y.Replicas) && sameSemiSync(x.SemiSync, y.SemiSync) &&
+		x.LogGap.Equal(y.LogGap) && x.Unread == y.Unread && slices.Equal(x.Replicas, y.Replicas) &&
+		sameSemiSync(x.SemiSync, y.SemiSync) &&
 		slices.EqualFunc(x.Sources, y.Sources, func(a, b topology.Source) bool { return sameSource(&a, &b) })
 }
 

@@ -19,7 +19,9 @@ func (ctl *Controller) WithLeaderState(c failover.Case) failover.Case {
 	c.ServerTests = ctl.Tests.of(&c.Snapshot)
 	c.Foreign, c.FailedQueries = ctl.discovery.foreignFound(), ctl.queries.failures()
 	if isUntrusted := ctl.Ports.IsUntrusted; isUntrusted != nil { // their repairs could only fail
-		c.OldPassword = xslices.Filter(c.OldPassword, func(a topology.Addr) bool { return !isUntrusted(ctl.cluster, a) })
+		c.Untrusted = xslices.Filter(c.Snapshot.Route.Instances, func(a topology.Addr) bool {
+			return c.Records.Of(a).HasOldPassword && isUntrusted(ctl.cluster, a)
+		})
 	}
 	return ctl.WithHeartbeats(c)
 }
@@ -80,17 +82,18 @@ func notRead(a topology.Addr) failover.Refusal {
 	}
 }
 
-// unsettled returns the servers that may still start to replicate from the old primary, or may have
+// unsettled returns the servers that may still start to replicate from the primary, or may have
 // done so until a moment ago. The cause is a cancelled repair, a step of an earlier recovery or a
 // cancelled statement. Call it after the views of the servers were collected. Otherwise a step
 // could end between the two, and nobody would notice its effect.
 func (ctl *Controller) unsettled(c *failover.Case) (list []failover.PendingStatement) {
-	if c.Intent == nil {
-		return nil
+	primary := c.Snapshot.Route.Writer
+	if c.Intent != nil {
+		primary = c.Intent.From
 	}
 	for _, i := range c.Snapshot.Instances {
 		of := func(s start) bool {
-			return s.at == i.Addr && (s.source == "" || c.Snapshot.Resolve(s.source) == c.Intent.From)
+			return s.at == i.Addr && (s.source == "" || c.Snapshot.Resolve(s.source) == primary)
 		}
 		until, over := ctl.adapters.Servers.StatementsEnded(i.Addr)
 		for _, step := range append(ctl.repairs.stepsAt(i.Addr), ctl.recovery.optionalAt(i.Addr)...) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 
 	"github.com/remora-ha/remora/failover"
@@ -39,7 +38,7 @@ type dataCloner struct {
 func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
 	brokenOff := d.cloneBegun(step.Target)
 	if _, err := d.proposer.Commit(ctx, ledger.Command{BeginClone: &ledger.BeginClone{Cluster: d.cluster,
-		Cloning: failover.Cloning{Instance: step.Target, Donor: step.Source}}}); err != nil {
+		Instance: step.Target, Cloning: failover.Cloning{Donor: step.Source}}}); err != nil {
 		return fmt.Errorf("%s: Remora could not record the start of the clone, so nothing was changed: %w", step, err)
 	}
 	err := d.withdrawReads(ctx, step.Target)
@@ -59,9 +58,8 @@ func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
 // without this commit all data would have to be copied again.
 func (d *dataCloner) endClone(ctx context.Context, a topology.Addr, unchanged bool) error {
 	for {
-		incomplete := len(d.raft.State().Clusters[d.cluster].Incomplete) > 0
 		res, err := d.proposer.Commit(ctx, ledger.Command{EndClone: &ledger.EndClone{Cluster: d.cluster, Instance: a,
-			Unchanged: unchanged && incomplete}})
+			Unchanged: unchanged}})
 		if err == nil || res.Refused != "" {
 			return err
 		}
@@ -97,15 +95,7 @@ func (d *dataCloner) withdrawReads(ctx context.Context, a topology.Addr) error {
 }
 
 func (d *dataCloner) cloneBegun(a topology.Addr) bool {
-	return slices.ContainsFunc(d.raft.State().Clusters[d.cluster].Clonings,
-		func(c failover.Cloning) bool { return c.Instance == a })
-}
-
-// mayBeIncomplete says whether the data of an instance are incomplete after a clone, or may lack
-// rows.
-func (d *dataCloner) mayBeIncomplete(a topology.Addr) bool {
-	c := d.raft.State().Clusters[d.cluster]
-	return d.cloneBegun(a) || !slices.Equal(c.Incomplete, failover.AfterCopy(c.Incomplete, a, c.Route.Writer))
+	return d.raft.State().Clusters[d.cluster].Records.Of(a).Cloning != nil
 }
 
 // copyData copies all data with the command of the policy, or with the clone function of the

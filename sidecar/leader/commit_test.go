@@ -76,7 +76,7 @@ func TestOnlyRoutedInstancesAreRecordedAsIncomplete(t *testing.T) {
 		if !isRouted {
 			c.Snapshot.Route.Instances = []topology.Addr{fake.A}
 		}
-		if got := d.recordIncomplete(t.Context(), &c); got != isRouted {
+		if got := d.updateRecords(t.Context(), &c); got != isRouted {
 			t.Errorf("in the route: %t, recorded: %t", isRouted, got)
 		}
 	}

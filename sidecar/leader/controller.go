@@ -9,7 +9,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -211,7 +210,8 @@ func (ctl *Controller) stateOf(ctx context.Context, c *failover.Case, v *failove
 // act does what a state requires. It returns whether the next cycle must follow at once.
 func (ctl *Controller) act(ctx context.Context, state cycleState, c *failover.Case, v *failover.Verdict) bool {
 	// With a route and no open recovery, the ledger gets the facts first that decisions depend on.
-	if state > stateUnadopted && (ctl.recordIncomplete(ctx, c) || ctl.expireRescues(ctx, c) || ctl.follow(ctx, c)) {
+	if state > stateUnadopted && (ctl.updateRecords(ctx, c) || ctl.correctLosses(ctx, c) || ctl.expireRescues(ctx, c) ||
+		ctl.follow(ctx, c)) {
 		return true
 	}
 	switch state {
@@ -334,19 +334,6 @@ func (ctl *Controller) testNewPrimary(ctx context.Context, c *failover.Case, pla
 	ctl.testedRecovery = c.Intent.ID
 	ctl.Tests.test(ctx, ctl.cluster, c.Intent.To, true)
 	c.ServerTests = ctl.Tests.of(&c.Snapshot)
-}
-
-// recordIncomplete commits which instances may lack rows, if that has changed.
-func (ctl *Controller) recordIncomplete(ctx context.Context, c *failover.Case) bool {
-	ignored := ctl.executor.unsettled(&c.Snapshot)
-	for _, i := range c.Snapshot.Instances {
-		if !slices.Contains(c.Snapshot.Route.Instances, i.Addr) { // the ledger would drop its record in each cycle
-			ignored = append(ignored, i.Addr)
-		}
-	}
-	list, changed := facts.IncompleteInstances(c, ignored...)
-	return changed && ctl.commit(ctx, "cannot record possibly incomplete instances",
-		ledger.Command{RecordIncomplete: &ledger.RecordIncomplete{Cluster: ctl.cluster, Incomplete: list}})
 }
 
 // commit returns whether a command was committed. Otherwise it logs the failure with a warning.

@@ -17,7 +17,7 @@ func (ctl *Controller) publish(v failover.Verdict, c *failover.Case) {
 	before, isFirst := ctl.verdict.State, ctl.verdict.Cluster == ""
 	ctl.verdict = v
 	ctl.mu.Unlock()
-	ctl.memory.noteWriter(&c.Snapshot)
+	ctl.memory.noteServers(&c.Snapshot, facts.Claims(facts.FactsOf(c)))
 	ctl.memory.noteWrites(v.Writes.Possible, c.Snapshot.TakenAt)
 	ctl.Overview.Set(overview.Of(c, &v))
 	ctl.Examined.Notify()

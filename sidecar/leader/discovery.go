@@ -162,13 +162,14 @@ func addressesIn(c *failover.Case) (named []topology.Addr) {
 // the consumers. Programs that read the binary log register like replicas.
 func separateConsumers(c *failover.Case, cl *ledger.Cluster, seeds []topology.Addr) {
 	c.Snapshot.Instances = slices.DeleteFunc(c.Snapshot.Instances, func(i topology.Instance) bool {
-		if i.State != nil || i.Reach != topology.Down || cl.Route.Epoch == 0 || len(cl.Servers) == 0 {
+		if i.State != nil || i.Reach != topology.Down || cl.Route.Epoch == 0 || len(cl.Records) == 0 {
 			return false
 		}
 		_, identified := cl.Server(i.Addr)
-		isSource := slices.ContainsFunc(cl.Recoveries, func(r failover.Recovery) bool { return r.Intent.From == i.Addr })
+		r := cl.Records.Of(i.Addr)
+		isSource := r.Handover != nil && r.Handover.From == i.Addr
 		if identified || isSource || i.Addr == cl.Route.Writer || cl.Route.Reads(i.Addr) || slices.Contains(seeds, i.Addr) ||
-			slices.ContainsFunc(cl.Clonings, func(x failover.Cloning) bool { return x.Instance == i.Addr }) {
+			r.Cloning != nil {
 			return false
 		}
 		c.Consumers = append(c.Consumers, i.Addr)

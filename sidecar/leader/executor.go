@@ -70,6 +70,9 @@ func (e *executor) perform(ctx context.Context, step failover.Step) error {
 	if e.observes() {
 		return fmt.Errorf("%s: cluster %s is in observe mode, so nothing was changed", step, e.cluster)
 	}
+	if err := e.recordAcknowledger(ctx, step); err != nil {
+		return err
+	}
 	if step.Act == failover.Discard {
 		e.noteReset(step.Target, time.Time{})
 		defer func() { e.noteReset(step.Target, time.Now()) }()

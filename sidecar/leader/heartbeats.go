@@ -29,6 +29,8 @@ const (
 	sharedHeartbeatSpacing = 10 * time.Millisecond
 	// tableRetry is when the leader tries a heartbeat table again that it could not use.
 	tableRetry = 30 * time.Second
+	// reportedFailures is how many heartbeats in a row may fail before that is a finding.
+	reportedFailures = 3
 )
 
 // heartbeats writes the heartbeats of a cluster, and measures commits and replicas with them.
@@ -48,10 +50,12 @@ type heartbeats struct {
 	// The following fields belong to run.
 	now       failover.Heartbeats
 	rows      failover.HeartbeatRows // on the primary, after the last heartbeat
+	beganAt   time.Time              // when the last heartbeat was sent
 	wroteAt   time.Time
 	executed  gtid.Set // of the primary, when a stall was last checked
 	committed uint64   // the number of its transactions in the last round
 	retryAt   time.Time
+	failures  int // consecutive heartbeats that the server has refused
 	// A replica that has executed proof must have the heartbeat proofOf.
 	proof   gtid.Set
 	proofOf uint64
@@ -130,16 +134,24 @@ func (h *heartbeats) run(ctx context.Context) {
 func (h *heartbeats) readReplicas(ctx context.Context, c *failover.Case, plan diagnosis.HeartbeatPlan) {
 	ctx, cancel := context.WithTimeout(ctx, measureLimit)
 	defer cancel()
-	found, behind := make([]*failover.ReplicaHeartbeat, len(plan.Replicas)), make([]bool, len(plan.Replicas))
-	var reading sync.WaitGroup
-	for n, i := range plan.Replicas {
-		reading.Go(func() { found[n], behind[n] = h.readReplica(ctx, i, c.Policy.Heartbeat.LagQuery) })
+	found, behind := h.compare(ctx, c, plan.Replicas)
+	// Applications can change the table, so a difference counts only if the primary still shows it.
+	if slices.Contains(behind, true) || slices.ContainsFunc(found, func(r *failover.ReplicaHeartbeat) bool {
+		return r != nil && r.Missing > 0
+	}) {
+		rows, err := h.servers.ReadHeartbeats(ctx, h.now.Primary, h.cluster, h.rows.Newest)
+		if err != nil {
+			return
+		}
+		if rows != h.rows {
+			h.rows, h.proofOf = rows, 0
+			found, behind = h.compare(ctx, c, plan.Replicas)
+		}
 	}
-	reading.Wait()
 	list := slices.DeleteFunc(slices.Clone(h.now.Replicas), func(r failover.ReplicaHeartbeat) bool {
 		// A restart can replace the data.
 		i := c.Snapshot.Instance(r.Instance)
-		return i == nil || i.Fresh() && !i.State.StartedBefore(r.At, i.ReadAt)
+		return i == nil || i.Fresh() && i.State.RestartedSince(r.Run)
 	})
 	h.behind = map[topology.Addr]bool{}
 	for n, r := range found {
@@ -159,7 +171,7 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *failover.Case, plan di
 // set and the table one after the other.
 func (h *heartbeats) readReplica(ctx context.Context, i *topology.Instance, query string) (r *failover.ReplicaHeartbeat,
 	behind bool) {
-	r = &failover.ReplicaHeartbeat{Instance: i.Addr, At: time.Now()}
+	r = &failover.ReplicaHeartbeat{Instance: i.Addr, At: time.Now(), Run: i.State.Run(), Written: h.beganAt}
 	if query != "" {
 		lag, err := h.servers.QueryLag(ctx, i.Addr, query)
 		if r.Lag = topology.Duration(lag); err != nil {
@@ -171,7 +183,7 @@ func (h *heartbeats) readReplica(ctx context.Context, i *topology.Instance, quer
 	if h.rows.Newest == 0 || h.now.Unavailable != "" {
 		return nil, false
 	}
-	rows, err := h.servers.ReadHeartbeats(ctx, i.Addr, h.cluster)
+	rows, err := h.servers.ReadHeartbeats(ctx, i.Addr, h.cluster, h.rows.Newest)
 	if err != nil {
 		h.log.Debug("heartbeats not read", "instance", i.Addr, "error", err)
 		return nil, false
@@ -191,11 +203,12 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 	defer cancel()
 	began, useTable := time.Now(), plan.Replicated && !time.Now().Before(h.retryAt)
 	var rows failover.HeartbeatRows
+	last := h.rows.Newest
 	done := make(chan error, 1)
 	go func() {
 		var err error
 		if useTable {
-			rows, err = h.servers.WriteHeartbeat(ctx, plan.Primary, h.cluster, epoch)
+			rows, err = h.servers.WriteHeartbeat(ctx, plan.Primary, h.cluster, epoch, last)
 		} else {
 			err = h.servers.TestCommit(ctx, plan.Primary)
 		}
@@ -216,9 +229,13 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 				h.checkStall(ctx, began, err)
 				return
 			case useTable && err == nil:
-				h.rows, h.wroteAt, h.now.Unavailable = rows, time.Now(), ""
+				h.rows, h.beganAt, h.wroteAt, h.now.Unavailable, h.failures = rows, began, time.Now(), "", 0
 			case useTable && errors.Is(err, mysql.ErrNoHeartbeatTable):
 				h.now.Unavailable, h.retryAt = err.Error(), time.Now().Add(tableRetry)
+			case useTable && ctx.Err() == nil && errors.Is(err, mysql.ErrHeartbeatRefused):
+				if h.failures++; h.failures >= reportedFailures {
+					h.now.Unavailable = err.Error()
+				}
 			}
 			h.now.Stall = nil
 			return
@@ -276,4 +293,16 @@ func (h *heartbeats) checkStall(ctx context.Context, began time.Time, failure er
 	stall.Seen, stall.Cause = time.Now(), found.Cause
 	h.now.Stall, h.executed = &stall, found.Executed
 	return true
+}
+
+// compare reads replicas at the same time, see [heartbeats.readReplica].
+func (h *heartbeats) compare(ctx context.Context, c *failover.Case,
+	replicas []*topology.Instance) (found []*failover.ReplicaHeartbeat, behind []bool) {
+	found, behind = make([]*failover.ReplicaHeartbeat, len(replicas)), make([]bool, len(replicas))
+	var reading sync.WaitGroup
+	for n, i := range replicas {
+		reading.Go(func() { found[n], behind[n] = h.readReplica(ctx, i, c.Policy.Heartbeat.LagQuery) })
+	}
+	reading.Wait()
+	return found, behind
 }

@@ -13,8 +13,11 @@ import (
 // members returns what the ledger knows about the instances of a cluster.
 func members(cl *ledger.Cluster) topology.Members {
 	m := topology.Members{Writer: cl.Route.Writer, Readers: cl.Route.Readers,
-		Identities: make(map[topology.Addr]topology.Identity, len(cl.Servers))}
-	for _, x := range cl.Servers {
+		Identities: make(map[topology.Addr]topology.Identity, len(cl.Records))}
+	for _, x := range cl.Records {
+		if x.Identity.IsZero() {
+			continue
+		}
 		m.Identities[x.Addr] = x.Identity
 		for _, name := range x.Names {
 			m.Identities[name] = x.Identity
@@ -34,11 +37,10 @@ func (s *discovery) identify(ctx context.Context, c *failover.Case) {
 		return
 	}
 	cl := s.raft.State().Clusters[s.cluster]
-	var found []ledger.Server
+	var found []failover.Record
 	for _, i := range c.Snapshot.Instances {
-		cloned := func(x failover.Cloning) bool { return x.Instance == i.Addr } // a clone can change the identity
 		if i.State == nil || i.State.ID() == "" || !i.Fresh() && i.Reach != topology.Down ||
-			slices.ContainsFunc(c.Clonings, cloned) {
+			c.Records.Of(i.Addr).Cloning != nil { // a clone can change the identity
 			continue
 		}
 		x, changed := noteServer(&cl, &i)
@@ -61,13 +63,13 @@ func (s *discovery) identify(ctx context.Context, c *failover.Case) {
 
 // noteServer returns the ledger's entry for an instance; changed is false if the ledger has it
 // already. A server with several names keeps the address under which it was recorded first.
-func noteServer(cl *ledger.Cluster, i *topology.Instance) (x ledger.Server, changed bool) {
+func noteServer(cl *ledger.Cluster, i *topology.Instance) (x failover.Record, changed bool) {
 	addrs := append([]topology.Addr{i.Addr}, i.Names...)
 	addrs = slices.DeleteFunc(addrs, func(a topology.Addr) bool { return !slices.Contains(cl.Instances, a) })
 	if len(addrs) == 0 {
 		return x, false
 	}
-	x = ledger.Server{Addr: addrs[0], Identity: i.State.Identity()}
+	x = failover.Record{Addr: addrs[0], Identity: i.State.Identity()}
 	noted, ok := cl.Server(i.Addr)
 	if ok && slices.Contains(addrs, noted.Addr) {
 		x.Addr = noted.Addr
@@ -95,12 +97,16 @@ func resolveNames(c *failover.Case) {
 		request.To = s.Resolve(request.To)
 		c.Request = &request
 	}
-	c.Downtime, c.Clonings = slices.Clone(c.Downtime), slices.Clone(c.Clonings)
+	c.Downtime = slices.Clone(c.Downtime)
 	for n := range c.Downtime {
 		c.Downtime[n].Instance = s.Resolve(c.Downtime[n].Instance)
 	}
-	for n := range c.Clonings {
-		c.Clonings[n].Instance = s.Resolve(c.Clonings[n].Instance)
+	for _, i := range s.Instances {
+		for _, name := range i.Names { // the ledger may not have united their records yet
+			if x := c.Records.Of(name).Cloning; x != nil {
+				c.Records = c.Records.With(i.Addr, func(r *failover.Record) { r.Cloning = x })
+			}
+		}
 	}
 	c.Policy.Servers = rulesOfNames(c.Policy.Servers, s)
 }

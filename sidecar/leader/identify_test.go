@@ -20,7 +20,7 @@ func TestTheLeaderRecordsIdentities(t *testing.T) {
 		s.lead(1)
 		fake.AdvanceTime(time.Minute)
 		if x, ok := s.main().Server(fake.B); !ok || x.Identity.ServerID != 'b' || x.Identity.History.Empty() {
-			t.Errorf("%+v", s.main().Servers)
+			t.Errorf("%+v", s.main().Records)
 		}
 		index := s.raft.State().Index
 		fake.AdvanceTime(time.Minute)
@@ -34,7 +34,7 @@ func TestTheLeaderRecordsIdentities(t *testing.T) {
 // recorded identity must change, so that Remora recognizes it by the new data.
 func TestNewDataChangeTheRecordedIdentity(t *testing.T) {
 	old := topology.Identity{ServerID: 2, Machine: "m", History: gtid.MustParse("0-2-900")}
-	cl := &ledger.Cluster{Instances: []topology.Addr{fake.B}, Servers: []ledger.Server{{Addr: fake.B, Identity: old}}}
+	cl := &ledger.Cluster{Instances: []topology.Addr{fake.B}, Records: []failover.Record{{Addr: fake.B, Identity: old}}}
 	for executed, want := range map[string]bool{"0-2-950": false, "0-1-800": true} {
 		st := &topology.State{ServerID: 2, Machine: "m", Flavor: "mariadb", GTIDStrict: true,
 			Executed: gtid.MustParse(executed)}
@@ -52,11 +52,11 @@ func TestOtherNamesOfAServer(t *testing.T) {
 		Snapshot: topology.Snapshot{Instances: []topology.Instance{{Addr: fake.A},
 			{Addr: fake.B, Names: []topology.Addr{name}}}},
 		Request: &failover.Request{To: name}, Downtime: []failover.Downtime{{Instance: name}},
-		Clonings: []failover.Cloning{{Instance: name}},
-		Policy:   policy.Policy{Servers: []policy.ServerRule{{Match: "db-b.*", Promotion: policy.MustNot}}},
+		Records: failover.Records{{Addr: name, Cloning: &failover.Cloning{}}},
+		Policy:  policy.Policy{Servers: []policy.ServerRule{{Match: "db-b.*", Promotion: policy.MustNot}}},
 	}
 	resolveNames(&c)
-	if c.Request.To != fake.B || c.Downtime[0].Instance != fake.B || c.Clonings[0].Instance != fake.B {
+	if c.Request.To != fake.B || c.Downtime[0].Instance != fake.B || c.Records.Of(fake.B).Cloning == nil {
 		t.Errorf("%+v", c)
 	}
 	got := []policy.Promotion{c.Policy.Server(fake.A).Promotion, c.Policy.Server(fake.B).Promotion}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -27,7 +28,10 @@ type memory struct {
 	attempts []failover.RepairAttempt
 	recovery string // the intent that attempts belong to
 	rejoins  []failover.Rejoining
+	restored topology.Addr // see expectNewIdentity
 	watch    failover.ObservedWriter
+	claims   []failover.Claim
+	runs     map[topology.Addr]string // the runs of the servers to which tries belong
 	seen     failover.FirstSeen
 	intent   uint64 // epoch of the intent in seen
 	route    uint64 // epoch of the route in seen
@@ -40,6 +44,7 @@ func (m *memory) remember(c *failover.Case, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	c.ActiveFindings, c.RepairAttempts, c.Rejoins, c.ObservedWriter = m.findings, m.tries, m.rejoins, m.watch
+	c.Claims = m.claims
 	if c.Intent != nil && c.Intent.ID == m.recovery {
 		c.StepAttempts = m.attempts
 	}
@@ -99,21 +104,6 @@ func (m *memory) noteDetached(c *failover.Case, now time.Time) {
 		c.FirstSeen.Detached = m.seen.Detached
 	case to.Fresh():
 		m.detached, m.seen.Detached = key, now
-	}
-}
-
-// noteWriter records when the primary in the route was last seen writable. It also deletes the
-// attempts at servers that have restarted since, because their problems are new ones.
-func (m *memory) noteWriter(s *topology.Snapshot) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.tries = slices.DeleteFunc(slices.Clone(m.tries), func(t failover.RepairAttempt) bool {
-		i := s.Instance(t.Instance)
-		// Servers report their uptime in whole seconds.
-		return i.Fresh() && i.ReadAt.Add(-i.State.Uptime.D()).Add(-time.Second).After(t.Last)
-	})
-	if w := s.Instance(s.Route.Writer); w.Fresh() && w.State.Writable() {
-		m.watch.Writer, m.watch.Open, m.watch.Boot = w.Addr, w.ReadAt, w.State.Boot
 	}
 }
 
@@ -199,17 +189,17 @@ func (m *memory) countAttempt(res failover.StepResult, err error, policy policy.
 		case res.Started.Sub(old.First) >= policy.Window.D():
 		case old.AppliesTo(step):
 			t = old
-		case old.Step == t.Step: // the old attempt had another reason, so start to count again
+		case old.Step == t.Step: // the old attempt was about other transactions, so start to count again
 		default:
 			kept = append(kept, old)
 		}
 	}
 	t.Count++
 	// The pause before the next attempt starts at the end of this one.
-	t.Last, t.Error, t.Solution, t.Reason = res.Started.Add(res.Took.D()), res.Error, "", ""
+	t.Last, t.Error, t.Solution, t.Until = res.Started.Add(res.Took.D()), res.Error, "", gtid.Set{}
 	var final *failover.FinalError
 	if errors.As(err, &final) {
-		t.Solution, t.Reason = final.Solution, step.Reason
+		t.Solution, t.Until = final.Solution, step.Until
 	}
 	m.tries = append(kept, t)
 	return t.Count
@@ -274,6 +264,9 @@ func (m *memory) endRejoin(a topology.Addr, failure string, now time.Time) {
 func (m *memory) rejoining() (list []topology.Addr) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.restored != "" {
+		list = append(list, m.restored)
+	}
 	for _, r := range m.rejoins {
 		if r.Error == "" {
 			list = append(list, r.Instance)
@@ -287,4 +280,36 @@ func (m *memory) rejoinUnderWay() (failover.Rejoining, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return xslices.Find(m.rejoins, func(r failover.Rejoining) bool { return r.Error == "" })
+}
+
+// noteServers records the claims of replicas, and when the primary in the route was last seen
+// writable. It also deletes the attempts at servers that have restarted, because their problems are
+// new ones.
+func (m *memory) noteServers(s *topology.Snapshot, claims []failover.Claim) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.tries = slices.DeleteFunc(slices.Clone(m.tries), func(t failover.RepairAttempt) bool {
+		return s.State(t.Instance).RestartedSince(m.runs[t.Instance])
+	})
+	m.claims, m.runs = claims, map[topology.Addr]string{}
+	for _, i := range s.Instances {
+		if i.State != nil {
+			m.runs[i.Addr] = i.State.Run()
+		}
+	}
+	if w := s.Instance(s.Route.Writer); w.Fresh() && w.State.Writable() {
+		m.watch.Writer, m.watch.Open = w.Addr, w.ReadAt
+	}
+}
+
+// expectNewIdentity lets cases accept any server at an address until end is called. The caller
+// holds the turn of the controller for that time.
+func (m *memory) expectNewIdentity(a topology.Addr) (end func()) {
+	set := func(a topology.Addr) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.restored = a
+	}
+	set(a)
+	return func() { set("") }
 }

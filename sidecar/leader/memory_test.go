@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -47,9 +48,9 @@ func TestMemoryOfFindings(t *testing.T) {
 func TestMemoryOfTheWriter(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	look := func(m *memory, writer topology.Addr, reach topology.Verdict, readOnly bool) topology.Addr {
-		m.noteWriter(&topology.Snapshot{Route: topology.Route{Writer: writer}, Instances: []topology.Instance{
+		m.noteServers(&topology.Snapshot{Route: topology.Route{Writer: writer}, Instances: []topology.Instance{
 			{Addr: writer, Reach: reach, ReadAt: noon, State: &topology.State{ReadOnly: readOnly}},
-		}})
+		}}, nil)
 		return m.watch.Writer
 	}
 	var m memory
@@ -106,7 +107,7 @@ func TestMemoryOfRepairs(t *testing.T) {
 	}
 	want := failover.RepairAttempt{Step: "start replication on b:3306", Instance: "b:3306", Count: 2, First: noon,
 		Last: noon.Add(time.Minute + time.Second)}
-	if m.tries[0] != want {
+	if !reflect.DeepEqual(m.tries[0], want) {
 		t.Errorf("remembered as %+v", m.tries[0])
 	}
 	if held[0].Count != 1 {
@@ -118,17 +119,14 @@ func TestMemoryOfRepairs(t *testing.T) {
 
 	m.tries = nil
 	try("b:3306", 0, "")
-	came := func(back time.Duration) *topology.Snapshot { // b started at noon+back and was read a minute later
-		at := noon.Add(back + time.Minute)
-		return &topology.Snapshot{Instances: []topology.Instance{{
-			Addr: "b:3306", Reach: topology.Up, ReadAt: at, State: &topology.State{Uptime: topology.Duration(time.Minute)}, Views: []topology.View{{At: at}},
-		}}}
+	came := func(run string) *topology.Snapshot {
+		return &topology.Snapshot{Instances: []topology.Instance{{Addr: "b:3306", State: &topology.State{Boot: run}}}}
 	}
-	m.noteWriter(came(-time.Hour))
+	m.noteServers(came("1"), nil)
 	if n := try("b:3306", time.Minute, ""); n != 2 {
 		t.Errorf("the second attempt at a server that runs on is number %d", n)
 	}
-	m.noteWriter(came(2 * time.Minute))
+	m.noteServers(came("2"), nil)
 	if n := try("b:3306", 3*time.Minute, ""); n != 1 {
 		t.Errorf("the first attempt at a server that has restarted is number %d", n)
 	}

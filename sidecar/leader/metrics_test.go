@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/internal/metric"
 )
@@ -45,14 +46,14 @@ func cpuTime(tb testing.TB) time.Duration {
 }
 
 func TestTheMetricsShowEveryLossThatTheHistoryShows(t *testing.T) {
-	saved := failover.LostPart{Saved: &failover.SavedPart{Transactions: 50, IsComplete: true}}
+	saved := failover.LostPart{Set: gtid.MustParse("0-1-50"), Certainty: failover.LossExact}
 	for name, tt := range map[string]struct {
 		durability           policy.Durability
 		part                 failover.LostPart
 		losses, transactions float64
 	}{
 		"found when the old primary returned": {policy.Async, saved, 1, 50},
-		"of unknown size":                     {policy.Async, failover.LostPart{IsUncounted: true}, 1, 0},
+		"of unknown size":                     {policy.Async, failover.LostPart{Certainty: failover.LossPossible}, 1, 0},
 		"never acknowledged to a client":      {policy.SemiSync, saved, 0, 0},
 	} {
 		got := map[*metric.Metric]float64{}

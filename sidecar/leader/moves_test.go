@@ -27,7 +27,7 @@ func TestAStopEndsOnlyIfTheReplicaKeepsReplicating(t *testing.T) {
 				s.mu.Unlock()
 				fake.AdvanceTime(replicatesFor)
 			}
-			if manual := s.main().Manual; (len(manual) == 1) != wantHold {
+			if manual := s.main().Records.Of(fake.B).Manual; manual.IsHold() != wantHold {
 				t.Errorf("after %s of replication, the ledger has %v", replicatesFor, manual)
 			}
 		})

@@ -52,11 +52,12 @@ type Tester interface {
 
 // Heartbeater writes and reads the heartbeat table. [mysql.Servers] describes the methods.
 type Heartbeater interface {
-	WriteHeartbeat(ctx context.Context, addr topology.Addr, cluster string, epoch uint64) (failover.HeartbeatRows, error)
+	WriteHeartbeat(ctx context.Context, addr topology.Addr, cluster string, epoch, last uint64) (failover.HeartbeatRows,
+		error)
 	TestCommit(ctx context.Context, addr topology.Addr) error
 	CheckCommits(ctx context.Context, addr topology.Addr) (locked int, err error)
 	ExplainStall(ctx context.Context, addr topology.Addr, lasts time.Duration) (mysql.StalledServer, error)
-	ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string) (failover.HeartbeatRows, error)
+	ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string, last uint64) (failover.HeartbeatRows, error)
 	QueryLag(ctx context.Context, addr topology.Addr, query string) (time.Duration, error)
 	CloseHeartbeatSessions(except ...topology.Addr)
 }

@@ -236,6 +236,9 @@ func (r *recovery) commandOf(c *failover.Case, step failover.Step, steps []failo
 		route := routing.RouteTo(c, step.Target)
 		cmd.CommitRoute = &ledger.CommitRoute{Cluster: r.cluster, IntentID: id, Writer: step.Target,
 			Readers: route.Readers, Replication: route.Replication, Steps: steps}
+		if st := c.Snapshot.State(step.Target); st != nil {
+			cmd.CommitRoute.Run = st.Run()
+		}
 	case failover.RollBack:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: failover.RolledBack, To: step.Target, Steps: steps,
@@ -245,7 +248,7 @@ func (r *recovery) commandOf(c *failover.Case, step failover.Step, steps []failo
 	case failover.Conclude:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: failover.Succeeded, To: c.Intent.To, Steps: steps,
-			Lost: promotion.LostTransactions(c), LostCount: promotion.LostCount(c),
+			Lost:            promotion.LostTransactions(c),
 			MissingReplicas: promotion.MissingReplicas(c, c.Intent.To), PendingHooks: dueHooks(c, failover.Succeeded),
 			Error: plan.NewPrimaryDeath(c),
 		}

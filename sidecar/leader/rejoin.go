@@ -66,7 +66,7 @@ func (j *rejoiner) rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinR
 	if !j.turn.take(ctx) {
 		return api.RejoinReply{}, ctx.Err()
 	}
-	c, unread := j.readAll(ctx, nil)
+	c, unread := j.readFor(ctx, r)
 	r.Instance = c.Snapshot.Resolve(r.Instance)
 	steps, refusal := repair.PlanRejoin(&c, r.RejoinRequest)
 	if refusal == nil {
@@ -128,11 +128,16 @@ func (j *rejoiner) acceptRestored(ctx context.Context, r api.RejoinRequest, refu
 	if !r.Restored || r.DryRun || refusal != nil && slices.Contains([]string{"request", "busy"}, refusal.Rule) {
 		return "", nil
 	}
-	if j.forgetDropped(r.Instance); !j.cloner.mayBeIncomplete(r.Instance) {
+	if j.forgetDropped(r.Instance); refusal != nil && refusal.Rule == "target" {
 		return "", nil
 	}
-	if _, err := j.proposer.Commit(ctx, ledger.Command{EndClone: &ledger.EndClone{Cluster: j.cluster,
-		Instance: r.Instance}}); err != nil {
+	// A server that cannot follow the primary may belong to another cluster.
+	res, err := j.proposer.Commit(ctx, ledger.Command{By: r.By, EndClone: &ledger.EndClone{Cluster: j.cluster,
+		Instance: r.Instance, IsRestored: refusal == nil}})
+	if res.Rule == ledger.RuleDone {
+		return "", nil
+	}
+	if err != nil {
 		return "", fmt.Errorf("%s: could not record that the data on %s is complete: %w", j.cluster, r.Instance, err)
 	}
 	j.log.Warn("operator confirmed the restored data", "instance", r.Instance, "by", r.By)
@@ -288,4 +293,12 @@ func (t *Term) rejoinUnderWay() string {
 		}
 	}
 	return ""
+}
+
+// readFor returns the case for a request. A restore may have changed the identity of the instance.
+func (j *rejoiner) readFor(ctx context.Context, r api.RejoinRequest) (c failover.Case, unread topology.Addr) {
+	if r.Restored {
+		defer j.memory.expectNewIdentity(r.Instance)()
+	}
+	return j.readAll(ctx, nil)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -337,7 +338,7 @@ func TestAClone(t *testing.T) {
 					if step.Act != failover.Clone {
 						return nil
 					}
-					if got := s.main().Clonings; len(got) != 1 || got[0].Instance != fake.B {
+					if got := clonings(s.main()); len(got) != 1 || got[0] != fake.B {
 						t.Errorf("it goes on, and recorded is %+v", got)
 					}
 					if err == nil {
@@ -358,8 +359,8 @@ func TestAClone(t *testing.T) {
 				fake.AdvanceTime(5 * time.Second)
 				told := slices.ContainsFunc(d.LastVerdict().Findings,
 					func(f failover.Finding) bool { return f.Code == "RejoinFailed" })
-				if whole := len(s.main().Clonings) == 0; whole != tc.whole || told == tc.whole {
-					t.Errorf("recorded are %+v, the next leader finds %v", s.main().Clonings, d.LastVerdict().Findings)
+				if whole := len(clonings(s.main())) == 0; whole != tc.whole || told == tc.whole {
+					t.Errorf("recorded are %+v, the next leader finds %v", clonings(s.main()), d.LastVerdict().Findings)
 				}
 			})
 		})
@@ -375,19 +376,19 @@ func TestAnOperatorConfirmsRestoredData(t *testing.T) {
 				s := diverged(t, func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })
 				delete(s.has, fake.B)
 				s.raft.MustApply(t, ledger.Command{BeginClone: &ledger.BeginClone{Cluster: "main",
-					Cloning: failover.Cloning{Instance: fake.B, Donor: fake.A}}})
+					Instance: fake.B, Cloning: failover.Cloning{Donor: fake.A}}})
 				s.set(fake.A, dead)
 				d, _ := s.lead(1)
 				fake.AdvanceTime(5 * time.Second)
 				r := rejoin(false, false, false)
-				if _, err := d.rejoiner.rejoin(context.Background(), r); err == nil || len(s.main().Clonings) != 1 {
-					t.Errorf("without a word: %v, recorded are %+v", err, s.main().Clonings)
+				if _, err := d.rejoiner.rejoin(context.Background(), r); err == nil || len(clonings(s.main())) != 1 {
+					t.Errorf("without a word: %v, recorded are %+v", err, clonings(s.main()))
 				}
 				r.Restored = true
 				_, err := d.rejoiner.rejoin(context.Background(), r)
 				if (err != nil) != dead || dead && !strings.Contains(err.Error(), "the data on b:3306 is now marked as complete") ||
-					len(s.main().Clonings) != 0 {
-					t.Errorf("%v, recorded are %+v", err, s.main().Clonings)
+					len(clonings(s.main())) != 0 {
+					t.Errorf("%v, recorded are %+v", err, clonings(s.main()))
 				}
 			})
 		})
@@ -409,8 +410,12 @@ func TestNoCloneStartsWithoutAPrimary(t *testing.T) {
 		fake.AdvanceTime(2 * time.Second)
 		err := d.rejoiner.cloner.clone(context.Background(), failover.Step{Act: failover.Clone, Target: fake.B,
 			Source: fake.A})
-		if err == nil || !strings.Contains(err.Error(), "nothing was changed") || len(s.main().Clonings) != 0 {
-			t.Errorf("%v, recorded are %+v", err, s.main().Clonings)
+		if err == nil || !strings.Contains(err.Error(), "nothing was changed") || len(clonings(s.main())) != 0 {
+			t.Errorf("%v, recorded are %+v", err, clonings(s.main()))
 		}
 	})
+}
+
+func clonings(c ledger.Cluster) []topology.Addr {
+	return xslices.Filter(c.Instances, func(a topology.Addr) bool { return c.Records.Of(a).Cloning != nil })
 }

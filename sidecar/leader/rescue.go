@@ -32,6 +32,8 @@ const (
 	// space on the disk that they must leave free for Raft, in bytes.
 	rescuedLimit  = 2 << 30
 	rescueReserve = 256 << 20
+	// largestSet limits the text of a GTID set in the ledger, in bytes.
+	largestSet = 16 << 10
 )
 
 // extraTransactions saves or reverts the transactions that a server has and its primary does not
@@ -102,6 +104,9 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 		}
 		r.Transactions, r.Changes, r.Note = saved.Transactions, saved.Changes, strings.Join(notes, "; ")
 		r.Heartbeats, r.Idle = saved.Heartbeats, saved.Idle
+		if len(saved.Data.String()) <= largestSet {
+			r.Data = saved.Data
+		}
 		_, err = fmt.Fprintf(w, "\n-- Total: %s, %s. %s\n", phrase.Count(r.Transactions, "transaction"),
 			phrase.Count(r.Changes, "change"), r.Note)
 		return err

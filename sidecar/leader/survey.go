@@ -58,12 +58,12 @@ func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []t
 			Publications: s.publications(cluster), Files: s.evidence.Files(now),
 			Sidecars: s.sidecars(observers, now),
 		},
-		Moves: cl.Moves, Manual: cl.Manual, Properties: cl.Properties, NeedsProxy: spec.UsesProxy(),
+		Moves: cl.Moves, Records: cl.Records, Properties: cl.Properties, NeedsProxy: spec.UsesProxy(),
 		Policy: spec.Policy.WithProperties(cl.Properties, now), Intent: cl.Intent,
 		Last: cl.Last(), Stopped: cl.Stopped(), NextID: cl.NextID(),
-		Downtime: s.evidence.Downtimes(cl.Downtimes, now), Rescued: cl.Rescued, Clonings: cl.Clonings,
-		Incomplete: cl.Incomplete, Request: request, Paused: s.evidence.Paused(state.PauseOf(cluster), now),
-		Observed: state.Observes(cluster), Promotable: cl.Promotable, OldPassword: cl.OldPassword,
+		Downtime: s.evidence.Downtimes(cl.Downtimes, now), Rescued: cl.Rescued,
+		Request: request, Paused: s.evidence.Paused(state.PauseOf(cluster), now),
+		Observed: state.Observes(cluster), Promotable: cl.Promotable,
 		LeaseTime: topology.Duration(s.evidence.Leases.LeaseTime()),
 	}
 	for _, r := range cl.Recoveries {

@@ -23,7 +23,8 @@ func differs(a, b *topology.State) bool {
 	if a == nil || b == nil {
 		return a != b
 	}
-	if a.Lost.Empty() != b.Lost.Empty() || a.ReadOnly != b.ReadOnly || a.SuperReadOnly != b.SuperReadOnly ||
+	if b.RestartedSince(a.Run()) || a.UsesSemiSync() != b.UsesSemiSync() ||
+		a.Lost.Empty() != b.Lost.Empty() || a.ReadOnly != b.ReadOnly || a.SuperReadOnly != b.SuperReadOnly ||
 		(a.Obstacle() == "") != (b.Obstacle() == "") || len(a.Sources) != len(b.Sources) ||
 		!slices.Equal(a.Replicas, b.Replicas) || a.SemiSync.SourceActive != b.SemiSync.SourceActive {
 		return true

@@ -120,7 +120,7 @@ var rules = []rule{
 	},
 	{
 		pkg: "web",
-		tests: "api api/diagnostics failover failover/diagnosis failover/phrase failover/policy " +
+		tests: "api api/diagnostics failover failover/diagnosis failover/gtid failover/phrase failover/policy " +
 			"failover/topology test/fleet test/lab github.com/chromedp/cdproto " +
 			"github.com/chromedp/chromedp",
 	},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -47,7 +46,7 @@ func (a acts) Do(ctx context.Context, step failover.Step) error {
 	}
 	err := a.confirm(ctx)
 	if err == nil {
-		err = a.admits(step.Target, strconv.Itoa(int(s.id)))
+		err = a.admits(step.Target, s.identity())
 	}
 	if err == nil {
 		w.checks.actOn(a.p, s, step)
@@ -178,7 +177,7 @@ func (s *server) drain(ctx context.Context, _ failover.Step) error {
 	s.w.mu.Lock()
 	if s.source != "" {
 		if !s.sql && s.sqlError == "" {
-			s.byFile = s.byFile || s.ioStop == nil
+			s.byFile = s.byFile || s.ioStop == nil && !s.w.options.MySQL
 			s.startSQL()
 		}
 		s.stopIO()
@@ -223,6 +222,7 @@ func (s *server) forget() {
 	s.stopIO()
 	s.source, s.relay, s.received, s.sql, s.sqlError, s.ioError, s.untried, s.byFile = "", nil, nil, false, "",
 		"", false, false
+	s.retrieved = nil
 	s.notify()
 }
 
@@ -249,6 +249,9 @@ func (s *server) setSemiSync(plan *failover.SemiSyncPlan) {
 	}
 	s.semiRepl = plan.Replica
 	s.semiSource = plan.Source
+	if plan.WaitCount > 0 && s.w.options.MySQL {
+		s.semiWait = plan.WaitCount
+	}
 	if !plan.Source {
 		for t, c := range s.commits { // nobody waits any more
 			delete(s.commits, t)
@@ -276,7 +279,7 @@ func (s *server) repoint(ctx context.Context, step failover.Step) error {
 	s.w.mu.Lock()
 	s.w.checks.repointed(s, step.Source)
 	same := s.source == step.Source && !s.byFile && s.sqlError == "" && (s.ioError == "" || s.io != topology.ThreadNo)
-	semi := step.SemiSync != nil && (s.semiRepl != step.SemiSync.Replica || s.semiSource != step.SemiSync.Source)
+	semi := step.SemiSync.Unmet(s.state()) != ""
 	s.event = false
 	if !same {
 		s.forget()
@@ -336,8 +339,7 @@ func (s *server) startReplica(ctx context.Context, step failover.Step) error {
 // adjustSemiSync changes semi-sync on a server that keeps its role. A running replica reconnects.
 func (s *server) adjustSemiSync(ctx context.Context, step failover.Step) error {
 	s.w.mu.Lock()
-	reconnect := step.SemiSync.Replica && s.io == topology.ThreadYes && s.sql &&
-		!s.state().SemiSync.ReplicaActive
+	reconnect := s.io == topology.ThreadYes && s.sql && step.SemiSync.Replica != s.state().SemiSync.ReplicaActive
 	if reconnect {
 		s.stopIO()
 	}

@@ -97,7 +97,7 @@ func (c *checks) look(format string, args ...any) {
 func (c *checks) canCommit(s *server) bool {
 	acking := 0
 	for _, r := range c.w.servers {
-		if r != s && r.up && r.semiRepl && c.w.server(r.source) == s && r.ioStop != nil {
+		if r != s && r.up && r.usesSemiSync() && c.w.server(r.source) == s {
 			acking++
 		}
 	}

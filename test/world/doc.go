@@ -9,11 +9,12 @@
 //
 // # What is modelled
 //
-// A server is a MariaDB in GTID strict mode, with a binary log, a relay log, two replication
-// threads, semi-sync and read_only. It can crash, freeze, and lose unsynced data or its disk. It
-// restarts read-only. A proxy has the rows of one writer hostgroup, an epoch that guards them, and
-// client sessions. It can hang, and it restarts from its disk. Blocked packets wait, because TCP
-// would send them again. A sidecar can be killed or frozen, and its disk can hang.
+// A server is a MariaDB in GTID strict mode or a MySQL, with a binary log, a relay log, two
+// replication threads, semi-sync and read_only. It can crash, freeze, and lose unsynced data or its
+// disk. It restarts read-only. mysql.go has what differs on MySQL. A proxy has the rows of one
+// writer hostgroup, an epoch that guards them, and client sessions. It can hang, and it restarts
+// from its disk. Blocked packets wait, because TCP would send them again. A sidecar can be killed
+// or frozen, and its disk can hang.
 //
 // # Reproducibility
 //
@@ -22,7 +23,7 @@
 //
 // # What is not modelled
 //
-// SQL, privileges, MySQL, Consul, HAProxy and hooks are tested with real processes instead. The
+// SQL, privileges, Consul, HAProxy and hooks are tested with real processes instead. The
 // goroutines of a sidecar cannot be stopped, so a freeze only blocks its network, adapters and
 // disk.
 package world

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -27,9 +28,10 @@ type FaultKind string
 
 // The kinds of faults. "primary" and "leader" in Who are resolved when the fault begins.
 const (
-	Crash              FaultKind = "crash"            // a server dies and is started again
-	PowerLoss          FaultKind = "power loss"       // its host fails too: unsynced data is lost
-	LoseDisk           FaultKind = "lose the disk"    // it comes back empty
+	Crash              FaultKind = "crash"         // a server dies and is started again
+	PowerLoss          FaultKind = "power loss"    // its host fails too: unsynced data is lost
+	LoseDisk           FaultKind = "lose the disk" // it comes back empty
+	ShutDown           FaultKind = "shut down"
 	Freeze             FaultKind = "freeze"           // SIGSTOP
 	Lag                FaultKind = "lag"              // its SQL thread stalls
 	InvalidAnswers     FaultKind = "answer nonsense"  // its answers are invalid
@@ -49,8 +51,12 @@ const (
 	CloseServer        FaultKind = "set read_only on" // a manual change
 	OpenServer         FaultKind = "clear read_only on"
 	StopReplica        FaultKind = "stop replication of"
-	TakeLock           FaultKind = "take a backup's lock on"
-	KeepLock           FaultKind = "take a lock that nobody may end on"
+	ClearSemiSync      FaultKind = "clear the semi-sync variable of" // without a restart of the receiver
+	// Hold and Detach are `remora replica stop` and `detach`. The operator reverts them at their end.
+	Hold     FaultKind = "hold"
+	Detach   FaultKind = "detach"
+	TakeLock FaultKind = "take a backup's lock on"
+	KeepLock FaultKind = "take a lock that nobody may end on"
 	// TakeConnections leaves no connection for a client that writes.
 	TakeConnections FaultKind = "take all connections of"
 	Errant          FaultKind = "write an errant transaction on"
@@ -137,6 +143,11 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 		empty := f.Kind == LoseDisk && !w.checks.leads(s)
 		s.crash(f.Kind == PowerLoss)
 		return func() { s.restart(empty) }
+	case ShutDown:
+		s.shutDown()
+		return func() { s.restart(false) }
+	case Hold, Detach:
+		return w.hold(f.Kind, fmt.Sprint("hold-", n), s)
 	case Rename:
 		s.crash(false)
 		s.rename()
@@ -157,7 +168,8 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 	case TakeLock, KeepLock, TakeConnections:
 		return s.block(f.Kind)
 	case Relocate:
-		w.running.Go(func() { w.relocate(fmt.Sprint("move-", n), s, w.serverNamed(f.OtherSide[0])) })
+		move := failover.Move{Instance: s.addr, Action: failover.MoveRelocate, Source: w.serverNamed(f.OtherSide[0]).addr}
+		w.running.Go(func() { w.move(fmt.Sprint("move-", n), move) })
 	case Switchover:
 		id := fmt.Sprintf("operator-%d", n)
 		w.running.Go(func() {
@@ -186,6 +198,8 @@ func (s *server) touch(kind FaultKind) {
 	case StopReplica:
 		s.sql = false
 		s.stopIO()
+	case ClearSemiSync:
+		s.semiRepl = false
 	case Errant:
 		if s.readOnly {
 			s.append(&txn{origin: s.id, seq: s.nextSeq(), errant: true})

@@ -41,22 +41,6 @@ const (
 // Relocate moves a replica below the server in OtherSide. It is requested only once.
 const Relocate FaultKind = "relocate"
 
-func (w *World) relocate(id string, s, below *server) {
-	n := w.leading()
-	if n == nil || below == nil {
-		return
-	}
-	w.mu.Lock()
-	p, move := n.running, failover.Move{Instance: s.addr, Action: failover.MoveRelocate, Source: below.addr}
-	w.mu.Unlock()
-	if p != nil {
-		ctx, cancel := context.WithTimeout(p.ctx, 5*time.Second)
-		defer cancel()
-		_, err := p.sidecar.Move(ctx, Cluster, api.MoveRequest{ID: id, Moves: []failover.Move{move}})
-		w.event("%s: %v", move, err)
-	}
-}
-
 func apiAddr(node string) string { return node + ":8000" }
 
 func (w *World) nodeAt(addr string) *node { return w.node(strings.TrimSuffix(addr, ":8000")) }
@@ -286,4 +270,55 @@ func (d *drawer) silentNewcomer() []Fault {
 		faults = append(faults, Fault{At: cut, For: pick(d.r, time.Second/2, until-cut), Kind: Kill, Who: []string{n}})
 	}
 	return append(faults, change)
+}
+
+// move requests a move from the leader once.
+func (w *World) move(id string, move failover.Move) {
+	n := w.leading()
+	if n == nil {
+		return
+	}
+	w.mu.Lock()
+	p := n.running
+	w.mu.Unlock()
+	if p != nil {
+		ctx, cancel := context.WithTimeout(p.ctx, 5*time.Second)
+		defer cancel()
+		_, err := p.sidecar.Move(ctx, Cluster, api.MoveRequest{ID: id, Moves: []failover.Move{move}})
+		w.event("%s: %v", move, err)
+	}
+}
+
+// hold stops or detaches a replica as an operator. After the end, the operator reverts that by hand
+// as soon as the cluster has a primary again.
+func (w *World) hold(kind FaultKind, id string, s *server) (end func()) {
+	move := failover.Move{Instance: s.addr, Action: failover.MoveStop}
+	if kind == Detach {
+		move.Action = failover.MoveDetach
+	}
+	w.running.Go(func() { w.move(id, move) })
+	return func() {
+		w.running.Go(func() {
+			for sleep(w.ctx, time.Second) {
+				s.resume()
+			}
+		})
+	}
+}
+
+// resume lets a replica that an operator has stopped or detached follow the primary, if it can.
+func (s *server) resume() {
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	cl := s.w.checks.now
+	primary := s.w.server(cl.Route.Writer)
+	if !cl.Records.Of(s.addr).Manual.IsHold() && !cl.Records.Of(s.name).Manual.IsHold() || cl.Intent != nil || !s.up ||
+		s == primary || !primary.up || primary.readOnly || !primary.has(s) || s.ioStop != nil && s.sql {
+		return
+	}
+	s.w.eventLocked("an operator lets %s replicate again", s.addr)
+	s.forget()
+	s.source = primary.addr
+	s.startSQL()
+	s.startIO()
 }

@@ -21,7 +21,7 @@ func (s *server) startIO() {
 	}
 	var ctx context.Context
 	ctx, s.ioStop = context.WithCancel(s.w.ctx)
-	s.io, s.ioError = topology.ThreadConnecting, ""
+	s.io, s.ioError, s.semiAtStart = topology.ThreadConnecting, "", s.semiRepl
 	src := s.w.server(s.source)
 	s.w.running.Go(func() { s.receive(ctx, src) })
 }
@@ -77,7 +77,12 @@ func (s *server) attach(ctx context.Context, src *server) (at, born int, ok bool
 	if len(s.relay) == 0 {
 		head = s.head()
 	}
-	if head != nil {
+	if s.w.options.MySQL {
+		if why := s.autoPosition(src); why != "" {
+			s.failIO(why)
+			return 0, 0, false
+		}
+	} else if head != nil {
 		i, known := src.at[head]
 		if !known {
 			s.failIO("1236: the binlog on the source is missing the GTID " + head.gtid() + " requested by the replica")
@@ -87,7 +92,8 @@ func (s *server) attach(ctx context.Context, src *server) (at, born int, ok bool
 	}
 	s.io, s.ioError, s.untried, s.received = topology.ThreadYes, "", false, head
 	s.pulse++
-	src.attached[s.addr] = s.semiRepl
+	delete(src.attached, s.addr)
+	src.attached[s.addr] = s.usesSemiSync()
 	return at, src.born, true
 }
 
@@ -98,6 +104,9 @@ func (s *server) follow(ctx context.Context, src *server, at, born int) {
 	for ctx.Err() == nil {
 		s.w.mu.Lock()
 		var next *txn
+		for at < len(src.log) && s.skips(src.log[at]) {
+			at++
+		}
 		if at < len(src.log) {
 			next = src.log[at]
 		}
@@ -144,7 +153,7 @@ func (s *server) fetch(ctx context.Context, src *server, born int, t *txn) bool 
 		s.w.mu.Unlock()
 		return false
 	}
-	s.relay = append(s.relay, t)
+	s.relay, s.retrieved = append(s.relay, t), append(s.retrieved, t)
 	s.note(t)
 	s.received = t
 	s.pulse++
@@ -177,7 +186,7 @@ func (s *server) apply() {
 			return
 		}
 		if _, known := s.at[t]; !known {
-			if h := s.head(); h != nil && t.seq <= h.seq {
+			if h := s.head(); h != nil && t.seq <= h.seq && !s.w.options.MySQL {
 				s.sql, s.sqlError = false, "1950: an attempt was made to binlog GTID "+t.gtid()+
 					", which would create an out-of-order sequence number with "+h.gtid()
 				return

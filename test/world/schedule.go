@@ -13,7 +13,9 @@ import (
 type Schedule struct {
 	Seed          uint64
 	Servers       int
+	MySQL         bool
 	SemiSync      bool
+	WaitCount     int
 	KillHungProxy bool
 	Share         int
 	Faults        []Fault
@@ -27,10 +29,13 @@ const (
 )
 
 // NewSchedule generates a schedule from a seed.
-func NewSchedule(seed uint64) Schedule {
+func NewSchedule(seed uint64, isMySQL bool) Schedule {
 	r := draws(seed, 0)
 	s := Schedule{Seed: seed, Servers: pick(r, 3, 3, 3, 4, 5), SemiSync: r.IntN(2) == 0, KillHungProxy: r.IntN(2) == 0}
 	r.IntN(6) // keeps the schedules of known seeds
+	if s.MySQL = isMySQL; isMySQL && s.Servers > 3 {
+		s.WaitCount = pick(draws(seed, 10), 1, 2)
+	}
 	if share := draws(seed, 2).IntN(6); share <= len(nodeNames) {
 		s.Share = share
 	}
@@ -88,6 +93,7 @@ func NewSchedule(seed uint64) Schedule {
 				Kind: Relocate, Who: []string{d.server(false)}, OtherSide: []string{d.server(false)}})
 		}
 	}
+	d.operators(first)
 	s.mild()
 	d.directed()
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return int(a.At - b.At) })
@@ -101,6 +107,9 @@ func (d *drawer) directed() {
 	}
 	if d.r = draws(d.s.Seed, 9); d.r.IntN(40) == 0 {
 		d.s.Faults = d.lostRelayLog()
+	}
+	if d.r = draws(d.s.Seed, 12); d.r.IntN(8) == 0 {
+		d.s.SemiSync, d.s.Faults = true, pick(d.r, d.twoSites, d.twoSites, d.lastAcknowledger, d.waitingCommits)()
 	}
 }
 
@@ -310,6 +319,9 @@ func (s Schedule) String() string {
 	if s.SemiSync {
 		durability = "semi_sync"
 	}
+	if s.MySQL {
+		durability += fmt.Sprintf(" on MySQL, wait count %d", max(1, s.WaitCount))
+	}
 	if s.KillHungProxy {
 		durability += ", with a cutoff method"
 	}
@@ -335,6 +347,7 @@ type Outcome struct {
 // Run plays the schedule in a new world. Call it in a bubble of testing/synctest.
 func (s Schedule) Run(o Options) Outcome {
 	o.Seed, o.Servers, o.SemiSync, o.KillHungProxy, o.Share = s.Seed, s.Servers, s.SemiSync, s.KillHungProxy, s.Share
+	o.MySQL, o.WaitCount = s.MySQL, s.WaitCount
 	w := New(o)
 	if err := w.Start(); err != nil {
 		w.fail("%v", err)
@@ -364,4 +377,49 @@ func (w *World) play(faults []Fault) {
 	}
 	all.Wait()
 	w.event("all faults have ended")
+}
+
+// operators sometimes adds an operator who stops or detaches a replica, or shuts a server down.
+func (d *drawer) operators(first time.Duration) {
+	if d.r = draws(d.s.Seed, 11); d.r.IntN(5) == 0 {
+		d.s.Faults = append(d.s.Faults, Fault{At: d.between(faultsFrom, first+time.Second),
+			For: d.between(time.Second, 6*time.Second), Kind: pick(d.r, Hold, Hold, Detach, ShutDown),
+			Who: []string{d.server(false)}})
+	}
+}
+
+// twoSites separates the primary, b and one node from the rest. An operator has stopped a replica
+// of the larger site before, so the number of its replicas says nothing about acknowledgements.
+func (d *drawer) twoSites() []Fault {
+	d.s.Servers = max(d.s.Servers, 4)
+	cut := d.between(3*time.Second, 6*time.Second)
+	return []Fault{
+		{At: faultsFrom, For: healed - faultsFrom, Kind: pick(d.r, Hold, Hold, Detach), Who: []string{"d"}},
+		{At: cut, For: healed - cut, Kind: Partition, Who: []string{"a", "b", "n1"},
+			OtherSide: append(d.replicas()[1:], "n2", "n3")},
+	}
+}
+
+// lastAcknowledger lets b alone acknowledge a commit, and then stop or seem to stop. It fails
+// together with the primary.
+func (d *drawer) lastAcknowledger() []Fault {
+	d.s.Servers = max(d.s.Servers, 4)
+	at := d.between(faultsFrom, 3*time.Second)
+	stop := at + d.between(time.Second/10, time.Second)
+	crash := stop + d.between(time.Second/10, 2*time.Second)
+	return []Fault{
+		{At: at, For: crash - at, Kind: Partition, Who: []string{"a"}, OtherSide: d.replicas()[1:]},
+		{At: stop, Kind: pick(d.r, ClearSemiSync, StopReplica), Who: []string{"b"}},
+		{At: crash, For: healed - crash, Kind: Crash, Who: []string{"a", "b"}},
+	}
+}
+
+// waitingCommits shuts the primary down while its commits wait for replicas that cannot reach it.
+func (d *drawer) waitingCommits() []Fault {
+	at := d.between(faultsFrom, 3*time.Second)
+	down := at + d.between(time.Second, 6*time.Second)
+	return []Fault{
+		{At: at, For: healed - at, Kind: Partition, Who: []string{"a"}, OtherSide: d.replicas()},
+		{At: down, For: healed - down, Kind: ShutDown, Who: []string{"a"}},
+	}
 }

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // txn is a transaction; all servers that have it share it.
@@ -27,8 +29,8 @@ func (t *txn) gtid() string {
 	return fmt.Sprintf("0-%d-%d", t.origin, t.seq)
 }
 
-// server simulates a MariaDB in GTID strict mode. The world's mutex guards it, and nothing waits
-// while holding it.
+// server simulates a MariaDB in GTID strict mode, or a MySQL. The world's mutex guards it, and
+// nothing waits while holding it.
 type server struct {
 	w    *World
 	addr topology.Addr
@@ -56,25 +58,27 @@ type server struct {
 	moveTime time.Duration // how long a repoint waits before it changes anything
 	event    bool          // the cluster's scheduled event is enabled here
 
-	source     topology.Addr // empty: no replica
-	io         topology.Thread
-	ioError    string
-	sql        bool
-	sqlError   string
-	untried    bool
-	byFile     bool // GTID positioning is off, as while a relay log is applied that two stopped threads left
-	ioStop     context.CancelFunc
-	relay      []*txn // received and not applied
-	received   *txn   // newest that was received
-	pulse      int    // changes with everything that comes from the source
-	stalled    time.Time
-	appliedAt  time.Time     // when the SQL thread last applied something
-	delay      time.Duration // what the SQL thread takes for a transaction
-	waking     bool
-	attached   map[topology.Addr]bool // replicas that read the log; true: as semi-sync replicas
-	semiSource bool
-	semiWait   int
-	semiRepl   bool
+	source      topology.Addr // empty: no replica
+	io          topology.Thread
+	ioError     string
+	sql         bool
+	sqlError    string
+	untried     bool
+	byFile      bool // GTID positioning is off, as while a relay log is applied that two stopped threads left
+	ioStop      context.CancelFunc
+	relay       []*txn // received and not applied
+	received    *txn   // newest that was received
+	retrieved   []*txn // all that was received since the relay log was deleted
+	pulse       int    // changes with everything that comes from the source
+	stalled     time.Time
+	appliedAt   time.Time     // when the SQL thread last applied something
+	delay       time.Duration // what the SQL thread takes for a transaction
+	waking      bool
+	attached    map[topology.Addr]bool // replicas that read the log; true: as semi-sync replicas
+	semiSource  bool
+	semiWait    int
+	semiRepl    bool
+	semiAtStart bool // semiRepl when the receiver started
 
 	row     chan struct{} // the lock on the register's row
 	commits map[*txn]*commit
@@ -138,10 +142,13 @@ func (s *server) note(t *txn) {
 	}
 }
 
-// nextSeq returns the next sequence number of the domain.
+// nextSeq returns the number of the server's next own transaction. On MariaDB all servers share
+// the numbers.
 func (s *server) nextSeq() uint64 {
-	if h := s.head(); h != nil {
-		return h.seq + 1
+	for _, t := range slices.Backward(s.log) {
+		if !s.w.options.MySQL || t.origin == s.id {
+			return t.seq + 1
+		}
 	}
 	return 1
 }
@@ -303,10 +310,12 @@ func (s *server) restart(diskLost bool) {
 		s.counted, s.heads = 0, nil
 		s.semiSource, s.semiRepl, s.event = false, false, false
 	}
-	for _, t := range s.relay {
-		delete(s.got, t)
+	if diskLost || !s.keepsRelayLog() { // it discards its relay log, to receive it again
+		for _, t := range s.relay {
+			delete(s.got, t)
+		}
+		s.relay, s.received, s.retrieved = nil, nil, nil
 	}
-	s.relay, s.received = nil, nil // MariaDB discards its relay log, to receive it again
 	if s.source != "" {
 		s.startSQL()
 		s.startIO()
@@ -316,6 +325,14 @@ func (s *server) restart(diskLost bool) {
 
 // state is what a probe reads; the caller holds the mutex.
 func (s *server) state() *topology.State {
+	st := s.mariaDBState()
+	if s.w.options.MySQL {
+		s.asMySQL(st)
+	}
+	return st
+}
+
+func (s *server) mariaDBState() *topology.State {
 	st := &topology.State{
 		Flavor: "mariadb", Version: "10.11.6-MariaDB", ServerID: s.id, ReportedAs: s.name, Machine: s.host,
 		Boot:     strconv.Itoa(s.born),
@@ -381,8 +398,11 @@ func errno(text string) int {
 	return n
 }
 
-// set is gtid_binlog_state: of each origin the newest number.
+// set is gtid_executed, or on MariaDB gtid_binlog_state: of each origin the newest number.
 func (s *server) set() gtid.Set {
+	if s.w.options.MySQL {
+		return mysqlSet(xslices.Filter(s.log, func(t *txn) bool { return s.commits[t] == nil }))
+	}
 	if s.counted == len(s.log) && s.heads != nil {
 		return s.executed
 	}

@@ -17,9 +17,10 @@ import (
 
 // The environment of `make sim`.
 const (
-	envN    = "SIM_N"    // how many schedules; empty: the 180 of `make test`
-	envSeed = "SIM_SEED" // the first one's seed
-	envKeep = "SIM_KEEP" // numbers of the faults to be kept, as a shrunk schedule prints them
+	envN      = "SIM_N"      // how many schedules; empty: the 180 of `make test`
+	envSeed   = "SIM_SEED"   // the first one's seed
+	envFlavor = "SIM_FLAVOR" // mariadb or mysql; empty: even seeds use MySQL
+	envKeep   = "SIM_KEEP"   // numbers of the faults to be kept, as a shrunk schedule prints them
 )
 
 // play runs a schedule in a bubble in this process, where goroutines run in any order.
@@ -104,7 +105,7 @@ func (r *run) work(ctx context.Context, t *testing.T, found func()) {
 		if over {
 			return
 		}
-		s := NewSchedule(r.from + i)
+		s := scheduleOf(r.from + i)
 		out := r.bin.play(ctx, s)
 		r.acked.Add(int64(out.Acked))
 		if why := wanted(out.Failures, r.until); why != "" {
@@ -152,7 +153,7 @@ func (r *run) progress() (stop func()) {
 
 // replay plays one seed and shows everything.
 func replay(t *testing.T, bin simulator, seed uint64) {
-	s := NewSchedule(seed)
+	s := scheduleOf(seed)
 	if v := os.Getenv(envKeep); v != "" {
 		s = s.keep(v)
 	}
@@ -198,5 +199,11 @@ func again(whole, short Schedule) string {
 			kept = append(kept, strconv.Itoa(i))
 		}
 	}
-	return fmt.Sprintf("make sim SEED=%d KEEP=%s", whole.Seed, strings.Join(kept, ","))
+	return fmt.Sprintf("make sim FLAVOR=%s SEED=%d KEEP=%s", os.Getenv(envFlavor), whole.Seed, strings.Join(kept, ","))
+}
+
+// scheduleOf returns the schedule of a seed for the requested flavor.
+func scheduleOf(seed uint64) Schedule {
+	flavor := os.Getenv(envFlavor)
+	return NewSchedule(seed, flavor == "mysql" || flavor == "" && seed%2 == 0)
 }

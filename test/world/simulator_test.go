@@ -182,7 +182,7 @@ func TestTheSameSeedAlwaysProducesTheSameRun(t *testing.T) {
 	bin := newSimulator(t)
 	random := map[uint64]bool{}
 	for seed := range number(t, envN, 3) {
-		s := NewSchedule(number(t, envSeed, 1) + seed)
+		s := scheduleOf(number(t, envSeed, 1) + seed)
 		first := bin.play(t.Context(), s)
 		for range 4 {
 			if again := bin.play(t.Context(), s); !reflect.DeepEqual(first.Outcome, again.Outcome) {

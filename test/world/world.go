@@ -23,8 +23,10 @@ const Cluster = "main"
 // Options configure a world.
 type Options struct {
 	Seed          uint64
-	Servers       int // 3 to 5
+	Servers       int  // 3 to 5
+	MySQL         bool // otherwise MariaDB
 	SemiSync      bool
+	WaitCount     int  // 0 means 1
 	KillHungProxy bool // a proxy that hangs is killed
 	// Share is how many sidecars monitor the primary, as in a large fleet; each replica then has one.
 	// 0: all monitor everything.
@@ -97,7 +99,7 @@ func New(o Options) *World {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.servers[0].semiSource, w.servers[0].event = o.SemiSync, true
+	w.servers[0].semiSource, w.servers[0].semiWait, w.servers[0].event = o.SemiSync, max(1, o.WaitCount), true
 	for _, s := range w.servers[1:] {
 		s.readOnly, s.source, s.semiRepl = true, w.servers[0].addr, o.SemiSync
 		s.delay = pick(rng, 0, 0, 10*time.Millisecond, 300*time.Millisecond)
@@ -177,7 +179,7 @@ func (w *World) config(name string) config.Config {
 	p.Lag.Wait = d(20 * time.Second)
 	p.Repair.Stopped, p.Repair.Grace, p.Repair.ReadOnlyPrimary = policy.StoppedStart, d(time.Second), policy.ReadOnlyAlways
 	if w.options.SemiSync {
-		p.Durability = policy.SemiSync
+		p.Durability, p.WaitCount = policy.SemiSync, max(1, w.options.WaitCount)
 	}
 	if w.options.Share > 0 {
 		cfg.Sharding = config.Sharding{MinInstances: 0, PrimaryObservers: w.options.Share, ReplicaObservers: 1}

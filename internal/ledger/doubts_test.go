@@ -9,9 +9,9 @@ import (
 
 // A clone has all rows of the writer. So its instance is not incomplete any more.
 func TestACloneIsCompleteAgain(t *testing.T) {
-	lacking := func(list ...failover.Incomplete) (names []topology.Addr) {
+	lacking := func(list ...failover.Doubt) (names []topology.Addr) {
 		for _, x := range list {
-			if !x.Cloned {
+			if !x.IsEnded {
 				names = append(names, x.Instance)
 			}
 		}
@@ -27,12 +27,13 @@ func TestACloneIsCompleteAgain(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			bk := routed(t)
-			bk.must(&RecordIncomplete{Cluster: "main", Incomplete: []failover.Incomplete{{Instance: b, Primary: a},
-				{Instance: c, Primary: a}, {Instance: x, Primary: a}}})
-			bk.must(&BeginClone{Cluster: "main", Cloning: failover.Cloning{Instance: b, Donor: a}})
+			bk.must(&UpdateRecords{Cluster: "main", Records: []failover.Record{
+				{Addr: b, Doubts: []failover.Doubt{{Instance: b, Primary: a}}},
+				{Addr: c, Doubts: []failover.Doubt{{Instance: c, Primary: a}}}}})
+			bk.must(&BeginClone{Cluster: "main", Instance: b, Cloning: failover.Cloning{Donor: a}})
 			tt.end.Cluster = "main"
 			bk.must(&tt.end)
-			if got := lacking(bk.main().Incomplete...); len(got) != tt.lacks {
+			if got := lacking(bk.main().Records.Doubts()...); len(got) != tt.lacks {
 				t.Errorf("%v lack rows, want %d", got, tt.lacks)
 			}
 		})
@@ -41,20 +42,21 @@ func TestACloneIsCompleteAgain(t *testing.T) {
 
 // The writer is a, and b was the primary before it.
 func TestARecordStaysWhileAnyServerHasTheRows(t *testing.T) {
-	record := func(instance topology.Addr, reason failover.IncompleteReason) failover.Incomplete {
-		return failover.Incomplete{Instance: instance, Primary: b, Reason: reason}
+	record := func(instance topology.Addr, reason failover.DoubtReason) failover.Doubt {
+		return failover.Doubt{Instance: instance, Primary: b, Reason: reason}
 	}
 	for name, tt := range map[string]struct {
-		before []failover.Incomplete
+		before []failover.Doubt
 		stays  bool
 	}{
-		"the writer has them": {[]failover.Incomplete{record(c, failover.LogWasClosed)}, true},
-		"the writer lacks other rows": {[]failover.Incomplete{record(c, failover.SourceWasFiltered),
+		"the writer has them": {[]failover.Doubt{record(c, failover.LogWasClosed)}, true},
+		"the writer lacks other rows": {[]failover.Doubt{record(c, failover.SourceWasFiltered),
 			record(a, failover.SourceWasFiltered)}, true},
-		"only b had them": {[]failover.Incomplete{record(c, failover.LogWasClosed), record(a, failover.LogWasClosed)}, false},
+		"only b had them": {[]failover.Doubt{record(c, failover.LogWasClosed), record(a, failover.LogWasClosed)}, false},
 	} {
-		cl := Cluster{Instances: []topology.Addr{a, b, c}, Route: topology.Route{Writer: a}, Incomplete: tt.before}
-		for _, after := range [][]failover.Incomplete{cl.afterClone(b), cl.withoutDataOf(b, tt.before)} {
+		cl := Cluster{Instances: []topology.Addr{a, b, c}, Route: topology.Route{Writer: a},
+			Records: failover.Records{}.WithDoubts(tt.before)}
+		for _, after := range [][]failover.Doubt{cl.afterClone(b), cl.withoutDataOf(b, tt.before)} {
 			if (len(failover.RowsLacking(after, c, a)) > 0) != tt.stays || !tt.stays && len(after) > 0 {
 				t.Errorf("%s: %+v", name, after)
 			}
@@ -70,12 +72,12 @@ func TestServersWithoutTheErrantTransactionsOfTheNewPrimaryAreIncomplete(t *test
 	id := bk.main().Intent.ID
 	bk.must(&Retarget{Cluster: "main", IntentID: id, To: b, LackingErrant: []topology.Addr{a, c}})
 	bk.must(&Retarget{Cluster: "main", IntentID: id, To: c, LackingErrant: []topology.Addr{a, x}})
-	if list := bk.main().Incomplete; len(list) > 0 {
+	if list := bk.main().Records.Doubts(); len(list) > 0 {
 		t.Errorf("before the route: %+v", list)
 	}
 	bk.must(&CommitRoute{Cluster: "main", IntentID: id, Writer: c})
 	bk.must(&CommitRoute{Cluster: "main", IntentID: id, Writer: c, Readers: readers(b)})
-	if list := bk.main().Incomplete; len(list) != 1 || len(failover.RowsLacking(list, a, c)) != 1 {
+	if list := bk.main().Records.Doubts(); len(list) != 1 || len(failover.RowsLacking(list, a, c)) != 1 {
 		t.Errorf("only a must lack rows of c: %+v", list)
 	}
 }

@@ -6,41 +6,16 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
-
-// IncompleteInstances lists the instances that lack rows; changed is false if the ledger already
-// has this list. It must be saved, because the next leader cannot find this out from the servers.
-// The readings of the `unsettled` instances may show the middle of a step, and so prove nothing.
-func IncompleteInstances(c *failover.Case, unsettled ...topology.Addr) (list []failover.Incomplete, changed bool) {
-	f := FactsOf(c)
-	if c.Intent != nil || !f.Primary.Fresh() {
-		return c.Incomplete, false
-	}
-	for _, x := range c.Incomplete {
-		if x.Cloned && (whyIncomplete(f)+whySkips(f, f.Snapshot.Instance(x.Instance)) == "" || x.Primary != f.PrimaryAddr) ||
-			x.Reason == failover.HeartbeatsMissing && hasAllHeartbeats(f, &x) {
-			changed = true
-			continue
-		}
-		list = append(list, x)
-	}
-	for _, i := range f.Members() {
-		if i == f.Primary || i.State == nil || slices.Contains(unsettled, i.Addr) {
-			continue
-		}
-		for _, reason := range newReasons(f, i, list) {
-			list, changed = append(list, failover.Incomplete{Instance: i.Addr, Primary: f.PrimaryAddr,
-				Since: c.Snapshot.TakenAt, Reason: reason}), true
-		}
-	}
-	return list, changed
-}
 
 // newReasons returns what the list does not yet say about an instance. An earlier reason must not
 // hide a later one, because each has other consequences.
-func newReasons(f *Facts, i *topology.Instance, list []failover.Incomplete) []failover.IncompleteReason {
-	var reasons []failover.IncompleteReason
+func newReasons(f *Facts, i *topology.Instance, list []failover.Doubt) []failover.DoubtReason {
+	var reasons []failover.DoubtReason
 	for _, x := range list {
 		if x.Instance == i.Addr && x.Primary == f.PrimaryAddr && x.Reason != failover.HeartbeatsMissing {
 			reasons = append(reasons, x.Reason)
@@ -66,21 +41,21 @@ func newReasons(f *Facts, i *topology.Instance, list []failover.Incomplete) []fa
 // lags is not recorded, because its parallel appliers may leave gaps that they fill later.
 func lacksHeartbeats(f *Facts, i *topology.Instance) bool {
 	h := heartbeatOf(f, i.Addr)
-	return h != nil && h.Missing > 0 && h.Lag == 0 && i.Fresh() && i.State.StartedBefore(h.At, i.ReadAt) &&
+	return h != nil && h.Missing > 0 && h.Lag == 0 && i.Fresh() && !i.State.RestartedSince(h.Run) &&
 		f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr)
 }
 
 // hasAllHeartbeats says that a measurement ends a record: the replica has caught up with a complete
 // primary, and lacks nothing.
-func hasAllHeartbeats(f *Facts, x *failover.Incomplete) bool {
+func hasAllHeartbeats(f *Facts, x *failover.Doubt) bool {
 	h := heartbeatOf(f, x.Instance)
 	return h != nil && h.Missing == 0 && h.Lag == 0 && f.Policy.Heartbeat.LagQuery == "" &&
-		LacksRowsOf(f, f.PrimaryAddr, x.Instance) == nil && !x.Affects(f.Case.Incomplete, f.PrimaryAddr)
+		LacksRowsOf(f, f.PrimaryAddr, x.Instance) == nil && !x.Affects(f.Doubts, f.PrimaryAddr)
 }
 
 // whyHasOwnRows returns the reason why an instance may have rows that the primary lacks; empty if
 // there is none.
-func whyHasOwnRows(f *Facts, i *topology.Instance) failover.IncompleteReason {
+func whyHasOwnRows(f *Facts, i *topology.Instance) failover.DoubtReason {
 	switch {
 	case i.Fresh() && HasUnloggedRows(f, i.State):
 		return failover.LogWasTruncated
@@ -98,7 +73,7 @@ func HasUnloggedRows(f *Facts, st *topology.State) bool {
 }
 
 // whyLacksRows returns the reason why an instance may lack rows; empty if there is none.
-func whyLacksRows(f *Facts, i *topology.Instance) failover.IncompleteReason {
+func whyLacksRows(f *Facts, i *topology.Instance) failover.DoubtReason {
 	if reason := whyIncomplete(f); reason != "" && (reason != failover.HistoryShortened || HasLostTransactions(f, i)) {
 		return reason
 	}
@@ -107,7 +82,7 @@ func whyLacksRows(f *Facts, i *topology.Instance) failover.IncompleteReason {
 
 // whySkips returns the reason why an instance cannot get all transactions of the primary; empty if
 // it can. A reading from the time when it was the primary shows nothing.
-func whySkips(f *Facts, i *topology.Instance) failover.IncompleteReason {
+func whySkips(f *Facts, i *topology.Instance) failover.DoubtReason {
 	if i.Fresh() && i.ReadAt.After(LocalTime(f, f.Snapshot.Route.Began())) &&
 		SkipsOwnTransactions(f.Primary.State, i.State) {
 		return failover.OwnTransactionsSkipped
@@ -121,10 +96,12 @@ func whySkips(f *Facts, i *topology.Instance) failover.IncompleteReason {
 	if i.Fresh() && HasReusedGTIDs(i.State) {
 		return failover.HistoryShortened
 	}
-	if last := f.Case.Last; last != nil && last.Intent.Forced && last.To == f.PrimaryAddr &&
-		f.Primary.State.BinlogFilters != "" {
+	if i.Fresh() && !f.Record(i.Addr).Errant.Intersect(f.Primary.State.Executed).Empty() {
+		return failover.GTIDWasClaimed
+	}
+	if h := f.Promotion(); h != nil && h.Forced && f.Primary.State.BinlogFilters != "" {
 		// Only a forced recovery promotes a server that logs less than its predecessor.
-		if old := f.Snapshot.State(last.Intent.From); old != nil && old.BinlogFilters != f.Primary.State.BinlogFilters {
+		if old := f.Snapshot.State(h.From); old != nil && old.BinlogFilters != f.Primary.State.BinlogFilters {
 			return failover.LogWasFiltered
 		}
 	}
@@ -150,13 +127,13 @@ func isBelowFilter(f *Facts, i *topology.Instance) bool {
 
 // whyIncomplete returns the reason why the replicas miss writes of the primary; empty if they do
 // not.
-func whyIncomplete(f *Facts) failover.IncompleteReason {
+func whyIncomplete(f *Facts) failover.DoubtReason {
 	switch st := f.Primary.State; {
 	case !st.Writable():
 		return ""
 	case st.LogClosed:
 		return failover.LogWasClosed
-	case !st.LostTail.Empty() && RestartedAsPrimary(f): // as a replica, it could have received them again
+	case !st.LostTail.Empty() && f.Record(f.PrimaryAddr).RestartedAsPrimary: // as a replica, it could have received them again
 		return failover.PrimaryLogWasTruncated
 	case !st.Lost.Empty():
 		return failover.HistoryShortened
@@ -164,27 +141,20 @@ func whyIncomplete(f *Facts) failover.IncompleteReason {
 	return ""
 }
 
-// RestartedAsPrimary says that the primary has restarted since it became the primary.
-func RestartedAsPrimary(f *Facts) bool {
-	return f.Primary.ReadAt.Add(-f.Primary.State.Uptime.D()).After(LocalTime(f, f.Snapshot.Route.Began()))
-}
-
 // HasLostTransactions says that an instance has transactions that the primary has lost. It would
 // skip new transactions with the same numbers.
-func HasLostTransactions(f *Facts, i *topology.Instance) bool {
-	return !i.State.Received().Intersect(f.Primary.State.Lost).Empty()
-}
+func HasLostTransactions(f *Facts, i *topology.Instance) bool { return !lostOn(f, i).Empty() }
 
 // RowsMayDiffer says that one of two instances may lack rows of the other, though their GTIDs do
 // not show it; nil if nothing suggests that.
-func RowsMayDiffer(f *Facts, a, b topology.Addr) *failover.Incomplete {
+func RowsMayDiffer(f *Facts, a, b topology.Addr) *failover.Doubt {
 	return cmp.Or(LacksRowsOf(f, a, b), LacksRowsOf(f, b, a))
 }
 
 // LacksRowsOf returns a record by which instance `a` may lack rows that `b` has; nil if there is
 // none.
-func LacksRowsOf(f *Facts, a, b topology.Addr) *failover.Incomplete {
-	if list := failover.RowsLacking(f.Case.Incomplete, a, b); len(list) > 0 {
+func LacksRowsOf(f *Facts, a, b topology.Addr) *failover.Doubt {
+	if list := failover.RowsLacking(f.Doubts, a, b); len(list) > 0 {
 		return &list[0]
 	}
 	return nil
@@ -193,12 +163,12 @@ func LacksRowsOf(f *Facts, a, b topology.Addr) *failover.Incomplete {
 // MayLackRowsOf says why the promotion of an instance may lose rows of the primary that its GTIDs
 // do not show; nil if nothing suggests that. A clone does not help while the primary continues to
 // write rows that it does not log.
-func MayLackRowsOf(f *Facts, a, primary topology.Addr) *failover.Incomplete {
-	for n, x := range f.Case.Incomplete {
+func MayLackRowsOf(f *Facts, a, primary topology.Addr) *failover.Doubt {
+	for n, x := range f.Doubts {
 		if x.Instance == a && x.Primary == primary &&
 			(x.Reason == failover.LogWasFiltered || x.Reason == failover.LogWasClosed ||
 				x.Reason == failover.SourceWasFiltered) {
-			return &f.Case.Incomplete[n]
+			return &f.Doubts[n]
 		}
 	}
 	return LacksRowsOf(f, a, primary)
@@ -207,8 +177,8 @@ func MayLackRowsOf(f *Facts, a, primary topology.Addr) *failover.Incomplete {
 // KeepsFilteringLog says that the primary still has the binary log filters because of which an
 // instance lacks rows. A copy of its data would be incomplete again after the next write.
 func KeepsFilteringLog(f *Facts, a topology.Addr) bool {
-	return f.Primary.State.BinlogFilters != "" && slices.ContainsFunc(f.Case.Incomplete, func(x failover.Incomplete) bool {
-		return x.Instance == a && x.Primary == f.PrimaryAddr && x.Reason == failover.LogWasFiltered && !x.Cloned
+	return f.Primary.State.BinlogFilters != "" && slices.ContainsFunc(f.Doubts, func(x failover.Doubt) bool {
+		return x.Instance == a && x.Primary == f.PrimaryAddr && x.Reason == failover.LogWasFiltered && !x.IsEnded
 	})
 }
 
@@ -227,5 +197,59 @@ func describeRowDifference(f *Facts, a topology.Addr) string {
 		return fmt.Sprintf("%s is missing transactions that primary %s has. On %s, %s", a, f.PrimaryAddr, a, x.Reason)
 	}
 	return fmt.Sprintf("the rows on %s may differ from those on primary %s even though the GTIDs match. On %s, %s "+
-		"(detected %s)", a, f.PrimaryAddr, x.Origin(), x.Reason, f.Ago(x.Since))
+		"(detected %s)%s", a, f.PrimaryAddr, x.Origin(), x.Reason, f.Ago(x.Since), phrase.When(x.IsMeasured(),
+		". Remora will use the server again if its heartbeats show that it skips nothing"))
+}
+
+// updatedDoubts returns the doubts after the current readings, which must include one of the
+// primary. The ledger has to store them, because the next leader cannot find them out from the
+// servers.
+func updatedDoubts(f *Facts, unsettled []topology.Addr) (list []failover.Doubt) {
+	for _, x := range f.Doubts {
+		i := f.Snapshot.Instance(x.Instance)
+		switch {
+		case x.IsEnded && (whyIncomplete(f)+whySkips(f, i) == "" || x.Primary != f.PrimaryAddr):
+		case x.IsEnded && !x.Lost.Empty() && i.Fresh() && !x.Lost.Contains(lostOn(f, i)): // it has happened again
+		case x.Reason == failover.HeartbeatsMissing && hasAllHeartbeats(f, &x):
+		default:
+			x.IsEnded = x.IsEnded || skipsNothing(f, &x)
+			list = append(list, x)
+		}
+	}
+	for _, i := range f.Members() {
+		if i == f.Primary || i.State == nil || slices.Contains(unsettled, i.Addr) {
+			continue
+		}
+		for _, reason := range newReasons(f, i, list) {
+			x := failover.Doubt{Instance: i.Addr, Primary: f.PrimaryAddr, Since: f.Snapshot.TakenAt, Reason: reason}
+			if st := f.Primary.State; reason == failover.HistoryShortened && !st.LostInRestart && !HasReusedGTIDs(i.State) {
+				x.Lost = lostOn(f, i)
+			}
+			list = append(list, x)
+		}
+	}
+	return list
+}
+
+// skipsNothing says that a measurement ends a suspicion. The replica has all heartbeats, including
+// one that was written after the primary lost its GTIDs and before it had used them all again. A
+// replica that skips these GTIDs would lack that heartbeat.
+func skipsNothing(f *Facts, x *failover.Doubt) bool {
+	h := heartbeatOf(f, x.Instance)
+	return !x.Lost.Empty() && x.Primary == f.PrimaryAddr && hasAllHeartbeats(f, x) && h.Written.After(x.Since) &&
+		f.Primary.ReadAt.After(h.At) && !f.Primary.State.Executed.Contains(x.Lost.Ends())
+}
+
+// lostOn returns the transactions of an instance that the primary has lost.
+func lostOn(f *Facts, i *topology.Instance) gtid.Set {
+	return i.State.Received().Intersect(f.Primary.State.Lost)
+}
+
+// IsResetHarmless says that measurements have ended every suspicion about the history of the
+// primary.
+func IsResetHarmless(f *Facts) bool {
+	list := xslices.Filter(f.Doubts, func(x failover.Doubt) bool {
+		return x.Reason == failover.HistoryShortened && x.Primary == f.PrimaryAddr
+	})
+	return len(list) > 0 && !slices.ContainsFunc(list, func(x failover.Doubt) bool { return !x.IsEnded })
 }

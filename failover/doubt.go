@@ -5,13 +5,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// Incomplete says that an instance may lack rows of a primary, which its GTIDs do not show. For
+// Doubt says that an instance may lack rows of a primary, which its GTIDs do not show. For
 // example, the history of the primary became shorter, so that replicas skip new transactions with
 // known numbers, or the primary stopped logging.
-type Incomplete struct {
+type Doubt struct {
 	Instance topology.Addr `json:"instance"`
 	// Primary is the server whose rows may be missing. It is empty once that server has been cloned
 	// or forgotten.
@@ -21,16 +22,19 @@ type Incomplete struct {
 	// Since is when Remora recorded this.
 	Since time.Time `json:"since"`
 	// Reason says how Remora found it.
-	Reason IncompleteReason `json:"reason"`
-	// Cloned says that the data have been replaced since. The entry stays as long as the cause is
-	// visible.
-	Cloned bool `json:"cloned,omitempty"`
+	Reason DoubtReason `json:"reason"`
+	// Lost makes the doubt a suspicion: the primary has forgotten these GTIDs without a restart, so it
+	// still has their rows. Heartbeats show whether the instance skips transactions because of that.
+	Lost gtid.Set `json:"lost,omitzero"`
+	// IsEnded says that the data have been replaced, or were found to be complete. The entry stays as
+	// long as the cause is visible.
+	IsEnded bool `json:"is_ended,omitempty"`
 }
 
 // Origin returns the server that the reason describes.
-func (x *Incomplete) Origin() topology.Addr {
+func (x *Doubt) Origin() topology.Addr {
 	switch x.Reason {
-	case OwnTransactionsSkipped, LogWasTruncated, SourceWasFiltered, HeartbeatsMissing:
+	case OwnTransactionsSkipped, LogWasTruncated, SourceWasFiltered, HeartbeatsMissing, GTIDWasClaimed:
 		return cmp.Or(x.FoundOn, x.Instance)
 	default:
 		return cmp.Or(x.FoundOn, x.Primary)
@@ -38,16 +42,16 @@ func (x *Incomplete) Origin() topology.Addr {
 }
 
 // Affects says that, by the list, an instance lacks the same rows as the instance of this record.
-func (x *Incomplete) Affects(list []Incomplete, a topology.Addr) bool {
-	return slices.ContainsFunc(list, func(o Incomplete) bool {
-		return o.Instance == a && !o.Cloned && o.Primary == x.Primary && o.Reason == x.Reason && o.Origin() == x.Origin()
+func (x *Doubt) Affects(list []Doubt, a topology.Addr) bool {
+	return slices.ContainsFunc(list, func(o Doubt) bool {
+		return o.Instance == a && !o.IsEnded && o.Primary == x.Primary && o.Reason == x.Reason && o.Origin() == x.Origin()
 	})
 }
 
 // RowsLacking returns the records by which instance `a` may lack rows that `b` has.
-func RowsLacking(list []Incomplete, a, b topology.Addr) (lacking []Incomplete) {
+func RowsLacking(list []Doubt, a, b topology.Addr) (lacking []Doubt) {
 	for _, x := range list {
-		if x.Instance == a && !x.Cloned && !x.Affects(list, b) {
+		if x.Instance == a && !x.IsEnded && !x.Affects(list, b) {
 			lacking = append(lacking, x)
 		}
 	}
@@ -55,10 +59,10 @@ func RowsLacking(list []Incomplete, a, b topology.Addr) (lacking []Incomplete) {
 }
 
 // AfterCopy returns a new list in which instance `a` has exactly the rows of `source`.
-func AfterCopy(list []Incomplete, a, source topology.Addr) []Incomplete {
+func AfterCopy(list []Doubt, a, source topology.Addr) []Doubt {
 	after := slices.Clone(list)
 	for n, x := range list {
-		after[n].Cloned = x.Cloned || x.Instance == a && !x.Affects(list, source)
+		after[n].IsEnded = x.IsEnded || x.Instance == a && !x.Affects(list, source)
 	}
 	for _, x := range RowsLacking(list, source, a) {
 		x.Instance, x.FoundOn = a, x.Origin()
@@ -67,26 +71,27 @@ func AfterCopy(list []Incomplete, a, source topology.Addr) []Incomplete {
 	return after
 }
 
-// IncompleteReason says why an instance may lack rows.
-type IncompleteReason string
+// DoubtReason says why an instance may lack rows.
+type DoubtReason string
 
 // The reasons.
 const (
-	HistoryShortened       IncompleteReason = "history_shortened"
-	OwnTransactionsSkipped IncompleteReason = "own_transactions_skipped"
-	LogWasTruncated        IncompleteReason = "log_truncated"
-	PrimaryLogWasTruncated IncompleteReason = "primary_log_truncated"
-	SourceWasFiltered      IncompleteReason = "source_filtered"
-	LogWasClosed           IncompleteReason = "log_closed"
-	LogWasFiltered         IncompleteReason = "log_filtered"
-	ErrantWasPromoted      IncompleteReason = "errant_promoted"
-	HeartbeatsMissing      IncompleteReason = "heartbeats_missing"
+	HistoryShortened       DoubtReason = "history_shortened"
+	OwnTransactionsSkipped DoubtReason = "own_transactions_skipped"
+	LogWasTruncated        DoubtReason = "log_truncated"
+	PrimaryLogWasTruncated DoubtReason = "primary_log_truncated"
+	SourceWasFiltered      DoubtReason = "source_filtered"
+	LogWasClosed           DoubtReason = "log_closed"
+	LogWasFiltered         DoubtReason = "log_filtered"
+	GTIDWasClaimed         DoubtReason = "gtid_claimed"
+	ErrantWasPromoted      DoubtReason = "errant_promoted"
+	HeartbeatsMissing      DoubtReason = "heartbeats_missing"
 )
 
 // String says what happened, as part of a sentence.
-func (r IncompleteReason) String() string {
+func (r DoubtReason) String() string {
 	const truncated = "a crash removed transactions from the binary log that the tables may still contain"
-	return map[IncompleteReason]string{
+	return map[DoubtReason]string{
 		HistoryShortened: "the GTID history was reset",
 		OwnTransactionsSkipped: "locally written transactions were lost, and replication cannot restore them because a " +
 			"replica skips events that have its own server_id",
@@ -95,7 +100,12 @@ func (r IncompleteReason) String() string {
 		SourceWasFiltered:      "transactions arrived through an intermediate primary with filters",
 		LogWasClosed:           "an error stopped binary logging",
 		LogWasFiltered:         "the binary log excluded some databases",
+		GTIDWasClaimed:         "an errant transaction has taken a GTID that the primary used later",
 		ErrantWasPromoted:      "errant transactions were written before the promotion, and other servers can skip them",
 		HeartbeatsMissing:      "transactions were skipped, as missing heartbeats showed",
 	}[r]
 }
+
+// IsMeasured says that Remora repeats a measurement that can end the doubt. Other doubts end with a
+// clone, or when an operator confirms the data.
+func (x *Doubt) IsMeasured() bool { return x.Reason == HeartbeatsMissing || !x.Lost.Empty() }

@@ -1,0 +1,213 @@
+package failover
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// Record is what the ledger knows about one server. Each fact is recorded when it happens, so that
+// no decision has to infer it from uptimes or from the history of recoveries.
+type Record struct {
+	// Addr is the address that Remora uses for the server.
+	Addr topology.Addr `json:"addr"`
+	// Names are other known addresses of the same server, sorted.
+	Names []topology.Addr `json:"names,omitempty"`
+	// Identity is that of the server that answered at these addresses. It is omitted if none has.
+	Identity topology.Identity `json:"identity,omitzero"`
+	// Version counts the changes of the record.
+	Version uint64 `json:"version,omitempty"`
+
+	// Run is the run of the server that Remora knows. Another run means a restart. For the primary it
+	// is the last run in which the server accepted writes.
+	Run string `json:"run,omitempty"`
+	// RestartedAsPrimary says that the primary has restarted since it got this role.
+	RestartedAsPrimary bool `json:"restarted_as_primary,omitempty"`
+	// Acks says whether the server may have the only other copy of acknowledged commits.
+	Acks Acks `json:"acks,omitzero"`
+
+	// Handover is the last recovery in which the server took part.
+	Handover *Handover `json:"handover,omitempty"`
+	// Source is the source that the server should have, because a recovery could not move it there.
+	Source topology.Addr `json:"source,omitempty"`
+	// StoppedBy is the recovery that may have left replication stopped.
+	StoppedBy string `json:"stopped_by,omitempty"`
+	// ClosedBy is the rolled back recovery whose delayed statement may set the primary read-only.
+	ClosedBy string `json:"closed_by,omitempty"`
+	// Manual is what an operator's last move has left.
+	Manual ManualState `json:"manual,omitzero"`
+	// HasOldPassword says that the server may still use an earlier replication password.
+	HasOldPassword bool `json:"has_old_password,omitempty"`
+
+	// Cloning is a clone to the server that has not ended.
+	Cloning *Cloning `json:"cloning,omitempty"`
+	// Doubts are the reasons why its rows may differ from what its GTID set claims.
+	Doubts []Doubt `json:"doubts,omitempty"`
+	// Errant are transactions that claim to be from the primary, and that the primary did not write.
+	Errant gtid.Set `json:"errant,omitzero"`
+	// WasUnsynced says that the server failed as a primary that did not sync its commits to disk.
+	WasUnsynced bool `json:"was_unsynced,omitempty"`
+}
+
+// Acks records the semi-sync acknowledgements of one server.
+type Acks struct {
+	// May says that the server may acknowledge commits, or may have done so. Remora sets it before it
+	// lets the server acknowledge, and clears it when other servers have all these commits.
+	May bool `json:"may,omitempty"`
+	// Until is set when the server has stopped. It has acknowledged at most these transactions.
+	Until *Bound `json:"until,omitempty"`
+	// Discarded is what a restart may have removed from its relay log.
+	Discarded *Bound `json:"discarded,omitempty"`
+}
+
+// Bound is an upper limit for the transactions that a server has acknowledged.
+type Bound struct {
+	// Set contains the GTIDs of the transactions.
+	Set gtid.Set `json:"set"`
+	// InFlight is how many further commits may have had a part of their acknowledgements.
+	InFlight int `json:"in_flight,omitempty"`
+}
+
+// IsIn says that a history contains everything within the bound.
+func (b *Bound) IsIn(history gtid.Set) bool {
+	return b != nil && b.InFlight == 0 && history.Contains(b.Set)
+}
+
+// Handover is what a recovery has left for the servers that took part in it.
+type Handover struct {
+	// Recovery is the ID of the recovery.
+	Recovery string `json:"recovery"`
+	// Kind is the kind of recovery, such as "failover" or "switchover".
+	Kind Kind `json:"kind"`
+	// Code is the finding that caused the recovery.
+	Code Code `json:"code,omitempty"`
+	// Epoch is the epoch from which proxies send no writes to From.
+	Epoch uint64 `json:"epoch"`
+	// From is the old primary.
+	From topology.Addr `json:"from"`
+	// To is the server that was to be promoted.
+	To topology.Addr `json:"to"`
+	// EndedAt is when the recovery ended.
+	EndedAt time.Time `json:"ended_at,omitzero"`
+	// Forced says that an operator overrode refusals.
+	Forced bool `json:"forced,omitempty"`
+	// TargetDied says that To died before the replicas had been moved to it.
+	TargetDied bool `json:"target_died,omitempty"`
+	// Positions says that the replicas used file and offset instead of GTID.
+	Positions bool `json:"positions,omitempty"`
+	// Anchor is the position at which replicas without GTID can change between From and To.
+	Anchor *Anchor `json:"anchor,omitempty"`
+	// AwaitsComparison says that this server is From, and that Remora has not yet compared it with the
+	// primary to correct the recorded loss.
+	AwaitsComparison bool `json:"awaits_comparison,omitempty"`
+}
+
+// Records are the records of a cluster, sorted by address. No method changes the list, because
+// readers of the ledger share it.
+type Records []Record
+
+func (l Records) index(a topology.Addr) int {
+	for n := range l {
+		if l[n].Addr == a || slices.Contains(l[n].Names, a) {
+			return n
+		}
+	}
+	return -1
+}
+
+// Of returns the record of the server with an address or name. Without one, only Addr is set.
+func (l Records) Of(a topology.Addr) Record {
+	if n := l.index(a); n >= 0 {
+		return l[n]
+	}
+	return Record{Addr: a}
+}
+
+// With returns a list in which the record of a server is changed. An empty record is removed.
+func (l Records) With(a topology.Addr, change func(*Record)) Records {
+	before := l.Of(a)
+	r := before
+	if change(&r); reflect.DeepEqual(r, before) {
+		return l
+	}
+	list := slices.DeleteFunc(slices.Clone(l), func(o Record) bool { return o.Addr == before.Addr })
+	if !reflect.DeepEqual(r, Record{Addr: r.Addr, Version: r.Version}) {
+		r.Version = before.Version + 1
+		list = append(list, r)
+	}
+	slices.SortFunc(list, func(x, y Record) int { return cmp.Compare(x.Addr, y.Addr) })
+	return append(Records(nil), list...)
+}
+
+// WithAll applies a change to every record.
+func (l Records) WithAll(change func(*Record)) Records {
+	for _, r := range l {
+		l = l.With(r.Addr, change)
+	}
+	return l
+}
+
+// Doubts lists the doubts about all servers.
+func (l Records) Doubts() (list []Doubt) {
+	for n := range l {
+		list = append(list, l[n].Doubts...)
+	}
+	return list
+}
+
+// WithDoubts replaces the doubts about all servers.
+func (l Records) WithDoubts(list []Doubt) Records {
+	for _, x := range slices.Concat(l.Doubts(), list) {
+		var own []Doubt
+		for _, o := range list {
+			if l.Of(o.Instance).Addr == l.Of(x.Instance).Addr {
+				own = append(own, o)
+			}
+		}
+		l = l.With(x.Instance, func(r *Record) { r.Doubts = own })
+	}
+	return l
+}
+
+// AfterRecovery returns the records with what an ended recovery has left.
+func (l Records) AfterRecovery(rec *Recovery) Records {
+	in := &rec.Intent
+	h := Handover{Recovery: in.ID, Kind: in.Kind, Code: in.Code, Epoch: in.Epoch, From: in.From, To: in.To,
+		EndedAt: rec.EndedAt, Forced: in.Forced && rec.Outcome == Succeeded, TargetDied: rec.NewPrimaryDied(),
+		Positions: in.Positions, Anchor: in.Anchor}
+	l = l.WithAll(func(r *Record) {
+		if r.Source != "" {
+			r.Source = rec.To
+		}
+	})
+	var drained []topology.Addr
+	for _, s := range rec.Steps {
+		if s.Step.Act == Drain {
+			drained = append(drained, s.Step.Target)
+		}
+	}
+	for _, a := range slices.Concat(in.Replicas, drained, []topology.Addr{in.From, in.To}) {
+		l = l.With(a, func(r *Record) {
+			r.Handover, r.Source, r.ClosedBy = new(h), "", ""
+			if slices.Contains(rec.MissingReplicas, a) {
+				r.Source = rec.To
+			}
+			if slices.Contains(drained, a) || !slices.Contains(in.Stopped, a) {
+				r.StoppedBy = in.ID
+			}
+		})
+	}
+	l = l.With(rec.To, func(r *Record) { r.StoppedBy = "" })
+	return l.With(in.From, func(r *Record) {
+		own := h
+		own.AwaitsComparison = rec.Outcome == Succeeded && (in.Kind == KindFailover || len(rec.Lost) > 0)
+		r.Handover, r.WasUnsynced = &own, r.WasUnsynced || in.WasUnsynced
+		if rec.Outcome == RolledBack {
+			r.ClosedBy = in.ID
+		}
+	})
+}

@@ -1,0 +1,50 @@
+package leader
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// updateRecords commits the records of the servers that the readings have changed. It returns
+// whether the cycle must start again, because its decisions did not know a doubt.
+func (ctl *Controller) updateRecords(ctx context.Context, c *failover.Case) bool {
+	changed := xslices.Filter(facts.ChangedRecords(facts.FactsOf(c), ctl.executor.unsettled(&c.Snapshot)...),
+		func(r failover.Record) bool { return slices.Contains(c.Snapshot.Route.Instances, r.Addr) })
+	return len(changed) > 0 && ctl.commit(ctx, "server records not updated",
+		ledger.Command{UpdateRecords: &ledger.UpdateRecords{Cluster: ctl.cluster, Records: changed}}) &&
+		slices.ContainsFunc(changed, func(r failover.Record) bool {
+			return !reflect.DeepEqual(r.Doubts, c.Records.Of(r.Addr).Doubts)
+		})
+}
+
+// correctLosses commits what an old primary shows about the loss of its recovery.
+func (ctl *Controller) correctLosses(ctx context.Context, c *failover.Case) bool {
+	list := repair.Comparisons(facts.FactsOf(c))
+	return len(list) > 0 && ctl.commit(ctx, "loss not corrected",
+		ledger.Command{CorrectLoss: &ledger.CorrectLoss{Cluster: ctl.cluster, Comparison: list[0]}})
+}
+
+// recordAcknowledger commits that a server may acknowledge commits, before a step lets it do so. A
+// failover usually finds that recorded already.
+func (e *executor) recordAcknowledger(ctx context.Context, step failover.Step) error {
+	cl := e.raft.State().Clusters[e.cluster]
+	acks := cl.Records.Of(step.Target).Acks
+	if _, starts := step.Starts(); !starts || step.SemiSync == nil || !step.SemiSync.Replica ||
+		acks.May && acks.Until == nil || !slices.Contains(cl.Instances, step.Target) {
+		return nil
+	}
+	_, err := e.proposer.Commit(ctx, ledger.Command{MayAcknowledge: &ledger.MayAcknowledge{Cluster: e.cluster,
+		Instance: step.Target}})
+	if err != nil {
+		return fmt.Errorf("%s: nothing was changed: %w", step, err)
+	}
+	return nil
+}
