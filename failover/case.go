@@ -105,8 +105,11 @@ type Code string
 // Finding is a problem found in a snapshot.
 type Finding struct {
 	// Code is the kind of problem. `remora explain` describes each code.
-	Code     Code          `json:"code"`
-	Instance topology.Addr `json:"instance,omitempty"`
+	Code Code `json:"code"`
+	// Situation is set if Code is one of orchestrator's variants of a problem. It is the code of that
+	// problem, and stays the same while the variant changes.
+	Situation Code          `json:"situation,omitempty"`
+	Instance  topology.Addr `json:"instance,omitempty"`
 	// Node is set instead of Instance for a sidecar or its proxy.
 	Node string `json:"node,omitempty"`
 	// Priority is 1 for the most urgent findings.
@@ -273,3 +276,6 @@ type Claim struct {
 	// Uptime is the uptime of the primary at that time.
 	Uptime topology.Duration `json:"uptime"`
 }
+
+// Problem returns the code of the problem, whatever its variant is.
+func (x *Finding) Problem() Code { return cmp.Or(x.Situation, x.Code) }

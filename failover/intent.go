@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -228,9 +227,3 @@ const CodeRestartedUnsynced Code = "PrimaryRestartedUnsynced"
 
 // EndsOutage says that clients can write again after an outage of the primary.
 func (s State) EndsOutage() bool { return s == StateHealthy || s == StateDegraded }
-
-// NotKept returns the transactions that a replica lacks and a source has purged. MariaDB does not
-// report which ones it has purged.
-func NotKept(source, replica *topology.State) gtid.Set {
-	return source.Purged.Subtract(replica.Received())
-}

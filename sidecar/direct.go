@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -205,7 +206,7 @@ func (d *Direct) Status(ctx context.Context, clusters []string) api.Status {
 			Findings: []failover.Finding{}, FailoverBlockers: []failover.Refusal{}, Downtimes: []failover.Downtime{},
 			Failover: c.Policy.Failover, Durability: c.Policy.Durability,
 		}
-		cs.Primary, cs.Writes = diagnosis.DirectWrites(&c)
+		cs.Primary, cs.Writes = diagnosis.DirectWrites(assess.Of(&c))
 		cs.Message, cs.Availability = s.Cluster+": "+cs.Writes.String(), failover.AvailabilityOf(s.Cluster, cs.Writes, "",
 			nil)
 		for _, i := range s.Instances {
@@ -234,7 +235,7 @@ func (d *Direct) Examine(ctx context.Context, clusters []string) diagnostics.Rep
 		adapter, _ := d.cfg.MySQL.For(spec.Account).Adapter(spec.Policy.Detection) // this user may not read all passwords
 		servers := mysql.NewServers(cmp.Or(adapter, d.servers[spec.Account]), nil)
 		defer servers.Close()
-		route.Writer, _ = diagnosis.DirectWrites(&c)
+		route.Writer, _ = diagnosis.DirectWrites(assess.Of(&c))
 		facts := e.expected(route)
 		facts.Observed = route.Mode == topology.Observed || route.Epoch == 0 && spec.Mode == config.Observe
 		for _, i := range c.Snapshot.Instances {
@@ -257,7 +258,7 @@ func (d *Direct) PlanRelease(ctx context.Context, c *failover.Case, primary topo
 
 // Override changes this host's proxy. It first stores the override, so that a running sidecar or
 // watchdog does not revert it. If only that fails, the proxy is changed and notStored says why.
-func (d *Direct) Override(ctx context.Context, c *failover.Case, o topology.Override) (notStored, err error) {
+func (d *Direct) Override(ctx context.Context, c *assess.Cluster, o topology.Override) (notStored, err error) {
 	route := c.Snapshot.Route
 	if !d.specs.Clusters[route.Cluster].UsesProxy() {
 		return nil, fmt.Errorf("cluster %s has no hostgroups", route.Cluster)

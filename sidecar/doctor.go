@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
@@ -164,7 +165,7 @@ func (e *examiner) promotable(cluster string) (ok bool, hindrance string) {
 	if err != nil {
 		return false, err.Error()
 	}
-	list := promotion.Candidates(&c)
+	list := promotion.Candidates(assess.Of(&c))
 	for _, x := range list {
 		switch {
 		case x.Eligible:

@@ -12,6 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -162,7 +163,7 @@ func FuzzHeartbeat(f *testing.F) {
 			_, _ = l.Heartbeat(t.Context(), h)
 		}
 		c := term.Controller("main").WithLeaderState(term.Controller("main").CaseOf(nil))
-		v := decision.Examine(&c)
+		v := decision.Examine(assess.Of(&c))
 		_ = topology.Lines(&c.Snapshot)
 		for _, out := range []any{c, v, l.Status()} {
 			if _, err := json.Marshal(out); err != nil {

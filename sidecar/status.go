@@ -10,8 +10,8 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
@@ -181,9 +181,10 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	cs.Availability = failover.AvailabilityOf(name, cs.Writes, cs.Activity, open)
 	cs.Availability.Warnings = warnings
 	rules := s.Specs().Clusters[name].Policy.WithProperties(cl.Properties, now)
+	assessed := assess.Of(&c)
 	for _, inst := range c.Snapshot.Instances {
 		is := instanceStatus(inst, cl.Route, now)
-		is.ServesReads, is.Lag = diagnosis.GetsReads(&c, inst.Addr), facts.LagOf(&c, &inst)
+		is.ServesReads, is.Lag = diagnosis.GetsReads(assessed, inst.Addr), assessed.LagOf(&inst)
 		describeProperties(&is, &rules, &cl, now)
 		cs.Instances = append(cs.Instances, is)
 	}

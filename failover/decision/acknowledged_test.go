@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
@@ -82,7 +83,7 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 		{"another replica has what one has lost", three().change("c", func(st *topology.State) { st.Lost = gtid.MustParse("0-1-(98..99)") }), ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			d := Decide(&tt.b.c, diagnosis.Analyze(&tt.b.c))
+			d := Decide(tt.b.assessed(), diagnosis.Analyze(tt.b.assessed()))
 			words := ""
 			for _, r := range d.Refusals {
 				words += r.String() + "\n"
@@ -92,7 +93,7 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 			}
 			if tt.why != "" {
 				forced := tt.b.ask(failover.Request{ID: "f", Kind: failover.KindFailover, Force: true})
-				if d := Decide(&forced.c, nil); d.Intent == nil || len(d.Loss) == 0 {
+				if d := Decide(assess.Of(&forced.c), nil); d.Intent == nil || len(d.Loss) == 0 {
 					t.Errorf("forced, %s; expected loss: %q", d.Message, d.Loss)
 				}
 			}
@@ -124,7 +125,7 @@ func executed(set string) func(*topology.State) {
 func TestAReplicaThatRestartsInARecoveryIsNotPromoted(t *testing.T) {
 	b := primary("a").replica("b").replica("c").semiSync(1).kill("a").begin().acknowledge()
 	b.pass(10*time.Second).restart(time.Second, "b", "c")
-	stage := plan.Remaining(&b.c)[0]
+	stage := plan.Remaining(b.assessed())[0]
 	if stage[0].Act != failover.CatchUp || stage[0].Target != at("a") || !stage[0].OnlyWaits {
 		t.Errorf("the next stage is %s: %s", stage, stage[0].Reason)
 	}
@@ -148,7 +149,7 @@ func TestWithAsyncAFailoverWaitsForAServerWithMoreTransactions(t *testing.T) {
 		{"a replica that is not responding has less", primary("a").replica("b").replica("c", has("0-1-50", "0-1-50")).kill("a", "c"), nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			d := Decide(&tt.b.c, diagnosis.Analyze(&tt.b.c))
+			d := Decide(tt.b.assessed(), diagnosis.Analyze(tt.b.assessed()))
 			var waits []topology.Addr
 			for _, r := range d.Refusals {
 				waits = append(waits, r.Subject)
@@ -165,12 +166,12 @@ func TestAnOpenFailoverWaitsForAServerWithMoreTransactions(t *testing.T) {
 	b := primary("a").replica("b").replica("c").change("c", executed("0-1-96")).kill("a", "b").begin().acknowledge()
 	b.c.Intent.To = at("c")
 	b.pass(10*time.Second).restart(time.Second, "c")
-	stage := plan.Remaining(&b.c)[0]
+	stage := plan.Remaining(b.assessed())[0]
 	if !stage[0].OnlyWaits || !strings.Contains(stage[0].Reason, "has just started and is missing") {
 		t.Errorf("the next stage is %s: %s", stage, stage[0].Reason)
 	}
 	b.restart(2*time.Minute, "c")
-	if stage := plan.Remaining(&b.c)[0]; stage[0].Act != failover.Promote {
+	if stage := plan.Remaining(b.assessed())[0]; stage[0].Act != failover.Promote {
 		t.Errorf("then the next stage is %s: %s", stage, stage[0].Reason)
 	}
 }
@@ -197,14 +198,14 @@ func TestTransactionsOfAReplicaWithoutGTIDAreNotLost(t *testing.T) {
 			b := primary("a").replica("b", has("0-1-95", "0-1-95")).replica("c", tt.c).semiSync(1)
 			b.change("a", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-95") }) // its last reading
 			b.kill("a")
-			d := Decide(&b.c, diagnosis.Analyze(&b.c))
+			d := Decide(b.assessed(), diagnosis.Analyze(b.assessed()))
 			var got strings.Builder
 			for _, r := range d.Refusals {
 				got.WriteString(r.String() + "\n")
 			}
 			if d.Intent != nil {
 				b.begin()
-				for _, stage := range plan.Remaining(&b.c) {
+				for _, stage := range plan.Remaining(b.assessed()) {
 					got.WriteString(stage.String() + "\n")
 				}
 			}
@@ -225,7 +226,7 @@ func TestAMySQLReplicaWithoutGTIDPositioningIsDrainedOnce(t *testing.T) {
 	for _, name := range []string{"b", "c"} {
 		source(b.inst(name)).IO = topology.ThreadNo
 	}
-	for _, stage := range plan.Remaining(&b.c) {
+	for _, stage := range plan.Remaining(b.assessed()) {
 		for _, step := range stage {
 			if step.Act == failover.Drain {
 				t.Errorf("it is drained again: %s", step)
@@ -251,7 +252,7 @@ func TestAReplicaThatWasDownBeforeDoesNotBlockARecovery(t *testing.T) {
 			}
 			b.kill("a").begin()
 			for n := 0; b.c.Intent != nil; n++ {
-				stage := plan.Remaining(&b.c)[0]
+				stage := plan.Remaining(b.assessed())[0]
 				if stage[0].OnlyWaits || n > 20 {
 					t.Fatalf("%s: %s", stage, stage[0].Reason)
 				}

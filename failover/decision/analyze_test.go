@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -19,7 +20,7 @@ func halfway() option {
 
 func codes(b *build) []string {
 	var list []string
-	for _, x := range diagnosis.Analyze(&b.c) {
+	for _, x := range diagnosis.Analyze(b.assessed()) {
 		code := string(x.Code)
 		if x.Instance != "" {
 			code += " " + x.Instance.Host()
@@ -109,8 +110,8 @@ func TestAnalyze(t *testing.T) {
 		{"an intermediate whose replica is not applying transactions", primary("a").replica("b").replica("c", under("b"), threads(yes, no)).replica("d"), []string{"AllIntermediateMasterReplicasNotReplicating b", "ReplicationStopped c"}},
 		{"a replica of an unknown server", primary("a").replica("b").replica("c", under("x")), []string{"ConnectedToWrongPrimary c"}},
 		{"semi-sync: the next commit hangs", three().semiSync(1).change("a", func(st *topology.State) { st.SemiSync.Clients = 0 }), []string{"LockedSemiSyncMasterHypothesis a"}},
-		{"semi-sync: commits hang", three().semiSync(1).change("a", func(st *topology.State) { st.SemiSync.Clients, st.SemiSync.Waiting = 0, 4 }), []string{"LockedSemiSyncMaster a", "PrimarySemiSyncBlocked a"}},
-		{"semi-sync: attached and not received", primary("a").replica("b", silent(time.Minute)).semiSync(1).change("a", func(st *topology.State) { st.SemiSync.Waiting = 4 }), []string{"PrimarySemiSyncBlocked a", "NotEnoughValidSemiSyncReplicasStructureWarning a"}},
+		{"semi-sync: commits hang", three().semiSync(1).change("a", func(st *topology.State) { st.SemiSync.Clients, st.SemiSync.Waiting = 0, 4 }), []string{"LockedSemiSyncMaster a"}},
+		{"semi-sync: attached and not received", primary("a").replica("b", silent(time.Minute)).semiSync(1).change("a", func(st *topology.State) { st.SemiSync.Waiting = 4 }), []string{"PrimarySemiSyncBlocked a"}},
 		{"semi-sync: attached, received and not acknowledged", three().semiSync(1).change("a", func(st *topology.State) { st.SemiSync.Waiting, st.SemiSync.Stalled = 4, topology.Duration(time.Minute) }), []string{"PrimarySemiSyncStalled a"}},
 		{"semi-sync: off", three().policy(func(p *policy.Policy) { p.Durability = policy.SemiSync }), []string{"NotEnoughValidSemiSyncReplicasStructureWarning a", "PolicyMismatch a", "PolicyMismatch b", "PolicyMismatch c"}},
 		{"different versions", primary("a").replica("b").replica("c", version("11.4.2-MariaDB")), []string{"MultipleMajorVersionsLoggingReplicasStructureWarning a"}},
@@ -137,7 +138,7 @@ func TestAnalyze(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			if got := codes(tt.b); !slices.Equal(got, tt.want) {
 				t.Errorf("found %q\n want %q", got, tt.want)
-				for _, x := range diagnosis.Analyze(&tt.b.c) {
+				for _, x := range diagnosis.Analyze(tt.b.assessed()) {
 					t.Log(x.Message)
 				}
 			}
@@ -203,7 +204,7 @@ func (b *build) silence(observer string) *build {
 }
 
 func TestAFindingContainsTheViewsOfTheSidecars(t *testing.T) {
-	found := diagnosis.Analyze(&primary("a").replica("b").replica("c", gone()).kill("a").c)[0]
+	found := diagnosis.Analyze(assess.Of(&primary("a").replica("b").replica("c", gone()).kill("a").c))[0]
 	for _, want := range []string{
 		"s1: a:3306 refused the connection 100 ms ago: connection refused",
 		"b:3306: Replica_IO_Running=connecting",
@@ -213,7 +214,8 @@ func TestAFindingContainsTheViewsOfTheSidecars(t *testing.T) {
 			t.Errorf("no evidence %q in %q", want, found.Evidence)
 		}
 	}
-	unreachable := diagnosis.Analyze(&primary("a").replica("b", silent(0)).freeze("a", 400*time.Millisecond).c)[0]
+	unreachable := diagnosis.Analyze(assess.Of(&primary("a").replica("b", silent(0)).freeze("a",
+		400*time.Millisecond).c))[0]
 	want := "b:3306 last received data 400 ms ago and will count as disconnected if no data arrives for another " +
 		"600 ms"
 	if !strings.Contains(unreachable.Message, want) {
@@ -231,7 +233,7 @@ func TestAFindingNamesTheDowntimeThatCoversIt(t *testing.T) {
 		{primary("a").replica("b").replica("c").kill("b").downtime("c"), "ReplicaDead: last seen 300 ms ago"},
 	} {
 		code, words, _ := strings.Cut(tt.want, ": ")
-		for _, x := range diagnosis.Analyze(&tt.b.c) {
+		for _, x := range diagnosis.Analyze(tt.b.assessed()) {
 			if string(x.Code) == code && !strings.HasSuffix(x.Message, words) {
 				t.Errorf("%s says %q, want %q at its end", code, x.Message, words)
 			}
@@ -254,5 +256,18 @@ func TestCatalogueIsComplete(t *testing.T) {
 	}
 	if p, ok := diagnosis.Explain("DeadMaster"); !ok || p.Recovery != failover.KindFailover {
 		t.Error("DeadMaster is not acted upon")
+	}
+}
+
+// A finding keeps its identity while its variant changes, and each variant can be explained.
+func TestVariantsBelongToOneProblem(t *testing.T) {
+	b := three().kill("a")
+	first := diagnosis.Analyze(b.assessed())[0]
+	second := diagnosis.Analyze(b.kill("c").assessed())[0]
+	if first.Code != "DeadMaster" || second.Code != "DeadMasterAndSomeReplicas" || first.Problem() != second.Problem() {
+		t.Errorf("first %s (%s), then %s (%s)", first.Code, first.Problem(), second.Code, second.Problem())
+	}
+	if p, ok := diagnosis.Explain(second.Code); !ok || p.Code != first.Code {
+		t.Errorf("%s is explained as %q", second.Code, p.Code)
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -36,7 +36,7 @@ func TestTheAnswerNamesAffectedClientsAndACommand(t *testing.T) {
 		"replicas stopped": {blocked, "All clients", "mariadb -h b -P 3306 -e 'START SLAVE' && mariadb -h c -P 3306 -e 'START SLAVE'"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if w := Examine(&tt.b.c).Writes; w.Affected != tt.affected || w.Command != tt.command {
+			if w := Examine(tt.b.assessed()).Writes; w.Affected != tt.affected || w.Command != tt.command {
 				t.Errorf("affected %q, command %q: %+v", w.Affected, w.Command, w)
 			}
 		})
@@ -67,7 +67,7 @@ func TestSinceWhenClientsCannotWrite(t *testing.T) {
 			b := primary("a").replica("b")
 			for _, p := range tt.answers {
 				b.c.Snapshot.TakenAt = b.c.Snapshot.TakenAt.Add(time.Second)
-				f := facts.FactsOf(&b.c)
+				f := b.assessed()
 				got := diagnosis.StoppedSince(f, p)
 				b.c.ObservedWriter.Writes = b.c.ObservedWriter.Writes.Next(p, f.Snapshot.TakenAt)
 				want := noon.Add(time.Duration(tt.want+1) * time.Second)
@@ -81,7 +81,7 @@ func TestSinceWhenClientsCannotWrite(t *testing.T) {
 		})
 	}
 	dead := primary("a").replica("b").kill("a")
-	if w := Examine(&dead.c).Writes; !w.Since.Equal(dead.inst("a").ReadAt) {
+	if w := Examine(assess.Of(&dead.c)).Writes; !w.Since.Equal(dead.inst("a").ReadAt) {
 		t.Errorf("a new leader says %s, the last reading is from %s", w.Since, dead.inst("a").ReadAt)
 	}
 }
@@ -122,13 +122,13 @@ func TestSummary(t *testing.T) {
 		"Failing over from a:3306 to b:3306": primary("a").replica("b").kill("a").begin(),
 		"ProxySQL on s2 is not running":      primary("a").replica("b").replica("c").proxy("s2", func(p *topology.Proxy) { p.ProcessEnded = true }),
 	} {
-		v := Examine(&b.c)
+		v := Examine(b.assessed())
 		if got := diagnosis.Summary(v.State, v.Writes, v.Findings, b.c.Intent); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
 	b := primary("a").replica("b").replica("c").kill("c")
-	v := Examine(&b.c)
+	v := Examine(b.assessed())
 	got := diagnosis.Summary(v.State, v.Writes, v.Findings, nil)
 	if !strings.Contains(got, "c:3306") || strings.Contains(got, "; ") {
 		t.Errorf("%q", got)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
@@ -116,13 +117,13 @@ func TestNoStepBlocksTheNextOne(t *testing.T) {
 func stepNumber(t *testing.T, b *build, n int) (next failover.Step, left bool) {
 	t.Helper()
 	for range n {
-		stages := plan.Remaining(&b.c)
+		stages := plan.Remaining(b.assessed())
 		if stages == nil {
 			return next, false
 		}
 		b.effect(stages[0][0])
 	}
-	stages := plan.Remaining(&b.c)
+	stages := plan.Remaining(b.assessed())
 	if stages == nil {
 		return next, false
 	}
@@ -134,7 +135,7 @@ func (b *build) ends(t *testing.T, want topology.Addr, after string) {
 	t.Helper()
 	var done []string
 	for range 40 {
-		stages := plan.Remaining(&b.c)
+		stages := plan.Remaining(b.assessed())
 		if stages == nil {
 			if b.c.Snapshot.Route.Writer != want {
 				t.Errorf("after %s %s became the primary: %s", after, b.c.Snapshot.Route.Writer, strings.Join(done, "; "))
@@ -158,7 +159,7 @@ func TestABlockedTargetIsReplaced(t *testing.T) {
 		step := drain
 		step.Target = at(a)
 		if b.c.StepAttempts == nil {
-			b.effect(plan.Remaining(&b.c)[0][0]) // the proxies
+			b.effect(plan.Remaining(b.assessed())[0][0]) // the proxies
 		}
 		b.c.StepAttempts = append(b.c.StepAttempts,
 			failover.RepairAttempt{Step: step.String(), Instance: step.Target, Count: 1,
@@ -178,10 +179,11 @@ func TestABlockedTargetIsReplaced(t *testing.T) {
 		{"a candidate that received less never replaces it", tried(begin(has("0-1-99", "0-1-99")), "b", time.Hour), "apply the relay log on b:3306"},
 		{"a candidate that is also stuck does not replace it", tried(tried(begin(behind), "b", time.Minute), "c", time.Second), "apply the relay log on b:3306"},
 	} {
-		if got := plan.Remaining(&c.b.c)[0].String(); got != c.want {
+		if got := plan.Remaining(assess.Of(&c.b.c))[0].String(); got != c.want {
 			t.Errorf("%s: the next step is %q, want %q", c.name, got, c.want)
 		}
-		if d := Decide(&c.b.c, nil); c.want == drain.String() && !strings.Contains(d.Message, "it waits for a lock") {
+		if d := Decide(assess.Of(&c.b.c), nil); c.want == drain.String() &&
+			!strings.Contains(d.Message, "it waits for a lock") {
 			t.Errorf("%s: the status says %q", c.name, d.Message)
 		}
 	}
@@ -202,7 +204,7 @@ func TestWithAsyncANewPrimaryDoesNotWaitForMissingReplicas(t *testing.T) {
 		{"another replica acknowledges", primary("a").replica("b", waits).replica("c", acknowledges), "as it is"},
 	} {
 		c.b.kill("a").rule("b", policy.ServerRule{Promotion: policy.Must}).begin()
-		for _, stage := range plan.Remaining(&c.b.c) {
+		for _, stage := range plan.Remaining(assess.Of(&c.b.c)) {
 			for _, step := range stage {
 				if step.Act == failover.Promote && step.SemiSync.String() != c.want {
 					t.Errorf("%s: semi-sync of the new primary is %s, want %s", c.name, step.SemiSync, c.want)
@@ -211,14 +213,14 @@ func TestWithAsyncANewPrimaryDoesNotWaitForMissingReplicas(t *testing.T) {
 		}
 	}
 	b := primary("a").replica("b", waits)
-	if found := diagnosis.Analyze(&b.c); len(found) == 0 || found[0].Code != "ReplicaWaitsForAcknowledgement" {
+	if found := diagnosis.Analyze(b.assessed()); len(found) == 0 || found[0].Code != "ReplicaWaitsForAcknowledgement" {
 		t.Errorf("found is %v", found)
 	}
 	b.semiSync(1)
 	waits(b, b.inst("b"))
 	source(b.inst("b")).Lag = ptr(topology.Duration(time.Hour)) // its applier is blocked
 	b.inst("b").State.SemiSync.ReplicaEnabled, b.inst("b").State.SemiSync.ReplicaActive = true, true
-	if steps := repair.Repairs(&b.c); len(steps) == 0 || steps[0].String() != "set semi-sync on b:3306 (replica)" {
+	if steps := repair.Repairs(b.assessed()); len(steps) == 0 || steps[0].String() != "set semi-sync on b:3306 (replica)" {
 		t.Errorf("the repairs are %v", steps)
 	}
 }

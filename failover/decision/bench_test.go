@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 )
 
 // benchmarkExamine calls Examine for 3,000 clusters, as a leader does after a change of all
@@ -13,7 +14,7 @@ func benchmarkExamine(b *testing.B, c *failover.Case, wanted bool) {
 	b.ReportAllocs()
 	for b.Loop() {
 		for range clusters {
-			if v := Examine(c); (v.Decision.Intent != nil) != wanted {
+			if v := Examine(assess.Of(c)); (v.Decision.Intent != nil) != wanted {
 				b.Fatalf("%+v", v.Decision)
 			}
 		}

@@ -1,14 +1,15 @@
 package decision
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -171,7 +172,7 @@ func (b *build) rule(name string, r policy.ServerRule) *build {
 // semiSync enables semi-sync in the policy and on all servers.
 func (b *build) semiSync(count int) *build {
 	b.c.Policy.Durability, b.c.Policy.WaitCount = policy.SemiSync, count
-	replicas, f := len(b.c.Snapshot.Instances)-1, facts.Facts{Policy: &b.c.Policy}
+	replicas, f := len(b.c.Snapshot.Instances)-1, b.assessed()
 	for n := range b.c.Snapshot.Instances {
 		st := b.c.Snapshot.Instances[n].State
 		if st.IsReplica() {
@@ -179,7 +180,8 @@ func (b *build) semiSync(count int) *build {
 			b.ledger(b.c.Snapshot.Instances[n].Addr, func(r *failover.Record) { r.Acks.May = true })
 		} else {
 			st.SemiSync = topology.SemiSync{
-				SourceEnabled: true, SourceActive: true, WaitCount: f.WaitCount(&b.c.Snapshot.Instances[n]), Clients: replicas,
+				SourceEnabled: true, SourceActive: true, WaitCount: f.WaitCount(f.Server(b.c.Snapshot.Instances[n].Addr)),
+				Clients: replicas,
 				Timeout: topology.Forever, WaitPoint: failover.AfterSync, WaitsWithoutReplicas: true,
 			}
 		}
@@ -191,7 +193,7 @@ func (b *build) ask(r failover.Request) *build { b.c.Request = &r; return b }
 
 // begin commits the intent of the decision. There must be one.
 func (b *build) begin() *build {
-	d := Decide(&b.c, diagnosis.Analyze(&b.c))
+	d := Decide(b.assessed(), diagnosis.Analyze(b.assessed()))
 	if d.Intent == nil {
 		panic("nothing is begun: " + d.Message)
 	}
@@ -335,7 +337,7 @@ func endRecovery(c *failover.Case, r *failover.Recovery) {
 // recordsAfter returns the records after the leader has committed what the readings show.
 func recordsAfter(c *failover.Case) failover.Records {
 	list := c.Records
-	for _, x := range facts.ChangedRecords(facts.FactsOf(c)) {
+	for _, x := range assess.Of(c).ChangedRecords() {
 		list = list.With(x.Addr, func(r *failover.Record) { *r = x })
 	}
 	return list
@@ -345,4 +347,10 @@ func recordsAfter(c *failover.Case) failover.Records {
 func doubtsAfter(c *failover.Case) (list []failover.Doubt, changed bool) {
 	list = recordsAfter(c).Doubts()
 	return list, !reflect.DeepEqual(list, c.Records.Doubts())
+}
+
+func (b *build) assessed() *assess.Cluster { return assess.Of(&b.c) }
+
+func delayOf(st *topology.State) topology.Duration {
+	return cmp.Or(st.Source(), &topology.Source{}).Delay
 }

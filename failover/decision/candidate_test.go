@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
@@ -16,7 +16,7 @@ import (
 // order lists the candidates, the best first: "b", or "-b log_bin" for a refused one.
 func order(b *build) []string {
 	var list []string
-	for _, c := range promotion.Candidates(&b.c) {
+	for _, c := range promotion.Candidates(b.assessed()) {
 		word := c.Addr.Host()
 		if !c.Eligible {
 			word = "-" + word
@@ -95,7 +95,7 @@ func TestCandidates(t *testing.T) {
 		{"all are lagging: the policy fails", primary("a").replica("b", lag(time.Minute)).replica("c", lag(2*time.Minute)).policy(func(p *policy.Policy) { p.Lag.IfAllLagging = policy.WhenAllFail }), []string{"-b lag", "-c lag"}},
 		{"semi-sync: no replica could acknowledge", primary("a").replica("b").semiSync(1), []string{"-b durability"}},
 		{"in downtime", two().downtime("b"), []string{"c", "-b downtime"}},
-		{"the other primary of a ring", ring().rule("c", policy.ServerRule{Promotion: policy.Prefer}), []string{"b", "c"}},
+		{"a ring changes nothing", ring().rule("c", policy.ServerRule{Promotion: policy.Prefer}), []string{"c", "b"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -138,12 +138,12 @@ func TestErrantTransactions(t *testing.T) {
 		{"MariaDB: the primary has written on, and the replica waits", primary("a", has("", "0-1-107")).replica("b", has("0-1-100", "0-1-100,0-2-101")), "0-2-(101)"},
 		{"MariaDB without strict mode: and the replica goes on", primary("a", has("", "0-1-107")).replica("b", has("0-1-107", "0-1-107,0-2-101"), with(func(st *topology.State) { st.GTIDStrict = false })), "0-2-(101)"},
 		{"MariaDB: an old server that the restored primary does not know", primary("a").replica("b", has("0-1-100", "0-1-100,0-9-50")), ""},
-		{"the co-primary's own", ring().change("b", func(st *topology.State) { has("0-1-100", "0-1-100,0-2-101")(nil, &topology.Instance{State: st}) }), ""},
+		{"a write on the other server of a ring", ring().change("b", func(st *topology.State) { has("0-1-100", "0-1-100,0-2-101")(nil, &topology.Instance{State: st}) }), "0-2-(101)"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			f := facts.FactsOf(&tt.b.c)
-			if got := f.Errant(f.Snapshot.Instance(at("b"))).String(); got != tt.want {
+			f := tt.b.assessed()
+			if got := f.Server(at("b")).Errant.String(); got != tt.want {
 				t.Errorf("errant is %q, want %q", got, tt.want)
 			}
 		})
@@ -151,7 +151,7 @@ func TestErrantTransactions(t *testing.T) {
 }
 
 func TestARefusalIsASentenceAndSaysWhatWouldChangeIt(t *testing.T) {
-	c := promotion.Candidates(&primary("a").replica("b", delay(time.Hour)).kill("a").c)[0]
+	c := promotion.Candidates(assess.Of(&primary("a").replica("b", delay(time.Hour)).kill("a").c))[0]
 	if got := c.Refusals[0].String(); !strings.Contains(got,
 		"b:3306 is configured with a replication delay of 1h0m0s; remove the replication delay") {
 		t.Error(got)
@@ -162,7 +162,7 @@ func TestARefusalIsASentenceAndSaysWhatWouldChangeIt(t *testing.T) {
 // stops there later. So Remora must not advise it.
 func TestTheAdviceForErrantTransactionsIsDiscardOrClone(t *testing.T) {
 	b := primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101"))
-	c := promotion.Candidates(&b.c)[0]
+	c := promotion.Candidates(b.assessed())[0]
 	advice := c.Refusals[0].Remedy
 	if !strings.Contains(advice, "remora rejoin main b:3306 --discard --dry-run") || !strings.Contains(advice, "--clone") {
 		t.Errorf("the advice is %q", advice)

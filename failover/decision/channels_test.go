@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
@@ -29,7 +29,7 @@ func alsoFrom(name string) option {
 
 func TestAReplicaWithSeveralSourcesIsAFinding(t *testing.T) {
 	b := primary("a").replica("b").replica("c", alsoFrom("x"))
-	found := diagnosis.Analyze(&b.c)
+	found := diagnosis.Analyze(b.assessed())
 	if !slices.ContainsFunc(found, func(f failover.Finding) bool {
 		return f.Code == "MultiSourceReplica" && f.Instance == at("c") &&
 			strings.Contains(f.Message, "a:3306 on the default channel, x:3306 on channel billing")
@@ -43,7 +43,7 @@ func TestAReplicaWithSeveralSourcesIsAFinding(t *testing.T) {
 
 func TestAReplicaWithSeveralSourcesIsNotPromoted(t *testing.T) {
 	b := primary("a").replica("c", alsoFrom("x")).kill("a")
-	d := Decide(&b.c, diagnosis.Analyze(&b.c))
+	d := Decide(b.assessed(), diagnosis.Analyze(b.assessed()))
 	if d.Intent != nil {
 		t.Fatalf("it became the target: %s", d.Message)
 	}
@@ -51,7 +51,7 @@ func TestAReplicaWithSeveralSourcesIsNotPromoted(t *testing.T) {
 		t.Errorf("%+v", d.Refusals)
 	}
 	b = primary("a").replica("b").replica("c", alsoFrom("x")).kill("a")
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent == nil || d.Intent.To != at("b") {
+	if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent == nil || d.Intent.To != at("b") {
 		t.Errorf("%+v", d)
 	}
 }
@@ -68,18 +68,18 @@ func TestRepairsDoNotChangeAReplicaWithSeveralSources(t *testing.T) {
 		"that was cut short": primary("a").replica("b").replica("c", threads(topology.ThreadNo, topology.ThreadNo), untried(), alsoFrom("x")),
 	} {
 		b.repair(func(r *policy.Repair) { r.WrongSource, r.Stopped, r.Grace = true, policy.StoppedStart, 0 })
-		if steps := repair.Repairs(&b.c); touched(steps) {
+		if steps := repair.Repairs(b.assessed()); touched(steps) {
 			t.Errorf("one %s is repaired: %v", name, steps)
 		}
 	}
 	b := primary("a").replica("b").replica("c", alsoFrom("x")).kill("a").begin()
 	b.inst("b").State.Sources, b.inst("b").State.ReadOnly = nil, false
-	for _, stage := range plan.Remaining(&b.c) {
+	for _, stage := range plan.Remaining(b.assessed()) {
 		if touched(stage) {
 			t.Errorf("a failover moves it: %v", stage)
 		}
 	}
-	if _, refusal := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("c")}); refusal == nil {
+	if _, refusal := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("c")}); refusal == nil {
 		t.Error("it is rejoined")
 	}
 }
@@ -98,7 +98,9 @@ func TestOnlyTheChannelOfTheClusterIsMoved(t *testing.T) {
 			false},
 	} {
 		tc.b.repair(func(r *policy.Repair) { r.WrongSource = true })
-		steps := slices.DeleteFunc(repair.Repairs(&tc.b.c), func(s failover.Step) bool { return s.Target != at("c") })
+		steps := slices.DeleteFunc(repair.Repairs(assess.Of(&tc.b.c)), func(s failover.Step) bool {
+			return s.Target != at("c")
+		})
 		moves := len(steps) == 1 && steps[0].Act == failover.Repoint && steps[0].Source == at("a") &&
 			steps[0].Replaces == at("d")
 		if moves != tc.moves || !moves && len(steps) > 0 {
@@ -110,7 +112,7 @@ func TestOnlyTheChannelOfTheClusterIsMoved(t *testing.T) {
 func TestARollbackStartsTheStoppedChannelAgain(t *testing.T) {
 	b := primary("a").replica("b").replica("d").replica("c", alsoFrom("x")).semiSync(1).kill("a").begin()
 	source(b.inst("c")).IO = topology.ThreadNo
-	p := &plan.Planner{Facts: facts.FactsOf(&b.c), In: b.c.Intent}
+	p := plan.NewPlanner(b.assessed())
 	steps := plan.ReceiveAgain(p)
 	if len(steps) != 1 || steps[0].Target != at("c") || steps[0].Act != failover.StartReplica ||
 		steps[0].Source != at("a") {
@@ -121,14 +123,14 @@ func TestARollbackStartsTheStoppedChannelAgain(t *testing.T) {
 func TestAReplicaThatIsNotMovedDoesNotCountForAcknowledgements(t *testing.T) {
 	ours := with(func(st *topology.State) { st.Executed, st.Sources[1].Received = gtid.MustParse("0-1-100"), gtid.Set{} })
 	b := primary("a").replica("b").replica("c", alsoFrom("x"), ours).semiSync(1).kill("a")
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil {
+	if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent != nil {
 		t.Errorf("it is counted on: %s", d.Message)
 	}
 }
 
 func TestAServerThatWouldStartWritableIsAFinding(t *testing.T) {
 	b := primary("a").replica("b", with(func(st *topology.State) { st.PersistedWritable = []string{"read_only"} }))
-	if found := diagnosis.Analyze(&b.c); !slices.ContainsFunc(found, func(f failover.Finding) bool {
+	if found := diagnosis.Analyze(b.assessed()); !slices.ContainsFunc(found, func(f failover.Finding) bool {
 		return f.Code == "OpenAtBoot" && f.Instance == at("b") && strings.Contains(f.Message, "read_only=OFF")
 	}) {
 		t.Errorf("%v", found)

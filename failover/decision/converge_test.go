@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
@@ -44,7 +45,7 @@ func TestRepairs(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
+			if got := failover.Stage(repair.Repairs(tt.b.assessed())).String(); got != tt.want {
 				t.Errorf("repairs are %q, want %q", got, tt.want)
 			}
 		})
@@ -92,7 +93,7 @@ func TestReaders(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := readers(routing.ReadersOf(&tt.b.c)); got != tt.want {
+			if got := readers(routing.ReadersOf(tt.b.assessed())); got != tt.want {
 				t.Errorf("readers are %q, want %q", got, tt.want)
 			}
 		})
@@ -102,7 +103,7 @@ func TestReaders(t *testing.T) {
 func TestTheRouteOfAFailoverKeepsTheReadersThatMove(t *testing.T) {
 	b := primary("a").replica("b").replica("c", threads(topology.ThreadNo, topology.ThreadYes)).serving("b", "c").
 		kill("a").begin()
-	r := routing.RouteTo(&b.c, at("b"))
+	r := routing.RouteTo(b.assessed(), at("b"))
 	want := topology.Route{Cluster: "main", Writer: at("b"), Mode: topology.Open, At: noon,
 		Readers: []topology.Reader{{Addr: at("c")}}, Instances: []topology.Addr{at("a"), at("b"), at("c")},
 		Replication: []topology.Link{{Addr: at("b"), ID: "2", Source: at("a")}, {Addr: at("c"), ID: "3", Source: at("b")}}}
@@ -124,7 +125,7 @@ func TestAReadOnlyPrimaryIsNamedOnlyIfItHasEverything(t *testing.T) {
 		"a replica is down":     {primary("a", readOnly).replica("b").replica("c").kill("c"), ""},
 	} {
 		c.b.c.Snapshot.Route = topology.Route{}
-		if w := Examine(&c.b.c).Writes; w.Command != c.command {
+		if w := Examine(assess.Of(&c.b.c)).Writes; w.Command != c.command {
 			t.Errorf("%s: %q", name, w.Command)
 		}
 	}
@@ -160,7 +161,7 @@ func TestAdopt(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.b.c.Snapshot.Route = topology.Route{}
-			route, refusal := routing.Adopt(&tt.b.c)
+			route, refusal := routing.Adopt(tt.b.assessed())
 			if route.Writer != tt.want || (refusal == nil) != (tt.refusal == "") {
 				t.Fatalf("adopted %q, refusal %v", route.Writer, refusal)
 			}
@@ -219,7 +220,8 @@ func TestAWithdrawnReaderReturnsOnlyWhenItReplicates(t *testing.T) {
 		if tt.isConnecting {
 			b.c.Snapshot.State(at("b")).Sources[0].IO = topology.ThreadConnecting
 		}
-		for _, route := range []topology.Route{{Readers: routing.ReadersOf(&b.c)}, routing.RouteTo(&b.c, at("a"))} {
+		for _, route := range []topology.Route{{Readers: routing.ReadersOf(b.assessed())}, routing.RouteTo(b.assessed(),
+			at("a"))} {
 			if route.Serves(at("b")) != tt.want {
 				t.Errorf("%s: the readers are %v", name, route.Readers)
 			}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/promotion"
@@ -19,12 +19,8 @@ import (
 // Decide says which recovery starts now, or why none starts. `findings` are the results of Analyze
 // for the same case. While an intent is open, no second recovery starts. The request of an operator
 // has priority over an automatic failover.
-func Decide(c *failover.Case, findings []failover.Finding) failover.Decision {
-	return decisionOf(facts.FactsOf(c), findings)
-}
-
-func decisionOf(f *facts.Facts, findings []failover.Finding) failover.Decision {
-	d := decideByState(f, findings)
+func Decide(c *assess.Cluster, findings []failover.Finding) failover.Decision {
+	d := decideByState(c, findings)
 	if in := d.Intent; in != nil && len(in.LackingErrant) > 0 {
 		d.Loss = append(d.Loss, fmt.Sprintf("%s may never receive the errant transactions of %s. Remora will not use "+
 			"such a server for reads or a failover until you clone it", topology.JoinAddrs(in.LackingErrant), in.To))
@@ -32,71 +28,71 @@ func decisionOf(f *facts.Facts, findings []failover.Finding) failover.Decision {
 	return d
 }
 
-func decideByState(f *facts.Facts, findings []failover.Finding) failover.Decision {
-	switch c := f.Case; {
+func decideByState(c *assess.Cluster, findings []failover.Finding) failover.Decision {
+	switch {
 	case c.Intent != nil:
-		return decideOpen(f)
-	case f.PrimaryAddr == "":
-		return decideNoRoute(f)
+		return decideOpen(c)
+	case c.PrimaryAddr == "":
+		return decideNoRoute(c)
 	case c.Observed && c.Request != nil:
-		return decideObserved(f)
+		return decideObserved(c)
 	case c.Request != nil && c.Request.Kind == failover.KindSwitchover:
-		return decideSwitchover(f)
+		return decideSwitchover(c)
 	case c.Request != nil:
-		return decideRequestedFailover(f)
+		return decideRequestedFailover(c)
 	}
-	if o := facts.OperatorsChoice(f); o != nil && o.Primary != f.PrimaryAddr {
-		return decideOperatorsChoice(f, o)
+	if o := c.OperatorsChoice(); o != nil && o.Primary != c.PrimaryAddr {
+		return decideOperatorsChoice(c, o)
 	}
 	for _, x := range findings {
-		if x.Instance == f.PrimaryAddr && (x.Recovery == failover.KindFailover || f.Dead(f.PrimaryAddr)) {
-			return decideFailover(f, x)
+		if x.Instance == c.PrimaryAddr && (x.Recovery == failover.KindFailover || c.Dead(c.PrimaryAddr)) {
+			return decideFailover(c, x)
 		}
 	}
-	return decideIdle(f, findings)
+	return decideIdle(c, findings)
 }
 
 // decideFailover decides about an automatic failover.
-func decideFailover(f *facts.Facts, why failover.Finding) failover.Decision {
-	q := promotion.CurrentRequest(f)
-	ch := promotion.Choose(f, q)
+func decideFailover(c *assess.Cluster, why failover.Finding) failover.Decision {
+	q := promotion.CurrentRequest(c)
+	ch := promotion.Choose(c, q)
 	d := failover.Decision{Candidates: ch.List(), Wait: ch.Wait}
-	d.Refusals = append(promotion.FailoverGuards(f), ch.Refusals...)
+	d.Refusals = append(promotion.FailoverGuards(c), ch.Refusals...)
 	if why.Recovery != failover.KindFailover && len(d.Refusals) == 0 {
-		d.Refusals = append(d.Refusals, failover.Refusal{Rule: "reported_only", Subject: f.PrimaryAddr,
+		d.Refusals = append(d.Refusals, failover.Refusal{Rule: "reported_only", Subject: c.PrimaryAddr,
 			Message: "the finding " + string(why.Code) + " does not trigger an automatic failover",
-			Remedy:  "to replace the primary anyway, run `remora failover " + f.Snapshot.Cluster + "`"})
+			Remedy:  "to replace the primary anyway, run `remora failover " + c.Snapshot.Cluster + "`"})
 	}
 	if ch.Best != nil {
 		d.Loss = ch.ExpectedLoss()
 	}
 	if len(d.Refusals) > 0 {
-		d.Message = fmt.Sprintf("%s: %s; no failover: %s", f.Snapshot.Cluster, why.Message, d.Refusals[0])
+		d.Message = fmt.Sprintf("%s: %s; no failover: %s", c.Snapshot.Cluster, why.Message, d.Refusals[0])
 		return d
 	}
-	d.Intent = newIntent(f, failover.KindFailover, &ch, why.Message)
+	d.Intent = newIntent(c, failover.KindFailover, &ch, why.Message)
 	d.Intent.Code, d.Intent.Evidence = why.Code, slices.Concat(why.Evidence, describeRanking(d.Candidates))
-	d.Message = fmt.Sprintf("%s: %s; failing over to %s", f.Snapshot.Cluster, why.Message, ch.Best.Addr())
+	d.Message = fmt.Sprintf("%s: %s; failing over to %s", c.Snapshot.Cluster, why.Message, ch.Best.Addr)
 	return d
 }
 
 // decideRequestedFailover decides about an operator's request. The policy need not allow it.
 // Without force, the primary must be dead. With force, the request overrides all overridable rules.
-func decideRequestedFailover(f *facts.Facts) failover.Decision {
-	req, q := f.Case.Request, promotion.CurrentRequest(f)
-	ch := promotion.Choose(f, q)
-	d := failover.Decision{Candidates: ch.List(), Refusals: refuseRepeated(f), Wait: ch.Wait}
+func decideRequestedFailover(c *assess.Cluster) failover.Decision {
+	req, q := c.Request, promotion.CurrentRequest(c)
+	ch := promotion.Choose(c, q)
+	d := failover.Decision{Candidates: ch.List(), Refusals: refuseRepeated(c), Wait: ch.Wait}
 	if req.Kind != failover.KindFailover {
 		d.Refusals = append(d.Refusals, failover.Refusal{Rule: "request", Message: fmt.Sprintf("unknown request kind %q",
 			req.Kind), Remedy: "request a failover or a switchover"})
 	}
-	if m := facts.ManagedBy(f.Primary); m != "" {
-		d.Refusals = append(d.Refusals, promotion.FailoverGuards(f)[0])
+	if m := c.Primary.ManagedBy(); m != "" {
+		d.Refusals = append(d.Refusals, promotion.FailoverGuards(c)[0])
 	}
-	if !req.Force && !diagnosis.NeedsFailover(f) {
+	if !req.Force && !diagnosis.NeedsFailover(c) {
 		d.Refusals = append(d.Refusals, failover.Refusal{
-			Rule: "alive", Subject: f.PrimaryAddr, Message: fmt.Sprintf("primary %s is not considered dead, because %s",
-				f.PrimaryAddr, signsOfLife(f)),
+			Rule: "alive", Subject: c.PrimaryAddr, Message: fmt.Sprintf("primary %s is not considered dead, because %s",
+				c.PrimaryAddr, signsOfLife(c)),
 			Remedy: "run a switchover, which loses no data, or force the failover", Overridable: true,
 		})
 	}
@@ -105,14 +101,14 @@ func decideRequestedFailover(f *facts.Facts) failover.Decision {
 		d.Loss = ch.ExpectedLoss()
 	}
 	if len(d.Refusals) > 0 {
-		d.Message = fmt.Sprintf("%s: failover of %s refused: %s", f.Snapshot.Cluster, f.PrimaryAddr, d.Refusals[0])
+		d.Message = fmt.Sprintf("%s: failover of %s refused: %s", c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])
 		return d
 	}
-	d.Intent = newIntent(f, failover.KindFailover, &ch, requestReason(f, "failover"))
-	d.Intent.Evidence = slices.Concat(facts.ObserverEvidence(f, f.Primary), facts.ReplicaEvidence(f, f.PrimaryAddr),
+	d.Intent = newIntent(c, failover.KindFailover, &ch, requestReason(c, "failover"))
+	d.Intent.Evidence = slices.Concat(c.ObserverEvidence(c.Primary), c.ReplicaEvidence(c.PrimaryAddr),
 		describeRanking(d.Candidates))
-	d.Message = fmt.Sprintf("%s: failing over from %s to %s, requested by %s", f.Snapshot.Cluster, f.PrimaryAddr,
-		ch.Best.Addr(), byWhom(req))
+	d.Message = fmt.Sprintf("%s: failing over from %s to %s, requested by %s", c.Snapshot.Cluster, c.PrimaryAddr,
+		ch.Best.Addr, byWhom(req))
 	return d
 }
 
@@ -130,53 +126,53 @@ func describeRanking(candidates []failover.Candidate) (lines []string) {
 }
 
 // signsOfLife says why the primary does not count as dead.
-func signsOfLife(f *facts.Facts) string {
-	switch receivers := f.Receivers(f.PrimaryAddr); {
-	case f.Primary == nil:
+func signsOfLife(c *assess.Cluster) string {
+	switch receivers := c.Receivers(c.PrimaryAddr); {
+	case c.Primary == nil:
 		return "Remora does not know its status and cannot confirm a failure"
-	case f.Primary.Reach == topology.Up:
+	case c.Primary.Reach == topology.Up:
 		return "it is responding"
 	case len(receivers) > 0:
 		return diagnosis.ReceiversWords(receivers) + " events from it"
 	default:
-		return fmt.Sprintf("the sidecars have not confirmed that it is down (%s)", f.Primary.Reach.Describe())
+		return fmt.Sprintf("the sidecars have not confirmed that it is down (%s)", c.Primary.Reach.Describe())
 	}
 }
 
 // newIntent returns the intent to commit. The ledger sets its epoch.
-func newIntent(f *facts.Facts, kind failover.Kind, ch *promotion.Choice, reason string) *failover.Intent {
+func newIntent(c *assess.Cluster, kind failover.Kind, ch *promotion.Choice, reason string) *failover.Intent {
 	in := &failover.Intent{
-		ID: diagnosis.NewID(f), Cluster: f.Snapshot.Cluster, Kind: kind,
-		From: f.PrimaryAddr, To: ch.Best.Addr(), Reason: reason, Replicas: diagnosis.ReplicaAddrs(f, f.PrimaryAddr),
-		Stopped: facts.StoppedReplicas(f), At: f.Snapshot.TakenAt, Positions: !f.UsesGTID,
-		OutsideSources: facts.OutsideSources(f),
-		Durability:     f.Policy.Durability, LackingErrant: repair.LackingErrant(f.Case, ch.Best.Addr()),
+		ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: kind,
+		From: c.PrimaryAddr, To: ch.Best.Addr, Reason: reason, Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr),
+		Stopped: c.StoppedReplicas(), At: c.Snapshot.TakenAt, Positions: !c.UsesGTID,
+		OutsideSources: c.OutsideSources(),
+		Durability:     c.Policy.Durability, LackingErrant: c.LackingErrant(ch.Best.Addr),
 	}
-	if req := f.Case.Request; req != nil {
+	if req := c.Request; req != nil {
 		in.Request, in.Forced, in.By, in.Chosen = req.ID, req.Force, byWhom(req), req.To != ""
 	}
-	if st := f.Snapshot.State(f.PrimaryAddr); kind == failover.KindFailover {
-		in.LastWritable, in.WasUnsynced = lastWritable(f), st != nil && st.MayLoseCommits
+	if kind == failover.KindFailover {
+		in.LastWritable, in.WasUnsynced = lastWritable(c), c.Primary.WasRead() && c.Primary.MayLoseCommits
 	}
 	if kind == failover.KindSwitchover {
-		in.Deadline, in.Regroup = f.Snapshot.TakenAt.Add(plan.SwitchoverTimeout(f).D()), plan.Regroup(f, ch.Best.Inst)
+		in.Deadline, in.Regroup = c.Snapshot.TakenAt.Add(plan.SwitchoverTimeout(c).D()), plan.Regroup(c, ch.Best.Server)
 	}
 	return in
 }
 
 // lastWritable returns when the outage began that a failover ends; zero if clients can still write.
-func lastWritable(f *facts.Facts) time.Time {
-	switch s := facts.StallOf(f); {
+func lastWritable(c *assess.Cluster) time.Time {
+	switch s := c.StallOf(); {
 	case s != nil:
 		return s.Since
-	case f.Dead(f.PrimaryAddr) && f.Primary.State.Writable():
-		return f.Primary.ReadAt
+	case c.Dead(c.PrimaryAddr) && c.Primary.Writable():
+		return c.Primary.ReadAt
 	}
-	return f.Case.ObservedWriter.Writes.All
+	return c.ObservedWriter.Writes.All
 }
 
-func requestReason(f *facts.Facts, what string) string {
-	req := f.Case.Request
+func requestReason(c *assess.Cluster, what string) string {
+	req := c.Request
 	words := fmt.Sprintf("%s asked for a %s", byWhom(req), what)
 	if req.Force {
 		words = fmt.Sprintf("%s forced a %s", byWhom(req), what)
@@ -192,8 +188,8 @@ func byWhom(req *failover.Request) string {
 }
 
 // refuseRepeated refuses a request that was already executed.
-func refuseRepeated(f *facts.Facts) []failover.Refusal {
-	last, req := f.Case.Last, f.Case.Request
+func refuseRepeated(c *assess.Cluster) []failover.Refusal {
+	last, req := c.Last, c.Request
 	if last == nil || !last.Intent.Is(req.ID) {
 		return nil
 	}
@@ -207,23 +203,23 @@ func refuseRepeated(f *facts.Facts) []failover.Refusal {
 
 // decideOpen never starts anything, because only one recovery runs at a time. A forced failover
 // changes the open one.
-func decideOpen(f *facts.Facts) failover.Decision {
-	in := f.Case.Intent
+func decideOpen(c *assess.Cluster) failover.Decision {
+	in := c.Intent
 	next := "no steps remain"
-	if stages := plan.RemainingStages(f); len(stages) > 0 {
+	if stages := plan.Remaining(c); len(stages) > 0 {
 		next = "next: " + stages[0].String()
 		if step := stages[0][0]; step.OnlyWaits {
 			next = step.Reason
 		}
-		next += plan.DescribeFailure(f, stages[0])
+		next += plan.DescribeFailure(c, stages[0])
 	}
-	d := failover.Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s is in progress; %s", f.Snapshot.Cluster, in.Kind,
+	d := failover.Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s is in progress; %s", c.Snapshot.Cluster, in.Kind,
 		in.ID, in.From, in.To, next), Activity: next}
-	if req := f.Case.Request; req != nil && !in.Is(req.ID) {
-		changed, no := overrideIntent(f)
+	if req := c.Request; req != nil && !in.Is(req.ID) {
+		changed, no := overrideIntent(c)
 		if no == nil {
 			d.Intent = changed
-			d.Message = fmt.Sprintf("%s: %s %s is continuing with target %s, as requested by %s", f.Snapshot.Cluster, in.Kind,
+			d.Message = fmt.Sprintf("%s: %s %s is continuing with target %s, as requested by %s", c.Snapshot.Cluster, in.Kind,
 				in.ID, changed.To, changed.By)
 			return d
 		}
@@ -233,20 +229,18 @@ func decideOpen(f *facts.Facts) failover.Decision {
 	return d
 }
 
-func decideNoRoute(f *facts.Facts) failover.Decision {
-	r := diagnosis.NoRoute(f)
-	return failover.Decision{Message: fmt.Sprintf("%s: %s", f.Snapshot.Cluster, r), Refusals: []failover.Refusal{r}}
+func decideNoRoute(c *assess.Cluster) failover.Decision {
+	r := diagnosis.NoRoute(c)
+	return failover.Decision{Message: fmt.Sprintf("%s: %s", c.Snapshot.Cluster, r), Refusals: []failover.Refusal{r}}
 }
 
 // countReplicating counts the replicas that follow the primary, and those of them that are running.
-func countReplicating(f *facts.Facts) (under, running int) {
-	for _, i := range f.Members() {
-		if i.Addr == f.PrimaryAddr || !i.State.IsReplica() || !f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
+func countReplicating(c *assess.Cluster) (under, running int) {
+	for _, i := range c.Servers {
+		if i.Addr == c.PrimaryAddr || !i.IsReplica() || !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 			continue
 		}
-		under++
-		src := i.State.Source()
-		if i.Fresh() && src.IO == topology.ThreadYes && src.SQL == topology.ThreadYes {
+		if under++; i.Replicates() {
 			running++
 		}
 	}
@@ -254,15 +248,15 @@ func countReplicating(f *facts.Facts) (under, running int) {
 }
 
 // decideIdle describes a cluster that needs no recovery.
-func decideIdle(f *facts.Facts, findings []failover.Finding) failover.Decision {
-	under, running := countReplicating(f)
+func decideIdle(c *assess.Cluster, findings []failover.Finding) failover.Decision {
+	under, running := countReplicating(c)
 	replicate := "is replicating"
 	if running != 1 {
 		replicate = "are replicating"
 	}
-	d := failover.Decision{Message: fmt.Sprintf("%s: %s is the primary (epoch %d); %d of %s %s", f.Snapshot.Cluster,
-		f.PrimaryAddr, f.Snapshot.Route.Epoch, running, phrase.Count(under, "replica"), replicate)}
-	w := diagnosis.ClientWrites(f)
+	d := failover.Decision{Message: fmt.Sprintf("%s: %s is the primary (epoch %d); %d of %s %s", c.Snapshot.Cluster,
+		c.PrimaryAddr, c.Snapshot.Route.Epoch, running, phrase.Count(under, "replica"), replicate)}
+	w := diagnosis.ClientWrites(c)
 	switch {
 	case w.Possible != failover.WritesPossible:
 		d.Message += "; " + w.String()
@@ -270,10 +264,9 @@ func decideIdle(f *facts.Facts, findings []failover.Finding) failover.Decision {
 		d.Message += "; " + findings[0].Message
 	}
 	d.Wait = slices.ContainsFunc(findings, func(x failover.Finding) bool {
-		return x.Instance == f.PrimaryAddr && (x.Code == "UnreachableMaster" ||
-			x.Code == "UnreachableMasterWithLaggingReplicas" || x.Code == "UnreachableCoMaster")
+		return x.Problem() == "UnreachableMaster"
 	})
-	if repairs := repair.AllowedRepairs(f); len(repairs) > 0 {
+	if repairs := repair.Repairs(c); len(repairs) > 0 {
 		d.Activity = "repairing: " + failover.Stage(repairs).String()
 	} else if d.Wait {
 		d.Activity = "waiting to confirm the failure"

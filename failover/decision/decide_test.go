@@ -13,7 +13,9 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-func decide(b *build) failover.Decision { return Decide(&b.c, diagnosis.Analyze(&b.c)) }
+func decide(b *build) failover.Decision {
+	return Decide(b.assessed(), diagnosis.Analyze(b.assessed()))
+}
 
 func refused(d failover.Decision) []string {
 	var list []string
@@ -145,7 +147,7 @@ func TestOnlyOneRecoveryIsOpen(t *testing.T) {
 			t.Errorf("%+v begins %+v, refused by %q", r, d.Intent, refused(d))
 		}
 	}
-	if repair.Repairs(&b.c) != nil {
+	if repair.Repairs(b.assessed()) != nil {
 		t.Error("repairs while an intent is open")
 	}
 }

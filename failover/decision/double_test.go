@@ -17,7 +17,7 @@ import (
 func (b *build) until(t *testing.T, do failover.Act) *build {
 	t.Helper()
 	for range 20 {
-		stages := plan.Remaining(&b.c)
+		stages := plan.Remaining(b.assessed())
 		if len(stages) == 0 {
 			t.Fatalf("the plan has no %s", do)
 		}
@@ -163,7 +163,7 @@ func TestAFailureDuringARecovery(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			b := tt.b(t)
-			got := words(plan.Remaining(&b.c))
+			got := words(plan.Remaining(b.assessed()))
 			if !slices.Equal(got, tt.plan) {
 				t.Errorf("the plan is\n%s\nwant\n%s", indent(got), indent(tt.plan))
 			}
@@ -171,7 +171,7 @@ func TestAFailureDuringARecovery(t *testing.T) {
 				return // the plan waits for a server
 			}
 			for range 20 { // the recovery must end, and there must never be two writers
-				stages := plan.Remaining(&b.c)
+				stages := plan.Remaining(b.assessed())
 				if stages == nil {
 					return
 				}
@@ -193,11 +193,11 @@ func TestTheNewPrimaryDiesBeforeTheFailoverHasEnded(t *testing.T) {
 				b.effect(failover.Step{Act: failover.Repoint, Target: at("c"), Source: at("b")})
 			}
 			b.pass(time.Second).kill("b")
-			if words := plan.NewPrimaryDeath(&b.c); words != "b:3306 died before the failover finished" {
+			if words := plan.NewPrimaryDeath(b.assessed()); words != "b:3306 died before the failover finished" {
 				t.Errorf("the recovery's error is %q", words)
 			}
-			b.conclude(plan.NewPrimaryDeath(&b.c))
-			d := Decide(&b.c, diagnosis.Analyze(&b.c))
+			b.conclude(plan.NewPrimaryDeath(b.assessed()))
+			d := Decide(b.assessed(), diagnosis.Analyze(b.assessed()))
 			if d.Intent == nil {
 				t.Fatalf("nothing is begun: %s", d.Message)
 			}
@@ -215,9 +215,9 @@ func TestTheNewPrimaryDiesBeforeTheFailoverHasEnded(t *testing.T) {
 // If the new primary dies after the end of the recovery, the anti-flap period applies.
 func TestTheNewPrimaryDiesAfterTheFailoverHasEnded(t *testing.T) {
 	b := primary("a").replica("b").replica("c").kill("a").begin().until(t, failover.Repoint).pass(time.Second)
-	b.conclude(plan.NewPrimaryDeath(&b.c))
+	b.conclude(plan.NewPrimaryDeath(b.assessed()))
 	b.pass(time.Second).kill("b")
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil ||
+	if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent != nil ||
 		!strings.Contains(d.Message, "automatic failover is blocked until") {
 		t.Errorf("the sentence is %q", d.Message)
 	}

@@ -7,7 +7,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
@@ -34,7 +33,7 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 		if !b.commit() {
 			return
 		}
-		needed := facts.FactsOf(&b.c).WaitCount(b.inst("a"))
+		needed := b.assessed().WaitCount(b.assessed().Server(at("a")))
 		receives := map[topology.Addr]bool{} // really, or as far as it can be known
 		for _, i := range b.c.Snapshot.Instances {
 			receives[i.Addr] = i.Addr != at("a") &&
@@ -42,7 +41,7 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 		}
 		b.proxyOf("s2").Silent = drawn(t, "silent", true, false)
 		for round := range 30 {
-			stages := plan.Remaining(&b.c)
+			stages := plan.Remaining(b.assessed())
 			if stages == nil {
 				return
 			}
@@ -118,7 +117,7 @@ func TestUnderSemiSyncNobodyIsPromotedWithoutAllThatWasReceived(t *testing.T) {
 			return
 		}
 		for range 60 {
-			stages := plan.Remaining(&b.c)
+			stages := plan.Remaining(b.assessed())
 			if stages == nil {
 				return
 			}
@@ -155,4 +154,4 @@ func TestUnderSemiSyncNobodyIsPromotedWithoutAllThatWasReceived(t *testing.T) {
 	}
 }
 
-func (b *build) routed() bool { return facts.FactsOf(&b.c).Routed() }
+func (b *build) routed() bool { return b.assessed().Routed() }

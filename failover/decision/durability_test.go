@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
@@ -53,17 +54,18 @@ func (b *build) stop(names ...string) *build {
 
 func TestTheDurabilityFenceReplacesTheWaitForASilentProxy(t *testing.T) {
 	b := stale()
-	expectPlan(t, plan.Remaining(&b.c),
+	expectPlan(t, plan.Remaining(b.assessed()),
 		"proxies: writer fenced, stop the IO thread on b:3306, stop the IO thread on c:3306",
 		"repoint c:3306 to b:3306", "promote b:3306", "route writes to b:3306", "finish")
 	b.acknowledge().stop("b", "c")
-	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to b:3306", "promote b:3306", "route writes to b:3306", "finish")
-	why := plan.Remaining(&b.c)[1][0].Reason
+	expectPlan(t, plan.Remaining(b.assessed()), "repoint c:3306 to b:3306", "promote b:3306", "route writes to b:3306",
+		"finish")
+	why := plan.Remaining(b.assessed())[1][0].Reason
 	if !strings.Contains(why, "s2 has not confirmed") {
 		t.Errorf("the promotion does not name who was not waited for: %s", why)
 	}
 	for b.c.Intent != nil {
-		stage := plan.Remaining(&b.c)[0]
+		stage := plan.Remaining(b.assessed())[0]
 		if stage[0].Act == failover.CloseProxies {
 			t.Fatalf("it waits: %s", stage[0].Reason)
 		}
@@ -83,17 +85,19 @@ func TestReplicasThatMayHaveAcknowledgedMoreAreStoppedFirst(t *testing.T) {
 	rest := []string{"promote b:3306", "route writes to b:3306", "finish"}
 
 	b := unreached("b")
-	expectPlan(t, plan.Remaining(&b.c), append([]string{"stop the IO thread on c:3306", "repoint c:3306 to b:3306"},
+	expectPlan(t, plan.Remaining(b.assessed()), append([]string{"stop the IO thread on c:3306",
+		"repoint c:3306 to b:3306"},
 		rest...)...)
-	if plan.Remaining(&b.c)[0][0].Optional {
+	if plan.Remaining(b.assessed())[0][0].Optional {
 		t.Error("c may be moved while it is being stopped")
 	}
 	b.stop("c")
 	source(b.inst("c")).Received = gtid.MustParse("0-1-101")
-	expectPlan(t, plan.Remaining(&b.c)[:1], "choose c:3306 as the new primary")
+	expectPlan(t, plan.Remaining(b.assessed())[:1], "choose c:3306 as the new primary")
 
 	b = unreached("c")
-	expectPlan(t, plan.Remaining(&b.c), append([]string{"apply the relay log on b:3306", "repoint c:3306 to b:3306"},
+	expectPlan(t, plan.Remaining(b.assessed()), append([]string{"apply the relay log on b:3306",
+		"repoint c:3306 to b:3306"},
 		rest...)...)
 }
 
@@ -148,17 +152,17 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 			if tt.later != nil {
 				tt.later(b)
 			}
-			stages := plan.Remaining(&b.c)
+			stages := plan.Remaining(b.assessed())
 			first := stages[0][0]
 			if tt.name == "the proxy is heard" { // the durability fence holds, so only the route waits
 				if got := stages[0].String(); got != "proxies: writer fenced, promote b:3306, repoint c:3306 to b:3306" {
 					t.Errorf("the plan is %v", stages)
 				}
 				b.open("b").effect(stages[0][2])
-				if next := plan.Remaining(&b.c)[0]; len(next) != 1 || next[0].Act != failover.CloseProxies {
+				if next := plan.Remaining(b.assessed())[0]; len(next) != 1 || next[0].Act != failover.CloseProxies {
 					t.Errorf("after the promotion, the next stage is %v", next)
 				}
-				route := plan.Remaining(&b.pass(plan.Promptly).c)[0][0]
+				route := plan.Remaining(assess.Of(&b.pass(plan.Promptly).c))[0][0]
 				if route.Act != failover.CommitRoute || !strings.Contains(route.Reason, "s2 has not confirmed") {
 					t.Errorf("after the time limit, the next step is %s: %s", route, route.Reason)
 				}
@@ -233,7 +237,7 @@ func TestAStopThatARestartCanUndo(t *testing.T) {
 			for _, change := range tt.changes {
 				change(b)
 			}
-			first := plan.Remaining(&b.c)[0]
+			first := plan.Remaining(b.assessed())[0]
 			if tt.want == routes {
 				first = first[:1]
 			}
@@ -253,26 +257,26 @@ func TestReplicasThatMayStillStartAreStopped(t *testing.T) {
 	b := stale().acknowledge().stop("b", "c")
 	b.unsettled("c", time.Time{})
 	const want = "proxies: writer fenced, stop the IO thread on c:3306"
-	if first := plan.Remaining(&b.c)[0]; first.String() != want {
+	if first := plan.Remaining(b.assessed())[0]; first.String() != want {
 		t.Errorf("the first stage is %s", first)
 	}
 	b.inst("c").State.Sources = nil // as during a repoint
-	if first := plan.Remaining(&b.c)[0]; first.String() != want || first[1].Source != at("a") {
+	if first := plan.Remaining(b.assessed())[0]; first.String() != want || first[1].Source != at("a") {
 		t.Errorf("of one that follows nobody the first stage is %s", first)
 	}
 	b.inst("c").Reach = topology.Unclear
-	if first := plan.Remaining(&b.c)[0]; first.String() != "proxies: writer fenced" {
+	if first := plan.Remaining(b.assessed())[0]; first.String() != "proxies: writer fenced" {
 		t.Errorf("of one that is frozen the first stage is %s", first)
 	}
 	b.proxyOf("s2").LeaseExpired = true
-	if first := plan.Remaining(&b.c)[0]; first[0].Act == failover.CloseProxies {
+	if first := plan.Remaining(b.assessed())[0]; first[0].Act == failover.CloseProxies {
 		t.Errorf("it is waited for longer than the lease: %s", first[0].Reason)
 	}
 }
 
 func TestWithAsyncAFailoverWaitsForEachLease(t *testing.T) {
 	b := stale(func(b *build) { b.c.Policy.Durability = policy.Async }).acknowledge().stop("b", "c").pass(time.Second)
-	first := plan.Remaining(&b.c)[0]
+	first := plan.Remaining(b.assessed())[0]
 	if first.String() != "proxies: writer fenced" || strings.Contains(first[0].Reason, "durability") {
 		t.Errorf("the first stage is %s: %s", first, first[0].Reason)
 	}
@@ -281,11 +285,11 @@ func TestWithAsyncAFailoverWaitsForEachLease(t *testing.T) {
 func TestAnAnsweringPrimaryBecomesReadOnlyBeforeItsReplicasStop(t *testing.T) {
 	b := primary("a").replica("b").replica("c").semiSync(1).ask(failover.Request{ID: "r", Kind: failover.KindFailover,
 		Force: true}).begin()
-	if first := plan.Remaining(&b.c)[0]; first.String() != "proxies: writer fenced, set a:3306 read-only" {
+	if first := plan.Remaining(b.assessed())[0]; first.String() != "proxies: writer fenced, set a:3306 read-only" {
 		t.Errorf("the first stage is %s", first)
 	}
 	want := "proxies: writer fenced, stop the IO thread on b:3306, stop the IO thread on c:3306, set a:3306 read-only"
-	if first := plan.Remaining(&b.pass(plan.Promptly).c)[0]; first.String() != want {
+	if first := plan.Remaining(assess.Of(&b.pass(plan.Promptly).c))[0]; first.String() != want {
 		t.Errorf("when it is not closed for long, the first stage is %s", first)
 	}
 }
@@ -303,11 +307,11 @@ func TestASwitchoverDoesNotMoveReplicasWithMoreTransactions(t *testing.T) {
 			b := primary("a").replica("b").replica("c").semiSync(1).
 				ask(failover.Request{ID: "r", Kind: failover.KindSwitchover, To: at("b")}).begin()
 			b.c.Intent.Regroup = nil
-			b.effect(plan.Remaining(&b.c)[0][0]) // the proxies pause
+			b.effect(plan.Remaining(b.assessed())[0][0]) // the proxies pause
 			b.change("a", func(st *topology.State) { st.ReadOnly = true }).change("c", func(st *topology.State) {
 				st.Executed = gtid.MustParse(tt.has)
 			})
-			if first := plan.Remaining(&b.c)[0]; first.String() != tt.want {
+			if first := plan.Remaining(b.assessed())[0]; first.String() != tt.want {
 				t.Errorf("the first stage is %s, want %s", first, tt.want)
 			}
 		})
@@ -324,19 +328,19 @@ func TestARollbackMovesReplicasBack(t *testing.T) {
 		st.Sources[0].Addr = at("b")
 	})
 	b.kill("b")
-	expectPlan(t, plan.Remaining(&b.c), "set a:3306 writable", "repoint c:3306 to a:3306", "roll back to a:3306")
+	expectPlan(t, plan.Remaining(b.assessed()), "set a:3306 writable", "repoint c:3306 to a:3306", "roll back to a:3306")
 	b.c.Intent.Replicas = nil
 	// this recovery did not create the chain
-	expectPlan(t, plan.Remaining(&b.c), "set a:3306 writable", "roll back to a:3306")
+	expectPlan(t, plan.Remaining(b.assessed()), "set a:3306 writable", "roll back to a:3306")
 }
 
 func TestTheDurabilityFenceDeletesNoRelayLog(t *testing.T) {
 	b := stale(func(b *build) { sqlError("Duplicate entry")(b, b.inst("c")) })
-	if first := plan.Remaining(&b.c)[0]; first.String() != "proxies: writer fenced, stop the IO thread on b:3306" {
+	if first := plan.Remaining(b.assessed())[0]; first.String() != "proxies: writer fenced, stop the IO thread on b:3306" {
 		t.Errorf("the first stage is %s", first)
 	}
 	b = stale(func(b *build) { sqlError("")(b, b.inst("c")) })
-	first := plan.Remaining(&b.c)[0]
+	first := plan.Remaining(b.assessed())[0]
 	if first.String() != "proxies: writer fenced, stop the IO thread on b:3306, stop the IO thread on c:3306" {
 		t.Errorf("c was stopped by hand, and the first stage is %s", first)
 	}
@@ -350,16 +354,16 @@ func TestRollingBackLetsReplicasReceiveAgain(t *testing.T) {
 	})
 	b.inst("a").Reach = topology.Up
 	want := []string{"repoint b:3306 to a:3306, repoint c:3306 to a:3306", "roll back to a:3306"}
-	expectPlan(t, plan.Remaining(&b.c), want...)
+	expectPlan(t, plan.Remaining(b.assessed()), want...)
 	late := *b
-	expectPlan(t, plan.Remaining(&late.pass(plan.Patience).c),
+	expectPlan(t, plan.Remaining(assess.Of(&late.pass(plan.Patience).c)),
 		"roll back to a:3306, repoint b:3306 to a:3306, repoint c:3306 to a:3306")
-	b.perform(plan.Remaining(&b.c)[0])
-	expectPlan(t, plan.Remaining(&b.c), "roll back to a:3306")
+	b.perform(plan.Remaining(b.assessed())[0])
+	expectPlan(t, plan.Remaining(b.assessed()), "roll back to a:3306")
 	b.stop("c")
 	c := b.inst("c").State
 	c.Executed = c.Executed.Union(gtid.MustParse("0-9-999"))
-	expectPlan(t, plan.Remaining(&b.c), "roll back to a:3306")
+	expectPlan(t, plan.Remaining(b.assessed()), "roll back to a:3306")
 }
 
 func TestWhenAReplicaMovesDuringThePromotion(t *testing.T) {
@@ -375,8 +379,8 @@ func TestWhenAReplicaMovesDuringThePromotion(t *testing.T) {
 		"a replica is unknown": {func(b *build) { b.inst("a").State.SemiSync.Clients = 3 }, before},
 	} {
 		b := primary("a").replica("b").replica("c").semiSync(1).kill("a").begin().acknowledge().stop("b", "c")
-		if tt.change(b); plan.Remaining(&b.c)[0].String() != tt.want {
-			t.Errorf("%s: the plan is %v", name, plan.Remaining(&b.c))
+		if tt.change(b); plan.Remaining(b.assessed())[0].String() != tt.want {
+			t.Errorf("%s: the plan is %v", name, plan.Remaining(b.assessed()))
 		}
 	}
 }
@@ -386,8 +390,8 @@ func TestAMoveThatIsRepeatedAfterThePromotionStillBlocksWrites(t *testing.T) {
 	b := primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a").begin().acknowledge().
 		stop("b", "c", "d")
 	for range 2 { // the promotion and the route
-		b.perform(plan.Remaining(&b.c)[0][:1])
-		stage := plan.Remaining(&b.c)[0]
+		b.perform(plan.Remaining(b.assessed())[0][:1])
+		stage := plan.Remaining(b.assessed())[0]
 		if moves := stage[max(0, len(stage)-2):]; !moves[0].BlocksWrites || moves[1].BlocksWrites {
 			t.Errorf("the stage is %+v", stage)
 		}

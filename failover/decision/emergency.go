@@ -5,18 +5,18 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
 // decideOperatorsChoice completes the failover that an operator has made while there was no leader.
-func decideOperatorsChoice(f *facts.Facts, o *topology.Override) failover.Decision {
+func decideOperatorsChoice(c *assess.Cluster, o *topology.Override) failover.Decision {
 	in := &failover.Intent{
-		ID: diagnosis.NewID(f), Cluster: f.Snapshot.Cluster, Kind: failover.KindFailover, From: f.PrimaryAddr, To: o.Primary,
-		Reason: o.String() + " while there was no leader", Replicas: diagnosis.ReplicaAddrs(f, f.PrimaryAddr),
-		At: f.Snapshot.TakenAt, Positions: !f.UsesGTID, Forced: true, Chosen: true, ByHand: true, By: o.By,
-		Durability: f.Policy.Durability,
+		ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: failover.KindFailover, From: c.PrimaryAddr, To: o.Primary,
+		Reason: o.String() + " while there was no leader", Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr),
+		At: c.Snapshot.TakenAt, Positions: !c.UsesGTID, Forced: true, Chosen: true, ByHand: true, By: o.By,
+		Durability: c.Policy.Durability,
 	}
 	return failover.Decision{Intent: in, Message: fmt.Sprintf("%s: %s; completing that failover", in.Cluster, in.Reason)}
 }
@@ -25,11 +25,11 @@ func decideOperatorsChoice(f *facts.Facts, o *topology.Override) failover.Decisi
 // nil if there is none. A proxy that is open for the only writable instance keeps its override
 // until that instance is the primary of the route. Overrides that are recorded already are skipped.
 // Of the others, the one after the node `previous` comes first, so that no node can delay another.
-func OverrideToRecord(c *failover.Case, previous string, isRecorded func(*topology.Override) bool) *topology.Override {
+func OverrideToRecord(c *assess.Cluster, previous string, isRecorded func(*topology.Override) bool) *topology.Override {
 	var first *topology.Override
 	for _, p := range c.Snapshot.Proxies {
 		switch o := p.Override; {
-		case o == nil || c.Snapshot.Route.Epoch == 0 || isRecorded(o) || !canEnd(facts.FactsOf(c), o):
+		case o == nil || c.Snapshot.Route.Epoch == 0 || isRecorded(o) || !canEnd(c, o):
 		case o.Node > previous:
 			return o
 		case first == nil:
@@ -39,14 +39,14 @@ func OverrideToRecord(c *failover.Case, previous string, isRecorded func(*topolo
 	return first
 }
 
-func canEnd(f *facts.Facts, o *topology.Override) bool {
-	primary := f.Snapshot.Resolve(o.Primary)
-	if o.Mode != topology.Open || f.Case.Observed || f.Case.Intent == nil && primary == f.PrimaryAddr {
+func canEnd(c *assess.Cluster, o *topology.Override) bool {
+	primary := c.Resolve(o.Primary)
+	if o.Mode != topology.Open || c.Observed || c.Intent == nil && primary == c.PrimaryAddr {
 		return true
 	}
 	isUnread := func(a topology.Addr) bool {
-		i := f.Snapshot.Instance(a)
+		i := c.Server(a)
 		return i != nil && (i.Reach == topology.Unclear || i.Reach == topology.Partial)
 	}
-	return primary != facts.OnlyWritable(f) && !slices.ContainsFunc([]topology.Addr{primary, f.PrimaryAddr}, isUnread)
+	return primary != c.OnlyWritable() && !slices.ContainsFunc([]topology.Addr{primary, c.PrimaryAddr}, isUnread)
 }

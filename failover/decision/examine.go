@@ -2,8 +2,8 @@ package decision
 
 import (
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/repair"
@@ -11,39 +11,31 @@ import (
 
 // Examine returns all results for a case: findings, decision, the steps of the open or proposed
 // intent, and repairs.
-func Examine(c *failover.Case) failover.Verdict {
-	f := facts.FactsOf(c)
-	v := failover.Verdict{Cluster: c.Snapshot.Cluster, Findings: diagnosis.FindProblems(f),
-		Repairs: repair.AllowedRepairs(f)}
-	v.Writes, v.Blockers = diagnosis.ClientWrites(f), diagnosis.HeldBack(f)
-	v.State = diagnosis.StateOf(f, v.Findings, v.Writes.Possible)
-	v.Warnings = diagnosis.Warnings(f, &v)
-	v.Decision = decisionOf(f, v.Findings)
+func Examine(c *assess.Cluster) failover.Verdict {
+	v := failover.Verdict{Cluster: c.Snapshot.Cluster, Findings: diagnosis.Analyze(c),
+		Repairs: repair.Repairs(c)}
+	v.Writes, v.Blockers = diagnosis.ClientWrites(c), diagnosis.HeldBack(c)
+	v.State = diagnosis.StateOf(c, v.Findings, v.Writes.Possible)
+	v.Warnings = diagnosis.Warnings(c, &v)
+	v.Decision = Decide(c, v.Findings)
 	promotion.CompleteRefusals(v.Cluster, v.Decision.Refusals)
 	for _, x := range v.Decision.Candidates {
 		promotion.CompleteRefusals(v.Cluster, x.Refusals)
 	}
 	v.Suppressed = suppressedActions(c, &v)
-	if c.Intent != nil {
-		open := *c
-		if v.Decision.Intent != nil {
-			open.Intent = v.Decision.Intent
-		}
-		v.Plan = plan.Remaining(&open)
-		return v
-	}
 	if v.Decision.Intent == nil {
+		v.Plan = plan.Remaining(c)
 		return v
 	}
 	// This is a forecast: it assumes that the intent is committed now, with an epoch that no proxy
 	// has applied yet.
 	in := *v.Decision.Intent
-	in.Epoch = c.Snapshot.Route.Epoch + 1
-	for _, p := range c.Snapshot.Proxies {
-		in.Epoch = max(in.Epoch, p.Epoch+1)
+	if c.Intent == nil {
+		in.Epoch = c.Snapshot.Route.Epoch + 1
+		for _, p := range c.Snapshot.Proxies {
+			in.Epoch = max(in.Epoch, p.Epoch+1)
+		}
 	}
-	next := *c
-	next.Intent, next.Request = &in, nil
-	v.Plan = plan.Remaining(&next)
+	v.Plan = plan.Remaining(c.With(func(x *failover.Case) { x.Intent, x.Request = &in, nil }))
 	return v
 }

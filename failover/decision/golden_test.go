@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -65,11 +66,11 @@ func TestTranscripts(t *testing.T) {
 	}
 }
 
-func fenced(b *build) *build { b.perform(plan.Remaining(&b.c)[0]); return b }
+func fenced(b *build) *build { b.perform(plan.Remaining(b.assessed())[0]); return b }
 
 func transcript(c *failover.Case) string {
 	var w strings.Builder
-	v := Examine(c)
+	v := Examine(assess.Of(c))
 	for _, l := range topology.Lines(&c.Snapshot) {
 		fmt.Fprintln(&w, l)
 	}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
@@ -64,7 +64,7 @@ func TestAPrimaryThatDoesNotCommit(t *testing.T) {
 		{"that of another primary", three().stalls(time.Hour, failover.StalledByStorage).with(func(c *failover.Case) { c.Heartbeats.Primary = at("b") }), failover.WritesPossible, false, ""},
 	}
 	for _, tt := range tests {
-		v := Examine(&tt.b.c)
+		v := Examine(tt.b.assessed())
 		if v.Writes.Possible != tt.possible || (v.Decision.Intent != nil) != tt.failsOver ||
 			v.Writes.Command+v.Writes.LastResort != tt.command ||
 			v.Writes.Command == force {
@@ -92,14 +92,14 @@ func TestWhatTheLeaderMeasures(t *testing.T) {
 		{"a replica refuses rows", primary("a").replica("b", logs("STATEMENT")).onMySQL(), "test", nil},
 	}
 	for _, tt := range tests {
-		plan, write := diagnosis.PlanHeartbeat(&tt.b.c), ""
+		plan, write := diagnosis.PlanHeartbeat(tt.b.assessed()), ""
 		if plan.Primary != "" {
 			write = map[bool]string{true: "row", false: "test"}[plan.Replicated]
 		} else if plan.Watched != nil {
 			write = "watch"
 		}
-		if write != tt.write || !slices.Equal(facts.Addrs(plan.Replicas), tt.read) {
-			t.Errorf("%s: writes %q and reads %v", tt.name, write, facts.Addrs(plan.Replicas))
+		if write != tt.write || !slices.Equal(assess.Addrs(plan.Replicas), tt.read) {
+			t.Errorf("%s: writes %q and reads %v", tt.name, write, assess.Addrs(plan.Replicas))
 		}
 	}
 }
@@ -111,14 +111,14 @@ func TestAServerThatLacksDataGetsNoReadsAndIsNotPromoted(t *testing.T) {
 		"the primary's server_id": primary("a").replica("b", with(func(st *topology.State) { st.ServerID = 1 })).replica("c"),
 		"a forgotten relay log":   primary("a").replica("b", with(func(st *topology.State) { st.Sources[0].Forgotten = st.Executed })).replica("c"),
 	} {
-		if v := Examine(&b.c); !hasFinding(&v, "ReplicaIncomplete") && !hasFinding(&v, "DuplicateServerID") ||
+		if v := Examine(b.assessed()); !hasFinding(&v, "ReplicaIncomplete") && !hasFinding(&v, "DuplicateServerID") ||
 			v.State == failover.StateHealthy {
 			t.Errorf("%s: %s", name, v.Decision.Message)
 		}
-		if readers := routing.ReadersOf(&b.c); len(readers) != 1 || readers[0].Addr != at("c") {
+		if readers := routing.ReadersOf(b.assessed()); len(readers) != 1 || readers[0].Addr != at("c") {
 			t.Errorf("%s: the readers are %v", name, readers)
 		}
-		if v := Examine(&b.kill("a").c); v.Decision.Intent == nil || v.Decision.Intent.To != at("c") {
+		if v := Examine(assess.Of(&b.kill("a").c)); v.Decision.Intent == nil || v.Decision.Intent.To != at("c") {
 			t.Errorf("%s: %s", name, v.Decision.Message)
 		}
 	}
@@ -129,7 +129,7 @@ func TestReadersNeedCurrentData(t *testing.T) {
 		"measured lag":     three().measured("b", time.Minute, 0),
 		"a stopped source": three().replica("d", under("b")).change("b", func(st *topology.State) { st.Sources[0].SQL = topology.ThreadNo }),
 	} {
-		if readers := routing.ReadersOf(&b.c); len(readers) != 1 || readers[0].Addr != at("c") {
+		if readers := routing.ReadersOf(b.assessed()); len(readers) != 1 || readers[0].Addr != at("c") {
 			t.Errorf("%s: the readers are %v", name, readers)
 		}
 	}
@@ -160,7 +160,7 @@ func TestAServerThatHasLostItsOwnTransactions(t *testing.T) {
 	}
 	for _, tt := range tests {
 		list, _ := doubtsAfter(&tt.b.c)
-		steps := repair.Repairs(&tt.b.c)
+		steps := repair.Repairs(tt.b.assessed())
 		if (len(list) == 1) != tt.incomplete || failover.Stage(steps).String() != tt.repair ||
 			len(steps) > 0 && (steps[0].SemiSync == nil || !steps[0].SemiSync.Replica) {
 			t.Errorf("%s: incomplete are %v, the repairs %+v", tt.name, list, steps)
@@ -174,15 +174,15 @@ func TestAPrimaryThatRestartsWithLessThanItsReplicas(t *testing.T) {
 			st.Boot, st.ReadOnly, st.Uptime, st.Executed = "2", true, topology.Duration(time.Minute), gtid.MustParse("0-1-80")
 		}).policy(func(p *policy.Policy) { p.Clone.Command = "copy" })
 	}
-	if v := Examine(&restarted().c); v.Decision.Intent == nil ||
-		v.Decision.Intent.Code != facts.CodePrimaryLostTransactions {
+	if v := Examine(assess.Of(&restarted().c)); v.Decision.Intent == nil ||
+		v.Decision.Intent.Code != assess.CodePrimaryLostTransactions {
 		t.Error(v.Decision.Message)
 	}
-	if v := Examine(&restarted().kill("c").c); v.Decision.Intent != nil ||
+	if v := Examine(assess.Of(&restarted().kill("c").c)); v.Decision.Intent != nil ||
 		v.Writes.LastResort != "remora failover main --to b:3306" {
 		t.Errorf("c may have more: %+v", v.Writes)
 	}
-	if _, no := repair.PlanRejoin(&restarted().c,
+	if _, no := repair.PlanRejoin(assess.Of(&restarted().c),
 		failover.RejoinRequest{Instance: at("b"), Clone: true, AllowDataLoss: true}); no == nil ||
 		no.Rule != "last_copy" {
 		t.Errorf("b is cloned: %v", no)
@@ -198,8 +198,9 @@ func TestTransactionsThatChangeNoData(t *testing.T) {
 	}
 	old := func() *build { return primary("b").replica("c").orphan("a", has("", "0-1-102")) }
 	b := saved(old(), "a", "0-1-100", 2, 0)
-	if v := Examine(&b.c); failover.Stage(v.Repairs).String() != "revert errant transactions on a:3306" || hasFinding(&v,
-		"OldPrimaryDiverged") {
+	if v := Examine(b.assessed()); failover.Stage(v.Repairs).String() != "revert errant transactions on a:3306" ||
+		hasFinding(&v,
+			"OldPrimaryDiverged") {
 		t.Errorf("heartbeats: %v, %v", v.Repairs, v.Findings)
 	}
 	for name, change := range map[string]func(*failover.Rescued){
@@ -208,19 +209,19 @@ func TestTransactionsThatChangeNoData(t *testing.T) {
 		"an obsolete file":        func(r *failover.Rescued) { r.Obsolete = true },
 	} {
 		b := saved(old(), "a", "0-1-100", 1, 0)
-		if change(&b.c.Rescued[0]); strings.Contains(failover.Stage(repair.Repairs(&b.c)).String(), "revert") {
+		if change(&b.c.Rescued[0]); strings.Contains(failover.Stage(repair.Repairs(b.assessed())).String(), "revert") {
 			t.Errorf("%s is discarded", name)
 		}
 	}
 	b = saved(three().oracle(map[string]string{"a": "a:1-100", "b": "a:1-100,b:1", "c": "a:1-100"}), "b",
 		uuid("a")+":1-100", 0, 1)
-	if got := failover.Stage(repair.Repairs(&b.c)).String(); got != "inject empty transactions on a:3306" {
+	if got := failover.Stage(repair.Repairs(b.assessed())).String(); got != "inject empty transactions on a:3306" {
 		t.Errorf("FLUSH on a replica: the repairs are %q", got)
 	}
-	if files := repair.ObsoleteRescues(&b.c); files != nil {
+	if files := b.assessed().ObsoleteRescues(); files != nil {
 		t.Errorf("%v are obsolete", files)
 	}
-	if b.inst("b").State.Executed = b.inst("a").State.Executed; len(repair.ObsoleteRescues(&b.c)) != 1 {
+	if b.inst("b").State.Executed = b.inst("a").State.Executed; len(b.assessed().ObsoleteRescues()) != 1 {
 		t.Error("the file of a discarded transaction still counts")
 	}
 }
@@ -248,7 +249,8 @@ func TestWhatSemiSyncCanProve(t *testing.T) {
 		{"it was committed without semi-sync", semiSync(three(), func(st *topology.State) { large(st); st.Unguarded = st.Executed }), false},
 	}
 	for _, tt := range tests {
-		if v := Examine(&tt.b.c); (v.Decision.Intent != nil) != tt.failsOver || !tt.failsOver && v.Writes.LastResort == "" {
+		if v := Examine(tt.b.assessed()); (v.Decision.Intent != nil) != tt.failsOver || !tt.failsOver &&
+			v.Writes.LastResort == "" {
 			t.Errorf("%s: %s\n%+v", tt.name, v.Decision.Message, v.Writes)
 		}
 	}
@@ -260,10 +262,11 @@ func TestAReplicaThatCouldNeverFollowDoesNotCountAsAcknowledging(t *testing.T) {
 		"the same server_id": three().change("c", func(st *topology.State) { st.ServerID = 2 }),
 	} {
 		b.semiSync(1).rule("c", policy.ServerRule{Promotion: policy.MustNot})
-		if v := Examine(&b.c); len(v.Warnings) != 1 || !strings.Contains(v.Warnings[0], want) {
+		if v := Examine(b.assessed()); len(v.Warnings) != 1 || !strings.Contains(v.Warnings[0], want) {
 			t.Errorf("want %q: %v", want, v.Warnings)
 		}
-		plan := Examine(&b.kill("a").ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")}).c).Plan
+		plan := Examine(assess.Of(&b.kill("a").ask(failover.Request{Kind: failover.KindFailover, Force: true,
+			To: at("b")}).c)).Plan
 		i := slices.IndexFunc(slices.Concat(plan...), func(s failover.Step) bool {
 			return s.Act == failover.Promote &&
 				!s.SemiSync.Source
@@ -298,9 +301,9 @@ func TestWhatTheProxiesExperience(t *testing.T) {
 		{"all shun a reader", fails(topology.ServerFailure{Server: at("b"), Shunned: true}, 3), failover.WritesPossible, "", false},
 	}
 	for _, tt := range tests {
-		v := Examine(&tt.b.c)
+		v := Examine(tt.b.assessed())
 		if v.State == failover.StateHealthy || v.Writes.Possible != tt.possible || v.Writes.Command != tt.command ||
-			diagnosis.GetsReads(&tt.b.c, at("b")) != tt.reads {
+			diagnosis.GetsReads(tt.b.assessed(), at("b")) != tt.reads {
 			t.Errorf("%s: %s, %+v", tt.name, v.State, v.Writes)
 		}
 	}
@@ -322,7 +325,8 @@ func TestASwitchoverChecksAccountsAndDirectSessions(t *testing.T) {
 		"privileged_session": {tested(all, failover.PrivilegedSession{User: "ghost", Active: true})},
 	} {
 		for _, b := range cases {
-			if d := Examine(&b.c).Decision; (d.Intent == nil) != (rule != "") || rule != "" && d.Refusals[0].Rule != rule {
+			if d := Examine(b.assessed()).Decision; (d.Intent == nil) != (rule != "") || rule != "" &&
+				d.Refusals[0].Rule != rule {
 				t.Errorf("want refusal %q: %s", rule, d.Message)
 			}
 		}
@@ -331,14 +335,14 @@ func TestASwitchoverChecksAccountsAndDirectSessions(t *testing.T) {
 
 func TestAnOutsideSourceIsReportedUntilItIsSetUpAgain(t *testing.T) {
 	b := primary("a", feeds("x")).replica("b").replica("c")
-	if v := Examine(&b.c); !hasFinding(&v, "PrimaryHasOutsideSource") {
+	if v := Examine(b.assessed()); !hasFinding(&v, "PrimaryHasOutsideSource") {
 		t.Errorf("before: %v", v.Findings)
 	}
 	last := failover.Recovery{Intent: *b.kill("a").begin().c.Intent, Outcome: failover.Succeeded, To: at("b")}
 	for want, after := range map[bool]*build{true: primary("b").replica("c"),
 		false: primary("b", feeds("x")).replica("c")} {
 		endRecovery(&after.c, &last)
-		if v := Examine(&after.c); hasFinding(&v, "OutsideSourceStopped") != want {
+		if v := Examine(assess.Of(&after.c)); hasFinding(&v, "OutsideSourceStopped") != want {
 			t.Errorf("afterwards: %v", v.Findings)
 		}
 	}
@@ -354,7 +358,8 @@ func TestWarnings(t *testing.T) {
 		"c:3306 of main is dead":                three().kill("c"),
 		"main cannot fail over right now":       primary("a"),
 	} {
-		if got := strings.Join(Examine(&b.c).Warnings, " "); !strings.HasPrefix(got, want) || want == "" && got != "" {
+		if got := strings.Join(Examine(b.assessed()).Warnings, " "); !strings.HasPrefix(got, want) || want == "" &&
+			got != "" {
 			t.Errorf("the warnings are %q, want %q", got, want)
 		}
 	}
@@ -365,8 +370,8 @@ func TestARestartWithoutSyncedCommitsIsRecordedAsAPossibleLoss(t *testing.T) {
 		b := three().change("a", func(st *topology.State) {
 			st.Boot, st.ReadOnly, st.Uptime, st.MayLoseCommits = "2", true, topology.Duration(time.Minute), unsynced
 		})
-		v := Examine(&b.c)
-		in, _ := OutageOf(&b.c, &v)
+		v := Examine(b.assessed())
+		in, _ := OutageOf(b.assessed(), &v)
 		if (in != nil && (&failover.Recovery{Intent: *in}).Loss().HasLoss) != unsynced {
 			t.Errorf("unsynced: %v, the outage is %+v", unsynced, in)
 		}
@@ -378,7 +383,7 @@ func TestTheFirstRouteOmitsAReaderThatRefusesApplications(t *testing.T) {
 	b.c.Snapshot.Route = topology.Route{}
 	b.c.ServerTests = []failover.ServerTest{{Instance: at("a"), At: noon, Accounts: []string{"app", "remora"}},
 		{Instance: at("b"), At: noon, Accounts: []string{"remora"}}}
-	if route, refusal := routing.Adopt(&b.c); refusal != nil || route.Reads(at("b")) || !route.Reads(at("c")) {
+	if route, refusal := routing.Adopt(b.assessed()); refusal != nil || route.Reads(at("b")) || !route.Reads(at("c")) {
 		t.Errorf("%+v, %v", route, refusal)
 	}
 }
@@ -391,7 +396,7 @@ func TestThePrimaryIsComparedWithAllServersForTheAccountsOfClients(t *testing.T)
 		proxy("s1", func(p *topology.Proxy) {
 			p.Users, p.Failures = []string{"shop"}, []topology.ServerFailure{{Server: at("a"), Writer: true, Shunned: true}}
 		})
-	if w := Examine(&b.c).Writes; !strings.Contains(w.Cause, "log in as shop") || !strings.Contains(w.Remedy,
+	if w := Examine(b.assessed()).Writes; !strings.Contains(w.Cause, "log in as shop") || !strings.Contains(w.Remedy,
 		"ALTER USER") {
 		t.Errorf("%+v", w)
 	}
@@ -414,7 +419,7 @@ func TestARefusedUserIsNamedAlthoughNoServerAcceptsIt(t *testing.T) {
 			p.Users = []string{"shop", "web"}
 			p.Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Shunned: true}}
 		})
-		w := Examine(&b.c).Writes
+		w := Examine(b.assessed()).Writes
 		if strings.Contains(w.Cause, "log in as shop") != tt.isNamed || !strings.Contains(w.Remedy, tt.remedy) {
 			t.Errorf("%q: %+v", tt.accounts, w)
 		}
@@ -436,7 +441,7 @@ func TestWritesAreUnknownIfAFailoverMayHaveLockedOutAUser(t *testing.T) {
 			proxy("s1", func(p *topology.Proxy) { p.Users = []string{"shop"} }).
 			last(&failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: at("c")}, To: at("a"),
 				Outcome: failover.Succeeded, EndedAt: noon})
-		if w := Examine(&b.c).Writes; w.Possible != tt.want {
+		if w := Examine(b.assessed()).Writes; w.Possible != tt.want {
 			t.Errorf("%+v: %s", tt, w)
 		}
 	}
@@ -459,7 +464,8 @@ func TestANewPrimaryThatRefusesAUserIsReportedBeforeAProxyFails(t *testing.T) {
 			last(&failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: at("c"), To: at("a")},
 				To:      at("a"),
 				Outcome: failover.Succeeded, EndedAt: noon.Add(-tt.ago)})
-		if v := Examine(&b.c); v.Writes.Possible != tt.want || hasFinding(&v, "ApplicationCannotLogIn") != tt.isFound {
+		if v := Examine(b.assessed()); v.Writes.Possible != tt.want ||
+			hasFinding(&v, "ApplicationCannotLogIn") != tt.isFound {
 			t.Errorf("%+v: %s, %v", tt, v.Writes, codes(b))
 		}
 	}
@@ -468,10 +474,11 @@ func TestANewPrimaryThatRefusesAUserIsReportedBeforeAProxyFails(t *testing.T) {
 func TestAStallIsReportedWhileARecoveryStillMovesReplicas(t *testing.T) {
 	b := primary("b").replica("c").stalls(time.Minute, failover.StalledByStorage)
 	b.c.Intent = &failover.Intent{Kind: failover.KindFailover, From: at("a"), To: at("b"), Epoch: routeEpoch - 1}
-	if plan := diagnosis.PlanHeartbeat(&b.c); plan.Primary != at("b") || plan.Replicated {
+	if plan := diagnosis.PlanHeartbeat(b.assessed()); plan.Primary != at("b") || plan.Replicated {
 		t.Errorf("the leader measures %+v", plan)
 	}
-	if v := Examine(&b.c); v.Writes.Possible != failover.WritesImpossible || hasFinding(&v, "PrimaryCannotCommit") {
+	if v := Examine(b.assessed()); v.Writes.Possible != failover.WritesImpossible ||
+		hasFinding(&v, "PrimaryCannotCommit") {
 		t.Errorf("%s", v.Writes)
 	}
 }
@@ -483,12 +490,12 @@ func TestAServerIsNotConnectedNextToAReplicaWithItsID(t *testing.T) {
 		"an old primary":    primary("a").replica("b", twin).orphan("c", twin),
 		"a stopped replica": primary("a").replica("b", twin).replica("c", twin, stopped),
 	} {
-		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("c")})
-		if steps := repair.Repairs(&b.c); len(steps) > 0 || no == nil || no.Rule != "server_id" {
+		_, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("c")})
+		if steps := repair.Repairs(b.assessed()); len(steps) > 0 || no == nil || no.Rule != "server_id" {
 			t.Errorf("%s: repairs %v, refusal %v", name, steps, no)
 		}
 		b.inst("c").State.ServerID = 8
-		if len(repair.Repairs(&b.c)) == 0 {
+		if len(repair.Repairs(b.assessed())) == 0 {
 			t.Errorf("%s is not connected with an ID of its own", name)
 		}
 	}
@@ -522,7 +529,7 @@ func TestADatabaseThatDisappearsFromAReplica(t *testing.T) {
 			}
 			b.c.ServerTests = append(b.c.ServerTests, last)
 		}
-		if v := Examine(&b.c); hasFinding(&v, "ReplicaIncomplete") != tt.isMissing {
+		if v := Examine(b.assessed()); hasFinding(&v, "ReplicaIncomplete") != tt.isMissing {
 			t.Errorf("%s: %s", tt.name, v.Decision.Message)
 		}
 	}
@@ -535,7 +542,7 @@ func TestSkippedTransactionsAreRememberedWithoutAMeasurement(t *testing.T) {
 		t.Fatalf("recorded: %+v", list)
 	}
 	recorded := func(c *failover.Case) { c.Records = c.Records.WithDoubts(list) }
-	if v := Examine(&primary("a").replica("b").with(recorded).kill("a").c); len(v.Plan) > 0 {
+	if v := Examine(assess.Of(&primary("a").replica("b").with(recorded).kill("a").c)); len(v.Plan) > 0 {
 		t.Errorf("the replica is promoted: %s", v.Decision.Message)
 	}
 	for name, tt := range map[string]struct {
@@ -573,12 +580,12 @@ func TestTheRemedyIfTheOnlyReplicaReceivesNothing(t *testing.T) {
 				st.LogGap = gtid.MustParse(tt.gap)
 				st.SemiSync.Clients, st.SemiSync.Waiting, st.SemiSync.Stalled = 0, 1, topology.Duration(tt.waited)
 			})
-		v := Examine(&b.c)
+		v := Examine(b.assessed())
 		if w := v.Writes; w.Command != tt.command || w.LastResort != tt.lastResort ||
 			hasFinding(&v, "SourceHasPurged") != (tt.gap != "") {
 			t.Errorf("%s: %+v", tt.name, w)
 		}
-		if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b")}); tt.gap != "" &&
+		if _, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("b")}); tt.gap != "" &&
 			(no == nil || no.Rule != "purged") {
 			t.Errorf("%s: a rejoin without a clone: %v", tt.name, no)
 		}
@@ -588,7 +595,7 @@ func TestTheRemedyIfTheOnlyReplicaReceivesNothing(t *testing.T) {
 func TestOnlyOneOfTwoReplicasWithTheSameIDIsMoved(t *testing.T) {
 	b := three().replica("d")
 	b.inst("d").State.ServerID = b.inst("c").State.ServerID
-	v := Examine(&b.kill("a").ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")}).c)
+	v := Examine(assess.Of(&b.kill("a").ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")}).c))
 	moved := slices.DeleteFunc(slices.Concat(v.Plan...), func(s failover.Step) bool { return s.Act != failover.Repoint })
 	if len(moved) != 1 {
 		t.Errorf("the plan is %v", v.Plan)
@@ -598,7 +605,7 @@ func TestOnlyOneOfTwoReplicasWithTheSameIDIsMoved(t *testing.T) {
 func TestAForcedFailoverDoesNotRelyOnAcknowledgementsOfTheOldPrimary(t *testing.T) {
 	b := primary("a").replica("b").semiSync(1).change("a", func(st *topology.State) { st.ReadOnly = true }).
 		ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")})
-	steps := slices.Concat(Examine(&b.c).Plan...)
+	steps := slices.Concat(Examine(b.assessed()).Plan...)
 	if !slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Act == failover.Promote && !s.SemiSync.Source }) {
 		t.Errorf("commits would wait: %v", steps)
 	}
@@ -613,11 +620,11 @@ func TestTheAdviceToForceAFailoverNamesAMissingDatabase(t *testing.T) {
 			{Instance: at("b"), Databases: []string{"mysql"}},
 		}
 		lacks := `b:3306 lacks "admin" and "shop" of the databases on ` + holder
-		if got := Examine(&b.c).Writes; !strings.Contains(got.Remedy, lacks) || got.LastResort != "" {
+		if got := Examine(b.assessed()).Writes; !strings.Contains(got.Remedy, lacks) || got.LastResort != "" {
 			t.Errorf("%s has it: %+v", holder, got)
 		}
 		b.ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")})
-		if loss := Examine(&b.c).Decision.Loss; !strings.Contains(strings.Join(loss, "; "), lacks) {
+		if loss := Examine(b.assessed()).Decision.Loss; !strings.Contains(strings.Join(loss, "; "), lacks) {
 			t.Errorf("%s has it, and the expected loss is %q", holder, loss)
 		}
 	}
@@ -640,7 +647,7 @@ func TestNoCloneIsAdvisedForAReplicaThatCannotReachThePrimary(t *testing.T) {
 				st.LogGap = gtid.MustParse("0-1-(45..90)")
 				st.SemiSync.Clients, st.SemiSync.Waiting, st.SemiSync.Stalled = 0, 1, topology.Duration(10*time.Second)
 			})
-		if w := Examine(&b.c).Writes; w.Command != tt.want {
+		if w := Examine(b.assessed()).Writes; w.Command != tt.want {
 			t.Errorf("%s: %+v", name, w)
 		}
 	}

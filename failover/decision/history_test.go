@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
@@ -75,7 +75,7 @@ func TestGTIDControlOfAFailover(t *testing.T) {
 			for level, want := range map[policy.GTIDControl]string{policy.GTIDStrict: tt.strict,
 				policy.GTIDLastExecuted: tt.lastExecuted, policy.GTIDDeclarative: tt.declare} {
 				b := tt.b().gtid(level)
-				d := Decide(&b.c, diagnosis.Analyze(&b.c))
+				d := Decide(b.assessed(), diagnosis.Analyze(b.assessed()))
 				got := ""
 				if d.Intent != nil {
 					got = string(d.Intent.To)
@@ -116,7 +116,7 @@ func TestGTIDControlOfReplicas(t *testing.T) {
 	}
 	for _, tt := range tests {
 		b := tt.b.gtid(tt.level).policy(func(p *policy.Policy) { p.Repair.SaveErrant = false })
-		if got := failover.Stage(repair.Repairs(&b.c)).String(); got != tt.want {
+		if got := failover.Stage(repair.Repairs(b.assessed())).String(); got != tt.want {
 			t.Errorf("%s, %s: repairs are %q, want %q", tt.name, tt.level, got, tt.want)
 		}
 	}
@@ -129,19 +129,19 @@ func TestASwitchoverRefusesReplicasThatLackPurgedTransactions(t *testing.T) {
 			purge("a", "a:1-95").gtid(level).ask(failover.Request{ID: "r", Kind: failover.KindSwitchover, To: at("b")})
 	}
 	b := build(policy.GTIDStrict)
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil ||
+	if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent != nil ||
 		!strings.Contains(d.Message, "it is missing 5 transactions that primary a:3306 has purged") {
 		t.Error(d.Message)
 	}
 	found := false
-	for _, x := range diagnosis.Analyze(&b.c) {
+	for _, x := range diagnosis.Analyze(b.assessed()) {
 		found = found || x.Code == "SourceHasPurged" && x.Instance == at("b")
 	}
 	if !found {
 		t.Error("the gap is no finding")
 	}
 	b = build(policy.GTIDDeclarative)
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent == nil {
+	if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent == nil {
 		t.Error(d.Message)
 	}
 }
@@ -149,16 +149,16 @@ func TestASwitchoverRefusesReplicasThatLackPurgedTransactions(t *testing.T) {
 func TestADonorNeedsTheBinaryLogsOfTheMissingTransactions(t *testing.T) {
 	b := primary("a").replica("b").replica("c").oracle(map[string]string{"a": "a:1-100", "b": "a:1-90", "c": "a:1-100"}).
 		rule("c", policy.ServerRule{Promotion: policy.MustNot}).kill("a")
-	f := facts.FactsOf(&b.c)
-	if ch := promotion.Choose(f, promotion.CurrentRequest(f)); ch.Donor == nil || ch.Donor.Addr() != at("c") {
+	f := b.assessed()
+	if ch := promotion.Choose(f, promotion.CurrentRequest(f)); ch.Donor == nil || ch.Donor.Addr != at("c") {
 		t.Fatalf("c keeps all, and the donor is %v", ch.Donor)
 	}
-	f = facts.FactsOf(&b.purge("c", "a:1-95").c)
+	f = assess.Of(&b.purge("c", "a:1-95").c)
 	if ch := promotion.Choose(f, promotion.CurrentRequest(f)); ch.Donor != nil {
 		t.Errorf("c has purged what b lacks, and is its donor")
 	}
 	source(b.inst("b")).Received = b.inst("c").State.Purged
-	f = facts.FactsOf(&b.c)
+	f = b.assessed()
 	if ch := promotion.Choose(f, promotion.CurrentRequest(f)); ch.Donor == nil {
 		t.Errorf("b has the purged transactions in its relay log, and has no donor")
 	}
@@ -168,7 +168,7 @@ func TestReportsCompareInFullUnderEachLevel(t *testing.T) {
 	for _, level := range []policy.GTIDControl{policy.GTIDStrict, policy.GTIDLastExecuted, policy.GTIDDeclarative} {
 		b := primary("a").replica("b").oracle(map[string]string{"a": "a:1-100", "b": "a:1-100,b:1-3"}).gtid(level)
 		found := false
-		for _, x := range diagnosis.Analyze(&b.c) {
+		for _, x := range diagnosis.Analyze(b.assessed()) {
 			found = found || x.Code == "ErrantGTIDStructureWarning" && x.Instance == topology.Addr("b:3306")
 		}
 		if !found {

@@ -26,7 +26,7 @@ func failedOver() diagnosis.HookContext {
 		},
 		Outcome: failover.Succeeded, To: at("b"),
 	}
-	return diagnosis.HookContextOf(&b.c, policy.AfterFailover, &rec, "s1")
+	return diagnosis.HookContextOf(b.assessed(), policy.AfterFailover, &rec, "s1")
 }
 
 func TestExpand(t *testing.T) {
@@ -121,14 +121,14 @@ func TestLongValuesAreShortened(t *testing.T) {
 // The on_detection hooks get the values of the failover that the finding would start.
 func TestDetected(t *testing.T) {
 	b := primary("a").replica("b").replica("c").kill("a")
-	findings := diagnosis.Analyze(&b.c)
-	d := Decide(&b.c, findings)
-	rec := diagnosis.RecoveryForFinding(&b.c, findings[0])
+	findings := diagnosis.Analyze(b.assessed())
+	d := Decide(b.assessed(), findings)
+	rec := diagnosis.RecoveryForFinding(b.assessed(), findings[0])
 	if d.Intent == nil || rec.Intent.ID != d.Intent.ID || rec.Intent.From != d.Intent.From ||
 		!slices.Equal(rec.Intent.Replicas, d.Intent.Replicas) || len(rec.Intent.Replicas) != 2 {
 		t.Errorf("detected %+v, decided %+v", rec.Intent, d.Intent)
 	}
-	o := diagnosis.HookContextOf(&b.c, policy.OnDetection, &rec, "s1")
+	o := diagnosis.HookContextOf(b.assessed(), policy.OnDetection, &rec, "s1")
 	if got := o.Expand("{failureType} {failedHost} {countReplicas} [{successorHost}]"); got != "DeadMaster a 2 []" {
 		t.Error(got)
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
@@ -53,7 +52,7 @@ func TestAReplacedPrimaryIsNotCalledDead(t *testing.T) {
 	for uuid, advisesID := range map[string]bool{"": true, "u": false} {
 		b := primary("a").replica("b").replica("c").kill("a").replaced("a").replaced("b").replaced("c")
 		b.inst("a").Identity = topology.Identity{ServerID: 3, ServerUUID: uuid}
-		w := diagnosis.ClientWrites(facts.FactsOf(&b.c))
+		w := diagnosis.ClientWrites(b.assessed())
 		if !strings.HasPrefix(w.Cause, "An unexpected server") || strings.Contains(w.Remedy, "Start primary") ||
 			strings.Contains(w.Remedy, "SET GLOBAL server_id=3") != advisesID || w.Command != "" {
 			t.Errorf("with server_uuid %q, the answer is %+v", uuid, w)
@@ -63,18 +62,18 @@ func TestAReplacedPrimaryIsNotCalledDead(t *testing.T) {
 
 func TestAnotherServerIsNeitherChangedNorUsed(t *testing.T) {
 	b := primary("a").replica("b").replica("c").replaced("c")
-	if steps := repair.Repairs(&b.c); len(steps) > 0 {
+	if steps := repair.Repairs(b.assessed()); len(steps) > 0 {
 		t.Errorf("repairs: %v", steps)
 	}
-	if readers := routing.ReadersOf(&b.c); !slices.Equal(readers, []topology.Reader{{Addr: at("b")}}) {
+	if readers := routing.ReadersOf(b.assessed()); !slices.Equal(readers, []topology.Reader{{Addr: at("b")}}) {
 		t.Errorf("readers: %v", readers)
 	}
-	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("c"), Clone: true}); no == nil ||
+	if _, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("c"), Clone: true}); no == nil ||
 		no.Rule != "replaced" {
 		t.Errorf("a rejoin is refused with %v", no)
 	}
 	b = primary("a").replica("b").replica("c").kill("a").replaced("a").begin()
-	for _, stage := range plan.Remaining(&b.c) {
+	for _, stage := range plan.Remaining(b.assessed()) {
 		for _, step := range stage {
 			if step.Target == at("a") && step.Act != failover.CommitRoute {
 				t.Errorf("the failover includes %s", step)

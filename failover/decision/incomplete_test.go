@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
@@ -46,7 +46,7 @@ func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
 	b := primary("a").replica("b").replica("c").record(t).change("a", reset).policy(func(p *policy.Policy) {
 		p.Clone.Command = "copy"
 	})
-	found := diagnosis.Analyze(&b.c)
+	found := diagnosis.Analyze(b.assessed())
 	if len(found) == 0 || found[0].Code != "PrimaryHistoryShortened" {
 		t.Errorf("found are %v", found)
 	}
@@ -57,52 +57,53 @@ func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
 	for _, r := range []failover.Request{{ID: "s", Kind: failover.KindSwitchover},
 		{ID: "s", Kind: failover.KindSwitchover, To: at("b")}} {
 		b.ask(r)
-		if d := Decide(&b.c, nil); d.Intent != nil ||
+		if d := Decide(b.assessed(), nil); d.Intent != nil ||
 			!strings.Contains(toJSON(d.Refusals), "may differ from those on primary a:3306") {
 			t.Errorf("%+v: %s", r, d.Message)
 		}
 	}
 	b.c.Request = nil
-	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b")}); no == nil || no.Rule != "incomplete" {
+	if _, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("b")}); no == nil ||
+		no.Rule != "incomplete" {
 		t.Errorf("b rejoins: %v", no)
 	}
-	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true}); no == nil ||
+	if _, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("b"), Clone: true}); no == nil ||
 		no.Rule != "last_copy" {
 		t.Errorf("b may have rows that the primary has lost, and is cloned: %v", no)
 	}
-	if steps, no := repair.PlanRejoin(&b.c,
+	if steps, no := repair.PlanRejoin(b.assessed(),
 		failover.RejoinRequest{Instance: at("b"), Clone: true, AllowDataLoss: true}); no != nil ||
 		steps[0].Source != at("a") {
 		t.Errorf("b is cloned by %v, %v", steps, no)
 	}
 	b.kill("a")
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil {
+	if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent != nil {
 		t.Error(d.Message)
 	}
 	// After a forced promotion of b, b and c have the same rows, and a differs.
 	b.ask(failover.Request{ID: "f", Kind: failover.KindFailover, Force: true, To: at("b")}).begin()
 	for b.c.Intent != nil {
-		b.perform(plan.Remaining(&b.c)[0])
+		b.perform(plan.Remaining(b.assessed())[0])
 	}
 	b.returns("a")
-	for _, s := range repair.Repairs(&b.c) {
+	for _, s := range repair.Repairs(b.assessed()) {
 		if s.Act == failover.Repoint && s.Target == at("a") {
 			t.Errorf("it would %s: %s", s, s.Reason)
 		}
 	}
-	if f := facts.FactsOf(&b.c); facts.RowsMayDiffer(f, at("c"), at("b")) != nil ||
-		facts.RowsMayDiffer(f, at("a"), at("b")) == nil {
+	if f := b.assessed(); f.RowsMayDiffer(at("c"), at("b")) != nil ||
+		f.RowsMayDiffer(at("a"), at("b")) == nil {
 		t.Error("c is apart from b, or a is not")
 	}
 }
 
 func TestAPrimaryWithAClosedBinaryLogIsReported(t *testing.T) {
 	b := primary("a").replica("b").change("a", func(st *topology.State) { st.LogClosed, st.LogBin = true, false })
-	if found := diagnosis.Analyze(&b.c); len(found) == 0 || found[0].Code != "PrimaryLogClosed" {
+	if found := diagnosis.Analyze(b.assessed()); len(found) == 0 || found[0].Code != "PrimaryLogClosed" {
 		t.Errorf("found are %v", found)
 	}
 	b.record(t, "b")
-	b.c.Records.Of(at("b")).Doubts[0].IsEnded = true // the log is still closed, but the instance must not be recorded again
+	b.c.Records.Of(at("b")).Doubts[0].IsEnded = true // the log is still closed, but it must not be recorded again
 	b.record(t)
 	b.change("a", func(st *topology.State) { st.LogClosed = false }).record(t)
 	if len(b.c.Records.Doubts()) != 0 {
@@ -127,7 +128,7 @@ func TestAServerThatReusedLostGTIDsIsNotCloned(t *testing.T) {
 		})
 	b.c.Records = b.c.Records.WithDoubts([]failover.Doubt{{Instance: at("b"), Primary: at("a"),
 		Reason: failover.OwnTransactionsSkipped}})
-	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true}); no == nil ||
+	if _, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("b"), Clone: true}); no == nil ||
 		no.Rule != "last_copy" {
 		t.Errorf("b is cloned: %v", no)
 	}
@@ -141,11 +142,12 @@ func TestAServerThatLostItsOwnTransactionsIsNotCloned(t *testing.T) {
 			change("b", func(st *topology.State) { st.MayLoseCommits = isUnsynced })
 		b.c.Records = b.c.Records.WithDoubts([]failover.Doubt{{Instance: at("b"), Primary: at("a"),
 			Reason: failover.OwnTransactionsSkipped}})
-		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true})
+		_, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("b"), Clone: true})
 		if no == nil || no.Rule != "last_copy" {
 			t.Errorf("unsynced: %t, refusal: %v", isUnsynced, no)
 		}
-		if _, no := repair.PlanRejoin(&b.emptied("b").c, failover.RejoinRequest{Instance: at("b"), Clone: true}); no != nil {
+		if _, no := repair.PlanRejoin(assess.Of(&b.emptied("b").c), failover.RejoinRequest{Instance: at("b"),
+			Clone: true}); no != nil {
 			t.Errorf("an interrupted clone cannot be repeated: %v", no)
 		}
 	}
@@ -156,28 +158,28 @@ func TestAnEarlierPrimaryWithConflictingRowsIsNotCloned(t *testing.T) {
 	b := primary("a").replica("c").replica("b", failedBy(0, 1062)).
 		policy(func(p *policy.Policy) { p.Clone.Command = "copy" })
 	request := failover.RejoinRequest{Instance: at("b"), Clone: true}
-	if _, no := repair.PlanRejoin(&b.c, request); no != nil {
+	if _, no := repair.PlanRejoin(b.assessed(), request); no != nil {
 		t.Errorf("b has never been the primary: %v", no)
 	}
 	b.inst("a").State.ServerID, b.inst("b").State.ServerID = b.inst("b").State.ServerID, b.inst("a").State.ServerID
-	if _, no := repair.PlanRejoin(&b.c, request); no == nil || no.Rule != "last_copy" {
+	if _, no := repair.PlanRejoin(b.assessed(), request); no == nil || no.Rule != "last_copy" {
 		t.Errorf("b is cloned: %v", no)
 	}
 }
 
 // MariaDB skips its own transactions when they return, and its position then includes them.
-func TestARestartedMariaDBPrimaryInARingStaysReadOnly(t *testing.T) {
+func TestARestartedPrimaryInARingStaysReadOnly(t *testing.T) {
 	b := ring().change("a", func(st *topology.State) {
 		st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute)
 	})
-	w := Examine(&b.c).Writes
-	if steps := repair.Repairs(&b.c); len(steps) > 0 || !strings.Contains(w.Cause, "replication ring") ||
-		w.Command+w.LastResort == "" {
+	w := Examine(b.assessed()).Writes
+	if steps := repair.Repairs(b.assessed()); len(steps) > 0 || !strings.Contains(w.Cause, "it replicates from b:3306") ||
+		!strings.Contains(w.Remedy, "RESET REPLICA ALL") {
 		t.Errorf("repairs: %v; %+v", steps, w)
 	}
 	b.c.Policy.Repair.ReadOnlyPrimary = policy.ReadOnlyAlways
 	b.c.ObservedWriter.Since = noon.Add(time.Hour)
-	if steps := repair.Repairs(&b.c); len(steps) > 0 {
+	if steps := repair.Repairs(b.assessed()); len(steps) > 0 {
 		t.Errorf("a leader that was elected long after the restart repairs: %v", steps)
 	}
 }
@@ -187,7 +189,7 @@ func TestAnUnreadableReplicaLeavesAWayToMakeThePrimaryWritable(t *testing.T) {
 		st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute)
 	})
 	b.inst("b").Reach, b.inst("b").State = topology.Stuck, nil
-	if w := Examine(&b.c).Writes; !strings.Contains(w.LastResort, "SET GLOBAL read_only=0") {
+	if w := Examine(b.assessed()).Writes; !strings.Contains(w.LastResort, "SET GLOBAL read_only=0") {
 		t.Errorf("%+v", w)
 	}
 }
@@ -195,7 +197,7 @@ func TestAnUnreadableReplicaLeavesAWayToMakeThePrimaryWritable(t *testing.T) {
 func TestAReplicaOfAStoppedSourceFinishesItsReads(t *testing.T) {
 	b := three().replica("d", under("b")).serving("c", "d").
 		change("b", func(st *topology.State) { st.Sources[0].IO = topology.ThreadNo })
-	if readers := routing.ReadersOf(&b.c); len(readers) != 2 || readers[1].Addr != at("d") || !readers[1].Leaving {
+	if readers := routing.ReadersOf(b.assessed()); len(readers) != 2 || readers[1].Addr != at("d") || !readers[1].Leaving {
 		t.Errorf("the readers are %v", readers)
 	}
 }
@@ -203,7 +205,7 @@ func TestAReplicaOfAStoppedSourceFinishesItsReads(t *testing.T) {
 func TestAReplicaWithALongDelayGetsNoReads(t *testing.T) {
 	b := three().serving("b", "c").
 		change("b", func(st *topology.State) { st.Sources[0].Delay = topology.Duration(time.Hour) })
-	if got := readers(routing.ReadersOf(&b.c)); got != "b(leaving) c" {
+	if got := readers(routing.ReadersOf(b.assessed())); got != "b(leaving) c" {
 		t.Errorf("the readers are %s", got)
 	}
 }
@@ -213,7 +215,7 @@ func TestTheLossAfterThePromotionOfAnIncompleteReplicaIsNeverExact(t *testing.T)
 	b := primary("a").replica("b").kill("a").begin()
 	b.c.Records = b.c.Records.WithDoubts([]failover.Doubt{{Instance: at("b"), Primary: at("a"),
 		Reason: failover.HistoryShortened}})
-	r := failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, Lost: append(promotion.LostTransactions(&b.c),
+	r := failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, Lost: append(b.assessed().LostTransactions(),
 		failover.LostPart{Set: gtid.MustParse("0-1-30"), Certainty: failover.LossExact})}
 	if got := r.Loss().Summary; !strings.HasPrefix(got, "an estimated 30") {
 		t.Errorf("the loss is %q", got)
@@ -227,7 +229,7 @@ func TestACloneDoesNotEndTheLossWhileThePrimaryLogsTooLittle(t *testing.T) {
 		b := primary("a").replica("b").kill("a").begin()
 		b.c.Records = b.c.Records.WithDoubts([]failover.Doubt{{Instance: at("b"), Primary: at("a"), Reason: reason,
 			IsEnded: true}})
-		lost := promotion.LostTransactions(&b.c)
+		lost := b.assessed().LostTransactions()
 		if slices.ContainsFunc(lost, func(x failover.LostPart) bool {
 			return x.Instance == "" &&
 				x.Certainty == failover.LossPossible
@@ -241,7 +243,7 @@ func TestAServerWithATruncatedLogIsRecordedAndKeepsItsRows(t *testing.T) {
 	b := primary("a").replica("c").orphan("b").policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).
 		change("b", func(st *topology.State) { st.LogTruncated = true }).record(t, "b")
 	for isClone, rule := range map[bool]string{false: "incomplete", true: "last_copy"} {
-		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: isClone})
+		_, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("b"), Clone: isClone})
 		if no == nil || no.Rule != rule {
 			t.Errorf("clone %t: %v", isClone, no)
 		}
@@ -291,11 +293,11 @@ func TestNoSymptomIsNeededToProtectALastCopy(t *testing.T) {
 	} {
 		b.policy(func(p *policy.Policy) { p.Clone.Command = "copy" })
 		request := failover.RejoinRequest{Instance: at("b"), Clone: true}
-		if _, no := repair.PlanRejoin(&b.c, request); no == nil || no.Rule != "last_copy" {
+		if _, no := repair.PlanRejoin(b.assessed(), request); no == nil || no.Rule != "last_copy" {
 			t.Errorf("%s: b is cloned: %v", name, no)
 		}
 		request.AllowDataLoss = true
-		if _, no := repair.PlanRejoin(&b.c, request); no != nil {
+		if _, no := repair.PlanRejoin(b.assessed(), request); no != nil {
 			t.Errorf("%s: %v", name, no)
 		}
 	}
@@ -304,12 +306,13 @@ func TestNoSymptomIsNeededToProtectALastCopy(t *testing.T) {
 func TestARelayLogWithTheLastCopyIsNotDiscarded(t *testing.T) {
 	for received, isKept := range map[string]bool{"0-1-100": false, "0-1-105": true} {
 		b := primary("b").orphan("a").replica("c", under("a"), has(received, "0-1-90")).kill("a")
-		repairs := failover.Stage(repair.Repairs(&b.c)).String()
-		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("c")})
+		repairs := failover.Stage(repair.Repairs(b.assessed())).String()
+		_, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("c")})
 		if strings.Contains(repairs, "repoint c") == isKept || (no != nil) != isKept {
 			t.Errorf("received %s: repairs %q, refusal %v", received, repairs, no)
 		}
-		if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("c"), AllowDataLoss: true}); no != nil {
+		if _, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("c"),
+			AllowDataLoss: true}); no != nil {
 			t.Error(no)
 		}
 	}
@@ -321,7 +324,7 @@ func TestAClosedBinaryLogIsRecordedDespiteAnEarlierRecordAndPreventsAClone(t *te
 		Reason:  failover.SourceWasFiltered,
 		IsEnded: true}})
 	b.record(t, "b")
-	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true}); no == nil ||
+	if _, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("b"), Clone: true}); no == nil ||
 		no.Rule != "primary" {
 		t.Errorf("b is cloned: %v", no)
 	}
@@ -331,8 +334,8 @@ func TestAReplicaBelowAFilterIsNoDonor(t *testing.T) {
 	b := primary("a").replica("b", has("0-1-90", "0-1-90")).replica("c").kill("a")
 	b.c.Records = b.c.Records.WithDoubts([]failover.Doubt{{Instance: at("c"), Primary: at("a"),
 		Reason: failover.SourceWasFiltered}})
-	if ch := promotion.Choose(facts.FactsOf(&b.c), promotion.Criteria{Kind: failover.KindFailover}); ch.Donor != nil {
-		t.Errorf("the donor is %s", ch.Donor.Addr())
+	if ch := promotion.Choose(b.assessed(), promotion.Criteria{Kind: failover.KindFailover}); ch.Donor != nil {
+		t.Errorf("the donor is %s", ch.Donor.Addr)
 	}
 }
 
@@ -340,7 +343,7 @@ func TestTheAdviceForAReadOnlyPrimaryNamesAReplicaThatHasMore(t *testing.T) {
 	b := primary("a").replica("b", has("0-1-105", "0-1-105")).
 		change("a", func(st *topology.State) { st.ReadOnly = true }).
 		policy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyNever })
-	if w := Examine(&b.c).Writes; !strings.Contains(w.Remedy, "b:3306 has transactions") {
+	if w := Examine(b.assessed()).Writes; !strings.Contains(w.Remedy, "b:3306 has transactions") {
 		t.Errorf("%+v", w)
 	}
 }
@@ -353,7 +356,7 @@ func TestARelayLogWithoutALastCopyDoesNotPreventARejoin(t *testing.T) {
 		"saved and reverted":                missed("0-1-105", "0-1-100").rescued("c", "0-1-105", ""),
 		"an errant transaction and backlog": missed("0-1-100", "0-1-90,1-3-1"),
 	} {
-		if repair.HasLastCopyInRelayLog(facts.FactsOf(&b.c), b.inst("c")) {
+		if f := b.assessed(); f.HasLastCopyInRelayLog(f.Server(at("c"))) {
 			t.Error(name)
 		}
 	}
@@ -365,17 +368,17 @@ func TestNoCloneWhileThePrimaryKeepsItsFilters(t *testing.T) {
 			policy(func(p *policy.Policy) { p.Clone.Command, p.Rejoin = "copy", policy.RejoinClone })
 		b.c.Records = b.c.Records.WithDoubts([]failover.Doubt{{Instance: at("b"), Primary: at("a"),
 			Reason: failover.LogWasFiltered}})
-		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true})
+		_, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("b"), Clone: true})
 		if (no != nil) != isRefused {
 			t.Errorf("filters %q: %v", filters, no)
 		}
 		b.ledger(at("b"), func(r *failover.Record) { r.Cloning = &failover.Cloning{Donor: at("a")} })
-		steps := repair.Repairs(&b.c)
+		steps := repair.Repairs(b.assessed())
 		if slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Act == failover.Clone }) == isRefused {
 			t.Errorf("filters %q: the repairs are %v", filters, steps)
 		}
 		b.kill("a").inst("a").State = nil // the sidecars have restarted since
-		if steps := repair.Repairs(&b.c); len(steps) > 0 {
+		if steps := repair.Repairs(b.assessed()); len(steps) > 0 {
 			t.Errorf("without a primary, the repairs are %v", steps)
 		}
 	}
@@ -399,7 +402,7 @@ func TestAResetHistoryIsRestoredOnlyIfTheDatabasesExist(t *testing.T) {
 		})
 		b.c.ServerTests = []failover.ServerTest{{Instance: at("a"), Databases: []string{"mysql", "shop"}},
 			{Instance: at("b"), Databases: tt.databases, ListedAt: b.inst("a").ReadAt.Add(tt.listed)}}
-		w := diagnosis.ClientWrites(facts.FactsOf(&b.c))
+		w := diagnosis.ClientWrites(b.assessed())
 		if strings.Contains(w.LastResort, "gtid_purged") != tt.isAdvised || w.Command != "" {
 			t.Errorf("%s: %+v", name, w)
 		}
@@ -414,8 +417,8 @@ func TestAFailoverThatLosesItsLastCandidateHasARemedy(t *testing.T) {
 		p := &b.c.Snapshot.Proxies[n]
 		p.Epoch, p.Mode = b.c.Intent.Epoch, topology.Fenced
 	}
-	if w := diagnosis.ClientWrites(facts.FactsOf(&b.c)); w.LastResort != "remora failover main --to b:3306" {
-		t.Errorf("%#v; the plan is %v", w, Examine(&b.c).Plan)
+	if w := diagnosis.ClientWrites(b.assessed()); w.LastResort != "remora failover main --to b:3306" {
+		t.Errorf("%#v; the plan is %v", w, Examine(b.assessed()).Plan)
 	}
 }
 
@@ -428,7 +431,7 @@ func TestARollbackLosesOnlyWhatThePrimaryHadNotFlushed(t *testing.T) {
 			change("a", func(st *topology.State) { st.Boot = tt.run })
 		b.c.Intent = &failover.Intent{Kind: failover.KindFailover, From: at("a"), To: at("b"),
 			At: b.c.Snapshot.TakenAt.Add(-time.Minute), WasUnsynced: tt.isUnsynced}
-		if lost := promotion.LostDespiteRollback(&b.c); (len(lost) > 0) != tt.isLoss {
+		if lost := b.assessed().LostDespiteRollback(); (len(lost) > 0) != tt.isLoss {
 			t.Errorf("%+v: %v", tt, lost)
 		}
 	}
@@ -482,7 +485,7 @@ func TestAForcedPromotionNamesTheServersThatWouldSkipErrantTransactions(t *testi
 			failover.KindSwitchover, ""},
 	} {
 		c := &tt.b.ask(failover.Request{ID: "r", Kind: tt.kind, To: at("b"), Force: true}).c
-		d := Decide(c, diagnosis.Analyze(c))
+		d := Decide(assess.Of(c), diagnosis.Analyze(assess.Of(c)))
 		if d.Intent == nil {
 			t.Errorf("%s: %s", name, d.Message)
 			continue

@@ -57,7 +57,7 @@ func TestTheInterruptionContinuesWhileNoReplicaConnects(t *testing.T) {
 		for i := range b.c.Snapshot.Proxies {
 			b.c.Snapshot.Proxies[i].WritesOpenedAt = b.c.FirstSeen.Route
 		}
-		if _, opened := diagnosis.WriteInterruption(&b.c); opened.IsZero() == hasEnded {
+		if _, opened := diagnosis.WriteInterruption(b.assessed()); opened.IsZero() == hasEnded {
 			t.Errorf("%s after the route: opened %s", routed, opened)
 		}
 	}
@@ -74,22 +74,23 @@ func TestTheRecoveryEndsAfterTheProxiesHaveOpened(t *testing.T) {
 		proxies[i].WritesHeldAt, proxies[i].WritesOpenedAt = noon.Add(-time.Duration(500+i)*time.Millisecond),
 			noon.Add(-time.Duration(50+i)*time.Millisecond)
 	}
-	held, opened := diagnosis.WriteInterruption(&b.c)
+	held, opened := diagnosis.WriteInterruption(b.assessed())
 	if !held.Equal(proxies[2].WritesHeldAt) || !opened.Equal(proxies[0].WritesOpenedAt) ||
-		diagnosis.AwaitsWritableProxy(&b.c, end) {
+		diagnosis.AwaitsWritableProxy(b.assessed(), end) {
 		t.Errorf("all are open: held %s, opened %s", held, opened)
 	}
 	proxies[1].Mode = topology.Paused
-	if _, opened := diagnosis.WriteInterruption(&b.c); !opened.IsZero() || !diagnosis.AwaitsWritableProxy(&b.c, end) ||
-		diagnosis.AwaitsWritableProxy(&b.c, failover.Stage{{Act: failover.Repoint}}) {
+	if _, opened := diagnosis.WriteInterruption(b.assessed()); !opened.IsZero() ||
+		!diagnosis.AwaitsWritableProxy(b.assessed(), end) ||
+		diagnosis.AwaitsWritableProxy(b.assessed(), failover.Stage{{Act: failover.Repoint}}) {
 		t.Errorf("one is closed: opened %s", opened)
 	}
 	proxies[1].Silent = true
-	if diagnosis.AwaitsWritableProxy(&b.c, end) {
+	if diagnosis.AwaitsWritableProxy(b.assessed(), end) {
 		t.Error("a silent sidecar is waited for")
 	}
 	proxies[1].Silent, b.c.FirstSeen.Route = false, noon.Add(-failover.OpeningTime)
-	if diagnosis.AwaitsWritableProxy(&b.c, end) {
+	if diagnosis.AwaitsWritableProxy(b.assessed(), end) {
 		t.Error("it waits for too long")
 	}
 }
@@ -109,7 +110,7 @@ func TestMovesWaitForTheProxiesOnlyIfNoCommitNeedsThem(t *testing.T) {
 		b.c.Intent = &failover.Intent{ID: "main-11", Kind: failover.KindSwitchover, From: at("a"), To: at("b"),
 			Epoch: b.c.Snapshot.Route.Epoch - 1, At: noon.Add(-time.Second)}
 		b.c.FirstSeen.Route, b.c.Snapshot.Proxies[1].Mode = noon.Add(-c.routed), topology.Paused
-		if got := diagnosis.AwaitsWritableProxy(&b.c, failover.Stage{{Act: failover.Repoint}}); got != c.waits {
+		if got := diagnosis.AwaitsWritableProxy(b.assessed(), failover.Stage{{Act: failover.Repoint}}); got != c.waits {
 			t.Errorf("%s: the move waits: %v", name, got)
 		}
 	}
@@ -132,7 +133,7 @@ func TestADeadOldPrimaryHasItsOwnRemedy(t *testing.T) {
 	b := primary("b").replica("a").replica("c").replica("d").kill("a", "d").
 		last(&failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: at("a")}})
 	remedies := map[topology.Addr]string{}
-	for _, x := range diagnosis.Analyze(&b.c) {
+	for _, x := range diagnosis.Analyze(b.assessed()) {
 		if x.Code == "ReplicaDead" {
 			remedies[x.Instance] = x.Remedy
 		}
@@ -148,7 +149,7 @@ func TestAForcedFailoverRecordsTheOutageBeforeIt(t *testing.T) {
 		ask(failover.Request{Kind: failover.KindFailover, Force: true})
 	since := noon.Add(-time.Minute)
 	b.c.ObservedWriter.Writes = failover.Stopped{Last: failover.WritesImpossible, Some: since, All: since}
-	if in := Examine(&b.c).Decision.Intent; !in.LastWritable.Equal(since) {
+	if in := Examine(b.assessed()).Decision.Intent; !in.LastWritable.Equal(since) {
 		t.Errorf("the outage began at %s", in.LastWritable)
 	}
 }

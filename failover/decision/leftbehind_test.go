@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
@@ -71,12 +72,12 @@ func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			b := left(tt.change)
-			if got := failover.Stage(repair.Repairs(&b.c)).String(); got != tt.want &&
+			if got := failover.Stage(repair.Repairs(b.assessed())).String(); got != tt.want &&
 				!(tt.want == joins && strings.HasPrefix(got, joins)) {
 				t.Errorf("repairs are %q, want %q", got, tt.want)
 			}
 			said := ""
-			for _, f := range diagnosis.Analyze(&b.c) {
+			for _, f := range diagnosis.Analyze(b.assessed()) {
 				if f.Code == "RejoinWaits" {
 					said += f.Message
 				}
@@ -85,7 +86,7 @@ func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 			if (tt.want != joins) != strings.Contains(said, want) {
 				t.Errorf("the finding is %q", said)
 			}
-			_, refusal := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("a")})
+			_, refusal := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("a")})
 			asked := refusal != nil && refusal.Rule == "left_behind"
 			if asked != (tt.want != joins) || asked && !strings.Contains(refusal.Remedy, "remora node confirm-fenced s2") {
 				t.Errorf("an operator who asks is told %v", refusal)
@@ -110,11 +111,11 @@ func TestNoRepairEndsTheSemiSyncOfAnOldPrimary(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := left(tt.change)
-			if got := failover.Stage(repair.Repairs(&b.c)).String(); got != "" {
+			if got := failover.Stage(repair.Repairs(b.assessed())).String(); got != "" {
 				t.Errorf("s2 may send writes to a, and yet: %s", got)
 			}
 			b.proxyOf("s2").LeaseExpired = true
-			if got := failover.Stage(repair.Repairs(&b.c)).String(); got != tt.then {
+			if got := failover.Stage(repair.Repairs(b.assessed())).String(); got != tt.then {
 				t.Errorf("repairs are %q, want %q", got, tt.then)
 			}
 		})
@@ -133,13 +134,13 @@ func TestAFailoverDoesNotRejoinAnOldPrimaryThatMayGetWrites(t *testing.T) {
 		return b
 	}
 	rest := []string{"repoint c:3306 to b:3306", "promote b:3306"}
-	expectPlan(t, plan.Remaining(&back(true).c), append(rest, "route writes to b:3306", "finish")...)
-	expectPlan(t, plan.Remaining(&back(false).c),
+	expectPlan(t, plan.Remaining(assess.Of(&back(true).c)), append(rest, "route writes to b:3306", "finish")...)
+	expectPlan(t, plan.Remaining(assess.Of(&back(false).c)),
 		append(rest, "route writes to b:3306, repoint a:3306 to b:3306", "finish")...)
 
 	b := back(true)
 	for n := 0; b.c.Intent != nil && n < 10; n++ {
-		stage := plan.Remaining(&b.c)[0]
+		stage := plan.Remaining(b.assessed())[0]
 		if strings.Contains(stage.String(), "repoint a:3306") {
 			t.Fatalf("s2 may send writes to a, and yet: %s", stage)
 		}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
@@ -23,7 +23,7 @@ func logsStartAt(name, position string) func(*failover.Case) {
 func TestWhoCanFollowAMariaDBServerThatHasPurgedLogs(t *testing.T) {
 	for position, canFollow := range map[string]bool{"0-1-50": false, "0-1-90": true, "0-7-95": true, "0-7-80": false} {
 		b := primary("a").replica("b").replica("c", has(position, position)).with(logsStartAt("b", "0-1-90"))
-		gap := facts.LacksForever(facts.FactsOf(&b.c), b.c.Snapshot.State(at("b")), b.c.Snapshot.State(at("c")))
+		gap := b.assessed().Server(at("c")).Below(b.assessed().Server(at("b"))).Unavailable()
 		if gap.Empty() != canFollow {
 			t.Errorf("a replica at %s lacks %q", position, gap)
 		}
@@ -44,7 +44,7 @@ func TestNoReplicaIsMovedAcrossAGapInTheBinaryLog(t *testing.T) {
 	} {
 		b := primary("a").replica("b").replica("c", has(tt.received, tt.position)).kill("a").
 			change("b", func(st *topology.State) { st.LogGap = gtid.MustParse(tt.gap) })
-		v := Examine(&b.ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")}).c)
+		v := Examine(assess.Of(&b.ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")}).c))
 		isMove := func(s failover.Step) bool { return s.Act == failover.Repoint && s.Target == at("c") }
 		if len(v.Plan) == 0 || slices.ContainsFunc(slices.Concat(v.Plan...), isMove) != tt.isMoved {
 			t.Errorf("gap %s, replica at %s: the plan is %v", tt.gap, tt.position, v.Plan)
@@ -56,7 +56,7 @@ func TestNoMySQLReplicaLosesARelayLogThatItCannotFetchAgain(t *testing.T) {
 	for executed, isMoved := range map[string]bool{"a:1-60": false, "a:1-90": true} {
 		b := three().oracle(map[string]string{"a": "a:1-100", "b": "a:1-100", "c": executed}).purge("b", "a:1-90")
 		b.inst("c").State.Sources[0].Received = b.inst("b").State.Executed
-		v := Examine(&b.kill("a").ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")}).c)
+		v := Examine(assess.Of(&b.kill("a").ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")}).c))
 		isMove := func(s failover.Step) bool { return s.Act == failover.Repoint && s.Target == at("c") }
 		if len(v.Plan) == 0 || slices.ContainsFunc(slices.Concat(v.Plan...), isMove) != isMoved {
 			t.Errorf("it has applied %s: the plan is %v", executed, v.Plan)
@@ -67,7 +67,7 @@ func TestNoMySQLReplicaLosesARelayLogThatItCannotFetchAgain(t *testing.T) {
 func TestARestoredBackupMustReachTheBinaryLogsOfThePrimary(t *testing.T) {
 	for start, isRefused := range map[string]bool{"0-1-90": true, "0-1-60": false} {
 		b := primary("a").replica("b", has("0-1-60", "0-1-60")).with(logsStartAt("a", start))
-		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Restored: true})
+		_, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("b"), Restored: true})
 		if (no != nil) != isRefused {
 			t.Errorf("the logs start at %s: %v", start, no)
 		}
@@ -77,7 +77,7 @@ func TestARestoredBackupMustReachTheBinaryLogsOfThePrimary(t *testing.T) {
 func TestADeletedDomainOfThePrimaryIsNotMissing(t *testing.T) {
 	b := three().with(logsStartAt("a", "5-9-7")).
 		change("a", func(st *topology.State) { st.Executed = st.Executed.Union(gtid.MustParse("5-9-7")) })
-	if v := Examine(&b.c); hasFinding(&v, "SourceHasPurged") {
+	if v := Examine(b.assessed()); hasFinding(&v, "SourceHasPurged") {
 		t.Error(v.Findings)
 	}
 }
@@ -95,7 +95,7 @@ func TestTheAdviceForAReplicaThatMustApplyItsRelayLogFirst(t *testing.T) {
 	} {
 		b := primary("a").replica("b").replica("c", under("b"), has(tt.received, "0-1-60")).with(logsStartAt("a", "0-1-90"))
 		source(b.inst("c")).IO, source(b.inst("c")).SQL = tt.io, tt.sql
-		_, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("c")})
+		_, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("c")})
 		if no == nil || !strings.Contains(no.Remedy, tt.want) {
 			t.Errorf("%+v: %+v", tt, no)
 		}
@@ -109,7 +109,7 @@ func TestTheStatusExplainsTheInstanceThatIsClosestToAPromotion(t *testing.T) {
 			replica(unfit, has("0-1-100", "0-1-60"), with(func(st *topology.State) { st.LogBin = false })).
 			semiSync(1).kill("a").with(logsStartAt(fit, "0-1-90"))
 		source(b.inst(unfit)).SQL = topology.ThreadNo
-		if w := Examine(&b.c).Writes; !strings.HasPrefix(w.Remedy, "Start only the SQL thread on "+unfit) {
+		if w := Examine(b.assessed()).Writes; !strings.HasPrefix(w.Remedy, "Start only the SQL thread on "+unfit) {
 			t.Errorf("%+v", w)
 		}
 	}
@@ -119,11 +119,11 @@ func TestAFailoverThatWaitsForARelayLogSaysSo(t *testing.T) {
 	b := primary("a").replica("b").replica("c", has("0-1-100", "0-1-60")).semiSync(1).kill("a").
 		with(logsStartAt("b", "0-1-90")).rule("c", policy.ServerRule{Promotion: policy.MustNot})
 	source(b.inst("c")).SQL = topology.ThreadNo
-	if w := Examine(&b.c).Writes; !strings.Contains(w.Remedy, "only the SQL thread on c:3306") {
+	if w := Examine(b.assessed()).Writes; !strings.Contains(w.Remedy, "only the SQL thread on c:3306") {
 		t.Errorf("%+v", w)
 	}
 	delay(time.Hour)(b, b.inst("c"))
-	if w := Examine(&b.c).Writes; strings.Contains(w.Remedy, "#a-replica-must-apply") {
+	if w := Examine(b.assessed()).Writes; strings.Contains(w.Remedy, "#a-replica-must-apply") {
 		t.Errorf("a delayed replica would not acknowledge: %+v", w)
 	}
 }

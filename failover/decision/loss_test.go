@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -51,7 +51,7 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			lost := promotion.LostTransactions(&tt.b.c)
+			lost := tt.b.assessed().LostTransactions()
 			if len(lost) != len(tt.want) {
 				t.Fatalf("lost is %q, want %q", lost, tt.want)
 			}
@@ -64,17 +64,17 @@ func TestWhatAFailoverLostIsNamed(t *testing.T) {
 	}
 	turned := promoted(three())
 	turned.c.Intent.Kind = failover.KindSwitchover
-	if lost := promotion.LostTransactions(&turned.c); len(lost) != 2 || !strings.Contains(lost[1].Message,
+	if lost := assess.Of(&turned.c).LostTransactions(); len(lost) != 2 || !strings.Contains(lost[1].Message,
 		"may have committed more writes after that") {
 		t.Errorf("of a switchover whose primary died before it was closed %q is lost", lost)
 	}
 	turned.inst("a").State.ReadOnly = true
 	turned.inst("b").State.Executed = turned.inst("a").State.Executed
-	if lost := promotion.LostTransactions(&turned.c); lost != nil {
+	if lost := assess.Of(&turned.c).LostTransactions(); lost != nil {
 		t.Errorf("of a switchover whose primary died when it was handed over %q is lost", lost)
 	}
-	if lost := promotion.LostTransactions(&primary("a").replica("b").ask(failover.Request{Kind: failover.KindSwitchover,
-		ID: "x"}).pass(time.Second).c); lost != nil {
+	if lost := primary("a").replica("b").ask(failover.Request{Kind: failover.KindSwitchover, ID: "x"}).
+		pass(time.Second).assessed().LostTransactions(); lost != nil {
 		t.Errorf("without an intent %q is lost", lost)
 	}
 }

@@ -6,10 +6,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -96,7 +94,7 @@ func TestAnOldPrimaryIsComparedOnce(t *testing.T) {
 		"it was restored from an old backup": {returned(executed("0-1-80")), isPartial, ""},
 	} {
 		got, lost := isWaiting, gtid.Set{}
-		for _, x := range repair.Comparisons(facts.FactsOf(&tt.b.c)) {
+		for _, x := range tt.b.assessed().Comparisons() {
 			got = map[bool]string{true: isComplete, false: isPartial}[x.IsComplete]
 			lost, _ = (&failover.Recovery{Lost: x.Lost}).LostSet()
 		}

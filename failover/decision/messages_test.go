@@ -32,7 +32,7 @@ func TestEveryFindingAndRefusalHasAShortTitle(t *testing.T) {
 func TestEqualFindingsAppearOnceAndConsequencesBelowTheirCause(t *testing.T) {
 	b := three().semiSync(1).kill("b", "c")
 	var got [][]string
-	for _, g := range diagnosis.GroupFindings(diagnosis.Analyze(&b.c)) {
+	for _, g := range diagnosis.GroupFindings(diagnosis.Analyze(b.assessed())) {
 		if g.Findings[0].Code == "ReplicaDead" {
 			got = append(got, slices.Concat([]string{g.Title}, g.Details, g.Consequences))
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/moves"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -78,7 +79,7 @@ func TestMovesHaveStepsOrARefusal(t *testing.T) {
 		"observe mode":               {observed, "c>b", "observed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, steps, refusal := moves.Plan(&c.b.c, movesOf(c.moves))
+			_, steps, refusal := moves.Plan(assess.Of(&c.b.c), movesOf(c.moves))
 			got := xslices.Join(steps, ", ", func(s failover.Step) string { return string(s.Act) + " " + s.Target.Host() })
 			if refusal != nil {
 				got = refusal.Rule
@@ -106,7 +107,7 @@ func TestARecoveryLeavesAStoppedReplicaAloneUnlessCommitsNeedIt(t *testing.T) {
 		"another replica acknowledges":  {cluster().replica("d").semiSync(1).kill("a"), false},
 		"no other replica acknowledges": {cluster().semiSync(1).kill("a"), true},
 	} {
-		steps := slices.Concat(Examine(&c.b.c).Plan...)
+		steps := slices.Concat(Examine(assess.Of(&c.b.c)).Plan...)
 		has := func(act failover.Act, name string) bool {
 			return slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Act == act && s.Target == at(name) })
 		}
@@ -119,7 +120,8 @@ func TestARecoveryLeavesAStoppedReplicaAloneUnlessCommitsNeedIt(t *testing.T) {
 func TestWithoutProxiesAForcedFailoverFirstClosesTheOldPrimary(t *testing.T) {
 	b := primary("a").replica("b").ask(failover.Request{ID: "r", Kind: failover.KindFailover, Force: true})
 	b.c.Snapshot.Proxies = nil
-	if first := Examine(&b.c).Plan[0]; len(first) != 1 || first[0].Act != failover.SetReadOnly || first[0].Optional {
+	if first := Examine(b.assessed()).Plan[0]; len(first) != 1 || first[0].Act != failover.SetReadOnly ||
+		first[0].Optional {
 		t.Error(first)
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
@@ -13,17 +13,16 @@ import (
 )
 
 // decideObserved answers a request that would change the cluster.
-func decideObserved(f *facts.Facts) failover.Decision {
-	r := facts.RefuseObserved(f)
-	return failover.Decision{Message: fmt.Sprintf("%s: %s refused: %s", f.Snapshot.Cluster, f.Case.Request.Kind, r),
+func decideObserved(c *assess.Cluster) failover.Decision {
+	r := c.RefuseObserved()
+	return failover.Decision{Message: fmt.Sprintf("%s: %s refused: %s", c.Snapshot.Cluster, c.Request.Kind, r),
 		Refusals: []failover.Refusal{r}}
 }
 
 // NewPrimary returns the primary that an operator or another tool has promoted. It is empty if the
 // primary of the route is still the only one, or if it is not clear which instance it is.
-func NewPrimary(c *failover.Case) topology.Addr {
-	f := facts.FactsOf(c)
-	if primary := facts.OnlyWritable(f); primary != f.PrimaryAddr {
+func NewPrimary(c *assess.Cluster) topology.Addr {
+	if primary := c.OnlyWritable(); primary != c.PrimaryAddr {
 		return primary
 	}
 	return ""
@@ -31,32 +30,31 @@ func NewPrimary(c *failover.Case) topology.Addr {
 
 // PlanManage says what Remora will change when it takes over an observed cluster, and what
 // prevents that. Clients notice nothing if every proxy already sends writes to the primary.
-func PlanManage(c *failover.Case) failover.ManagePlan {
-	f := facts.FactsOf(c)
+func PlanManage(c *assess.Cluster) failover.ManagePlan {
 	t := failover.ManagePlan{Changes: []failover.ManageChange{}, Refusals: []failover.Refusal{}, Warnings: []string{
 		"Stop the tool that currently manages the cluster. Otherwise that tool and Remora may start conflicting " +
 			"failovers.",
 	}}
 	refuse := func(rule, change, format string, args ...any) {
-		t.Refusals = append(t.Refusals, failover.Refusal{Rule: rule, Subject: f.PrimaryAddr, Remedy: change,
+		t.Refusals = append(t.Refusals, failover.Refusal{Rule: rule, Subject: c.PrimaryAddr, Remedy: change,
 			Message: fmt.Sprintf(format, args...)})
 	}
 	switch {
 	case !c.Observed:
-		refuse("mode", "no action is needed", "Remora already manages cluster %s", f.Snapshot.Cluster)
+		refuse("mode", "no action is needed", "Remora already manages cluster %s", c.Snapshot.Cluster)
 		return t
-	case f.PrimaryAddr == "":
-		t.Refusals = append(t.Refusals, diagnosis.NoRoute(f))
+	case c.PrimaryAddr == "":
+		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
 		return t
-	case f.Dead(f.PrimaryAddr):
+	case c.Dead(c.PrimaryAddr):
 		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will try to fail over at once.",
-			f.PrimaryAddr))
-	case !f.Primary.Fresh() || !f.Primary.State.Writable():
+			c.PrimaryAddr))
+	case !c.Primary.Fresh() || !c.Primary.Writable():
 		refuse("primary", "wait until the other tool promotes another instance, or make the primary writable. If the "+
 			"primary is down, start it first",
-			"primary %s is unavailable or read-only", f.PrimaryAddr)
+			"primary %s is unavailable or read-only", c.PrimaryAddr)
 	}
-	for _, p := range f.Snapshot.Proxies {
+	for _, p := range c.Snapshot.Proxies {
 		switch {
 		case p.Seen.IsZero() || p.Silent || p.LeaseExpired:
 			refuse("proxy", "start the sidecar", "the sidecar on %s is not reporting", p.Node)
@@ -67,34 +65,32 @@ func PlanManage(c *failover.Case) failover.ManagePlan {
 			refuse("proxy", "fix the cause of this error, and run `remora manage` "+
 				"again", "the sidecar on %s reports a problem with its proxy: "+
 				"%s", p.Node, p.Error)
-		case p.Mode == topology.Open && p.Writer != f.PrimaryAddr:
+		case p.Mode == topology.Open && p.Writer != c.PrimaryAddr:
 			refuse("proxy", "wait until the other tool updates the proxy's routing",
 				"the proxy on %s sends writes to %s instead of primary %s",
-				p.Node, p.Writer, f.PrimaryAddr)
+				p.Node, p.Writer, c.PrimaryAddr)
 		}
 		for _, what := range p.Drift {
 			t.Changes = append(t.Changes, failover.ManageChange{Node: p.Node, Description: what})
 		}
 	}
-	if f.Policy.Durability == policy.SemiSync && f.Policy.SemiSync.Manage {
+	if c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage {
 		t.Warnings = append(t.Warnings, fmt.Sprintf("Remora will enable semi-sync on all replicas, and then on %s. "+
 			"After that, each commit waits for an acknowledgement. The wait is unlimited unless you set "+
-			"semi_sync.timeout.", f.PrimaryAddr))
+			"semi_sync.timeout.", c.PrimaryAddr))
 	}
-	t.Changes = append(t.Changes, firstServerChanges(f)...)
+	t.Changes = append(t.Changes, firstServerChanges(c)...)
 	return t
 }
 
 // firstServerChanges lists what Remora does first on the servers when it manages the cluster.
-func firstServerChanges(f *facts.Facts) (list []failover.ManageChange) {
-	managed := *f.Case
-	managed.Observed, managed.Paused = false, nil
-	for _, step := range repair.Repairs(&managed) {
+func firstServerChanges(c *assess.Cluster) (list []failover.ManageChange) {
+	for _, step := range repair.Repairs(asActive(c)) {
 		list = append(list, failover.ManageChange{Node: string(step.Target),
 			Description: step.String() + phrase.When(step.Reason != "", ", because %s", step.Reason)})
 	}
-	if f.Policy.Heartbeat.Interval > 0 {
-		list = append(list, failover.ManageChange{Node: string(f.PrimaryAddr),
+	if c.Policy.Heartbeat.Interval > 0 {
+		list = append(list, failover.ManageChange{Node: string(c.PrimaryAddr),
 			Description: "write heartbeats, and create the table remora.heartbeat if they need it"})
 	}
 	return list
@@ -102,27 +98,26 @@ func firstServerChanges(f *facts.Facts) (list []failover.ManageChange) {
 
 // PlanRelease says what prevents the release of a cluster, and what remains afterwards. Only the
 // sidecars know the changes in their proxies.
-func PlanRelease(c *failover.Case) failover.ManagePlan {
-	f := facts.FactsOf(c)
-	t := failover.ManagePlan{Changes: []failover.ManageChange{}, Refusals: []failover.Refusal{}, Warnings: Leftovers(f)}
+func PlanRelease(c *assess.Cluster) failover.ManagePlan {
+	t := failover.ManagePlan{Changes: []failover.ManageChange{}, Refusals: []failover.Refusal{}, Warnings: Leftovers(c)}
 	refuse := func(rule, change, format string, args ...any) {
-		t.Refusals = append(t.Refusals, failover.Refusal{Rule: rule, Subject: f.PrimaryAddr, Remedy: change,
+		t.Refusals = append(t.Refusals, failover.Refusal{Rule: rule, Subject: c.PrimaryAddr, Remedy: change,
 			Message: fmt.Sprintf(format, args...)})
 	}
 	switch {
 	case c.Observed:
-		refuse("mode", "no action is needed", "cluster %s is already in observe mode", f.Snapshot.Cluster)
+		refuse("mode", "no action is needed", "cluster %s is already in observe mode", c.Snapshot.Cluster)
 		return t
-	case f.PrimaryAddr == "":
-		t.Refusals = append(t.Refusals, diagnosis.NoRoute(f))
+	case c.PrimaryAddr == "":
+		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
 	case c.Intent != nil:
 		refuse("open_intent", "wait for the running recovery to finish", "%s %s is in progress", c.Intent.Kind, c.Intent.ID)
-	case !f.Primary.Fresh() || !f.Primary.State.Writable():
+	case !c.Primary.Fresh() || !c.Primary.Writable():
 		refuse("primary", "first follow the advice in `remora status` to restore "+
 			"writes", "primary %s is unavailable or read-only",
-			f.PrimaryAddr)
+			c.PrimaryAddr)
 	}
-	for _, p := range f.Snapshot.Proxies {
+	for _, p := range c.Snapshot.Proxies {
 		if fault := p.Fault(); fault != "" && p.Conflict == "" {
 			refuse("proxy", fmt.Sprintf("make sure that the sidecar and ProxySQL on %s are running and responding. To "+
 				"release the cluster while the sidecars are unavailable, see "+
@@ -134,19 +129,24 @@ func PlanRelease(c *failover.Case) failover.ManagePlan {
 }
 
 // Leftovers describes what stays as it is when Remora stops managing a cluster.
-func Leftovers(f *facts.Facts) []string {
+func Leftovers(c *assess.Cluster) []string {
 	list := []string{
 		"After the release, this cluster will have no automatic failover. Start the tool that replaces Remora.",
 		"Remora's accounts and the `remora` database remain on the servers. Replicas stay read-only and keep the " +
 			"replication account and the heartbeat period that Remora configured.",
 	}
-	if f.Primary.Fresh() && f.Primary.State.SemiSync.WaitsWithoutLimit() {
+	if c.Primary.Fresh() && c.Primary.Commits.WaitForever {
 		list = append(list, fmt.Sprintf("Semi-sync stays enabled on %s without a timeout, so commits wait until a "+
-			"replica acknowledges them.", f.PrimaryAddr))
+			"replica acknowledges them.", c.PrimaryAddr))
 	}
-	if len(f.Snapshot.Publications) > 0 {
+	if len(c.Snapshot.Publications) > 0 {
 		list = append(list, "Remora will stop updating this cluster's keys in KV stores such as Consul. It will not "+
 			"delete the existing keys or the generated files.")
 	}
 	return list
+}
+
+// asActive assesses the cluster as if nothing prevented automatic actions.
+func asActive(c *assess.Cluster) *assess.Cluster {
+	return c.With(func(x *failover.Case) { x.Paused, x.Observed, x.Request = nil, false, nil })
 }

@@ -5,14 +5,14 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/repair"
 )
 
 // OutageOf describes an outage of the primary for the history, in case it ends without a failover.
 // It is nil if the primary is alive and commits. `why` says why there is no failover.
-func OutageOf(c *failover.Case, v *failover.Verdict) (in *failover.Intent, why string) {
+func OutageOf(c *assess.Cluster, v *failover.Verdict) (in *failover.Intent, why string) {
 	if in := unsyncedRestart(c); in != nil && v.State != failover.StateWriterDown {
 		return in, "the primary restarted, and its settings are not crash-safe (`sync_binlog` or " +
 			"`innodb_flush_log_at_trx_commit` is not 1)"
@@ -28,7 +28,7 @@ func OutageOf(c *failover.Case, v *failover.Verdict) (in *failover.Intent, why s
 	outage := diagnosis.RecoveryForFinding(c, v.Findings[i])
 	in = &outage.Intent
 	in.Kind = failover.KindOutage
-	if old := c.Snapshot.Instance(primary); old != nil && old.State.Writable() {
+	if old := c.Server(primary); old != nil && old.Writable() {
 		in.LastWritable = old.ReadAt
 	}
 	if len(v.Decision.Refusals) > 0 {
@@ -38,28 +38,27 @@ func OutageOf(c *failover.Case, v *failover.Verdict) (in *failover.Intent, why s
 }
 
 // commitsStalled returns the outage of a primary on which no heartbeat commits; otherwise nil.
-func commitsStalled(c *failover.Case) *failover.Intent {
+func commitsStalled(c *assess.Cluster) *failover.Intent {
 	if c.Heartbeats.Stall == nil {
 		return nil
 	}
-	f := facts.FactsOf(c)
-	s := facts.StallOf(f)
+	s := c.StallOf()
 	if s == nil {
 		return nil
 	}
 	outage := diagnosis.RecoveryForFinding(c,
-		failover.Finding{Code: "PrimaryCommitsStalled", Instance: f.PrimaryAddr, Recovery: failover.KindOutage,
-			Message: diagnosis.DescribeStall(f, s)})
-	outage.Intent.LastWritable = s.Since.Add(-f.Policy.Heartbeat.Interval.D())
+		failover.Finding{Code: "PrimaryCommitsStalled", Instance: c.PrimaryAddr, Recovery: failover.KindOutage,
+			Message: diagnosis.DescribeStall(c, s)})
+	outage.Intent.LastWritable = s.Since.Add(-c.Policy.Heartbeat.Interval.D())
 	return &outage.Intent
 }
 
 // unsyncedRestart returns the outage of a primary that is still read-only after a restart and may
 // have lost its last commits; otherwise nil. Nothing shows whether its host has failed.
-func unsyncedRestart(c *failover.Case) *failover.Intent {
-	i := c.Snapshot.Instance(c.Snapshot.Route.Writer)
-	if c.Intent != nil || !i.Fresh() || i.State.Writable() || !i.State.MayLoseCommits ||
-		facts.SetReadOnlyManually(facts.FactsOf(c)) != "" {
+func unsyncedRestart(c *assess.Cluster) *failover.Intent {
+	i := c.Server(c.Snapshot.Route.Writer)
+	if c.Intent != nil || !i.Fresh() || i.Writable() || !i.MayLoseCommits ||
+		c.SetReadOnlyManually() != "" {
 		return nil
 	}
 	outage := diagnosis.RecoveryForFinding(c,
@@ -71,15 +70,14 @@ func unsyncedRestart(c *failover.Case) *failover.Intent {
 
 // suppressedActions decides again as if nothing prevented automatic actions. It is nil if that
 // makes no difference.
-func suppressedActions(c *failover.Case, v *failover.Verdict) *failover.Suppressed {
-	if facts.RefuseInactive(facts.FactsOf(c)) == nil {
+func suppressedActions(c *assess.Cluster, v *failover.Verdict) *failover.Suppressed {
+	if c.RefuseInactive() == nil {
 		return nil
 	}
-	active := *c
-	active.Paused, active.Observed, active.Request = nil, false, nil
-	s := failover.Suppressed{Recovery: Decide(&active, v.Findings).Intent}
+	active := asActive(c)
+	s := failover.Suppressed{Recovery: Decide(active, v.Findings).Intent}
 	if s.Recovery == nil {
-		s.Repairs = slices.DeleteFunc(repair.Repairs(&active), func(step failover.Step) bool {
+		s.Repairs = slices.DeleteFunc(repair.Repairs(active), func(step failover.Step) bool {
 			return slices.ContainsFunc(v.Repairs, func(x failover.Step) bool { return x.String() == step.String() })
 		})
 	}
@@ -91,11 +89,11 @@ func suppressedActions(c *failover.Case, v *failover.Verdict) *failover.Suppress
 
 // SuppressedIn describes a suppressed failover for the history. `why` is the reason. It is nil if
 // Remora would start none.
-func SuppressedIn(c *failover.Case, v *failover.Verdict) (in *failover.Intent, why string) {
+func SuppressedIn(c *assess.Cluster, v *failover.Verdict) (in *failover.Intent, why string) {
 	if v.Suppressed == nil || v.Suppressed.Recovery == nil {
 		return nil, ""
 	}
 	would := *v.Suppressed.Recovery
 	would.Kind = failover.KindSuppressed
-	return &would, diagnosis.RecordOf(c, *facts.RefuseInactive(facts.FactsOf(c)))
+	return &would, diagnosis.RecordOf(c, *c.RefuseInactive())
 }

@@ -4,10 +4,9 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/promotion"
-	"github.com/remora-ha/remora/failover/repair"
 )
 
 // overrideIntent is the open intent as a forced failover changes it: with another target, and
@@ -15,29 +14,28 @@ import (
 //
 // A failover may wait for as long as no instance can be promoted without a loss. An operator who
 // accepts that loss must not have to wait.
-func overrideIntent(f *facts.Facts) (*failover.Intent, *failover.Refusal) {
-	in, req := f.Case.Intent, f.Case.Request
+func overrideIntent(c *assess.Cluster) (*failover.Intent, *failover.Refusal) {
+	in, req := c.Intent, c.Request
 	refuse := func(change, format string, args ...any) (*failover.Intent, *failover.Refusal) {
 		return nil, &failover.Refusal{Rule: "open_intent", Subject: in.To, Message: fmt.Sprintf(format, args...),
 			Remedy: change}
 	}
-	p := &plan.Planner{Facts: f, In: in}
-	switch began := f.Ago(in.At); {
+	switch began := c.Ago(in.At); {
 	case req.Kind != failover.KindFailover || !req.Force:
 		return refuse("wait for the running recovery to finish", "%s %s from %s to %s started %s and is still running",
 			in.Kind, in.ID, in.From, in.To, began)
-	case in.Kind != failover.KindFailover && !f.Dead(in.From):
+	case in.Kind != failover.KindFailover && !c.Dead(in.From):
 		return refuse("wait for the running switchover to finish or time out",
 			"%s %s from %s to %s started %s and is still running", in.Kind, in.ID, in.From, in.To, began)
-	case f.Routed() || p.Passed():
+	case c.Routed() || plan.NewPlanner(c).Passed():
 		return refuse("wait for the running recovery to finish", "%s already accepts writes", in.To)
 	}
-	ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindFailover, Forced: true, Target: req.To, Open: true})
+	ch := promotion.Choose(c, promotion.Criteria{Kind: failover.KindFailover, Forced: true, Target: req.To, Open: true})
 	if !ch.Ok() {
 		return nil, &ch.Refusals[0]
 	}
 	changed := *in
-	changed.To, changed.Forced, changed.Chosen, changed.By = ch.Best.Addr(), true, req.To != "", byWhom(req)
-	changed.LackingErrant = repair.LackingErrant(f.Case, changed.To)
+	changed.To, changed.Forced, changed.Chosen, changed.By = ch.Best.Addr, true, req.To != "", byWhom(req)
+	changed.LackingErrant = c.LackingErrant(changed.To)
 	return &changed, nil
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -15,8 +16,8 @@ func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
 	named.To = at("c")
 	open := func() *build { return primary("a").replica("b").replica("c").kill("a").begin() }
 	opened := open()
-	for plan.Remaining(&opened.c)[0][0].Act != failover.CommitRoute {
-		opened.effect(plan.Remaining(&opened.c)[0][0])
+	for plan.Remaining(assess.Of(&opened.c))[0][0].Act != failover.CommitRoute {
+		opened.effect(plan.Remaining(assess.Of(&opened.c))[0][0])
 	}
 	waits := primary("a").replica("b", has("0-1-99", "0-1-99")).replica("c").semiSync(1).kill("a").begin()
 	waits.kill("c") // only c has transactions that may be acknowledged
@@ -59,13 +60,14 @@ func TestNoProxyDelaysTheEndOfAnotherProxysOverride(t *testing.T) {
 	}
 	first, second := b.c.Snapshot.Proxies[0].Node, b.c.Snapshot.Proxies[1].Node
 	none := func(*topology.Override) bool { return false }
-	if o := OverrideToRecord(&b.c, "", func(o *topology.Override) bool { return o.Node == first }); o.Node != second {
+	if o := OverrideToRecord(b.assessed(), "",
+		func(o *topology.Override) bool { return o.Node == first }); o.Node != second {
 		t.Errorf("a recorded override hides the next one: %+v", o)
 	}
-	if o := OverrideToRecord(&b.c, first, none); o.Node != second {
+	if o := OverrideToRecord(b.assessed(), first, none); o.Node != second {
 		t.Errorf("a node with ever new overrides hides the next one: %+v", o)
 	}
-	if o := OverrideToRecord(&b.c, "z", none); o.Node != first {
+	if o := OverrideToRecord(b.assessed(), "z", none); o.Node != first {
 		t.Errorf("after the last node: %+v", o)
 	}
 }

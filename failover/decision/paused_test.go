@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/repair"
@@ -32,7 +33,7 @@ func TestAPausePreventsAnAutomaticFailoverAndSaysWhatWouldHappen(t *testing.T) {
 		"ended":            {dead().paused(-time.Second), false},
 		"ends this moment": {dead().paused(0).endsNow(), false},
 	} {
-		v := Examine(&x.b.c)
+		v := Examine(assess.Of(&x.b.c))
 		if !x.paused {
 			if v.Decision.Intent == nil || v.Suppressed != nil {
 				t.Errorf("%s: %+v", name, v.Decision)
@@ -45,13 +46,13 @@ func TestAPausePreventsAnAutomaticFailoverAndSaysWhatWouldHappen(t *testing.T) {
 		if got := v.Suppressed.Actions(); !slices.Equal(got, []string{"failover from a:3306 to b:3306"}) {
 			t.Errorf("%s: suppressed %q", name, got)
 		}
-		in, why := SuppressedIn(&x.b.c, &v)
+		in, why := SuppressedIn(assess.Of(&x.b.c), &v)
 		if in.Kind != failover.KindSuppressed || in.To != at("b") ||
 			!strings.Contains(why, "cluster main was paused by ann from ") ||
 			!strings.Contains(why, "disks") {
 			t.Errorf("%s: %+v, %s", name, in, why)
 		}
-		if w := Examine(&x.b.c).Writes; !strings.Contains(w.Remedy, "remora resume main") {
+		if w := Examine(assess.Of(&x.b.c)).Writes; !strings.Contains(w.Remedy, "remora resume main") {
 			t.Errorf("%s: the next command is missing: %s", name, w)
 		}
 	}
@@ -60,7 +61,7 @@ func TestAPausePreventsAnAutomaticFailoverAndSaysWhatWouldHappen(t *testing.T) {
 func TestAPauseOfTheClusterAndOfTheFleetAreBothNamed(t *testing.T) {
 	b := primary("a").replica("b").kill("a").paused(0)
 	b.c.Paused.Other = &failover.Paused{By: "bob", Reason: "storage", Fleet: true, Until: noon.Add(time.Hour)}
-	v := Examine(&b.c)
+	v := Examine(b.assessed())
 	if want := "remora resume main && remora resume --all"; !strings.Contains(v.Writes.Remedy, want) {
 		t.Errorf("the action does not end both pauses: %s", v.Writes)
 	}
@@ -69,7 +70,7 @@ func TestAPauseOfTheClusterAndOfTheFleetAreBothNamed(t *testing.T) {
 			t.Errorf("%q is missing: %s", want, v.Decision.Refusals[0])
 		}
 	}
-	_, why := SuppressedIn(&b.c, &v)
+	_, why := SuppressedIn(b.assessed(), &v)
 	if !strings.Contains(why, "; the fleet was paused by bob from") {
 		t.Errorf("the history names only one pause: %s", why)
 	}
@@ -81,7 +82,7 @@ func TestAPauseOfTheClusterAndOfTheFleetAreBothNamed(t *testing.T) {
 func TestAPauseAdvisesNoFailoverOfAPrimaryThatWorks(t *testing.T) {
 	b := primary("a").replica("b").paused(0)
 	b.c.Paused.Fleet = true
-	if got, want := Examine(&b.c).Blockers[0].Remedy,
+	if got, want := Examine(b.assessed()).Blockers[0].Remedy,
 		"when the maintenance is finished, run `remora resume --all`"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -103,7 +104,7 @@ func TestAReadOnlyPrimaryNamesThePauseOnlyIfNothingElseKeepsItClosed(t *testing.
 		"a foreign source and a pause": {primary("a", restarted, feeds("x")).replica("b").paused(0),
 			"it replicates from x:3306", "Remora will then make a:3306 writable, but only after the cluster is resumed."},
 	} {
-		w := Examine(&x.b.c).Writes
+		w := Examine(assess.Of(&x.b.c)).Writes
 		if !strings.Contains(w.Cause, x.cause) || !strings.Contains(w.Remedy, x.action) {
 			t.Errorf("%s: %s", name, w)
 		}
@@ -114,7 +115,7 @@ func (b *build) endsNow() *build { b.c.Paused.Until = noon; return b }
 
 func TestADeadPrimaryWithAnotherObstacleSuppressesNothing(t *testing.T) {
 	b := primary("a").replica("b").kill("a").paused(0).last(ended(time.Minute, failover.KindFailover, false))
-	if v := Examine(&b.c); v.Suppressed != nil || !slices.Contains(refused(v.Decision), "anti_flap") {
+	if v := Examine(b.assessed()); v.Suppressed != nil || !slices.Contains(refused(v.Decision), "anti_flap") {
 		t.Errorf("%+v, %+v", v.Suppressed, v.Decision)
 	}
 }
@@ -133,7 +134,7 @@ func TestAPauseDoesNotPreventRequestsAndOpenRecoveries(t *testing.T) {
 	in := decide(b).Intent
 	in.Epoch = routeEpoch + 1
 	b.c.Request, b.c.Intent = nil, in
-	if stages := plan.Remaining(&b.c); len(stages) == 0 || len(diagnosis.Analyze(&b.c)) == 0 {
+	if stages := plan.Remaining(b.assessed()); len(stages) == 0 || len(diagnosis.Analyze(b.assessed())) == 0 {
 		t.Errorf("the open failover does not continue: %v", stages)
 	}
 }
@@ -141,7 +142,7 @@ func TestAPauseDoesNotPreventRequestsAndOpenRecoveries(t *testing.T) {
 func TestAPausePreventsRepairsExceptFencing(t *testing.T) {
 	b := primary("a").replica("b").orphan("c").orphan("d").paused(0)
 	b.inst("d").State.ReadOnly = false
-	v := Examine(&b.c)
+	v := Examine(b.assessed())
 	if len(v.Repairs) != 1 || v.Repairs[0].Act != failover.SetReadOnly || v.Repairs[0].Target != at("d") {
 		t.Errorf("repairs: %v", v.Repairs)
 	}
@@ -169,7 +170,7 @@ func observedCluster() *build {
 func TestAnObservedClusterHasNoRepairsAndNoFindingsAboutItsProxies(t *testing.T) {
 	b := observedCluster().orphan("d")
 	b.inst("d").State.ReadOnly = false
-	v := Examine(&b.c)
+	v := Examine(b.assessed())
 	if len(v.Repairs) > 0 || len(v.Suppressed.Actions()) == 0 {
 		t.Errorf("repairs %v, suppressed %v", v.Repairs, v.Suppressed)
 	}
@@ -178,7 +179,8 @@ func TestAnObservedClusterHasNoRepairsAndNoFindingsAboutItsProxies(t *testing.T)
 			t.Errorf("%+v", f)
 		}
 	}
-	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("d")}); no == nil || no.Rule != "observed" {
+	if _, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("d")}); no == nil ||
+		no.Rule != "observed" {
 		t.Errorf("a rejoin: %v", no)
 	}
 }
@@ -203,7 +205,7 @@ func TestTheNewPrimaryOfAnObservedClusterMustBeUnambiguous(t *testing.T) {
 		if want != "" {
 			want += ":3306"
 		}
-		if got := NewPrimary(&x.b.c); string(got) != want {
+		if got := NewPrimary(assess.Of(&x.b.c)); string(got) != want {
 			t.Errorf("%s: %q, want %q", name, got, want)
 		}
 	}
@@ -225,7 +227,7 @@ func TestATakeoverNeedsProxiesThatSendWritesToThePrimary(t *testing.T) {
 		b := observedCluster()
 		x.change(b)
 		var rules []string
-		for _, r := range PlanManage(&b.c).Refusals {
+		for _, r := range PlanManage(b.assessed()).Refusals {
 			rules = append(rules, r.Rule)
 		}
 		if !slices.Equal(rules, x.rules) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
@@ -88,7 +89,7 @@ func TestFailoverPlan(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			expectPlan(t, plan.Remaining(&tt.b.c), tt.want...)
+			expectPlan(t, plan.Remaining(tt.b.assessed()), tt.want...)
 			interrupt(t, tt.b)
 		})
 	}
@@ -130,7 +131,7 @@ func TestSwitchoverPlan(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			expectPlan(t, plan.Remaining(&tt.b.c), tt.want...)
+			expectPlan(t, plan.Remaining(tt.b.assessed()), tt.want...)
 			interrupt(t, tt.b)
 		})
 	}
@@ -167,13 +168,14 @@ func TestASwitchoverStartsTheStoppedTarget(t *testing.T) {
 			if tt.closed {
 				tt.b.effect(failover.Step{Act: failover.SetReadOnly, Target: at("a")})
 			}
-			expectPlan(t, plan.Remaining(&tt.b.c), append(tt.want, rest...)...)
+			expectPlan(t, plan.Remaining(tt.b.assessed()), append(tt.want, rest...)...)
 			interrupt(t, tt.b)
 		})
 	}
 	b := lags()
 	halt(b, "could not find the log file")
-	expectPlan(t, plan.Remaining(&b.c), append([]string{pause, "set a:3306 read-only", "wait for b:3306 to catch up"},
+	expectPlan(t, plan.Remaining(b.assessed()), append([]string{pause, "set a:3306 read-only",
+		"wait for b:3306 to catch up"},
 		rest...)...)
 }
 
@@ -199,13 +201,13 @@ func TestNothingIsPromotedWhileAProxyDoesNotHold(t *testing.T) {
 	for n := range 2 {
 		b.c.Snapshot.Proxies[n].Epoch = b.c.Intent.Epoch
 	}
-	stages := plan.Remaining(&b.c)
+	stages := plan.Remaining(b.assessed())
 	if stages[0][0].Act != failover.CloseProxies ||
 		stages[0][0].Reason != "ProxySQL on s3 must first stop sending writes to a:3306" {
 		t.Errorf("the first stage is %s: %s", stages[0], stages[0][0].Reason)
 	}
 	b.c.Snapshot.Proxies[2].LeaseExpired = true
-	if first := plan.Remaining(&b.c)[0]; first.String() != "promote b:3306" {
+	if first := plan.Remaining(b.assessed())[0]; first.String() != "promote b:3306" {
 		t.Errorf("its lease is over, and the first stage is %s", first)
 	}
 }
@@ -219,7 +221,7 @@ func TestASwitchoverWaitsForAnUnreachablePrimary(t *testing.T) {
 		for n := range b.inst("a").Views {
 			b.inst("a").Views[n].Reach = topology.TimedOut
 		}
-		stage := plan.Remaining(&b.c)[0]
+		stage := plan.Remaining(b.assessed())[0]
 		return stage.String() + ": " + stage[0].Reason
 	}
 	for _, tt := range []struct {
@@ -246,54 +248,57 @@ func TestASwitchoverWaitsForAnUnreachablePrimary(t *testing.T) {
 func TestSwitchoverDoesNotPromoteWhileTheOldPrimaryIsNotKnownToBeClosed(t *testing.T) {
 	b := rollback(3).pass(-time.Minute)
 	b.inst("a").Reach = topology.Unclear
-	if first := plan.Remaining(&b.c)[0]; first.String() != "set a:3306 read-only" {
+	if first := plan.Remaining(b.assessed())[0]; first.String() != "set a:3306 read-only" {
 		t.Errorf("the first stage is %s", first)
 	}
 }
 
 func TestRetarget(t *testing.T) {
 	open := func() *build { return primary("a").replica("b").replica("c").kill("a").begin() }
-	closed := func(b *build) *build { b.perform(plan.Remaining(&b.c)[0]); return b }
+	closed := func(b *build) *build { b.perform(plan.Remaining(b.assessed())[0]); return b }
 	t.Run("the chosen one died", func(t *testing.T) {
 		b := closed(open()).kill("b")
-		expectPlan(t, plan.Remaining(&b.c), "choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306",
+		expectPlan(t, plan.Remaining(b.assessed()), "choose c:3306 as the new primary", "promote c:3306",
+			"route writes to c:3306",
 			"finish")
 		interrupt(t, b)
 	})
 	t.Run("another one received more", func(t *testing.T) {
 		b := closed(open())
 		has("0-1-105", "0-1-105")(b, b.inst("c"))
-		expectPlan(t, plan.Remaining(&b.c), "choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306",
+		expectPlan(t, plan.Remaining(b.assessed()), "choose c:3306 as the new primary", "promote c:3306",
+			"route writes to c:3306",
 			"repoint b:3306 to c:3306", "finish")
 	})
 	t.Run("it was opened and died before a client came: given up", func(t *testing.T) {
 		b := closed(open())
-		b.perform(plan.Remaining(&b.c)[0])
+		b.perform(plan.Remaining(b.assessed())[0])
 		b.kill("b")
-		expectPlan(t, plan.Remaining(&b.c), "choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306",
+		expectPlan(t, plan.Remaining(b.assessed()), "choose c:3306 as the new primary", "promote c:3306",
+			"route writes to c:3306",
 			"finish")
 	})
 	t.Run("whether it was opened is not known: wait", func(t *testing.T) {
 		b := closed(open())
 		b.inst("b").Reach = topology.Partial
-		expectPlan(t, plan.Remaining(&b.c), "apply the relay log on b:3306")
+		expectPlan(t, plan.Remaining(b.assessed()), "apply the relay log on b:3306")
 	})
 	t.Run("nobody is left, and the old primary answers again", func(t *testing.T) {
 		b := closed(open()).kill("b", "c")
 		b.inst("a").Reach = topology.Up
-		expectPlan(t, plan.Remaining(&b.c), "roll back to a:3306")
+		expectPlan(t, plan.Remaining(b.assessed()), "roll back to a:3306")
 	})
 }
 
 func TestReplicasThatCannotBeMovedDoNotDelayTheEnd(t *testing.T) {
 	b := primary("a").replica("b").replica("c").kill("a").begin()
 	for range 3 {
-		b.perform(plan.Remaining(&b.c)[0])
+		b.perform(plan.Remaining(b.assessed())[0])
 	}
-	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to b:3306", "finish")
-	expectPlan(t, plan.Remaining(&b.pass(plan.Patience).c), "finish")
-	b.perform(plan.Remaining(&b.c)[0])
-	if got := failover.Stage(repair.Repairs(&b.c)).String(); got != "repoint c:3306 to b:3306" {
+	expectPlan(t, plan.Remaining(b.assessed()), "repoint c:3306 to b:3306", "finish")
+	expectPlan(t, plan.Remaining(assess.Of(&b.pass(plan.Patience).c)), "finish")
+	b.perform(plan.Remaining(b.assessed())[0])
+	if got := failover.Stage(repair.Repairs(b.assessed())).String(); got != "repoint c:3306 to b:3306" {
 		t.Errorf("repairs: %q", got)
 	}
 }
@@ -302,34 +307,35 @@ func TestAReplicaThatHoldsMoreThanTheNewPrimaryIsNotMoved(t *testing.T) {
 	b := primary("a").replica("b", has("0-1-90", "0-1-90")).replica("c", has("0-1-95", "0-1-95")).kill("a", "c").
 		ask(failover.Request{ID: "r1", Kind: failover.KindFailover, Force: true, To: at("b")}).begin()
 	for range 3 { // c returns after the route to b is committed
-		b.perform(plan.Remaining(&b.c)[0])
+		b.perform(plan.Remaining(b.assessed())[0])
 	}
 	b.inst("c").Reach = topology.Up
-	expectPlan(t, plan.Remaining(&b.c), "finish")
-	b.perform(plan.Remaining(&b.c)[0])
-	if got := failover.Stage(repair.Repairs(&b.c)).String(); got != "save errant transactions of c:3306" {
+	expectPlan(t, plan.Remaining(b.assessed()), "finish")
+	b.perform(plan.Remaining(b.assessed())[0])
+	if got := failover.Stage(repair.Repairs(b.assessed())).String(); got != "save errant transactions of c:3306" {
 		t.Errorf("repairs: %s", got)
 	}
 }
 
 func TestAWritableReplicaIsNotPromotedYet(t *testing.T) {
 	b := primary("a").replica("b", writable()).replica("c").kill("a").begin()
-	expectPlan(t, plan.Remaining(fencedCase(b)), "promote b:3306", "route writes to b:3306", "repoint c:3306 to b:3306",
+	expectPlan(t, plan.Remaining(assess.Of(fencedCase(b))), "promote b:3306", "route writes to b:3306",
+		"repoint c:3306 to b:3306",
 		"finish")
 }
 
-func fencedCase(b *build) *failover.Case { b.perform(plan.Remaining(&b.c)[0]); return &b.c }
+func fencedCase(b *build) *failover.Case { b.perform(plan.Remaining(b.assessed())[0]); return &b.c }
 
 func TestOnMySQLReadOnlyAloneDoesNotCloseAPrimary(t *testing.T) {
 	b := rollback(2).pass(-time.Minute)
 	for _, name := range []string{"a", "b", "c"} {
 		b.inst(name).State.Flavor = "mysql"
 	}
-	if first := plan.Remaining(&b.c)[0]; first.String() != "set a:3306 read-only" {
+	if first := plan.Remaining(b.assessed())[0]; first.String() != "set a:3306 read-only" {
 		t.Errorf("with read_only=1 and super_read_only=0 the first stage is %s", first)
 	}
 	b.inst("a").State.SuperReadOnly = true
-	if first := plan.Remaining(&b.c)[0]; first.String() != "wait for b:3306 to catch up" {
+	if first := plan.Remaining(b.assessed())[0]; first.String() != "wait for b:3306 to catch up" {
 		t.Errorf("with super_read_only=1 the first stage is %s", first)
 	}
 }

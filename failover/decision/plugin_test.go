@@ -8,7 +8,6 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
@@ -25,11 +24,11 @@ func noReplica(s *topology.SemiSync) {
 
 func TestWithoutTheSourcePluginNoInstanceIsPromoted(t *testing.T) {
 	b := primary("a").replica("b").replica("c").replica("d").onMySQL().semiSync(1).semi("b", noSource).kill("a")
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent == nil || d.Intent.To != at("c") {
+	if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent == nil || d.Intent.To != at("c") {
 		t.Errorf("the others have it: %s", d.Message)
 	}
 	b.semi("c", noSource).semi("d", noSource)
-	d := Decide(&b.c, diagnosis.Analyze(&b.c))
+	d := Decide(b.assessed(), diagnosis.Analyze(b.assessed()))
 	if d.Intent != nil || !slices.ContainsFunc(d.Refusals, func(r failover.Refusal) bool {
 		return r.Rule == "semi_sync_plugin" && strings.Contains(r.Message, "rpl_semi_sync_source") &&
 			strings.Contains(r.Remedy, "remora doctor")
@@ -37,7 +36,7 @@ func TestWithoutTheSourcePluginNoInstanceIsPromoted(t *testing.T) {
 		t.Errorf("nobody has it: %s; %v", d.Message, d.Refusals)
 	}
 	b.ask(failover.Request{ID: "r", Kind: failover.KindFailover, Force: true}).begin()
-	for _, stage := range plan.Remaining(&b.c) {
+	for _, stage := range plan.Remaining(b.assessed()) {
 		for _, s := range stage {
 			if s.Act == failover.Promote && (s.SemiSync == nil || *s.SemiSync != (failover.SemiSyncPlan{})) {
 				t.Errorf("forced, it is to be promoted with what it does not have: %s", s.SemiSync)
@@ -45,28 +44,28 @@ func TestWithoutTheSourcePluginNoInstanceIsPromoted(t *testing.T) {
 		}
 	}
 	b.policy(func(p *policy.Policy) { p.Durability = policy.Async }).c.Intent = nil
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent == nil {
+	if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent == nil {
 		t.Errorf("asynchronous, nobody needs it: %s", d.Message)
 	}
 }
 
 func TestAReplicaWithoutThePluginDoesNotCountForAcknowledgements(t *testing.T) {
 	b := primary("a").replica("b").replica("c").onMySQL().semiSync(1).semi("c", noReplica).kill("a")
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent == nil || d.Intent.To != at("c") {
+	if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent == nil || d.Intent.To != at("c") {
 		t.Errorf("b can acknowledge to c, and c not to b: %s", d.Message)
 	}
 	b = primary("a").replica("b").replica("c").replica("d").onMySQL().semiSync(1).semi("d", noReplica)
-	if steps := repair.Repairs(&b.c); len(steps) > 0 {
+	if steps := repair.Repairs(b.assessed()); len(steps) > 0 {
 		t.Errorf("what cannot be set is tried: %v", steps)
 	}
-	if !slices.ContainsFunc(diagnosis.Analyze(&b.c), func(x failover.Finding) bool {
+	if !slices.ContainsFunc(diagnosis.Analyze(b.assessed()), func(x failover.Finding) bool {
 		return x.Code == "PolicyMismatch" && x.Instance == at("d") && strings.Contains(x.Message, "rpl_semi_sync_replica")
 	}) {
 		t.Error("it is not told")
 	}
 	b.kill("a").begin()
 	follows := false
-	for _, stage := range plan.Remaining(&b.c) {
+	for _, stage := range plan.Remaining(b.assessed()) {
 		for _, s := range stage {
 			if s.Act == failover.Repoint && s.Target == at("d") {
 				follows = !s.SemiSync.Replica
@@ -74,14 +73,14 @@ func TestAReplicaWithoutThePluginDoesNotCountForAcknowledgements(t *testing.T) {
 		}
 	}
 	if !follows {
-		t.Errorf("it is not moved, or as one that acknowledges: %v", plan.Remaining(&b.c))
+		t.Errorf("it is not moved, or as one that acknowledges: %v", plan.Remaining(b.assessed()))
 	}
 }
 
 func TestAFailoverDoesNotWaitForReplicasThatCannotAcknowledge(t *testing.T) {
 	b := primary("a").replica("b").replica("c").replica("d").onMySQL().semiSync(1).semi("c", noReplica).kill("a").begin()
 	b.acknowledge().stop("b", "c", "d").pass(plan.Promptly) // earlier, it would wait for no replica
-	for _, stage := range plan.Remaining(&b.c) {
+	for _, stage := range plan.Remaining(b.assessed()) {
 		if stage[0].Act != failover.Repoint {
 			continue
 		}
@@ -92,16 +91,16 @@ func TestAFailoverDoesNotWaitForReplicasThatCannotAcknowledge(t *testing.T) {
 		}
 		return
 	}
-	t.Errorf("nobody is moved before the promotion: %v", plan.Remaining(&b.c))
+	t.Errorf("nobody is moved before the promotion: %v", plan.Remaining(b.assessed()))
 }
 
 func TestAPrimaryWithoutThePluginIsReportedAndBecomesWritableAgain(t *testing.T) {
 	off := func(s *topology.SemiSync) { *s = topology.SemiSync{NoSource: true} }
 	b := primary("a").replica("b").replica("c").onMySQL().semiSync(1).semi("a", off)
-	if steps := repair.Repairs(&b.c); len(steps) > 0 {
+	if steps := repair.Repairs(b.assessed()); len(steps) > 0 {
 		t.Errorf("what cannot be set is tried: %v", steps)
 	}
-	if !slices.ContainsFunc(diagnosis.Analyze(&b.c), func(x failover.Finding) bool {
+	if !slices.ContainsFunc(diagnosis.Analyze(b.assessed()), func(x failover.Finding) bool {
 		return x.Code == "PolicyMismatch" && x.Instance == at("a") &&
 			strings.Contains(x.Message, "the rpl_semi_sync_source plugin is not installed")
 	}) {
@@ -111,7 +110,7 @@ func TestAPrimaryWithoutThePluginIsReportedAndBecomesWritableAgain(t *testing.T)
 	b.ask(failover.Request{ID: "s", Kind: failover.KindSwitchover, To: at("b")}).begin().until(t, failover.SetReadOnly)
 	b.kill("b").pass(time.Second)
 	opens := false
-	for _, stage := range plan.Remaining(&b.c) {
+	for _, stage := range plan.Remaining(b.assessed()) {
 		for _, s := range stage {
 			if s.Act == failover.SetWritable && s.Target == at("a") {
 				if opens = true; s.SemiSync != nil {
@@ -121,7 +120,7 @@ func TestAPrimaryWithoutThePluginIsReportedAndBecomesWritableAgain(t *testing.T)
 		}
 	}
 	if !opens {
-		t.Errorf("it is not opened again: %v", plan.Remaining(&b.c))
+		t.Errorf("it is not opened again: %v", plan.Remaining(b.assessed()))
 	}
 }
 
@@ -132,7 +131,7 @@ func TestAForcedPromotionDoesNotWaitForReplicasThatAreNotMoved(t *testing.T) {
 		b := primary("a").replica("b").replica("c", other).semiSync(1).kill("a").
 			ask(failover.Request{ID: "r", Kind: failover.KindFailover, Force: true, To: at("b")}).begin()
 		promoted := false
-		for _, stage := range plan.Remaining(&b.c) {
+		for _, stage := range plan.Remaining(b.assessed()) {
 			for _, s := range stage {
 				if s.Act == failover.Promote {
 					if promoted = true; s.SemiSync == nil || *s.SemiSync != (failover.SemiSyncPlan{}) {
@@ -142,7 +141,7 @@ func TestAForcedPromotionDoesNotWaitForReplicasThatAreNotMoved(t *testing.T) {
 			}
 		}
 		if !promoted {
-			t.Errorf("%s: %v", name, plan.Remaining(&b.c))
+			t.Errorf("%s: %v", name, plan.Remaining(b.assessed()))
 		}
 	}
 }
@@ -160,25 +159,25 @@ func TestGaleraAndGroupReplicationMembersAreNotChanged(t *testing.T) {
 		b := primary("a").replica("b").replica("d").replica("c", member).semiSync(1).policy(func(p *policy.Policy) {
 			p.Durability = durability
 		})
-		if steps := repair.Repairs(&b.c); touched(steps) {
+		if steps := repair.Repairs(b.assessed()); touched(steps) {
 			t.Errorf("%s: it is repaired: %v", durability, steps)
 		}
 		b.kill("a").begin()
 		for range 12 {
-			for _, stage := range plan.Remaining(&b.c) {
+			for _, stage := range plan.Remaining(b.assessed()) {
 				if touched(stage) {
 					t.Errorf("%s: a failover acts on it: %v", durability, stage)
 				}
 			}
-			if len(plan.Remaining(&b.c)) == 0 {
+			if len(plan.Remaining(b.assessed())) == 0 {
 				break
 			}
-			b.perform(plan.Remaining(&b.c)[0])
+			b.perform(plan.Remaining(b.assessed())[0])
 		}
 	}
 	b := primary("a").replica("b").replica("d").replica("c", member).semiSync(1).kill("a").begin()
 	source(b.inst("c")).IO = topology.ThreadNo
-	p := &plan.Planner{Facts: facts.FactsOf(&b.c), In: b.c.Intent}
+	p := plan.NewPlanner(b.assessed())
 	if steps := plan.ReceiveAgain(p); len(steps) != 1 || steps[0].Act != failover.StartReplica {
 		t.Errorf("a roll-back does not start its channel where it stands: %v", steps)
 	}

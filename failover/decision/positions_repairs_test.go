@@ -6,9 +6,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
-	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
@@ -27,11 +26,11 @@ func TestRepairsByPosition(t *testing.T) {
 		b := primary("b").replica("c", append([]option{under("a")}, opts...)...).orphan("a")
 		return after(b.byPosition())
 	}
-	steps := func(b *build) string { return failover.Stage(repair.Repairs(&b.c)).String() }
+	steps := func(b *build) string { return failover.Stage(repair.Repairs(b.assessed())).String() }
 	if got := steps(cluster()); got != "repoint a:3306 to b:3306, repoint c:3306 to b:3306" {
 		t.Errorf("who stands where b took over: %s", got)
 	}
-	for _, s := range repair.Repairs(&cluster().c) {
+	for _, s := range repair.Repairs(assess.Of(&cluster().c)) {
 		if s.Position != (topology.Coordinates{File: "own.000001", Pos: 5}) || s.CurrentPosition != place(100) {
 			t.Errorf("%s at %s from %s", s, s.Position, s.CurrentPosition)
 		}
@@ -40,7 +39,7 @@ func TestRepairsByPosition(t *testing.T) {
 	if got := steps(behind); got != "repoint a:3306 to b:3306" {
 		t.Errorf("one that is behind: %s", got)
 	}
-	words := toJSON(diagnosis.Analyze(&behind.c))
+	words := toJSON(diagnosis.Analyze(assess.Of(&behind.c)))
 	if !strings.Contains(words,
 		"the replica is at position binlog.000007:90 in the binary log of a:3306. Without GTID, a replica can be repointed only if it has stopped exactly at position binlog.000007:100") {
 		t.Errorf("the findings do not say so: %s", words)
@@ -50,15 +49,16 @@ func TestRepairsByPosition(t *testing.T) {
 	if got := steps(unknown); got != "" {
 		t.Errorf("without an anchor: %s", got)
 	}
-	if _, no := repair.PlanRejoin(&behind.c, failover.RejoinRequest{Instance: at("c")}); no == nil ||
+	if _, no := repair.PlanRejoin(assess.Of(&behind.c), failover.RejoinRequest{Instance: at("c")}); no == nil ||
 		no.Rule != "position" {
 		t.Errorf("a rejoin of one that is behind: %v", no)
 	}
-	if plan, no := repair.PlanRejoin(&behind.c, failover.RejoinRequest{Instance: at("a")}); no != nil ||
+	if plan, no := repair.PlanRejoin(assess.Of(&behind.c), failover.RejoinRequest{Instance: at("a")}); no != nil ||
 		plan[0].CurrentPosition != place(100) {
 		t.Errorf("a rejoin of the old primary: %v, %v", plan, no)
 	}
-	if _, no := repair.PlanRejoin(&behind.c, failover.RejoinRequest{Instance: at("a"), Clone: true}); no == nil {
+	if _, no := repair.PlanRejoin(assess.Of(&behind.c), failover.RejoinRequest{Instance: at("a"),
+		Clone: true}); no == nil {
 		t.Error("a clone is planned")
 	}
 }
@@ -74,53 +74,12 @@ func TestAReadOnlyPrimaryWithoutGTIDIsOpenedOnlyWhenItsReplicasReceive(t *testin
 			Open: noon.Add(-time.Minute)}
 		return b
 	}
-	if got := failover.Stage(repair.Repairs(&restarted(topology.ThreadYes).c)).String(); got != "set a:3306 writable" {
+	got := failover.Stage(repair.Repairs(restarted(topology.ThreadYes).assessed())).String()
+	if got != "set a:3306 writable" {
 		t.Errorf("its replica receives: %q", got)
 	}
-	if got := failover.Stage(repair.Repairs(&restarted(topology.ThreadConnecting).c)).String(); got != "" {
+	if got := failover.Stage(repair.Repairs(assess.Of(&restarted(topology.ThreadConnecting).c))).String(); got != "" {
 		t.Errorf("its replica does not: %q", got)
-	}
-}
-
-// Two primaries replicate from each other. One returns after a failover, with writes that the other
-// never received. Remora must not start its replication.
-func TestTheOldPrimaryOfARingIsNotStartedAutomatically(t *testing.T) {
-	ringed := func(applied uint64) *build {
-		b := ring().byPosition()
-		source(b.inst("a")).ReadTo = topology.Coordinates{File: "own.000001", Pos: applied}
-		source(b.inst("a")).AppliedTo = source(b.inst("a")).ReadTo
-		b.kill("a").begin()
-		for b.c.Intent != nil && !facts.FactsOf(&b.c).Routed() {
-			b.perform(plan.Remaining(&b.c)[0])
-		}
-		a := b.inst("a")
-		a.Reach, a.ReadAt, a.State.ReadOnly, a.State.SuperReadOnly = topology.Up, b.c.Snapshot.TakenAt, true, true
-		failedBy(2003, 2003)(b, a)
-		source(a).IOError, source(a).SQLError = "", ""
-		return b
-	}
-	b := ringed(5)
-	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to b:3306", "finish")
-	for _, tt := range []struct {
-		applied uint64
-		want    string
-	}{{5, ""}, {4, ""}, {9, "start replication on a:3306"}} { // it has continued after a repoint by Remora
-		b := ringed(tt.applied)
-		endRecovery(&b.c, &failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, To: at("b"), EndedAt: noon})
-		for b.c.Intent != nil {
-			b.perform(plan.Remaining(&b.c)[0])
-		}
-		source(b.inst("a")).IOError = "what the IO thread said"
-		source(b.inst("a")).SQLErrno = 0
-		b.c.Policy.Repair.Stopped, b.c.Policy.Repair.Grace = policy.StoppedStart, 0
-		if got := failover.Stage(repair.Repairs(&b.c)).String(); got != tt.want {
-			t.Errorf("where it has executed up to own.000001:%d: %q, want %q", tt.applied, got, tt.want)
-		}
-		words := toJSON(diagnosis.Analyze(&b.c))
-		if strings.Contains(words,
-			"this former primary may have transactions after binary log position binlog.000007:100 that never reached b:3306.") != (tt.want == "") {
-			t.Errorf("the findings: %s", words)
-		}
 	}
 }
 
@@ -134,14 +93,14 @@ func TestReplicasLeftByARecoveryWithoutGTIDAreMoved(t *testing.T) {
 			Positions: true, Anchor: anchor, Replicas: []topology.Addr{at("c")}},
 			Outcome: failover.Succeeded, To: at("b"), EndedAt: noon.Add(-time.Hour), MissingReplicas: []topology.Addr{at("c")}})
 	}
-	if got := failover.Stage(repair.Repairs(&left().c)).String(); got != "repoint c:3306 to b:3306" {
+	if got := failover.Stage(repair.Repairs(assess.Of(&left().c))).String(); got != "repoint c:3306 to b:3306" {
 		t.Errorf("repairs: %q", got)
 	}
 	b := left(stands(110, 110))
-	if got := failover.Stage(repair.Repairs(&b.c)).String(); got != "" {
+	if got := failover.Stage(repair.Repairs(b.assessed())).String(); got != "" {
 		t.Errorf("one that has gone on: %q", got)
 	}
-	if words := toJSON(diagnosis.Analyze(&b.c)); !strings.Contains(words,
+	if words := toJSON(diagnosis.Analyze(b.assessed())); !strings.Contains(words,
 		"the replica is at position binlog.000007:110 in the binary log of a:3306") {
 		t.Errorf("the findings do not say why: %s", words)
 	}
@@ -154,16 +113,16 @@ func TestADrainedReplicaDoesNotDisableGTIDForTheCluster(t *testing.T) {
 		source(i).GTID, source(i).ReadTo, source(i).AppliedTo = false, logEnd, logEnd
 	})
 	b.c.Policy.Repair.Stopped, b.c.Policy.Repair.Grace = policy.StoppedStart, 0
-	if !facts.WithoutGTIDPositioning(facts.FactsOf(&b.c)) {
+	if !b.assessed().WithoutGTIDPositioning() {
 		t.Fatal("without a recovery it is one without GTID")
 	}
 	b.last(&failover.Recovery{Intent: failover.Intent{ID: "main-9", Kind: failover.KindFailover, From: at("a"),
 		To: at("b")}, Outcome: failover.RolledBack,
 		To: at("a"), EndedAt: noon.Add(-time.Minute)})
-	if facts.WithoutGTIDPositioning(facts.FactsOf(&b.c)) {
+	if b.assessed().WithoutGTIDPositioning() {
 		t.Error("it is taken for one without GTID")
 	}
-	if got := failover.Stage(repair.Repairs(&b.c)).String(); strings.Contains(got, "start replication") {
+	if got := failover.Stage(repair.Repairs(b.assessed())).String(); strings.Contains(got, "start replication") {
 		t.Errorf("repairs: %q", got)
 	}
 }

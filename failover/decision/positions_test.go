@@ -10,11 +10,11 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -79,7 +79,7 @@ func (b *build) pointAt(i *topology.Instance, s failover.Step) {
 	i.State.Sources = []topology.Source{{
 		Addr: s.Source, IO: topology.ThreadYes, SQL: topology.ThreadYes, ReadTo: s.Position, AppliedTo: s.Position,
 		Lag:   ptr(topology.Duration(0)),
-		Delay: promotion.DelayOf(i.State),
+		Delay: delayOf(i.State),
 	}}
 	setSemiSync(i.State, s.SemiSync)
 }
@@ -147,7 +147,7 @@ func TestPlansByPosition(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			expectPlan(t, plan.Remaining(&tt.b.c), tt.want...)
+			expectPlan(t, plan.Remaining(tt.b.assessed()), tt.want...)
 			interrupt(t, tt.b)
 		})
 	}
@@ -157,7 +157,7 @@ func TestPlansByPosition(t *testing.T) {
 func TestTheRefusalWithoutGTIDContainsThePositions(t *testing.T) {
 	b := primary("a").replica("b", stands(90, 90)).replica("c", with(func(*topology.State) {})).semiSync(1).byPosition()
 	b.rule("b", policy.ServerRule{Promotion: policy.MustNot}).kill("a")
-	d := Decide(&b.c, diagnosis.Analyze(&b.c))
+	d := Decide(b.assessed(), diagnosis.Analyze(b.assessed()))
 	if d.Intent != nil || !strings.Contains(toJSON(d),
 		"but c:3306 has applied them up to binlog.000007:100") {
 		t.Errorf("it goes on: %s", d.Message)
@@ -166,20 +166,20 @@ func TestTheRefusalWithoutGTIDContainsThePositions(t *testing.T) {
 	// After the start of the failover it turns out that the last transaction of b is incomplete.
 	b = primary("a").replica("b", stands(95, 90)).replica("c", stands(100, 90)).semiSync(1).byPosition().kill("a").begin()
 	for range 4 {
-		b.perform(plan.Remaining(&b.c)[0])
+		b.perform(plan.Remaining(b.assessed())[0])
 	}
-	first := plan.Remaining(&b.c)[0]
+	first := plan.Remaining(b.assessed())[0]
 	if first[0].Act != failover.CatchUp || !strings.Contains(first[0].Reason,
 		"b:3306: the replica is at position binlog.000007:90 in the binary log of a:3306. Without GTID, a replica can be repointed only if it has stopped exactly at position binlog.000007:100") {
 		t.Errorf("it goes on with %s: %s", first, first[0].Reason)
 	}
 	b.pass(time.Hour)
-	if again := plan.Remaining(&b.c)[0]; again.String() != first.String() {
+	if again := plan.Remaining(b.assessed())[0]; again.String() != first.String() {
 		t.Errorf("without patience it goes on with %s", again)
 	}
 	// The old primary answers, so the failover is rolled back.
 	b.inst("a").Reach, b.inst("a").ReadAt, b.inst("a").State.SuperReadOnly = topology.Up, b.c.Snapshot.TakenAt, true
-	plan := words(plan.Remaining(&b.c))
+	plan := words(plan.Remaining(b.assessed()))
 	if !strings.HasPrefix(plan[len(plan)-1], "roll back to a:3306, ") ||
 		!strings.Contains(strings.Join(plan, "\n"), "start replication on b:3306") {
 		t.Errorf("the plan is\n%s", indent(plan))
@@ -213,7 +213,7 @@ func TestPositionsAreNeverGuessed(t *testing.T) {
 			return
 		}
 		for round := range 60 {
-			stages := plan.Remaining(&b.c)
+			stages := plan.Remaining(b.assessed())
 			if stages == nil {
 				return
 			}
@@ -246,7 +246,7 @@ func TestPositionsAreNeverGuessed(t *testing.T) {
 			b.pass(drawn(t, "time", time.Second, 8*time.Second))
 		}
 		if b.reaches(at("a")) {
-			t.Fatalf("it does not end: %s", plan.Remaining(&b.c)[0])
+			t.Fatalf("it does not end: %s", plan.Remaining(b.assessed())[0])
 		}
 	})
 	if promoted == 0 {
@@ -259,38 +259,40 @@ func TestAnInvalidAnchorIsReplaced(t *testing.T) {
 	located := func() *build {
 		b := primary("a").replica("b").replica("c").byPosition().kill("a").begin()
 		for range 2 {
-			b.perform(plan.Remaining(&b.c)[0])
+			b.perform(plan.Remaining(b.assessed())[0])
 		}
-		expectPlan(t, plan.Remaining(&b.c), "promote b:3306", "route writes to b:3306", "repoint c:3306 to b:3306", "finish")
+		expectPlan(t, plan.Remaining(b.assessed()), "promote b:3306", "route writes to b:3306", "repoint c:3306 to b:3306",
+			"finish")
 		return b
 	}
 	b := located()
 	b.inst("b").State.Sources[0].SQL = topology.ThreadYes
-	expectPlan(t, plan.Remaining(&b.c)[:2], "read the position of b:3306", "promote b:3306")
+	expectPlan(t, plan.Remaining(b.assessed())[:2], "read the position of b:3306", "promote b:3306")
 
 	b = located()
 	b.inst("b").State.Sources[0].AppliedTo = place(101)
-	expectPlan(t, plan.Remaining(&b.c)[:2], "read the position of b:3306", "promote b:3306")
+	expectPlan(t, plan.Remaining(b.assessed())[:2], "read the position of b:3306", "promote b:3306")
 
 	// Only a part of a transaction was received. The SQL thread was killed, and reports that as an
 	// error.
 	b = located()
 	b.inst("b").State.Sources[0].ReadTo, b.inst("b").State.Sources[0].SQLError = place(105), "1756 the workers are stopped"
-	expectPlan(t, plan.Remaining(&b.c), "promote b:3306", "route writes to b:3306", "repoint c:3306 to b:3306", "finish")
+	expectPlan(t, plan.Remaining(b.assessed()), "promote b:3306", "route writes to b:3306", "repoint c:3306 to b:3306",
+		"finish")
 
 	// The same error before the commit of the anchor.
-	b = primary("a").replica("b", stands(105, 100), failedBy(0, promotion.ErrWorkersStopped), lastLag(0, time.Second)).
+	b = primary("a").replica("b", stands(105, 100), failedBy(0, assess.ErrWorkersStopped), lastLag(0, time.Second)).
 		replica("c", stands(90, 90)).byPosition().kill("a").begin()
-	b.perform(plan.Remaining(&b.c)[0])
-	expectPlan(t, plan.Remaining(&b.c)[:2], "read the position of b:3306", "promote b:3306")
+	b.perform(plan.Remaining(b.assessed())[0])
+	expectPlan(t, plan.Remaining(b.assessed())[:2], "read the position of b:3306", "promote b:3306")
 
 	b = located()
 	b.unreachable("b", "s1", "s2", "s3")
 	source(b.inst("c")).IO, source(b.inst("c")).SQL = topology.ThreadNo, topology.ThreadNo
-	expectPlan(t, plan.Remaining(&b.c)[:3], "choose c:3306 as the new primary", "read the position of c:3306",
+	expectPlan(t, plan.Remaining(b.assessed())[:3], "choose c:3306 as the new primary", "read the position of c:3306",
 		"promote c:3306")
-	b.perform(plan.Remaining(&b.c)[0])
-	expectPlan(t, plan.Remaining(&b.c)[:2], "read the position of c:3306", "promote c:3306")
+	b.perform(plan.Remaining(b.assessed())[0])
+	expectPlan(t, plan.Remaining(b.assessed())[:2], "read the position of c:3306", "promote c:3306")
 }
 
 // An interrupted promotion leaves a target without a source. Its position is still known from the
@@ -299,30 +301,30 @@ func TestATargetWithoutASourceDoesNotBlockTheRecovery(t *testing.T) {
 	forgot := func(opts ...option) *build {
 		b := primary("a").replica("b").replica("c", opts...).byPosition().kill("a").begin()
 		for range 2 {
-			b.perform(plan.Remaining(&b.c)[0])
+			b.perform(plan.Remaining(b.assessed())[0])
 		}
 		b.inst("b").State.Sources = nil
 		return b
 	}
-	expectPlan(t, plan.Remaining(&forgot(stands(100, 90)).c)[:2], "promote b:3306", "route writes to b:3306")
+	expectPlan(t, plan.Remaining(assess.Of(&forgot(stands(100, 90)).c))[:2], "promote b:3306", "route writes to b:3306")
 
 	behind := forgot(stands(90, 90)).policy(func(p *policy.Policy) { p.Durability = policy.SemiSync })
 	behind.kill("b")
-	behind.perform(plan.Remaining(&behind.c)[0]) // stops the IO thread of c
-	first := plan.Remaining(&behind.c)[0][0]
+	behind.perform(plan.Remaining(assess.Of(&behind.c))[0]) // stops the IO thread of c
+	first := plan.Remaining(assess.Of(&behind.c))[0][0]
 	if !first.OnlyWaits || !strings.Contains(first.Reason, "missing transactions that b:3306") {
 		t.Errorf("it goes on without what the dead target had: %s: %s", first, first.Reason)
 	}
 
 	b := forgot().kill("b")
 	for _, want := range []string{"choose c:3306 as the new primary", "read the position of c:3306"} {
-		if got := plan.Remaining(&b.c)[0].String(); got != want {
+		if got := plan.Remaining(b.assessed())[0].String(); got != want {
 			t.Errorf("its next is %s, want %s", got, want)
 		}
-		b.perform(plan.Remaining(&b.c)[0])
+		b.perform(plan.Remaining(b.assessed())[0])
 	}
 	b.inst("b").Reach, b.inst("b").ReadAt = topology.Up, b.c.Snapshot.TakenAt
-	expectPlan(t, plan.Remaining(&b.c)[:2], "promote c:3306", "route writes to c:3306")
+	expectPlan(t, plan.Remaining(b.assessed())[:2], "promote c:3306", "route writes to c:3306")
 }
 
 // An instance that must not be promoted has received more transactions. Without GTID it cannot be a
@@ -335,12 +337,12 @@ func TestTransactionsOfAnUnfitInstanceWithoutGTIDAreLost(t *testing.T) {
 			rule("c", policy.ServerRule{Promotion: policy.MustNot})
 	}
 	b := cluster().byPosition().kill("a")
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent == nil || d.Intent.To != at("b") ||
+	if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent == nil || d.Intent.To != at("b") ||
 		!slices.Contains(d.Loss, words) {
 		t.Errorf("under async: %s, the loss is %q", d.Message, d.Loss)
 	}
 	b = cluster().semiSync(1).byPosition().kill("a")
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil || !strings.Contains(d.Message, words) {
+	if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent != nil || !strings.Contains(d.Message, words) {
 		t.Errorf("under semi-sync: %s", d.Message)
 	}
 }
@@ -349,7 +351,7 @@ func TestSemiSyncThatWasOffRefusesWithoutGTID(t *testing.T) {
 	b := primary("a").replica("b").replica("c").semiSync(1).byPosition()
 	b.inst("a").State.SemiSync.SourceActive = false
 	b.kill("a")
-	d := Decide(&b.c, diagnosis.Analyze(&b.c))
+	d := Decide(b.assessed(), diagnosis.Analyze(b.assessed()))
 	if d.Intent != nil || !strings.Contains(d.Message, "Without GTID, Remora cannot tell which transactions") {
 		t.Errorf("it goes on: %s", d.Message)
 	}

@@ -12,8 +12,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
@@ -101,7 +101,7 @@ func (b *build) drawReplica(t *rapid.T, name string) {
 
 // commit commits the intent of the decision, if there is one.
 func (b *build) commit() bool {
-	d := Decide(&b.c, diagnosis.Analyze(&b.c))
+	d := Decide(b.assessed(), diagnosis.Analyze(b.assessed()))
 	if d.Intent == nil {
 		return false
 	}
@@ -114,17 +114,17 @@ func (b *build) commit() bool {
 func TestIncomparableSetsAreNeverPromotedWithoutForce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := drawCase(t)
-		d := Decide(&b.c, diagnosis.Analyze(&b.c))
+		d := Decide(b.assessed(), diagnosis.Analyze(b.assessed()))
 		if d.Intent == nil || d.Intent.Forced || d.Intent.Kind != failover.KindFailover {
 			return
 		}
-		f := facts.FactsOf(&b.c)
+		f := b.assessed()
 		for _, i := range f.DirectReplicas {
-			if !i.Fresh() || !f.Errant(i).Empty() {
+			if !i.Fresh() || !i.Errant.Empty() {
 				continue
 			}
-			if topology.CompareReceived(i.State, f.Snapshot.State(d.Intent.To)) == gtid.Divergent &&
-				f.Errant(f.Snapshot.Instance(d.Intent.To)).Empty() {
+			if i.Received.Compare(f.Server(d.Intent.To).Received) == gtid.Divergent &&
+				f.Server(d.Intent.To).Errant.Empty() {
 				t.Fatalf("%s is promoted, and %s diverges from it", d.Intent.To, i.Addr)
 			}
 		}
@@ -135,7 +135,7 @@ func TestAnAutomaticFailoverNeedsADeadPrimary(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := drawCase(t)
 		b.c.Request = nil
-		if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent == nil {
+		if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent == nil {
 			return
 		}
 		if reach := b.inst("a").Reach; reach != topology.Down {
@@ -163,7 +163,7 @@ func TestAPlanIsSafeAndEnds(t *testing.T) {
 			b.c.Snapshot.Proxies[k].LeaseExpired = drawn(t, "lease over", false, false, true)
 		}
 		for round := range 60 {
-			stages := plan.Remaining(&b.c)
+			stages := plan.Remaining(b.assessed())
 			if stages == nil {
 				if w := b.c.Snapshot.State(b.c.Snapshot.Route.Writer); !w.Writable() {
 					t.Fatalf("it ended with a writer that is closed: %s", b.c.Snapshot.Route.Writer)
@@ -183,7 +183,7 @@ func TestAPlanIsSafeAndEnds(t *testing.T) {
 			}
 			b.pass(drawn(t, "time", time.Second, 8*time.Second))
 		}
-		t.Fatalf("it does not end: %s", plan.Remaining(&b.c)[0])
+		t.Fatalf("it does not end: %s", plan.Remaining(b.assessed())[0])
 	})
 }
 
@@ -213,7 +213,7 @@ func TestTheOrderOfACaseDoesNotMatter(t *testing.T) {
 		if drawn(t, "begin", false, true) {
 			b.commit()
 		}
-		want, again := toJSON(Examine(&b.c)), toJSON(Examine(&b.c))
+		want, again := toJSON(Examine(b.assessed())), toJSON(Examine(b.assessed()))
 		if want != again {
 			t.Fatal(cmp.Diff(want, again))
 		}
@@ -225,7 +225,7 @@ func TestTheOrderOfACaseDoesNotMatter(t *testing.T) {
 		for _, i := range s.Instances {
 			r.Shuffle(len(i.Views), func(x, y int) { i.Views[x], i.Views[y] = i.Views[y], i.Views[x] })
 		}
-		if diff := cmp.Diff(want, toJSON(Examine(&b.c))); diff != "" {
+		if diff := cmp.Diff(want, toJSON(Examine(b.assessed()))); diff != "" {
 			t.Fatal(diff)
 		}
 	})
@@ -242,7 +242,7 @@ func TestACaseSurvivesJSON(t *testing.T) {
 		if err := json.NewDecoder(strings.NewReader(toJSON(b.c))).Decode(&read); err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(toJSON(Examine(&b.c)), toJSON(Examine(&read))); diff != "" {
+		if diff := cmp.Diff(toJSON(Examine(b.assessed())), toJSON(Examine(assess.Of(&read)))); diff != "" {
 			t.Fatal(diff)
 		}
 	})
@@ -252,8 +252,8 @@ func TestExamineChangesNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := drawCase(t)
 		before := toJSON(b.c)
-		Examine(&b.c)
-		routing.RouteTo(&b.c, at("b"))
+		Examine(b.assessed())
+		routing.RouteTo(b.assessed(), at("b"))
 		if diff := cmp.Diff(before, toJSON(b.c)); diff != "" {
 			t.Fatal(diff)
 		}

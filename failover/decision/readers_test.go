@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
@@ -26,7 +27,7 @@ func TestAReaderWithoutAReadingKeepsItsReads(t *testing.T) {
 		}
 		b := c.Snapshot.Instance(at("b"))
 		b.State, b.Reach = nil, x.reach
-		if got := routing.ReadersOf(&c); len(got) != x.want {
+		if got := routing.ReadersOf(assess.Of(&c)); len(got) != x.want {
 			t.Errorf("%s, serves %t: readers are %v", x.reach, x.serves, got)
 		}
 	}
@@ -53,7 +54,7 @@ func TestAReaderInDowntimeIsLeaving(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			tt.b.c.Snapshot.Route.Readers = tt.have
 			var words []string
-			for _, r := range routing.ReadersOf(&tt.b.c) {
+			for _, r := range routing.ReadersOf(tt.b.assessed()) {
 				words = append(words, string(r.Addr)+map[bool]string{true: " leaving"}[r.Leaving])
 			}
 			if got := strings.Join(words, ", "); got != tt.want {
@@ -83,11 +84,11 @@ func TestAReaderServesUntilItsDataAreTooOld(t *testing.T) {
 			c := tt.b.c
 			c.Policy.Readers.Writer = policy.WriterNever
 			c.Snapshot.Route.Readers = []topology.Reader{{Addr: at("b"), Weight: 1}}
-			c.Snapshot.Route.Readers = routing.ReadersOf(&c)
+			c.Snapshot.Route.Readers = routing.ReadersOf(assess.Of(&c))
 			if r := c.Snapshot.Route; !r.Reads(at("b")) || r.Serves(at("b")) != (tt.want == 1) {
 				t.Errorf("running reads must be able to end, but the readers are %v", r.Readers)
 			}
-			if got := routing.ReadersOf(&c); len(got) != tt.want {
+			if got := routing.ReadersOf(assess.Of(&c)); len(got) != tt.want {
 				t.Errorf("the readers of the next route are %v", got)
 			}
 		})
@@ -106,15 +107,15 @@ func TestAStaleReaderReturnsOnlyLikeANewOne(t *testing.T) {
 	} {
 		b := primary("a").replica("b", tt.change).replica("c")
 		b.c.Snapshot.Route.Readers = []topology.Reader{{Addr: at("b"), Leaving: true, Stale: tt.isStale}}
-		if got := routing.RouteTo(&b.c, at("a")); got.Serves(at("b")) != tt.want {
+		if got := routing.RouteTo(b.assessed(), at("a")); got.Serves(at("b")) != tt.want {
 			t.Errorf("%s: the readers are %v", name, got.Readers)
 		}
 		b.c.Intent = &failover.Intent{Kind: failover.KindSwitchover, From: at("a"), To: at("c")}
-		if got := routing.RouteTo(&b.c, at("c")); got.Serves(at("b")) != tt.want {
+		if got := routing.RouteTo(b.assessed(), at("c")); got.Serves(at("b")) != tt.want {
 			t.Errorf("%s: the readers after a switchover are %v", name, got.Readers)
 		}
 		b.c.Intent, b.inst("b").State = nil, nil
-		if got := routing.RouteTo(&b.c, at("a")); got.Serves(at("b")) == tt.isStale {
+		if got := routing.RouteTo(b.assessed(), at("a")); got.Serves(at("b")) == tt.isStale {
 			t.Errorf("%s: the readers of a new leader are %v", name, got.Readers)
 		}
 	}

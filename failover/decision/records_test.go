@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/routing"
@@ -17,7 +17,7 @@ import (
 
 // recorded stores in the case what the leader would record now.
 func (b *build) recorded() *build {
-	b.c.Claims, b.c.Records = facts.Claims(facts.FactsOf(&b.c)), recordsAfter(&b.c)
+	b.c.Claims, b.c.Records = b.assessed().NextClaims(), recordsAfter(&b.c)
 	return b
 }
 
@@ -59,7 +59,7 @@ func TestAFailoverNeedsTheServersThatMayHaveAcknowledged(t *testing.T) {
 			onMySQL().semiSync(2).lists("c", "d", "e", "f").semi("a", func(s *topology.SemiSync) { s.Waiting = 1 }),
 			"b").recorded().kill("a", "c"), "b"},
 	} {
-		d := Examine(&tt.b.c).Decision
+		d := Examine(tt.b.assessed()).Decision
 		isNamed := slices.ContainsFunc(d.Refusals, func(r failover.Refusal) bool {
 			return r.Rule == "durability" && strings.Contains(r.Message, string(at(tt.unknown)))
 		})
@@ -72,7 +72,7 @@ func TestAFailoverNeedsTheServersThatMayHaveAcknowledged(t *testing.T) {
 func TestARepairRestartsAReceiverThatStillAcknowledges(t *testing.T) {
 	b := primary("a").replica("b").replica("c").replica("d", delay(time.Hour)).onMySQL().semiSync(1).
 		change("d", func(st *topology.State) { st.SemiSync.ReplicaEnabled = false })
-	if got := failover.Stage(Examine(&b.c).Repairs).String(); got != "set semi-sync on d:3306 (off)" {
+	if got := failover.Stage(Examine(b.assessed()).Repairs).String(); got != "set semi-sync on d:3306 (off)" {
 		t.Errorf("the repairs are %q", got)
 	}
 }
@@ -97,13 +97,13 @@ func TestATransactionThatClaimsThePrimaryIsErrant(t *testing.T) {
 		"it is recorded, and the primary is dead": {later(three()).recorded().kill("a"), "7-1-1"},
 		"it was reverted":                         {later(three()).recorded().change("c", executed("0-1-100")), ""},
 	} {
-		f := facts.FactsOf(&tt.b.c)
-		if got := f.Errant(f.Snapshot.Instance(at("c"))).String(); got != tt.errant {
+		f := tt.b.assessed()
+		if got := f.Server(at("c")).Errant.String(); got != tt.errant {
 			t.Errorf("%s: errant is %q", name, got)
 		}
 	}
 	b := later(three().semiSync(1).replica("d")).recorded().kill("a")
-	if v := Examine(&b.c); v.Decision.Intent == nil || strings.Contains(fmt.Sprint(v.Plan), "to c:3306") {
+	if v := Examine(b.assessed()); v.Decision.Intent == nil || strings.Contains(fmt.Sprint(v.Plan), "to c:3306") {
 		t.Errorf("%s: %v", v.Decision.Message, v.Plan)
 	}
 	b = later(three()).recorded().change("a", executed(claimed)).recorded()
@@ -137,7 +137,7 @@ func TestAMeasurementEndsASuspicion(t *testing.T) {
 		"the primary has used the GTIDs again": {measured(deleted(false).change("a", executed("0-1-100,5-1-9")), time.Millisecond, 0), false},
 		"a restart has lost the rows":          {measured(deleted(true), time.Millisecond, 0), false},
 	} {
-		if v := Examine(&tt.b.c); v.Decision.Intent != nil || (v.State == failover.StateHealthy) != tt.isEnded {
+		if v := Examine(tt.b.assessed()); v.Decision.Intent != nil || (v.State == failover.StateHealthy) != tt.isEnded {
 			t.Errorf("%s: %s", name, v.Decision.Message)
 		}
 	}
@@ -149,7 +149,7 @@ func TestThePrimaryReadsIfAProxyShunsAllReplicas(t *testing.T) {
 	for n, name := range []string{"b", "c"} {
 		p := &b.c.Snapshot.Proxies[1]
 		p.Failures = append(p.Failures, topology.ServerFailure{Server: at(name), Shunned: true, Lagged: true})
-		if got := (topology.Route{Readers: routing.ReadersOf(&b.c)}).Serves(at("a")); got != (n == 1) {
+		if got := (topology.Route{Readers: routing.ReadersOf(b.assessed())}).Serves(at("a")); got != (n == 1) {
 			t.Errorf("with %d shunned replicas, the primary reads: %t", n+1, got)
 		}
 	}
@@ -160,10 +160,10 @@ func TestAFinalErrorEndsTheAttemptsToClone(t *testing.T) {
 		ledger(at("c"), func(r *failover.Record) {
 			r.Cloning = &failover.Cloning{Donor: at("b"), Since: noon.Add(-time.Minute)}
 		})
-	step := Examine(&b.c).Repairs[0]
+	step := Examine(b.assessed()).Repairs[0]
 	b.c.RepairAttempts = []failover.RepairAttempt{{Step: step.String(), Instance: step.Target, Count: 1, First: noon,
 		Last: noon, Error: "access denied", Solution: "grant the privileges"}}
-	if again := Examine(&b.pass(time.Minute).c).Repairs; step.Act != failover.Clone || len(again) > 0 {
+	if again := Examine(assess.Of(&b.pass(time.Minute).c)).Repairs; step.Act != failover.Clone || len(again) > 0 {
 		t.Errorf("after %q failed, the repairs are %v", step, again)
 	}
 }

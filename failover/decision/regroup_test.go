@@ -8,11 +8,9 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -25,12 +23,12 @@ func regrouping() *build {
 
 func (b *build) stages(n int) *build {
 	for range n {
-		b.perform(plan.Remaining(&b.c)[0])
+		b.perform(plan.Remaining(b.assessed())[0])
 	}
 	return b
 }
 
-func (b *build) first() failover.Step { return plan.Remaining(&b.c)[0][0] }
+func (b *build) first() failover.Step { return plan.Remaining(b.assessed())[0][0] }
 
 // The move deletes the relay log of a replica. So before it, the replica and the target must have
 // applied everything that the replica has acknowledged.
@@ -43,7 +41,7 @@ func TestAReplicaIsMovedOnlyAfterBothHaveItsTransactions(t *testing.T) {
 				step, step.Until, step.Optional)
 		}
 		b.stages(1)
-		expectPlan(t, plan.Remaining(&b.c)[:2], "repoint c:3306 to b:3306", "pause writes to a:3306")
+		expectPlan(t, plan.Remaining(b.assessed())[:2], "repoint c:3306 to b:3306", "pause writes to a:3306")
 	}
 }
 
@@ -83,7 +81,8 @@ func TestWhichReplicasAreMovedFirst(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.b.ask(toB)
-			if d := Decide(&tt.b.c, diagnosis.Analyze(&tt.b.c)); d.Intent == nil || !slices.Equal(d.Intent.Regroup, tt.want) {
+			if d := Decide(tt.b.assessed(), diagnosis.Analyze(tt.b.assessed())); d.Intent == nil ||
+				!slices.Equal(d.Intent.Regroup, tt.want) {
 				t.Errorf("%s: %+v; want %v moved", d.Message, d.Intent, tt.want)
 			}
 		})
@@ -99,8 +98,8 @@ func TestThePrimaryDiesWhileReplicasAreMoved(t *testing.T) {
 			if got := b.first().String(); got != "pause writes to a:3306" {
 				t.Fatalf("the first stage is %s", got)
 			}
-			if b.stages(1); !strings.HasPrefix(plan.Remaining(&b.c)[0].String(), "proxies: writer paused") {
-				t.Fatalf("then %s", plan.Remaining(&b.c)[0])
+			if b.stages(1); !strings.HasPrefix(plan.Remaining(b.assessed())[0].String(), "proxies: writer paused") {
+				t.Fatalf("then %s", plan.Remaining(b.assessed())[0])
 			}
 			interruptSteps(t, b)
 			if w := b.c.Snapshot.Route.Writer; w != at("b") {
@@ -134,7 +133,7 @@ func TestMovedReplicasFollowTheFinalTarget(t *testing.T) {
 	endRecovery(&b.c, &failover.Recovery{Intent: *b.c.Intent, Outcome: failover.Succeeded, To: at("e"),
 		MissingReplicas: []topology.Addr{at("c")}})
 	b.c.Intent = nil
-	if f := facts.FactsOf(&b.c); !repair.LeftBehind(f, at("c"), at("b")) {
+	if f := b.assessed(); !f.LeftBehind(at("c"), at("b")) {
 		t.Error("one that the recovery left under its first target is taken for somebody's intention")
 	}
 }
@@ -166,7 +165,7 @@ func TestTheRegroupingCanFail(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			plan := plan.Remaining(&tt.b.c)
+			plan := plan.Remaining(tt.b.assessed())
 			expectPlan(t, plan, tt.want...)
 			for _, step := range slices.Concat(plan...) {
 				if step.Act == failover.RollBack && !strings.Contains(step.Reason, tt.why) {
@@ -218,7 +217,7 @@ func TestTheNextLeaderContinuesTheRegrouping(t *testing.T) {
 // stopped.
 func TestMovedReplicasAreNotReportedAsStopped(t *testing.T) {
 	b := regrouping().stages(1)
-	for _, f := range diagnosis.Analyze(&b.c) {
+	for _, f := range diagnosis.Analyze(b.assessed()) {
 		if f.Code == "ReplicationStopped" {
 			t.Error(f.Message)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
@@ -56,7 +57,7 @@ func TestPlanRejoin(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.r.Instance, tt.b.c.Policy.Clone.Command = at(tt.who), "copy"
-			steps, refusal := repair.PlanRejoin(&tt.b.c, tt.r)
+			steps, refusal := repair.PlanRejoin(tt.b.assessed(), tt.r)
 			got := failover.Stage(steps).String()
 			if refusal != nil {
 				got = "refused " + refusal.Rule + ": " + refusal.Message
@@ -72,10 +73,10 @@ func TestPlanRejoin(t *testing.T) {
 func TestMariaDBIsNotClonedWithoutACommand(t *testing.T) {
 	b := primary("b").replica("c").orphan("d", has("", ""))
 	clone := failover.RejoinRequest{Instance: at("d"), Clone: true}
-	if steps, no := repair.PlanRejoin(&b.c, clone); no == nil || no.Rule != "clone_command" {
+	if steps, no := repair.PlanRejoin(b.assessed(), clone); no == nil || no.Rule != "clone_command" {
 		t.Errorf("%v, %v", steps, no)
 	}
-	if steps, no := repair.PlanRejoin(&b.onMySQL().c, clone); no != nil {
+	if steps, no := repair.PlanRejoin(assess.Of(&b.onMySQL().c), clone); no != nil {
 		t.Errorf("MySQL: %v, %v", steps, no)
 	}
 }
@@ -84,12 +85,12 @@ func TestMariaDBIsNotClonedWithoutACommand(t *testing.T) {
 func TestTheAdviceForADivergedServerIsPossible(t *testing.T) {
 	b := primary("b", has("0-1-100", "0-1-100")).replica("c").orphan("a", has("0-1-105", "0-1-105"))
 	for _, r := range []failover.RejoinRequest{{Instance: at("a")}, {Instance: at("a"), Clone: true}} {
-		if _, no := repair.PlanRejoin(&b.c, r); no == nil || !strings.Contains(no.Remedy, "a backup of the primary") {
+		if _, no := repair.PlanRejoin(b.assessed(), r); no == nil || !strings.Contains(no.Remedy, "a backup of the primary") {
 			t.Errorf("MariaDB without clone.command: %+v", no)
 		}
 	}
 	b.c.Policy.Clone.Command = "copy"
-	if _, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("a")}); no == nil ||
+	if _, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("a")}); no == nil ||
 		no.Remedy != "revert the extra transactions with --discard. If that is not possible, replace all data with --clone" {
 		t.Errorf("with clone.command: %+v", no)
 	}
@@ -119,7 +120,8 @@ func TestWhenADivergedServerIsCloned(t *testing.T) {
 			change("a", func(st *topology.State) { st.MayLoseCommits = true }), ""},
 		"not if it syncs them only since its restart": {diverged().rescued("a", "0-1-105", "").with(func(c *failover.Case) {
 			before := three().change("a", func(st *topology.State) { st.MayLoseCommits = true }).kill("a")
-			endRecovery(c, &failover.Recovery{Intent: *Examine(&before.c).Decision.Intent, Outcome: failover.Succeeded})
+			endRecovery(c, &failover.Recovery{Intent: *Examine(assess.Of(&before.c)).Decision.Intent,
+				Outcome: failover.Succeeded})
 		}), ""},
 		"not in downtime":                                         {diverged().rescued("a", "0-1-105", "").downtime("a"), ""},
 		"not during another rejoin":                               {diverged().rescued("a", "0-1-105", "").rejoins("a", ""), ""},
@@ -130,7 +132,7 @@ func TestWhenADivergedServerIsCloned(t *testing.T) {
 		"not a replica of an unknown server":                      {primary("b").replica("c").replica("a", under("x"), has("", "0-1-105")).rescued("a", "0-1-105", "").policy(auto), ""},
 		"not a replica with errant transactions":                  {primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).rescued("b", "0-2-101", "").policy(auto), ""},
 	} {
-		if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
+		if got := failover.Stage(repair.Repairs(tt.b.assessed())).String(); got != tt.want {
 			t.Errorf("%s: repairs are %q, want %q", name, got, tt.want)
 		}
 	}
@@ -150,10 +152,10 @@ func TestAServerWithAnInterruptedCloneDoesNotCount(t *testing.T) {
 	b := primary("a").replica("b").replica("c").emptied("b").serving("b", "c").policy(func(p *policy.Policy) {
 		p.Clone.Command = "copy"
 	})
-	if got := readers(routing.ReadersOf(&b.c)); got != "c" {
+	if got := readers(routing.ReadersOf(b.assessed())); got != "c" {
 		t.Errorf("it serves reads: %s", got)
 	}
-	findings := diagnosis.Analyze(&b.c)
+	findings := diagnosis.Analyze(b.assessed())
 	i := slices.IndexFunc(findings, func(f failover.Finding) bool {
 		return f.Code == "RejoinFailed" &&
 			f.Instance == at("b")
@@ -161,19 +163,21 @@ func TestAServerWithAnInterruptedCloneDoesNotCount(t *testing.T) {
 	if i < 0 || !strings.Contains(findings[i].Message, "--restored") {
 		t.Errorf("findings: %v", findings)
 	}
-	if steps, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b")}); no == nil || no.Rule != "clone" {
+	if steps, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("b")}); no == nil ||
+		no.Rule != "clone" {
 		t.Errorf("it may rejoin as it is: %v, %v", steps, no)
 	}
-	if steps, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Restored: true}); no != nil ||
+	if steps, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("b"),
+		Restored: true}); no != nil ||
 		steps[0].Act != failover.Repoint {
 		t.Errorf("restored by hand, it may not rejoin: %v, %v", steps, no)
 	}
-	if _, no := repair.PlanRejoin(&b.c,
+	if _, no := repair.PlanRejoin(b.assessed(),
 		failover.RejoinRequest{Instance: at("b"), Restored: true, Clone: true}); no == nil ||
 		no.Rule != "request" {
 		t.Errorf("restored, and cloned: %v", no)
 	}
-	if steps, no := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("b"), Clone: true}); no != nil ||
+	if steps, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("b"), Clone: true}); no != nil ||
 		steps[0].Act != failover.Clone ||
 		steps[0].Source != at("c") {
 		t.Errorf("it is not cloned again: %v, %v", steps, no)
@@ -189,7 +193,7 @@ func TestAServerWithAnInterruptedCloneDoesNotCount(t *testing.T) {
 
 func TestARejoiningInstanceIsNoCandidate(t *testing.T) {
 	b := primary("a").replica("b").rejoins("b", "").kill("a")
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil {
+	if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent != nil {
 		t.Errorf("decided: %s", d.Message)
 	}
 }
@@ -218,7 +222,7 @@ func TestAFailedDonorIsNotUsedAgain(t *testing.T) {
 	ask := failover.RejoinRequest{Instance: at("c"), Clone: true, AllowDataLoss: true}
 	donor := func() topology.Addr {
 		t.Helper()
-		steps, no := repair.PlanRejoin(&b.c, ask)
+		steps, no := repair.PlanRejoin(b.assessed(), ask)
 		if no != nil || steps[len(steps)-1].Act != failover.Clone {
 			t.Fatalf("%v, %v", steps, no)
 		}
@@ -246,7 +250,7 @@ func TestAServerWithAnInterruptedCloneDoesNotAcknowledge(t *testing.T) {
 		t.Errorf("the primary waited for others since: %s", d.Message)
 	}
 	b := four()
-	steps := repair.Repairs(&b.c)
+	steps := repair.Repairs(b.assessed())
 	i := slices.IndexFunc(steps, func(s failover.Step) bool {
 		return s.Act == failover.SetSemiSync &&
 			s.Target == at("b")
@@ -255,7 +259,7 @@ func TestAServerWithAnInterruptedCloneDoesNotAcknowledge(t *testing.T) {
 		t.Errorf("repairs are %v", steps)
 	}
 	b = primary("a").replica("b", threads(topology.ThreadNo, topology.ThreadNo)).replica("c").semiSync(1).emptied("b")
-	if got := failover.Stage(repair.Repairs(&b.c)).String(); got != "" {
+	if got := failover.Stage(repair.Repairs(b.assessed())).String(); got != "" {
 		t.Errorf("one that receives nothing is left alone: %s", got)
 	}
 }
@@ -292,7 +296,7 @@ func TestAPlainRejoinDoesNotRepeatAnError(t *testing.T) {
 		"no error":                                   {primary("a").replica("b"), failover.RejoinRequest{}, false},
 	} {
 		c.r.Instance = at("b")
-		if no := repair.FailsAgain(&c.b.c, c.r); (no != nil) != c.refused {
+		if no := repair.FailsAgain(assess.Of(&c.b.c), c.r); (no != nil) != c.refused {
 			t.Errorf("%s: %v", name, no)
 		}
 	}
@@ -306,7 +310,7 @@ func TestTheFindingAsksToStartAServerAfterItsClone(t *testing.T) {
 			down.ledger(at("b"), func(r *failover.Record) { r.Cloning = &failover.Cloning{Donor: at("c"), Since: noon} })
 		}
 		said := ""
-		for _, x := range diagnosis.Analyze(&down.c) {
+		for _, x := range diagnosis.Analyze(assess.Of(&down.c)) {
 			if x.Code == "RejoinUnderWay" {
 				said = x.Message
 			}

@@ -24,12 +24,12 @@ func TestPurgedErrantTransactionsLeaveAWayForward(t *testing.T) {
 	} {
 		b.policy(func(p *policy.Policy) { p.Clone.Command = "copy {donor}" })
 		b.change("b", func(st *topology.State) { st.SuperReadOnly = true })
-		if x := Examine(&b.c).Findings[0]; x.Command != "remora rejoin main b:3306 --clone --allow-data-loss" {
+		if x := Examine(b.assessed()).Findings[0]; x.Command != "remora rejoin main b:3306 --clone --allow-data-loss" {
 			t.Errorf("%+v", x)
 		}
 		for _, r := range []failover.RejoinRequest{{Discard: true}, {Clone: true}, {Clone: true, AllowDataLoss: true}} {
 			r.Instance = at("b")
-			if _, no := repair.PlanRejoin(&b.c, r); (no == nil) != r.AllowDataLoss {
+			if _, no := repair.PlanRejoin(b.assessed(), r); (no == nil) != r.AllowDataLoss {
 				t.Errorf("%+v: %v", r, no)
 			}
 		}
@@ -39,7 +39,8 @@ func TestPurgedErrantTransactionsLeaveAWayForward(t *testing.T) {
 func TestAFindingHasNoCloneCommandThatWouldBeRefused(t *testing.T) {
 	for command, want := range map[string]string{"": "", "copy {donor}": "remora rejoin main b:3306 --clone"} {
 		b := three().measured("b", 0, 3).policy(func(p *policy.Policy) { p.Clone.Command = command })
-		if x := Examine(&b.c).Findings[0]; x.Command != want || strings.Contains(x.Remedy, "clone.command") != (want == "") {
+		if x := Examine(b.assessed()).Findings[0]; x.Command != want ||
+			strings.Contains(x.Remedy, "clone.command") != (want == "") {
 			t.Errorf("clone.command %q: %+v", command, x)
 		}
 	}
@@ -52,7 +53,7 @@ func TestAMissingTableAfterAFailoverLeadsBackToTheOldPrimary(t *testing.T) {
 	for n := range b.c.Snapshot.Proxies {
 		b.c.Snapshot.Proxies[n].Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Errno: 1146}}
 	}
-	if w := Examine(&b.c).Writes; w.Command != "remora switchover main --to b:3306 --force" {
+	if w := Examine(b.assessed()).Writes; w.Command != "remora switchover main --to b:3306 --force" {
 		t.Errorf("%+v", w)
 	}
 }
@@ -64,7 +65,8 @@ func TestAReadOnlyPrimaryWithoutARouteIsNamedUnlessItHasLostTransactions(t *test
 		b := three().oracle(map[string]string{"a": "a:1-100", "b": executed, "c": "a:1-100"}).
 			change("a", func(st *topology.State) { st.ReadOnly = true })
 		b.c.Snapshot.Route = topology.Route{}
-		if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, want) || (no.Command == "") != (executed == "a:1-101") {
+		if _, no := routing.Adopt(b.assessed()); !strings.Contains(no.Remedy, want) ||
+			(no.Command == "") != (executed == "a:1-101") {
 			t.Errorf("%s: %+v", executed, no)
 		}
 	}
@@ -77,7 +79,7 @@ func TestTheStatusSaysHowToGetACandidateIfNotEvenForceHelps(t *testing.T) {
 		"a downtime":          primary("a").replica("b").downtime("b"),
 	} {
 		b.change("b", func(st *topology.State) { st.ServerID = 1 }).kill("a")
-		if w := Examine(&b.c).Writes; !strings.Contains(w.LastResort, "SET GLOBAL server_id=") {
+		if w := Examine(b.assessed()).Writes; !strings.Contains(w.LastResort, "SET GLOBAL server_id=") {
 			t.Errorf("%s: %+v", name, w)
 		}
 	}
@@ -86,7 +88,7 @@ func TestTheStatusSaysHowToGetACandidateIfNotEvenForceHelps(t *testing.T) {
 func TestASwitchoverToTheOnlyUpgradedReplicaAsksForAnotherUpgrade(t *testing.T) {
 	b := three().semiSync(1).change("b", func(st *topology.State) { st.Version = "11.4.2-MariaDB" }).
 		ask(failover.Request{Kind: failover.KindSwitchover, To: at("b")})
-	refusals := Examine(&b.c).Decision.Refusals
+	refusals := Examine(b.assessed()).Decision.Refusals
 	if !slices.ContainsFunc(refusals, func(r failover.Refusal) bool {
 		return r.Rule == "durability" && strings.HasPrefix(r.Remedy, "upgrade c:3306")
 	}) {
@@ -108,7 +110,7 @@ func TestNoFindingAdvisesToDeleteTheLastCopyInARelayLog(t *testing.T) {
 			}): true,
 			stopped("0-1-105"): true, stopped("").kill("a"): true,
 		} {
-			found := Examine(&b.c).Findings
+			found := Examine(b.assessed()).Findings
 			if slices.ContainsFunc(found, func(x failover.Finding) bool {
 				return strings.HasPrefix(x.Remedy, "Do not start replication")
 			}) != isLastCopy {
@@ -124,7 +126,7 @@ func TestEveryOutageHasAWayForward(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := drawCase(t)
 		b.c.Request, b.inst("a").State.ReadOnly = nil, drawn(t, "read-only", false, false, true)
-		v := Examine(&b.c)
+		v := Examine(b.assessed())
 		if strings.Contains(v.Writes.Cause, "Remora is failing over") && len(v.Decision.Refusals) > 0 &&
 			v.Decision.Refusals[0].Rule == "durability" {
 			t.Fatalf("the status hides a refusal: %s", v.Decision.Message)
@@ -141,7 +143,7 @@ func TestEveryOutageHasAWayForward(t *testing.T) {
 		for _, command := range []string{v.Writes.Command, v.Writes.LastResort} {
 			if to, ok := strings.CutPrefix(command, "remora failover main --to "); ok {
 				b.ask(failover.Request{Kind: failover.KindFailover, Force: true, To: topology.Addr(to)})
-				if d := Examine(&b.c).Decision; d.Intent == nil {
+				if d := Examine(b.assessed()).Decision; d.Intent == nil {
 					t.Fatalf("%s is refused: %s", command, d.Message)
 				}
 			}
@@ -152,7 +154,7 @@ func TestEveryOutageHasAWayForward(t *testing.T) {
 func TestADivergedServerIsNotSimplyMadeAReplica(t *testing.T) {
 	b := three().orphan("d").change("d", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-100,0-4-101") }).
 		ask(failover.Request{Kind: failover.KindSwitchover, To: at("d")})
-	if list := Examine(&b.c).Decision.Refusals; !slices.ContainsFunc(list, func(r failover.Refusal) bool {
+	if list := Examine(b.assessed()).Decision.Refusals; !slices.ContainsFunc(list, func(r failover.Refusal) bool {
 		return r.Rule == "no_replica" && strings.Contains(r.Remedy, "remora rejoin main d:3306 --discard --dry-run")
 	}) {
 		t.Error(list)
@@ -163,7 +165,7 @@ func TestARefusedSwitchoverDoesNotAdviseToOpenAPrimaryThatLacksData(t *testing.T
 	b := three().change("a", func(st *topology.State) {
 		st.Boot, st.ReadOnly, st.Uptime, st.Executed = "2", true, topology.Duration(time.Minute), gtid.MustParse("0-1-95")
 	}).ask(failover.Request{Kind: failover.KindSwitchover})
-	refusals := Examine(&b.c).Decision.Refusals
+	refusals := Examine(b.assessed()).Decision.Refusals
 	if len(refusals) == 0 || strings.Contains(refusals[0].Remedy, "read_only=0") {
 		t.Error(refusals)
 	}
@@ -172,7 +174,7 @@ func TestARefusedSwitchoverDoesNotAdviseToOpenAPrimaryThatLacksData(t *testing.T
 func TestALaggingReplicaDoesNotHideWhyThereIsNoFailover(t *testing.T) {
 	b := three().replica("d", has("0-1-100", "0-1-50"), lag(time.Hour)).semiSync(1).
 		change("a", func(st *topology.State) { st.SemiSync.Unlisted = 1 }).kill("a")
-	if w := Examine(&b.c).Writes; !strings.Contains(w.Cause, "will not fail over") || w.LastResort == "" {
+	if w := Examine(b.assessed()).Writes; !strings.Contains(w.Cause, "will not fail over") || w.LastResort == "" {
 		t.Errorf("%+v", w)
 	}
 }
@@ -180,11 +182,11 @@ func TestALaggingReplicaDoesNotHideWhyThereIsNoFailover(t *testing.T) {
 func TestABinaryLogConsumerIsNotAPossiblePrimary(t *testing.T) {
 	b := three().kill("c").change("a", func(st *topology.State) { st.ReadOnly, st.Replicas = true, nil })
 	b.c.Snapshot.Route, b.inst("c").State = topology.Route{}, nil
-	if _, no := routing.Adopt(&b.c); !strings.HasPrefix(no.Remedy, "start c:3306") {
+	if _, no := routing.Adopt(b.assessed()); !strings.HasPrefix(no.Remedy, "start c:3306") {
 		t.Errorf("c is not connected: %+v", no)
 	}
 	b.change("a", func(st *topology.State) { st.Replicas = []topology.Addr{at("b"), at("c")} })
-	if _, no := routing.Adopt(&b.c); no.Subject != at("a") || no.Command == "" {
+	if _, no := routing.Adopt(b.assessed()); no.Subject != at("a") || no.Command == "" {
 		t.Errorf("c reads the binary log of a: %+v", no)
 	}
 }
@@ -193,7 +195,7 @@ func TestTheAdviceForAServerIDKeepsTheRelayLog(t *testing.T) {
 	b := primary("a").replica("b", has("0-1-100", "0-1-90")).kill("a").change("b", func(st *topology.State) {
 		st.ServerID, st.Sources[0].IO, st.Sources[0].SQL = 1, topology.ThreadNo, topology.ThreadNo
 	})
-	if w := Examine(&b.c).Writes; !strings.Contains(w.LastResort, "server_id=") ||
+	if w := Examine(b.assessed()).Writes; !strings.Contains(w.LastResort, "server_id=") ||
 		strings.Contains(w.LastResort, "START") {
 		t.Errorf("%+v", w)
 	}
@@ -201,14 +203,14 @@ func TestTheAdviceForAServerIDKeepsTheRelayLog(t *testing.T) {
 
 func TestARecoveryRecordsItsDurability(t *testing.T) {
 	b := three().kill("a")
-	if in := Examine(&b.c).Decision.Intent; in.Durability != b.c.Policy.Durability {
+	if in := Examine(b.assessed()).Decision.Intent; in.Durability != b.c.Policy.Durability {
 		t.Errorf("durability %q, want %q", in.Durability, b.c.Policy.Durability)
 	}
 }
 
 func TestARecoveryRecordsWhyItChoseItsTarget(t *testing.T) {
 	b := three().downtime("b").kill("a")
-	got := strings.Join(Examine(&b.c).Decision.Intent.Evidence, "\n")
+	got := strings.Join(Examine(b.assessed()).Decision.Intent.Evidence, "\n")
 	if !strings.Contains(got, "candidate 1 was c:3306: ") || !strings.Contains(got, "candidate 2 was b:3306: refused") {
 		t.Error(got)
 	}
@@ -216,10 +218,10 @@ func TestARecoveryRecordsWhyItChoseItsTarget(t *testing.T) {
 
 func TestTheStatusNamesTheStepThatBlocksARecovery(t *testing.T) {
 	b := three().kill("a").begin()
-	step := plan.Remaining(&b.c)[0][0]
+	step := plan.Remaining(b.assessed())[0][0]
 	b.c.RepairAttempts = []failover.RepairAttempt{{Step: step.String(), Instance: step.Target, Count: 2,
 		Last: b.c.Snapshot.TakenAt, Error: "access denied"}}
-	if w := Examine(&b.c).Writes; !strings.Contains(w.Cause, "keeps failing: access denied") {
+	if w := Examine(b.assessed()).Writes; !strings.Contains(w.Cause, "keeps failing: access denied") {
 		t.Errorf("%+v", w)
 	}
 }
@@ -228,11 +230,11 @@ func TestAVoterOfTheReplacedFleetMustNotSimplyBeStarted(t *testing.T) {
 	b := three()
 	p := b.proxyOf("s2")
 	p.Absent, p.Silent, p.LeaseExpired = true, true, true
-	if w := Examine(&b.c).Writes; !strings.Contains(w.Remedy, "remora node reset") || w.Command != "" {
+	if w := Examine(b.assessed()).Writes; !strings.Contains(w.Remedy, "remora node reset") || w.Command != "" {
 		t.Errorf("%+v", w)
 	}
 	p.Epoch, p.Seen = 0, time.Time{}
-	if got := toJSON(Examine(&b.c).Findings); !strings.Contains(got, "node reset") ||
+	if got := toJSON(Examine(b.assessed()).Findings); !strings.Contains(got, "node reset") ||
 		strings.Contains(got, "start the sidecar") {
 		t.Error(got)
 	}
@@ -247,7 +249,7 @@ func TestALossCanBeAcceptedIfNoReplicaCanApplyTheTransactions(t *testing.T) {
 		if src := source(b.inst("b")); errno != 0 {
 			src.SQLErrno, src.SQLError = errno, "it failed"
 		}
-		w := Examine(&b.c).Writes
+		w := Examine(b.assessed()).Writes
 		if strings.Contains(w.LastResort, "read_only=0") != isOffered || strings.Contains(w.Command, "read_only=0") ||
 			errno != 0 && w.LastResort == "" {
 			t.Errorf("error %d: %+v", errno, w)
@@ -263,7 +265,7 @@ func TestAClusterWithoutARouteHasNoOutageWhileAProxyUsesAWritableServer(t *testi
 		b := primary("a").replica("b").orphan("c").kill("b")
 		b.c.Snapshot.Route = topology.Route{Cluster: "main"}
 		b.c.Snapshot.Proxies = []topology.Proxy{{Node: "n1"}, {Node: "n2", Writer: writer}}
-		if w := Examine(&b.c).Writes; w.Possible != want || w.Remedy == "" {
+		if w := Examine(b.assessed()).Writes; w.Possible != want || w.Remedy == "" {
 			t.Errorf("writer %q: %+v", writer, w)
 		}
 	}
@@ -274,7 +276,7 @@ func TestACloneIsTheLastResortIfCommitsWaitAndTheOtherReplicaIsDown(t *testing.T
 		semiSync(1).kill("c").policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).
 		change("a", func(st *topology.State) { st.SemiSync.Clients, st.SemiSync.WaitsWithoutReplicas = 0, true })
 	source(b.inst("b")).SQLErrno = 1146
-	if w := Examine(&b.c).Writes; w.Command != "" || w.LastResort != "remora rejoin main b:3306 --clone" {
+	if w := Examine(b.assessed()).Writes; w.Command != "" || w.LastResort != "remora rejoin main b:3306 --clone" {
 		t.Errorf("%#v", w)
 	}
 }
@@ -289,7 +291,7 @@ func TestACloneIsNotAdvisedWhileAnotherReplicaIsOnlyReconnecting(t *testing.T) {
 				st.SemiSync.Clients, st.SemiSync.Waiting, st.SemiSync.Stalled = 0, 1, topology.Duration(stalled)
 			})
 		source(b.inst("b")).SQLErrno = 1146
-		if w := Examine(&b.c).Writes; w.Command+w.LastResort != want || w.Remedy == "" {
+		if w := Examine(b.assessed()).Writes; w.Command+w.LastResort != want || w.Remedy == "" {
 			t.Errorf("after %s: %#v", stalled, w)
 		}
 	}
@@ -301,7 +303,7 @@ func TestAFormerPrimaryHidesTheReadOnlyPrimaryOnlyIfItIsNotBehind(t *testing.T) 
 			oracle(map[string]string{"a": old, "b": "a:1-100,b:1-5", "c": "a:1-100,b:1-5"}).
 			change("b", func(st *topology.State) { st.ReadOnly = true })
 		b.c.Snapshot.Route = topology.Route{}
-		if _, no := routing.Adopt(&b.c); (no.Subject == at("b")) != isNamed || (no.Command != "") != isNamed {
+		if _, no := routing.Adopt(b.assessed()); (no.Subject == at("b")) != isNamed || (no.Command != "") != isNamed {
 			t.Errorf("%s: %+v", old, no)
 		}
 	}
@@ -318,7 +320,7 @@ func TestRivalReadOnlyPrimariesAreListedWithTheirEvidence(t *testing.T) {
 		b := primary("b").replica("c").orphan("a").oracle(map[string]string{"a": tt.a, "b": tt.b, "c": tt.c}).
 			change("b", func(st *topology.State) { st.ReadOnly = true })
 		b.c.Snapshot.Route = topology.Route{}
-		_, no := routing.Adopt(&b.c)
+		_, no := routing.Adopt(b.assessed())
 		if !strings.Contains(no.Remedy, "which of a:3306 and b:3306") || !strings.Contains(no.Remedy, tt.want) ||
 			no.Command != "" {
 			t.Errorf("%s: %s", name, no.Remedy)
@@ -329,11 +331,11 @@ func TestRivalReadOnlyPrimariesAreListedWithTheirEvidence(t *testing.T) {
 func TestReadOnlyServersInARingAreRivals(t *testing.T) {
 	b := primary("a", feeds("b")).replica("b").replica("c").change("a", func(st *topology.State) { st.ReadOnly = true })
 	b.c.Snapshot.Route = topology.Route{}
-	if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, "which of a:3306 and b:3306") {
+	if _, no := routing.Adopt(b.assessed()); !strings.Contains(no.Remedy, "which of a:3306 and b:3306") {
 		t.Error(no.Remedy)
 	}
 	source(b.inst("b")).Received = gtid.MustParse("0-1-110")
-	if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, "Do not make a:3306 writable") ||
+	if _, no := routing.Adopt(b.assessed()); !strings.Contains(no.Remedy, "Do not make a:3306 writable") ||
 		!strings.Contains(no.Remedy, "10 transactions that a:3306 lacks") {
 		t.Errorf("only the relay log of b has the last writes: %s", no.Remedy)
 	}
@@ -343,7 +345,7 @@ func TestAReadOnlyServerThatReplicatesFromAnotherClusterIsARival(t *testing.T) {
 	b := primary("a", feeds("x")).replica("c").orphan("b").foreign("x").
 		change("a", func(st *topology.State) { st.ReadOnly = true })
 	b.c.Snapshot.Route = topology.Route{}
-	if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, "which of a:3306 and b:3306") {
+	if _, no := routing.Adopt(b.assessed()); !strings.Contains(no.Remedy, "which of a:3306 and b:3306") {
 		t.Error(no.Remedy)
 	}
 }
@@ -351,7 +353,7 @@ func TestAReadOnlyServerThatReplicatesFromAnotherClusterIsARival(t *testing.T) {
 func TestReplicasOfAnUnknownServerAreNoRivals(t *testing.T) {
 	b := primary("a", feeds("x")).replica("b", under("x")).change("a", func(st *topology.State) { st.ReadOnly = true })
 	b.c.Snapshot.Route = topology.Route{}
-	if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, "add it to the cluster's seeds") {
+	if _, no := routing.Adopt(b.assessed()); !strings.Contains(no.Remedy, "add it to the cluster's seeds") {
 		t.Error(no.Remedy)
 	}
 }
@@ -360,7 +362,7 @@ func TestThereIsNoChoiceWhileAnUnknownServerMayBeThePrimary(t *testing.T) {
 	b := primary("a").orphan("b").replica("c", under("x"), has("0-1-200", "0-1-200")).
 		change("a", func(st *topology.State) { st.ReadOnly = true })
 	b.c.Snapshot.Route = topology.Route{}
-	if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, "add it to the cluster's seeds") {
+	if _, no := routing.Adopt(b.assessed()); !strings.Contains(no.Remedy, "add it to the cluster's seeds") {
 		t.Error(no.Remedy)
 	}
 }
@@ -372,7 +374,7 @@ func TestTheAdviceToAttachAServerKeepsItsRelayLog(t *testing.T) {
 			b.with(logsStartAt("a", "0-1-90"))
 		}
 		b.c.Snapshot.Route = topology.Route{}
-		if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, want) {
+		if _, no := routing.Adopt(b.assessed()); !strings.Contains(no.Remedy, want) {
 			t.Errorf("it has received %q: %s", received, no.Remedy)
 		}
 	}
@@ -388,11 +390,11 @@ func TestTheCommandForTwoReplicasWithOneIDDoesNotDependOnTheSymptom(t *testing.T
 	} {
 		sameID := with(func(st *topology.State) { st.ServerID = 7 })
 		b := symptom(primary("a").replica("b", sameID).replica("c", sameID).semiSync(1))
-		if w := Examine(&b.c).Writes; !strings.Contains(w.Command, "-h c -P 3306 -e 'SET GLOBAL server_id=") {
+		if w := Examine(b.assessed()).Writes; !strings.Contains(w.Command, "-h c -P 3306 -e 'SET GLOBAL server_id=") {
 			t.Errorf("%s: %#v", name, w)
 		}
 		source(b.inst("c")).SQL = topology.ThreadNo
-		if w := Examine(&b.c).Writes; strings.Contains(w.Command, "-h c ") {
+		if w := Examine(b.assessed()).Writes; strings.Contains(w.Command, "-h c ") {
 			t.Errorf("%s: the command starts a stopped replica: %s", name, w.Command)
 		}
 	}
@@ -402,7 +404,7 @@ func TestTheEndOfAPauseComesBeforeANewServerID(t *testing.T) {
 	sameID := with(func(st *topology.State) { st.ServerID = 7 })
 	b := primary("a").replica("b", sameID).replica("c", sameID).semiSync(1).kill("a")
 	b.c.Paused = &failover.Paused{By: "ann"}
-	if w := Examine(&b.c).Writes; !strings.HasPrefix(w.Command, "remora resume") {
+	if w := Examine(b.assessed()).Writes; !strings.HasPrefix(w.Command, "remora resume") {
 		t.Errorf("%#v", w)
 	}
 }
@@ -415,7 +417,7 @@ func TestAServerWithTransactionsOfItsOwnIsExcludedAndNotAttached(t *testing.T) {
 	} {
 		b := primary("a").replica("b").replica("c", under("x"), has(tt.received, tt.executed))
 		b.c.Snapshot.Route = topology.Route{}
-		if _, no := routing.Adopt(&b.c); !strings.Contains(no.Remedy, tt.want) {
+		if _, no := routing.Adopt(b.assessed()); !strings.Contains(no.Remedy, tt.want) {
 			t.Errorf("%+v: %s", tt, no.Remedy)
 		}
 	}
@@ -426,7 +428,7 @@ func TestACandidateWithAllDatabasesIsPreferred(t *testing.T) {
 		b := three().kill("a")
 		b.c.ServerTests = []failover.ServerTest{{Instance: at("a"), Databases: strings.Fields(ofPrimary)},
 			{Instance: at("b"), Databases: []string{"mysql"}}, {Instance: at("c"), Databases: []string{"mysql", "shop"}}}
-		if in := Examine(&b.c).Decision.Intent; in == nil || in.To != at(want) {
+		if in := Examine(b.assessed()).Decision.Intent; in == nil || in.To != at(want) {
 			t.Errorf("the primary had %q: %+v", ofPrimary, in)
 		}
 	}
@@ -437,11 +439,11 @@ func TestTheStatusNamesAReplicaWithTheDatabaseThatClientsMiss(t *testing.T) {
 	b.c.ServerTests = []failover.ServerTest{{Instance: at("a"), At: noon, Databases: []string{"mysql"}},
 		{Instance: at("c"), At: noon, Databases: []string{"mysql", "shop"}}}
 	b.c.Snapshot.Proxies[0].Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Errno: 1146}}
-	if w := Examine(&b.c).Writes; w.Command != "remora switchover main --to c:3306" {
+	if w := Examine(b.assessed()).Writes; w.Command != "remora switchover main --to c:3306" {
 		t.Errorf("%#v", w)
 	}
 	source(b.inst("c")).Filters = "replicate_do_db=shop"
-	if w := Examine(&b.c).Writes; w.Command != "" || !strings.Contains(w.Remedy, `c:3306 has database "shop"`) {
+	if w := Examine(b.assessed()).Writes; w.Command != "" || !strings.Contains(w.Remedy, `c:3306 has database "shop"`) {
 		t.Errorf("a filtered replica: %#v", w)
 	}
 }
@@ -451,7 +453,7 @@ func TestEnablingSemiSyncDoesNotReconnectAReplicaWithADuplicateID(t *testing.T) 
 		b := primary("a").replica("b").replica("c").semiSync(1).change("c", func(st *topology.State) {
 			st.ServerID, st.SemiSync = id, topology.SemiSync{}
 		})
-		if got := failover.Stage(repair.Repairs(&b.c)).String(); strings.Contains(got, "c:3306") != wanted {
+		if got := failover.Stage(repair.Repairs(b.assessed())).String(); strings.Contains(got, "c:3306") != wanted {
 			t.Errorf("with server_id %d, the repairs are %q", id, got)
 		}
 	}

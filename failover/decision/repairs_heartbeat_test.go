@@ -53,7 +53,7 @@ func TestRepairsOfHeartbeats(t *testing.T) {
 		{"MySQL would not", primary("a").replica("b", slow, delayed, mysql), "repoint b:3306 to a:3306"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
+			if got := failover.Stage(repair.Repairs(tt.b.assessed())).String(); got != tt.want {
 				t.Errorf("repairs are %q, want %q", got, tt.want)
 			}
 		})

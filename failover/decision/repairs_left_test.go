@@ -8,7 +8,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -45,10 +44,10 @@ func TestReplicasLeftByARecoveryAreMoved(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
+			if got := failover.Stage(repair.Repairs(tt.b.assessed())).String(); got != tt.want {
 				t.Errorf("repairs are %q, want %q", got, tt.want)
 			}
-			found := slices.ContainsFunc(diagnosis.Analyze(&tt.b.c), func(x failover.Finding) bool {
+			found := slices.ContainsFunc(diagnosis.Analyze(tt.b.assessed()), func(x failover.Finding) bool {
 				return x.Code == "ConnectedToWrongPrimary" && x.Instance == at("c")
 			})
 			if found != tt.left {
@@ -62,7 +61,7 @@ func TestLeftReplicas(t *testing.T) {
 	b := primary("b").replica("a").replica("c", under("a")).replica("d").replica("e", gone())
 	b.c.Intent = &failover.Intent{ID: "main-9", Kind: failover.KindFailover, From: at("a"), To: at("b"),
 		Replicas: []topology.Addr{at("b"), at("c"), at("d"), at("e")}}
-	if got := promotion.MissingReplicas(&b.c, at("b")); !slices.Equal(got, []topology.Addr{at("c"), at("e")}) {
+	if got := b.assessed().MissingReplicas(at("b")); !slices.Equal(got, []topology.Addr{at("c"), at("e")}) {
 		t.Errorf("left: %v", got)
 	}
 }
@@ -83,7 +82,7 @@ func TestEventsAreDisabledOnAnOldPrimaryThatReturns(t *testing.T) {
 		{"there are no events", "repoint c:3306 to a:3306", primary("a").replica("b").orphan("c", unknown)},
 		{"a writable server is closed, which disables events", "set c:3306 read-only", primary("a").replica("b").orphan("c", events, writable())},
 	} {
-		if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
+		if got := failover.Stage(repair.Repairs(tt.b.assessed())).String(); got != tt.want {
 			t.Errorf("%s: repairs are %q, want %q", tt.name, got, tt.want)
 		}
 	}
@@ -128,7 +127,7 @@ func TestAnOldPrimaryThatARecoveryLeftStoppedIsStarted(t *testing.T) {
 			b.inst("a").State = primary("b").replica("a").inst("a").State
 			b.recorded().inst("a").State = state
 		}
-		if got := failover.Stage(repair.Repairs(&b.c)).String(); got != tt.want {
+		if got := failover.Stage(repair.Repairs(b.assessed())).String(); got != tt.want {
 			t.Errorf("stopped %s ago: repairs are %q, want %q", tt.stopped, got, tt.want)
 		}
 	}
@@ -143,7 +142,7 @@ func TestAReplicaOfAReplicaThatARecoveryDrainedIsStarted(t *testing.T) {
 			Steps:   []failover.StepResult{{Step: failover.Step{Act: failover.Drain, Target: drained}}},
 			Outcome: failover.Succeeded, To: at("b"), EndedAt: noon.Add(-time.Minute),
 		})
-		if got := failover.Stage(repair.Repairs(&b.c)).String(); got != want {
+		if got := failover.Stage(repair.Repairs(b.assessed())).String(); got != want {
 			t.Errorf("%s was drained: repairs are %q, want %q", drained, got, want)
 		}
 	}

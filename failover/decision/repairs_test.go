@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
@@ -124,7 +124,7 @@ func TestRepairsOfReplication(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
+			if got := failover.Stage(repair.Repairs(tt.b.assessed())).String(); got != tt.want {
 				t.Errorf("repairs are %q, want %q", got, tt.want)
 			}
 		})
@@ -199,22 +199,22 @@ func TestRepairsOfTheWriter(t *testing.T) {
 		{"the primary took its role after the transactions were saved", keptOut("0-3-190").since(30 * time.Minute), "save errant transactions of c:3306"},
 		{"not in downtime", primary("a", readOnly()).replica("b").downtime("a").repair(open), ""},
 		{"a replica of another cluster is not opened", primary("a", readOnly(), feeds("x")).replica("b").repair(open), ""},
-		{"a primary that replicates from its own replica is opened", ring().change("a", func(st *topology.State) { st.ReadOnly = true }).repair(open), "set a:3306 writable"},
+		{"a primary that replicates from its own replica stays read-only", ring().change("a", func(st *topology.State) { st.ReadOnly = true }).repair(open), ""},
 		{"a primary that replicates from its own writable replica is not opened", ring().change("a", func(st *topology.State) { st.ReadOnly = true }).change("b", func(st *topology.State) { st.ReadOnly = false }).repair(open), "set b:3306 read-only"},
 		{"a ring stays by default", ring(), ""},
 		{"a ring is taken apart if the policy says so", ring().repair(apart), "detach a:3306"},
-		{"a ring is not taken apart while the other primary has more", ring().repair(apart).change("b", func(st *topology.State) { st.Executed = gtid.MustParse("0-2-101") }), ""},
+		{"a ring is not taken apart while the other primary has more", ring().repair(apart).change("b", func(st *topology.State) { st.Executed = gtid.MustParse("0-2-101") }), "save errant transactions of b:3306"},
 		{"a ring is taken apart after the other primary is closed", ring().repair(apart).change("b", func(st *topology.State) { st.ReadOnly = false }), "set b:3306 read-only"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
+			if got := failover.Stage(repair.Repairs(tt.b.assessed())).String(); got != tt.want {
 				t.Errorf("repairs are %q, want %q", got, tt.want)
 			}
 			if tt.b.c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyNever || tt.b.inst("a").State.Writable() {
 				return
 			}
-			sentence := diagnosis.ReadOnlyPrimary(facts.FactsOf(&tt.b.c))
+			sentence := diagnosis.ReadOnlyPrimary(tt.b.assessed())
 			opened := strings.Contains(tt.want, " writable")
 			if opened == strings.Contains(sentence, "Remora will not make the primary writable: ") {
 				t.Errorf("the finding says %q", sentence)
@@ -253,7 +253,7 @@ func TestAReplicaReconnectsOnlyIfItsSourceHasClosedTheConnection(t *testing.T) {
 		"a restart could discard the relay log": {
 			lost().change("c", func(st *topology.State) { st.Sources[0].SQL = topology.ThreadNo }), false},
 	} {
-		steps := repair.Repairs(&tt.b.c)
+		steps := repair.Repairs(tt.b.assessed())
 		if slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Reconnect }) != tt.want {
 			t.Errorf("%s: repairs are %v", name, steps)
 		}
@@ -301,7 +301,7 @@ func TestRepairsByPolicy(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
+			if got := failover.Stage(repair.Repairs(tt.b.assessed())).String(); got != tt.want {
 				t.Errorf("repairs are %q, want %q", got, tt.want)
 			}
 		})
@@ -311,12 +311,13 @@ func TestRepairsByPolicy(t *testing.T) {
 // A primary that becomes writable again must wait for acknowledgements as before.
 func TestAPrimaryBecomesWritableWithItsSemiSync(t *testing.T) {
 	open := func(r *policy.Repair) { r.ReadOnlyPrimary = policy.ReadOnlyAlways }
-	if steps := repair.Repairs(&primary("a", readOnly()).replica("b").repair(open).c); len(steps) != 1 ||
+	if steps := repair.Repairs(assess.Of(&primary("a", readOnly()).replica("b").repair(open).c)); len(steps) != 1 ||
 		steps[0].SemiSync != nil {
 		t.Errorf("async: %+v", steps)
 	}
 	b := primary("a", readOnly()).replica("b").semiSync(1).repair(open)
-	if steps := repair.Repairs(&b.c); len(steps) != 1 || !steps[0].SemiSync.Source || steps[0].SemiSync.WaitCount != 1 {
+	if steps := repair.Repairs(b.assessed()); len(steps) != 1 || !steps[0].SemiSync.Source ||
+		steps[0].SemiSync.WaitCount != 1 {
 		t.Errorf("semi-sync: %+v", steps)
 	}
 }
@@ -334,7 +335,7 @@ func TestTheRepairOfAReadOnlyPrimaryReportsPossibleLoss(t *testing.T) {
 		{"no loss with semi-sync", primary("a", restarted()).replica("b").semiSync(1), false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			steps := repair.Repairs(&tt.b.repair(open).c)
+			steps := repair.Repairs(assess.Of(&tt.b.repair(open).c))
 			if len(steps) != 1 || strings.Contains(steps[0].Reason, "not flushed to disk may be lost") != tt.want {
 				t.Errorf("repairs: %+v", steps)
 			}
@@ -366,19 +367,19 @@ func TestRepairsAreBounded(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			f := facts.FactsOf(&tt.b.c)
+			f := tt.b.assessed()
 			wanted := repair.WantedRepairs(f)
 			if len(wanted) != 1 {
 				t.Fatalf("repairs are %q", failover.Stage(wanted))
 			}
-			if got := repair.Due(&tt.b.c, wanted[0]); got != tt.due {
+			if got := repair.Due(tt.b.assessed(), wanted[0]); got != tt.due {
 				t.Errorf("due is %v, want %v", got, tt.due)
 			}
 			found := strings.Contains(strings.Join(codes(tt.b), " "), "RepairFailing b")
 			if found != tt.failing {
 				t.Errorf("found %q", codes(tt.b))
 			}
-			if listed := len(repair.AllowedRepairs(f)) == 1; listed != (tt.due || !tt.failing ||
+			if listed := len(repair.Repairs(f)) == 1; listed != (tt.due || !tt.failing ||
 				wanted[0].Act == failover.SetReadOnly) {
 				t.Errorf("listed is %v", listed)
 			}
@@ -404,7 +405,7 @@ func TestAnIntermediatePrimaryHasASuccessorOnlyWhenItsReplicasReplicate(t *testi
 		{"one cannot be moved", dead(nil, []option{under("b")}), at("a"), true},
 		{"none can be moved", dead([]option{under("b")}, []option{under("b")}), "", true},
 	} {
-		got, isComplete := repair.Successor(&tt.b.c, at("b"), []topology.Addr{at("c"), at("d")})
+		got, isComplete := repair.Successor(tt.b.assessed(), at("b"), []topology.Addr{at("c"), at("d")})
 		if got != tt.want || isComplete != tt.isComplete {
 			t.Errorf("%s: got %q and %t, want %q and %t", tt.name, got, isComplete, tt.want, tt.isComplete)
 		}

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -46,11 +46,11 @@ func TestReasonsWhyASourceDoesNotSend(t *testing.T) {
 		"The binlog on the master is missing the GTID 0-1-105 requested by the slave, and GTID strict mode is enabled": "rebuild the replica",
 	} {
 		b := primary("a").replica("b", unsentBy(said))
-		steps := failover.Stage(repair.Repairs(&b.c)).String()
+		steps := failover.Stage(repair.Repairs(b.assessed())).String()
 		if want == again && steps != again || want != again && steps != "" {
 			t.Errorf("%s: repairs are %q", said, steps)
 		}
-		for _, x := range diagnosis.Analyze(&b.c) {
+		for _, x := range diagnosis.Analyze(b.assessed()) {
 			if x.Code == "ReplicationBroken" && (want == again) != strings.Contains(x.Message,
 				"Remora is restarting replication") ||
 				x.Code == "ReplicationBroken" && want != again && !strings.Contains(x.Message, want) {
@@ -62,13 +62,13 @@ func TestReasonsWhyASourceDoesNotSend(t *testing.T) {
 
 // Every known error has a description. If only an operator can correct it, it also has advice.
 func TestReplicationErrorsAreExplained(t *testing.T) {
-	for number, e := range facts.ReplicationErrors {
-		if e.Means == "" || e.Remedy == facts.ByHand && e.Advice == "" {
+	for number, e := range assess.ReplicationErrors {
+		if e.Means == "" || e.Remedy == assess.ByHand && e.Advice == "" {
 			t.Errorf("error %d: %+v", number, e)
 		}
 	}
-	for _, u := range facts.Unsent {
-		if u.Means == "" || u.Remedy == facts.ByHand && u.Advice == "" {
+	for _, u := range assess.Unsent {
+		if u.Means == "" || u.Remedy == assess.ByHand && u.Advice == "" {
 			t.Errorf("error 1236, %q: %+v", u.Says, u)
 		}
 	}
@@ -83,7 +83,7 @@ func TestReplicationErrorsAreExplained(t *testing.T) {
 		{primary("a").replica("b", failedBy(-1, -1)), "replica b:3306: replication is stopped; it was stopped manually and will stay stopped, because `repair.stopped` is set to `leave`"},
 	} {
 		var got string
-		for _, x := range diagnosis.Analyze(&tt.b.c) {
+		for _, x := range diagnosis.Analyze(tt.b.assessed()) {
 			if x.Code == "ReplicationBroken" || x.Code == "ReplicationStopped" {
 				got = x.Message
 			}
@@ -101,7 +101,7 @@ func TestAFatalErrorIsRepairedOnlyIfTheRelayLogIsDamaged(t *testing.T) {
 		"binlog truncated in the middle of event; consider out of disk space": true,
 		"Fatal error: source and replica have equal MySQL server ids":         false,
 	} {
-		if got := facts.NewStop(13117, text).Remedy; (got == facts.RefetchIt) != isRefetched {
+		if got := assess.NewStop(13117, text).Remedy; (got == assess.RefetchIt) != isRefetched {
 			t.Errorf("%s: remedy %v", text, got)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
@@ -34,12 +35,13 @@ func TestErrantTransactionsAreInjected(t *testing.T) {
 		"not if there are thousands":                            {primary("a").replica("b").oracle(map[string]string{"a": "a:1-100", "b": "a:1-100,b:1-1001"}).policy(rules).repair(func(r *policy.Repair) { r.SaveErrant = false }), ""},
 		"not on MariaDB":                                        {primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).policy(rules).rescued("b", "0-2-101", ""), ""},
 	} {
-		if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
+		if got := failover.Stage(repair.Repairs(tt.b.assessed())).String(); got != tt.want {
 			t.Errorf("%s: repairs are %q, want %q", name, got, tt.want)
 		}
 	}
 	var said string
-	for _, x := range diagnosis.Analyze(&primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).policy(rules).c) {
+	for _, x := range diagnosis.Analyze(assess.Of(&primary("a").replica("b",
+		has("0-1-100", "0-1-100,0-2-101")).policy(rules).c)) {
 		said += x.Message
 	}
 	if !strings.Contains(said, "Remora will not inject empty transactions: MariaDB orders") {
@@ -85,13 +87,13 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			steps := repair.Repairs(&tt.b.c)
+			steps := repair.Repairs(tt.b.assessed())
 			step, set, _ := strings.Cut(tt.want, " until ")
 			if got := failover.Stage(steps).String(); got != step || set != "" && steps[0].Until.String() != set {
 				t.Errorf("repairs are %q, want %q", got, tt.want)
 			}
 			var sentence string
-			for _, x := range diagnosis.Analyze(&tt.b.c) {
+			for _, x := range diagnosis.Analyze(tt.b.assessed()) {
 				if x.Code == "OldPrimaryDiverged" || x.Code == "ErrantGTIDStructureWarning" {
 					sentence = x.Message
 				}
@@ -122,7 +124,7 @@ func TestARejoinSavesAllTransactionsAgain(t *testing.T) {
 		case "one file is not whole":
 			b.rescued("a", "0-1-(101..105)", "TRUNCATED")
 		}
-		steps, refusal := repair.PlanRejoin(&b.c, failover.RejoinRequest{Instance: at("a"), Discard: true})
+		steps, refusal := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("a"), Discard: true})
 		var got string
 		if refusal == nil && steps[0].Act == failover.SaveErrant {
 			got = steps[0].Until.String()

@@ -46,7 +46,7 @@ func TestAResetThatNoSidecarHasSeen(t *testing.T) {
 		{"commits on MySQL have not ended", onMySQL("a:1-90"), false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			v := Examine(&tt.b.c)
+			v := Examine(tt.b.assessed())
 			if recorded, _ := doubtsAfter(&tt.b.c); len(recorded) > 0 {
 				t.Errorf("after one reading, the ledger records %v", recorded)
 			}
@@ -74,7 +74,7 @@ func TestCommitsAreNotReleasedForAReplicaThatSkipsThem(t *testing.T) {
 		b := three().semiSync(1).change("a", func(st *topology.State) {
 			st.Executed, st.SemiSync.Waiting, st.SemiSync.Stalled = gtid.MustParse(executed), 1, topology.Duration(time.Minute)
 		})
-		if got := failover.Stage(repair.Repairs(&b.c)).String(); strings.Contains(got, "release") != want {
+		if got := failover.Stage(repair.Repairs(b.assessed())).String(); strings.Contains(got, "release") != want {
 			t.Errorf("the primary has %s, and the repairs are %q", executed, got)
 		}
 	}

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -21,7 +21,7 @@ func rollback(n int) *build {
 		Kind: failover.KindSwitchover,
 		To:   at("b")}).begin()
 	for range n {
-		b.perform(plan.Remaining(&b.c)[0])
+		b.perform(plan.Remaining(b.assessed())[0])
 	}
 	return b.pass(time.Minute)
 }
@@ -40,7 +40,7 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			b := rollback(tt.stages)
-			expectPlan(t, plan.Remaining(&b.c), tt.want...)
+			expectPlan(t, plan.Remaining(b.assessed()), tt.want...)
 			interrupt(t, b)
 			if w := b.c.Snapshot.Route.Writer; w != at("a") || !b.inst("a").State.Writable() {
 				t.Errorf("the writer is %s; a writable: %v", w, b.inst("a").State.Writable())
@@ -49,50 +49,51 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 	}
 	t.Run("a sidecar fell silent before its proxy paused", func(t *testing.T) {
 		b := rollback(0).pass(-time.Minute).proxy("s2", func(p *topology.Proxy) { p.LeaseExpired = true })
-		expectPlan(t, plan.Remaining(&b.c), "roll back to a:3306")
+		expectPlan(t, plan.Remaining(b.assessed()), "roll back to a:3306")
 		b.c.Intent.Forced = true // then it counts as fenced, because the operator accepts the risk
-		if first := plan.Remaining(&b.c)[0]; first.String() != "proxies: writer paused" ||
+		if first := plan.Remaining(b.assessed())[0]; first.String() != "proxies: writer paused" ||
 			!strings.Contains(first[0].Reason, "on s1 and s3 must") {
 			t.Errorf("forced, the first stage is %s: %s", first, first[0].Reason)
 		}
 	})
 	t.Run("or after it: forward", func(t *testing.T) {
 		b := rollback(1).pass(-time.Minute).proxy("s2", func(p *topology.Proxy) { p.LeaseExpired = true })
-		if first := plan.Remaining(&b.c)[0]; first.String() != "set a:3306 read-only" {
+		if first := plan.Remaining(b.assessed())[0]; first.String() != "set a:3306 read-only" {
 			t.Errorf("the first stage is %s", first)
 		}
 	})
 	t.Run("or when the old primary is closed: forward", func(t *testing.T) {
 		b := rollback(2).pass(-time.Minute).proxy("s2", func(p *topology.Proxy) { p.LeaseExpired, p.Epoch = true, 0 })
-		if first := plan.Remaining(&b.c)[0]; first.String() != "wait for b:3306 to catch up" {
+		if first := plan.Remaining(b.assessed())[0]; first.String() != "wait for b:3306 to catch up" {
 			t.Errorf("the first stage is %s", first)
 		}
 	})
 	t.Run("promoted: only forward", func(t *testing.T) {
 		b := rollback(4)
-		expectPlan(t, plan.Remaining(&b.c), "route writes to b:3306", "repoint a:3306 to b:3306, repoint c:3306 to b:3306",
+		expectPlan(t, plan.Remaining(b.assessed()), "route writes to b:3306", "repoint a:3306 to b:3306, repoint c:3306 "+
+			"to b:3306",
 			"finish")
 	})
 	t.Run("it forgot its source and was not opened", func(t *testing.T) {
 		b := rollback(3)
 		b.inst("b").State.Sources = nil
-		expectPlan(t, plan.Remaining(&b.c), "set a:3306 writable", "roll back to a:3306, repoint b:3306 to a:3306")
+		expectPlan(t, plan.Remaining(b.assessed()), "set a:3306 writable", "roll back to a:3306, repoint b:3306 to a:3306")
 		b.inst("b").State.Executed = gtid.MustParse("0-1-100,0-2-101")
-		expectPlan(t, plan.Remaining(&b.c), "set a:3306 writable",
+		expectPlan(t, plan.Remaining(b.assessed()), "set a:3306 writable",
 			"roll back to a:3306") // otherwise b would lose the transactions that a lacks, or its replication would stop
 	})
 	t.Run("the old primary was made its replica, and it cannot be read since", func(t *testing.T) {
 		b := rollback(3)
 		b.perform(failover.Stage{{Act: failover.Repoint, Target: at("a"), Source: at("b")}})
 		b.inst("b").Reach = topology.Unclear
-		expectPlan(t, plan.Remaining(&b.c), "set b:3306 read-only", "detach a:3306", "set a:3306 writable",
+		expectPlan(t, plan.Remaining(b.assessed()), "set b:3306 read-only", "detach a:3306", "set a:3306 writable",
 			"roll back to a:3306")
 	})
 	t.Run("a ring stays one", func(t *testing.T) {
 		b := ring().ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: at("b")}).begin()
-		b.perform(plan.Remaining(&b.c)[0])
-		b.perform(plan.Remaining(&b.c)[0])
-		if plan := strings.Join(words(plan.Remaining(&b.pass(time.Minute).c)), ", "); !strings.Contains(plan,
+		b.perform(plan.Remaining(b.assessed())[0])
+		b.perform(plan.Remaining(b.assessed())[0])
+		if plan := strings.Join(words(plan.Remaining(assess.Of(&b.pass(time.Minute).c))), ", "); !strings.Contains(plan,
 			"roll back to a:3306") || strings.Contains(plan, "detach") {
 			t.Errorf("the plan is %s", plan)
 		}
@@ -100,11 +101,11 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 	t.Run("whether it was opened is not known: it is closed first", func(t *testing.T) {
 		b := rollback(3)
 		b.inst("b").Reach = topology.Unclear
-		expectPlan(t, plan.Remaining(&b.c), "set b:3306 read-only", "set a:3306 writable", "roll back to a:3306")
+		expectPlan(t, plan.Remaining(b.assessed()), "set b:3306 read-only", "set a:3306 writable", "roll back to a:3306")
 	})
 	t.Run("it died", func(t *testing.T) {
 		b := rollback(2).pass(-time.Minute).kill("b")
-		expectPlan(t, plan.Remaining(&b.c), "set a:3306 writable", "roll back to a:3306")
+		expectPlan(t, plan.Remaining(b.assessed()), "set a:3306 writable", "roll back to a:3306")
 	})
 }
 
@@ -177,7 +178,7 @@ func TestARecoveryNeverOpensAPrimaryThatLostData(t *testing.T) {
 		{"it cannot be read for long", rollback(3).unclear("a"), stays},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got := strings.Join(words(plan.Remaining(&tt.b.c)), ", ")
+			got := strings.Join(words(plan.Remaining(tt.b.assessed())), ", ")
 			if got != tt.want && !strings.Contains(got, "route writes to "+tt.want+":") {
 				t.Errorf("the plan is %s", got)
 			}
@@ -187,7 +188,7 @@ func TestARecoveryNeverOpensAPrimaryThatLostData(t *testing.T) {
 
 func TestASwitchoverReportsWhatARestartHasLost(t *testing.T) {
 	b := primary("a").replica("b", has("0-1-95", "0-1-95")).switchingOver().returnsWith("0-1-95")
-	if len(promotion.LostTransactions(&b.c)) == 0 {
+	if len(b.assessed().LostTransactions()) == 0 {
 		t.Error("no loss is reported")
 	}
 }
@@ -207,21 +208,21 @@ func TestAPrimaryThatLostDataIsReplacedByAFailover(t *testing.T) {
 		"a failover left it read-only":   afterRollback(failover.KindFailover),
 		"its uptime shows no restart":    quick,
 	} {
-		if d := Examine(&b.c).Decision; d.Intent == nil {
+		if d := Examine(b.assessed()).Decision; d.Intent == nil {
 			t.Errorf("%s: %s", name, d.Message)
 		}
 	}
 	quick.inst("a").State.Boot = "clock-1" // only its clock was set back
-	if d := Examine(&quick.c).Decision; d.Intent != nil {
+	if d := Examine(assess.Of(&quick.c)).Decision; d.Intent != nil {
 		t.Errorf("without a restart: %s", d.Message)
 	}
 	b := lost().ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: at("b"), Force: true})
-	if d := Examine(&b.c).Decision; d.Intent != nil {
+	if d := Examine(b.assessed()).Decision; d.Intent != nil {
 		t.Errorf("a forced switchover starts: %s", d.Message)
 	}
 	b = lost().repair(func(r *policy.Repair) { r.ReadOnlyPrimary = policy.ReadOnlyNever }).
 		change("a", func(st *topology.State) { st.Sources = []topology.Source{{Addr: at("b"), GTID: true}} })
-	if w := Examine(&b.c).Writes; w.Command != "" || !strings.HasPrefix(w.LastResort, "remora failover") {
+	if w := Examine(b.assessed()).Writes; w.Command != "" || !strings.HasPrefix(w.LastResort, "remora failover") {
 		t.Errorf("after a restore from a replica's backup, the advice is %#v", w)
 	}
 }
@@ -229,18 +230,19 @@ func TestAPrimaryThatLostDataIsReplacedByAFailover(t *testing.T) {
 func TestABrokenReaderDoesNotReturnDuringARecovery(t *testing.T) {
 	b := primary("a").replica("b").replica("c", lag(time.Hour)).switchingOver()
 	b.c.Snapshot.Route.Readers = []topology.Reader{{Addr: at("c"), Leaving: true}}
-	if route := routing.RouteTo(&b.c, at("b")); route.Serves(at("c")) {
+	if route := routing.RouteTo(b.assessed(), at("b")); route.Serves(at("c")) {
 		t.Errorf("the readers are %v", route.Readers)
 	}
 }
 
 func TestSwitchoverWhosePrimaryDiesBecomesAFailover(t *testing.T) {
 	b := rollback(1).pass(-time.Minute).kill("a")
-	expectPlan(t, plan.Remaining(&b.c), // c has received more, and replaces b
+	expectPlan(t, plan.Remaining(b.assessed()), // c has received more, and replaces b
 		"choose c:3306 as the new primary", "promote c:3306", "route writes to c:3306", "repoint b:3306 to c:3306", "finish")
 	b = rollback(1).kill("a") // even after its deadline, because a rollback is impossible
 	b.inst("b").State.Sources[0].Received = b.inst("a").State.Executed
-	expectPlan(t, plan.Remaining(&b.c), "apply the relay log on b:3306", "promote b:3306", "route writes to b:3306",
+	expectPlan(t, plan.Remaining(b.assessed()), "apply the relay log on b:3306", "promote b:3306",
+		"route writes to b:3306",
 		"repoint c:3306 to b:3306",
 		"finish")
 }

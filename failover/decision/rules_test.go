@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
@@ -121,7 +122,7 @@ func TestADryRunShowsWhyACandidateIsRefused(t *testing.T) {
 	})
 	tests["semi_sync_plugin"].semiSync(1).inst("b").State.SemiSync.NoSource = true
 	for rule, b := range tests {
-		d := Decide(&b.ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: at("b")}).c, nil)
+		d := Decide(assess.Of(&b.ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: at("b")}).c), nil)
 		i := slices.IndexFunc(d.Refusals, func(r failover.Refusal) bool { return r.Rule == rule })
 		if i < 0 {
 			t.Errorf("%s: %s", rule, d.Message)

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
 )
@@ -27,23 +27,23 @@ func TestDeadlinesUseTheClockOfTheLeader(t *testing.T) {
 	}
 	timeout := policy.Default().Switchover.Timeout.D()
 	b := begun().pass(timeout - time.Millisecond)
-	if got := plan.Remaining(&b.c)[0][0].Act; got != failover.CloseProxies {
+	if got := plan.Remaining(b.assessed())[0][0].Act; got != failover.CloseProxies {
 		t.Errorf("before its time the plan is %s", got)
 	}
-	expectPlan(t, plan.Remaining(&begun().pass(timeout).c), "roll back to a:3306")
+	expectPlan(t, plan.Remaining(assess.Of(&begun().pass(timeout).c)), "roll back to a:3306")
 	ahead := primary("a").replica("b").ask(failover.Request{ID: "s", Kind: failover.KindSwitchover,
 		To: at("b")}).begin().pass(time.Hour)
 	ahead.c.FirstSeen.Intent = ahead.c.Snapshot.TakenAt // the intent may be that old
-	expectPlan(t, plan.Remaining(&ahead.c), "roll back to a:3306")
+	expectPlan(t, plan.Remaining(assess.Of(&ahead.c)), "roll back to a:3306")
 }
 
 func TestReadingsUseTheClockOfTheLeader(t *testing.T) {
 	b := behind(stale()).acknowledge().stop("b", "c").pass(plan.Promptly)
-	if first := plan.Remaining(&b.c)[0]; first[0].Act == failover.CloseProxies {
+	if first := plan.Remaining(b.assessed())[0]; first[0].Act == failover.CloseProxies {
 		t.Errorf("it waits: %s", first[0].Reason)
 	}
 	b.c.FirstSeen.Intent = b.c.Snapshot.TakenAt // the leader has seen the intent only now, so no reading is newer
-	if first := plan.Remaining(&b.c)[0]; first[0].Act != failover.CloseProxies {
+	if first := plan.Remaining(b.assessed())[0]; first[0].Act != failover.CloseProxies {
 		t.Errorf("it goes on: %s", first)
 	}
 }
@@ -53,11 +53,13 @@ func TestTheLastReadingOfAPrimaryUsesTheClockOfTheLeader(t *testing.T) {
 	b.c.Snapshot.Route.At = noon.Add(time.Hour)
 	b.c.FirstSeen.Route = noon.Add(-time.Minute)
 	b.kill("a")
-	if facts.FactsOf(&b.c).Reference() == nil {
+	const unread = "its semi-sync settings are unknown"
+	b.c.Intent = &failover.Intent{From: at("a"), To: at("b"), At: noon}
+	if b.assessed().WhyMayCommit() == unread {
 		t.Error("the primary counts as never read")
 	}
 	b.inst("a").ReadAt = noon.Add(-time.Hour)
-	if facts.FactsOf(&b.c).Reference() != nil {
+	if b.assessed().WhyMayCommit() != unread {
 		t.Error("a reading from before this leader saw the route counts")
 	}
 }
@@ -82,7 +84,7 @@ func TestAWrongClockDoesNotChangeTheAntiFlapPeriod(t *testing.T) {
 			if tc.seen != 0 {
 				b.c.FirstSeen.Ended = noon.Add(-tc.seen)
 			}
-			d := Examine(&b.c).Decision
+			d := Examine(b.assessed()).Decision
 			if refused := d.Intent == nil; refused != tc.refused {
 				t.Errorf("%s", d.Message)
 			}
@@ -94,11 +96,11 @@ func TestAHookWithAWrongClockDoesNotDelayAFailover(t *testing.T) {
 	b := primary("a").replica("b").replica("c").kill("a")
 	b.c.Stopped = ended(time.Second, failover.KindFailover, false)
 	b.c.Stopped.Intent.From, b.c.Stopped.Outcome = at("a"), failover.Aborted
-	if d := Examine(&b.c).Decision; d.Intent != nil {
+	if d := Examine(b.assessed()).Decision; d.Intent != nil {
 		t.Fatalf("a hook stopped it a second ago: %s", d.Message)
 	}
 	b.c.Stopped.EndedAt = noon.Add(24 * time.Hour)
-	if d := Examine(&b.c).Decision; d.Intent == nil {
+	if d := Examine(b.assessed()).Decision; d.Intent == nil {
 		t.Error(d.Message)
 	}
 }
@@ -111,7 +113,7 @@ func TestARouteWithAWrongClockDoesNotKeepAPrimaryReadOnly(t *testing.T) {
 	b.c.ObservedWriter = failover.ObservedWriter{Since: noon.Add(-time.Hour)}
 	b.inst("a").State.ReadOnly = true
 	b.inst("a").State.Boot = "2"
-	if why := facts.SetReadOnlyManually(facts.FactsOf(&b.c)); why != "" {
+	if why := b.assessed().SetReadOnlyManually(); why != "" {
 		t.Error(why)
 	}
 }

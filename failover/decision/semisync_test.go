@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
@@ -97,7 +98,7 @@ func TestSemiSyncIsSetOnServersThatKeepTheirRoles(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
+			if got := failover.Stage(repair.Repairs(tt.b.assessed())).String(); got != tt.want {
 				t.Errorf("repairs are %q, want %q", got, tt.want)
 			}
 		})
@@ -110,7 +111,7 @@ func TestSemiSyncSettingsThatDifferFromThePolicyAreFound(t *testing.T) {
 			s.Timeout, s.WaitPoint, s.WaitsWithoutReplicas = topology.Duration(10*time.Second), "AFTER_COMMIT", false
 		})
 	var text strings.Builder
-	for _, x := range diagnosis.Analyze(&b.c) {
+	for _, x := range diagnosis.Analyze(b.assessed()) {
 		if x.Code == "PolicyMismatch" {
 			text.WriteString(x.Message + "\n")
 		}
@@ -192,19 +193,19 @@ func TestABlockedPrimaryIsResolvedAsThePolicySays(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := failover.Stage(repair.Repairs(&tt.b.c)).String(); got != tt.want {
+			if got := failover.Stage(repair.Repairs(tt.b.assessed())).String(); got != tt.want {
 				t.Errorf("repairs are %q, want %q", got, tt.want)
 			}
 			sentence := ""
-			for _, x := range diagnosis.Analyze(&tt.b.c) {
-				if x.Code == repair.BlockedCode {
+			for _, x := range diagnosis.Analyze(tt.b.assessed()) {
+				if x.Problem() == repair.BlockedCode {
 					sentence = x.Message
 				}
 			}
 			if !strings.Contains(sentence, tt.words) || (sentence == "") != (tt.words == "") {
 				t.Errorf("found %q, which is to say %q", sentence, tt.words)
 			}
-			frees := slices.ContainsFunc(repair.Repairs(&tt.b.c),
+			frees := slices.ContainsFunc(repair.Repairs(tt.b.assessed()),
 				func(s failover.Step) bool { return s.Act == failover.ReleaseCommits })
 			if want := strings.Contains(tt.words, "already"); frees != want {
 				t.Errorf("the wait of the commits is ended: %v, want %v", frees, want)
@@ -245,7 +246,7 @@ func TestBlockedCommitsWithEnoughReplicasAreFound(t *testing.T) {
 		return b
 	}
 	marked := func(reason failover.DoubtReason) *build {
-		b := behind("c")(stalledFrom(repair.StalledFor))
+		b := behind("c")(stalledFrom(assess.StalledFor))
 		b.c.Records = b.c.Records.WithDoubts([]failover.Doubt{{Instance: at("c"), Primary: at("a"), Reason: reason}})
 		return b
 	}
@@ -255,11 +256,11 @@ func TestBlockedCommitsWithEnoughReplicasAreFound(t *testing.T) {
 	}{
 		{"the replica may lack new rows", "Too few replicas have received the transactions", marked(failover.LogWasFiltered)},
 		{"the replica lacks only old errant rows", "The transactions are already on c:3306", marked(failover.ErrantWasPromoted)},
-		{"commits have not waited for long enough", "", stalledFrom(repair.StalledFor - time.Second)},
-		{"both replicas have the transactions", "2 sessions are waiting for 1 acknowledgement, although 2 semi-sync replicas are connected. The transactions are already on b:3306 and c:3306, so", stalledFrom(repair.StalledFor)},
-		{"one replica has the transactions", "The transactions are already on c:3306, so Remora is unblocking the waiting commits", behind("c")(stalledFrom(repair.StalledFor))},
-		{"no replica has the transactions", "Too few replicas have received the transactions", behind()(stalledFrom(repair.StalledFor))},
-		{"one of two required replicas has the transactions", "Too few replicas have received the transactions", counting(2, behind("c")(stalledFrom(repair.StalledFor)))},
+		{"commits have not waited for long enough", "", stalledFrom(assess.StalledFor - time.Second)},
+		{"both replicas have the transactions", "2 sessions are waiting for 1 acknowledgement, although 2 semi-sync replicas are connected. The transactions are already on b:3306 and c:3306, so", stalledFrom(assess.StalledFor)},
+		{"one replica has the transactions", "The transactions are already on c:3306, so Remora is unblocking the waiting commits", behind("c")(stalledFrom(assess.StalledFor))},
+		{"no replica has the transactions", "Too few replicas have received the transactions", behind()(stalledFrom(assess.StalledFor))},
+		{"one of two required replicas has the transactions", "Too few replicas have received the transactions", counting(2, behind("c")(stalledFrom(assess.StalledFor)))},
 		{"MySQL: what waits is not executed", "The transactions are already on b:3306, so", mysql("1-101")},
 		{"MySQL: nobody has more than is executed", "Too few replicas have received the transactions", mysql("1-100")},
 		{"too few replicas are connected, which is another finding", "", stalledFrom(time.Hour).semi("a", func(s *topology.SemiSync) { s.Clients = 0 })},
@@ -268,7 +269,7 @@ func TestBlockedCommitsWithEnoughReplicasAreFound(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			sentence := ""
-			for _, x := range diagnosis.Analyze(&tt.b.c) {
+			for _, x := range diagnosis.Analyze(tt.b.assessed()) {
 				if x.Code == "PrimarySemiSyncStalled" {
 					sentence = x.Message
 				}
@@ -287,7 +288,7 @@ func TestABlockedPrimaryIsNotFailedOverBlindly(t *testing.T) {
 		"dead too":       blockedFor(time.Hour, policy.BlockedWait, "b", "c").kill("a"),
 		"forced":         blockedFor(time.Hour, policy.BlockedWait, "b", "c").ask(failover.Request{ID: "r", Kind: failover.KindFailover, Force: true}),
 	} {
-		if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil {
+		if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent != nil {
 			t.Errorf("%s: %s", name, d.Message)
 		}
 	}
@@ -301,13 +302,13 @@ func TestTransactionsOfADegradedPrimaryPreventAFailover(t *testing.T) {
 	}
 	b := degraded(primary("a", has("", "0-1-105")).replica("b", has("0-1-100", "0-1-100")).
 		replica("c", has("0-1-100", "0-1-100")))
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent != nil ||
+	if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent != nil ||
 		!strings.Contains(d.Message,
 			"b:3306 is missing 5 transactions that primary a:3306 (last seen 300 ms ago) had executed: 0-1-(101..105); semi-sync was off on the primary") {
 		t.Error(d.Message)
 	}
 	b = degraded(primary("a").replica("b").replica("c"))
-	if d := Decide(&b.c, diagnosis.Analyze(&b.c)); d.Intent == nil {
+	if d := Decide(b.assessed(), diagnosis.Analyze(b.assessed())); d.Intent == nil {
 		t.Errorf("b has all that is known: %s", d.Message)
 	}
 }
@@ -317,19 +318,19 @@ func TestARollbackRestoresTheSemiSyncOfTheOldPrimary(t *testing.T) {
 	b := primary("a").replica("b").replica("c").semiSync(1).ask(failover.Request{ID: "s", Kind: failover.KindSwitchover,
 		To: at("b")}).
 		begin().until(t, failover.CloseProxies).kill("b")
-	expectPlan(t, plan.Remaining(&b.c), "repoint c:3306 to a:3306", "roll back to a:3306")
+	expectPlan(t, plan.Remaining(b.assessed()), "repoint c:3306 to a:3306", "roll back to a:3306")
 	b.semi("a", func(s *topology.SemiSync) { s.SourceEnabled, s.SourceActive = false, false })
-	expectPlan(t, plan.Remaining(&b.c), "set a:3306 writable", "repoint c:3306 to a:3306", "roll back to a:3306")
-	if plan := plan.Remaining(&b.c)[0][0].SemiSync; plan == nil || !plan.Source || plan.WaitCount != 1 {
+	expectPlan(t, plan.Remaining(b.assessed()), "set a:3306 writable", "repoint c:3306 to a:3306", "roll back to a:3306")
+	if plan := plan.Remaining(b.assessed())[0][0].SemiSync; plan == nil || !plan.Source || plan.WaitCount != 1 {
 		t.Errorf("it is opened %s", plan)
 	}
 	// The server may not support semi-sync. Then the rollback continues without it.
-	expectPlan(t, plan.Remaining(&b.pass(plan.Patience).c), "roll back to a:3306, repoint c:3306 to a:3306")
+	expectPlan(t, plan.Remaining(assess.Of(&b.pass(plan.Patience).c)), "roll back to a:3306, repoint c:3306 to a:3306")
 }
 
 func TestADelayedReplicaDoesNotCountForAcknowledgements(t *testing.T) {
 	b := primary("a").replica("b").replica("c", delay(time.Hour), lag(time.Hour)).semiSync(1).semi("c", deaf).kill("a")
-	d := Decide(&b.c, diagnosis.Analyze(&b.c))
+	d := Decide(b.assessed(), diagnosis.Analyze(b.assessed()))
 	if d.Intent != nil || !slices.ContainsFunc(d.Refusals, func(r failover.Refusal) bool {
 		return strings.Contains(r.Message, "b:3306 would have too few semi-sync replicas (0")
 	}) {
@@ -337,7 +338,7 @@ func TestADelayedReplicaDoesNotCountForAcknowledgements(t *testing.T) {
 	}
 	b = primary("a").replica("b").replica("c").replica("d", delay(time.Hour), lag(time.Hour)).semiSync(1).semi("d", deaf).
 		kill("a").begin().until(t, failover.CommitRoute)
-	for _, stage := range plan.Remaining(&b.c) {
+	for _, stage := range plan.Remaining(b.assessed()) {
 		for _, s := range stage {
 			if s.Act == failover.Repoint && s.Target == at("d") && s.SemiSync.Replica {
 				t.Errorf("%s as one that acknowledges", s)
@@ -350,13 +351,13 @@ func TestADelayedReplicaDoesNotCountForAcknowledgements(t *testing.T) {
 func TestAnUnknownReplicaThatAcknowledgesIsAFinding(t *testing.T) {
 	b := primary("a").replica("b").replica("c").semiSync(1).attached(3, "b", "c", "x")
 	told := func() bool {
-		return slices.ContainsFunc(diagnosis.Analyze(&b.c), func(f failover.Finding) bool {
+		return slices.ContainsFunc(diagnosis.Analyze(b.assessed()), func(f failover.Finding) bool {
 			return f.Code == "PolicyMismatch" && strings.Contains(f.Message,
 				"unknown to Remora: x:3306. An unknown replica may have the only copy of some acknowledged transactions")
 		})
 	}
 	if !told() {
-		t.Errorf("found: %v", diagnosis.Analyze(&b.c))
+		t.Errorf("found: %v", diagnosis.Analyze(b.assessed()))
 	}
 	if b.attached(2, "b", "c", "x"); told() {
 		t.Error("one that acknowledges nothing is told of")
@@ -367,7 +368,7 @@ func TestAnUnknownReplicaThatAcknowledgesIsAFinding(t *testing.T) {
 func TestWithAsyncNoReplicaWaitsForAcknowledgements(t *testing.T) {
 	b := primary("a").replica("b").replica("c").policy(func(p *policy.Policy) { p.Durability = policy.Async })
 	b.semi("b", func(s *topology.SemiSync) { s.SourceEnabled, s.SourceActive, s.Waiting, s.WaitCount = true, true, 1, 1 })
-	steps := repair.Repairs(&b.c)
+	steps := repair.Repairs(b.assessed())
 	if len(steps) != 1 || steps[0].Act != failover.SetSemiSync || steps[0].Target != "b:3306" || steps[0].SemiSync.Source {
 		t.Errorf("repairs: %v", steps)
 	}
@@ -376,16 +377,17 @@ func TestWithAsyncNoReplicaWaitsForAcknowledgements(t *testing.T) {
 func TestAReplicaGetsNoReadsWhileARepairRestartsItsReceiver(t *testing.T) {
 	b := three().semiSync(1).semi("b", func(s *topology.SemiSync) { s.ReplicaActive = false })
 	route := &b.c.Snapshot.Route
-	route.Readers = routing.ReadersOf(&b.c)
-	repair := repair.Repairs(&b.c)[0]
-	if !route.Serves(at("b")) || !routing.MustWithdrawReads(&b.c, repair) || !routing.AwaitsWithdrawal(&b.c, repair) {
+	route.Readers = routing.ReadersOf(b.assessed())
+	repair := repair.Repairs(b.assessed())[0]
+	if !route.Serves(at("b")) || !routing.MustWithdrawReads(b.assessed(), repair) ||
+		!routing.AwaitsWithdrawal(b.assessed(), repair) {
 		t.Errorf("%s starts with the readers %+v", repair, route.Readers)
 	}
-	route.Readers, route.Epoch, b.c.FirstSeen.Route = routing.ReadersOf(&b.c, repair), route.Epoch+1, noon
-	if route.Serves(at("b")) || !route.Serves(at("c")) || !routing.AwaitsWithdrawal(&b.c, repair) {
+	route.Readers, route.Epoch, b.c.FirstSeen.Route = routing.ReadersOf(b.assessed(), repair), route.Epoch+1, noon
+	if route.Serves(at("b")) || !route.Serves(at("c")) || !routing.AwaitsWithdrawal(b.assessed(), repair) {
 		t.Errorf("%s starts before the proxies have the readers %+v", repair, route.Readers)
 	}
-	if b.c.FirstSeen.Route = noon.Add(-routing.WithdrawalWait); routing.AwaitsWithdrawal(&b.c, repair) {
+	if b.c.FirstSeen.Route = noon.Add(-routing.WithdrawalWait); routing.AwaitsWithdrawal(b.assessed(), repair) {
 		t.Error("a proxy that does not answer blocks the repair")
 	}
 }
@@ -404,13 +406,13 @@ func TestARepairThatCommitsWaitForEndsLocksAndIsNotGivenUp(t *testing.T) {
 		src := &b.c.Snapshot.State(at("c")).Sources[0]
 		src.Addr, src.IO, src.Delay = at("b"), topology.ThreadNo, topology.Duration(tt.delay)
 		move := failover.Step{Act: failover.Repoint, Target: at("c"), Source: at("a")}
-		if first := repair.Repairs(&b.c); len(first) > 0 && first[0].BlocksWrites {
+		if first := repair.Repairs(b.assessed()); len(first) > 0 && first[0].BlocksWrites {
 			t.Errorf("%s: the first attempt may end sessions", name)
 		}
 		b.c.RepairAttempts = []failover.RepairAttempt{{Step: move.String(), Instance: at("c"), Count: 100,
 			First: noon.Add(-time.Minute), Last: noon.Add(-time.Minute), Error: "timed out"}}
-		steps := repair.Repairs(&b.c)
-		if got := len(steps) > 0 && steps[0].BlocksWrites && repair.Due(&b.c, steps[0]); got != tt.want {
+		steps := repair.Repairs(b.assessed())
+		if got := len(steps) > 0 && steps[0].BlocksWrites && repair.Due(b.assessed(), steps[0]); got != tt.want {
 			t.Errorf("%s: the repairs are %+v", name, steps)
 		}
 	}

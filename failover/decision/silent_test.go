@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
@@ -45,7 +46,7 @@ func TestOnlyAProxyThatCanStillWriteDelaysAFailover(t *testing.T) {
 		"the durability fence holds": three().semiSync(1).silentProxy("a", "b", "c").kill("a").begin().acknowledge().stop("b", "c"),
 		"the proxy is stopped":       confirmedFenced.kill("a").begin().acknowledge(),
 	} {
-		if steps := fmt.Sprint(plan.Remaining(&b.c)); strings.Contains(steps, "detach") {
+		if steps := fmt.Sprint(plan.Remaining(b.assessed())); strings.Contains(steps, "detach") {
 			t.Errorf("%s: %s", name, steps)
 		}
 	}
@@ -82,7 +83,7 @@ func TestTheServersThatConfirmARoute(t *testing.T) {
 		"nothing less for a silent proxy": {listing(three().kill("c"), "a", "b", "c").silentProxy(), "a< b<a c<a"},
 	} {
 		var words []string
-		for _, l := range routing.ReplicationOf(&c.b.c, at("a")) {
+		for _, l := range routing.ReplicationOf(assess.Of(&c.b.c), at("a")) {
 			words = append(words, l.Addr.Host()+"<"+l.Source.Host())
 		}
 		if got := strings.Join(words, " "); got != c.want {
@@ -99,7 +100,7 @@ func TestAFailoverAvoidsANewReplicaAndListsIt(t *testing.T) {
 	if to := b.begin().c.Intent.To; to != at("c") {
 		t.Errorf("the target is %s", to)
 	}
-	if listed := routing.RouteTo(&b.c, at("c")).Listed(); !slices.Contains(listed, at("b")) {
+	if listed := routing.RouteTo(b.assessed(), at("c")).Listed(); !slices.Contains(listed, at("b")) {
 		t.Errorf("the new route lists %v", listed)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
-	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -72,7 +71,7 @@ func (b *build) effect(s failover.Step) {
 		}
 	case failover.CommitRoute, failover.RollBack:
 		epoch := b.c.Snapshot.Route.Epoch
-		b.c.Snapshot.Route = routing.RouteTo(&b.c, s.Target)
+		b.c.Snapshot.Route = routing.RouteTo(b.assessed(), s.Target)
 		b.c.Snapshot.Route.Epoch = max(epoch, b.c.Intent.Epoch) + 1
 		for n := range b.c.Snapshot.Proxies {
 			p := &b.c.Snapshot.Proxies[n]
@@ -117,7 +116,7 @@ func (b *build) repoint(i *topology.Instance, s failover.Step) {
 	i.State.Sources = []topology.Source{{
 		Addr: s.Source, IO: topology.ThreadYes, SQL: topology.ThreadYes, GTID: true, Received: i.State.Executed,
 		Lag:   ptr(topology.Duration(0)),
-		Delay: promotion.DelayOf(i.State),
+		Delay: delayOf(i.State),
 	}}
 	if s.BlocksWrites {
 		i.State.Sources[0].Delay = 0
@@ -176,7 +175,7 @@ func indent(lines []string) string {
 func interrupt(t *testing.T, b *build) {
 	t.Helper()
 	for range 40 {
-		stages := plan.Remaining(&b.c)
+		stages := plan.Remaining(b.assessed())
 		if stages == nil {
 			return
 		}
@@ -184,7 +183,7 @@ func interrupt(t *testing.T, b *build) {
 			b.cutShort(t, step)
 		}
 		b.perform(stages[0])
-		expectPlan(t, plan.Remaining(&b.c), words(stages[1:])...)
+		expectPlan(t, plan.Remaining(b.assessed()), words(stages[1:])...)
 		b.oneWriter(t)
 	}
 	t.Fatal("the plan does not end")
@@ -197,11 +196,11 @@ func (b *build) cutShort(t interface {
 	Fatalf(string, ...any)
 }, s failover.Step) {
 	t.Helper()
-	before := words(plan.Remaining(&b.c))
+	before := words(plan.Remaining(b.assessed()))
 	i := b.c.Snapshot.Instance(s.Target)
 	i.State.Sources = nil
 	i.ReadAt = b.c.Snapshot.TakenAt
-	if after := words(plan.Remaining(&b.c)); !slices.Equal(after, before) {
+	if after := words(plan.Remaining(b.assessed())); !slices.Equal(after, before) {
 		t.Fatalf("%s was cut short when its source was forgotten; the plan was\n%sand is\n%s", s,
 			indent(before), indent(after))
 	}
@@ -211,7 +210,7 @@ func (b *build) cutShort(t interface {
 func interruptSteps(t *testing.T, b *build) {
 	t.Helper()
 	for range 80 {
-		stages := plan.Remaining(&b.c)
+		stages := plan.Remaining(b.assessed())
 		if stages == nil {
 			return
 		}
@@ -221,7 +220,7 @@ func interruptSteps(t *testing.T, b *build) {
 		}
 		b.effect(step)
 		b.oneWriter(t)
-		for _, again := range plan.Remaining(&b.c) {
+		for _, again := range plan.Remaining(b.assessed()) {
 			for _, s := range again {
 				if s.String() == step.String() && step.Act != failover.SetReadOnly && step.Act != failover.Repoint {
 					t.Errorf("%s is planned again after it was done", step)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
@@ -62,7 +63,7 @@ func TestWhichInstanceIsPromoted(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			d := Decide(&tt.b.kill("a").c, diagnosis.Analyze(&tt.b.c))
+			d := Decide(assess.Of(&tt.b.kill("a").c), diagnosis.Analyze(tt.b.assessed()))
 			if d.Intent == nil {
 				if tt.want != "" {
 					t.Errorf("nobody: %s", d.Message)
@@ -71,7 +72,7 @@ func TestWhichInstanceIsPromoted(t *testing.T) {
 			}
 			got := d.Intent.To.Host()
 			tt.b.c.Intent = d.Intent
-			for _, stage := range plan.Remaining(&tt.b.c) {
+			for _, stage := range plan.Remaining(tt.b.assessed()) {
 				if stage[0].Act == failover.Promote {
 					break
 				}

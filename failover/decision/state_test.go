@@ -42,7 +42,7 @@ func TestEachClusterHasOneState(t *testing.T) {
 		{"no primary yet", unadopted, failover.StateUnadopted},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if v := Examine(&tt.b.c); v.State != tt.want {
+			if v := Examine(tt.b.assessed()); v.State != tt.want {
 				t.Errorf("got %s, want %s; findings %+v", v.State, tt.want, v.Findings)
 			}
 		})

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
@@ -157,9 +157,9 @@ func TestAnotherReplicaIsPromotedAfterAFailedPromotion(t *testing.T) {
 		b.c.Snapshot.TakenAt = noon.Add(2 * time.Second)
 		return b
 	}
-	expectPlan(t, plan.Remaining(&failed(primary("a").replica("b").replica("c").kill("a").begin()).c)[:2],
+	expectPlan(t, plan.Remaining(assess.Of(&failed(primary("a").replica("b").replica("c").kill("a").begin()).c))[:2],
 		"proxies: writer fenced", "choose c:3306 as the new primary")
-	plan := plan.Remaining(&failed(primary("a").replica("b").kill("a").begin()).c)
+	plan := plan.Remaining(assess.Of(&failed(primary("a").replica("b").kill("a").begin()).c))
 	if !strings.Contains(stagesOf(plan), "promote b:3306") {
 		t.Errorf("nobody else is there, and the plan is %s", stagesOf(plan))
 	}
@@ -176,7 +176,7 @@ func stagesOf(plan []failover.Stage) string {
 func TestAReplicaInOfflineModeServesNoReads(t *testing.T) {
 	b := primary("a").replica("b", offline).replica("c")
 	b.c.Snapshot.Route.Readers = []topology.Reader{{Addr: at("b")}, {Addr: at("c")}}
-	if readers := routing.ReadersOf(&b.c); len(readers) != 1 || readers[0].Addr != at("c") {
+	if readers := routing.ReadersOf(b.assessed()); len(readers) != 1 || readers[0].Addr != at("c") {
 		t.Errorf("readers: %v", readers)
 	}
 }
@@ -185,7 +185,7 @@ func TestTheNewPrimaryGetsTheEventsOfTheOldOne(t *testing.T) {
 	b := primary("a", with(func(st *topology.State) {
 		st.Events = &topology.Events{Idle: []string{"shop.old"}}
 	})).replica("b").kill("a").begin()
-	for _, stage := range plan.Remaining(&b.c) {
+	for _, stage := range plan.Remaining(b.assessed()) {
 		for _, step := range stage {
 			if step.Act == failover.Promote && (step.Events == nil || len(step.Events.Idle) != 1) {
 				t.Errorf("%s: %+v", step, step.Events)
@@ -206,7 +206,7 @@ func TestOnlyARepeatedPromotionEndsABackup(t *testing.T) {
 		{"one of an earlier recovery", primary("a").replica("b").kill("a").refusedPromotion().begin(), false},
 	} {
 		tt.b.acknowledge()
-		for _, stage := range plan.Remaining(&tt.b.c) {
+		for _, stage := range plan.Remaining(tt.b.assessed()) {
 			for _, step := range stage {
 				if step.Act == failover.Promote && step.BlocksWrites != tt.want {
 					t.Errorf("%s: %t", tt.name, step.BlocksWrites)
@@ -232,7 +232,7 @@ func TestAWaitingCommitExplainsALock(t *testing.T) {
 	for waiting, want := range []string{"a lock", "acknowledgement"} {
 		b := primary("a").replica("b").semiSync(1).test("a", failover.ServerTest{Write: "a lock"}).
 			change("a", func(st *topology.State) { st.SemiSync.Clients, st.SemiSync.Waiting = 1-waiting, waiting })
-		if got := diagnosis.ClientWrites(facts.FactsOf(&b.c)).Cause; !strings.Contains(got, want) {
+		if got := diagnosis.ClientWrites(b.assessed()).Cause; !strings.Contains(got, want) {
 			t.Errorf("%d commits wait: %s", waiting, got)
 		}
 	}

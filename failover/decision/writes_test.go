@@ -92,7 +92,7 @@ func TestWrites(t *testing.T) {
 		"a failover is in progress":   {three().kill("a").begin(), failover.WritesImpossible, "The failover from a:3306 to b:3306 is in progress", "-"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := Examine(&tt.b.c).Writes
+			w := Examine(tt.b.assessed()).Writes
 			if w.Possible != tt.want || !strings.Contains(w.Cause, tt.cause) || (tt.action == "-") != (w.Remedy == "") ||
 				tt.action != "-" && !strings.Contains(w.Remedy, tt.action) {
 				t.Errorf("%+v", w)
@@ -139,7 +139,7 @@ func TestWhatPreventsTheNextFailover(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var rules []string
-			held := Examine(&tt.b.c).Blockers
+			held := Examine(tt.b.assessed()).Blockers
 			for _, r := range held {
 				rules = append(rules, r.Rule)
 			}
@@ -164,7 +164,7 @@ func TestWritesNeedAProxyButNotEveryAgent(t *testing.T) {
 	} {
 		b := primary("a").replica("b")
 		b.c.NeedsProxy, b.c.Snapshot.Proxies = c.needsProxy, c.proxies
-		if got := Examine(&b.c).Writes; got.Possible != c.want {
+		if got := Examine(b.assessed()).Writes; got.Possible != c.want {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

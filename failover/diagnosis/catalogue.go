@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/repair"
@@ -17,7 +17,9 @@ import (
 
 // Problem is a row of the catalogue. The status, the API and `remora explain` show its texts.
 type Problem struct {
-	Code     failover.Code
+	Code failover.Code
+	// Variants are the codes with which orchestrator distinguishes forms of this problem.
+	Variants []failover.Code
 	Priority int // 1 is the most urgent
 	// Title has at most twelve words. SUBJECT stands for the servers or nodes, and {is|are} for the
 	// singular and the plural of a word.
@@ -29,7 +31,7 @@ type Problem struct {
 	Recovery failover.Kind
 	// Repaired says that Remora corrects the problem itself, where the policy allows that.
 	Repaired bool
-	match    func(*facts.Facts) []hit
+	match    func(*assess.Cluster) []hit
 }
 
 // hit is one place where a problem was found.
@@ -39,6 +41,8 @@ type hit struct {
 	sentence string
 	evidence []string
 	remedy   string // replaces that of the problem
+	variant  failover.Code
+	isFinal  bool // no recovery can help
 }
 
 func hitAt(instance topology.Addr, sentence string, evidence ...string) hit {
@@ -75,41 +79,45 @@ func PriorityMeaning(priority int) string {
 // never on their SQL threads.
 func Catalogue() []Problem { return slices.Clone(catalogue) }
 
-var catalogue = slices.Concat(primaryProblems, coPrimaryProblems, heartbeatProblems, replicationProblems,
+var catalogue = slices.Concat(primaryProblems, heartbeatProblems, replicationProblems,
 	semiSyncProblems, intermediateProblems, writerProblems, identityProblems, replicaProblems, rejoinProblems,
 	routingProblems, clientProblems, publicationProblems, structureProblems, outsideProblems, pauseProblems)
 
 // Explain finds a problem of the catalogue by its code.
 func Explain(code failover.Code) (Problem, bool) {
-	return xslices.Find(catalogue, func(p Problem) bool { return p.Code == code })
+	return xslices.Find(catalogue, func(p Problem) bool { return p.Code == code || slices.Contains(p.Variants, code) })
 }
 
 // Analyze compares the catalogue with the case. The most urgent finding comes first. The order of
 // the lists in the case does not matter.
-func Analyze(c *failover.Case) []failover.Finding { return FindProblems(facts.FactsOf(c)) }
-
-// FindProblems is [Analyze] for facts that are already computed.
-func FindProblems(f *facts.Facts) []failover.Finding {
+func Analyze(c *assess.Cluster) []failover.Finding {
 	var found []failover.Finding
 	for _, p := range catalogue {
-		if f.Case.Observed && (p.Repaired || p.Recovery != "") {
+		if c.Observed && (p.Repaired || p.Recovery != "") {
 			p.Remedy = "In observe mode, Remora changes nothing. Any automatic action described here happens only " +
 				"after you run `remora manage`. " + p.Remedy
 		}
-		for _, h := range p.match(f) {
-			if words := promotion.DescribeDowntime(f, h.instance); words != "" {
+		for _, h := range p.match(c) {
+			if words := promotion.DescribeDowntime(c, h.instance); words != "" {
 				h.sentence += "; " + words
 			}
-			if words := facts.DescribeHold(f, h.instance); words != "" {
+			if words := c.DescribeHold(h.instance); words != "" {
 				h.sentence += "; " + words
 			}
-			found = append(found, checkRejoin(f, failover.Finding{
+			x := failover.Finding{
 				Code: p.Code, Instance: h.instance, Node: h.node, Priority: p.Priority,
 				Title:   phrase.Title(p.Title, cmp.Or(string(h.instance), h.node)),
-				Command: promotion.WithNames(p.Command, f.Snapshot.Cluster, h.instance),
+				Command: promotion.WithNames(p.Command, c.Snapshot.Cluster, h.instance),
 				Message: h.sentence, Evidence: h.evidence, Recovery: p.Recovery,
-				Remedy: cmp.Or(h.remedy, strings.ReplaceAll(p.Remedy, " CLUSTER", " "+f.Snapshot.Cluster)),
-			}))
+				Remedy: cmp.Or(h.remedy, strings.ReplaceAll(p.Remedy, " CLUSTER", " "+c.Snapshot.Cluster)),
+			}
+			if h.variant != "" && h.variant != p.Code {
+				x.Code, x.Situation = h.variant, p.Code
+			}
+			if h.isFinal {
+				x.Recovery = ""
+			}
+			found = append(found, checkRejoin(c, x))
 		}
 	}
 	slices.SortStableFunc(found, func(a, b failover.Finding) int { return cmp.Compare(a.Priority, b.Priority) })
@@ -120,13 +128,13 @@ func FindProblems(f *facts.Facts) []failover.Finding {
 
 // checkRejoin replaces or removes the command of a finding if it is a rejoin that Remora would
 // refuse now. The remedy then says why.
-func checkRejoin(f *facts.Facts, x failover.Finding) failover.Finding {
-	if i := f.Snapshot.Instance(x.Instance); strings.HasPrefix(x.Command, "remora rejoin ") &&
-		!repair.PurgedExtra(f, i).Empty() {
-		do := repair.CloneWithoutSaving(f, i)
-		_, no := repair.PlanRejoin(f.Case, failover.RejoinRequest{Instance: i.Addr, Clone: true, AllowDataLoss: true})
+func checkRejoin(c *assess.Cluster, x failover.Finding) failover.Finding {
+	if i := c.Server(x.Instance); strings.HasPrefix(x.Command, "remora rejoin ") &&
+		!c.PurgedExtra(i).Empty() {
+		do := repair.CloneWithoutSaving(c, i)
+		_, no := repair.PlanRejoin(c, failover.RejoinRequest{Instance: i.Addr, Clone: true, AllowDataLoss: true})
 		if no != nil && no.Rule != "clone_command" {
-			do = facts.Instruct("The instance cannot be cloned right now. %s %s", phrase.Sentence(no.Message),
+			do = assess.Instruct("The instance cannot be cloned right now. %s %s", phrase.Sentence(no.Message),
 				phrase.Sentence(no.Remedy))
 		}
 		x.Command, x.Remedy = do.Command, "Remora cannot revert the errant transactions, because their binary logs "+
@@ -136,7 +144,7 @@ func checkRejoin(f *facts.Facts, x failover.Finding) failover.Finding {
 	if !strings.HasSuffix(x.Command, " --clone") {
 		return x
 	}
-	if _, no := repair.PlanRejoin(f.Case, failover.RejoinRequest{Instance: x.Instance, Clone: true}); no != nil {
+	if _, no := repair.PlanRejoin(c, failover.RejoinRequest{Instance: x.Instance, Clone: true}); no != nil {
 		x.Command, x.Remedy = "", x.Remedy+" However, Remora cannot clone the instance right now. "+
 			phrase.Sentence(no.Message)+" "+phrase.Sentence(no.Remedy)
 	}
@@ -152,7 +160,7 @@ func hits(yes bool, h func() hit) []hit {
 }
 
 // each returns a hit for each instance that matches.
-func each(list []*topology.Instance, match func(*topology.Instance) (string, bool)) []hit {
+func each(list []*assess.Server, match func(*assess.Server) (string, bool)) []hit {
 	var found []hit
 	for _, i := range list {
 		if sentence, yes := match(i); yes {
@@ -177,42 +185,63 @@ type tally struct {
 // allLag says that all replicas lag, except delayed ones.
 func (t tally) allLag() bool { return t.lagging > 0 && t.lagging+t.delayed == t.valid }
 
-func tallyOf(f *facts.Facts, source topology.Addr) tally {
+func tallyOf(c *assess.Cluster, source topology.Addr) tally {
 	var t tally
-	if source == f.PrimaryAddr {
-		for _, r := range slices.Concat(f.Orphans, f.Moved()) {
+	if source == c.PrimaryAddr {
+		for _, r := range slices.Concat(c.Orphans, c.Moved()) {
 			t.all++
 			if r.Fresh() {
 				t.valid++
 			}
 		}
-		for _, r := range f.Under(source) {
-			if from := f.Snapshot.SourceOf(r.Addr); from != source && r.Fresh() && f.Dead(from) {
+		for _, r := range c.Under(source) {
+			if from := c.SourceOf(r.Addr); from != source && r.Fresh() && c.Dead(from) {
 				t.stranded++
 			}
 		}
 	}
-	for _, r := range f.ReplicasOf(source) {
+	for _, r := range c.ReplicasOf(source) {
 		t.all++
 		if !r.Fresh() {
 			continue
 		}
 		t.valid++
-		src := f.Snapshot.ChannelTo(r, source)
-		if f.Receives(r, source) {
+		src := r.ChannelTo(source)
+		if r.Receives(source) {
 			t.receiving++
 		}
-		if src.SQL == topology.ThreadYes && src.IO == topology.ThreadYes {
+		if src.Runs() {
 			t.running++
 		}
 		if src.SQL == topology.ThreadYes && src.IO == topology.ThreadConnecting {
 			t.connecting++
 		}
-		if lag, _ := facts.ReplicaLag(f, r); facts.Delayed(r.State) {
+		if lag, _ := r.Lag(); r.IsDelayed() {
 			t.delayed++
-		} else if lag > f.Policy.Lag.Max.D() {
+		} else if lag > c.Policy.Lag.Max.D() {
 			t.lagging++
 		}
 	}
 	return t
+}
+
+// variant is one of orchestrator's codes with its condition.
+type variant struct {
+	code    failover.Code
+	applies bool
+}
+
+// firstOf returns the first variant that applies; empty if none does.
+func firstOf(variants ...variant) failover.Code {
+	v, _ := xslices.Find(variants, func(v variant) bool { return v.applies })
+	return v.code
+}
+
+// withEvidence adds what the sidecars and the replicas of a server have seen.
+func withEvidence(c *assess.Cluster, h hit, variants ...variant) hit {
+	if s := c.Server(h.instance); !s.Fresh() {
+		h.evidence = c.ObserverEvidence(s)
+	}
+	h.evidence, h.variant = append(h.evidence, c.ReplicaEvidence(h.instance)...), firstOf(variants...)
+	return h
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/repair"
 )
 
 // consequence says which findings explain which others.
@@ -15,24 +16,15 @@ type consequence struct {
 	sameSubject     bool // only if both are about the same server or node
 }
 
-var semiSyncEffects = []failover.Code{"PrimarySemiSyncBlocked", "LockedSemiSyncMaster",
-	"LockedSemiSyncMasterHypothesis", "NotEnoughValidSemiSyncReplicasStructureWarning"}
-
 // consequences are ordered so that a cause is never the effect of a later row.
 var consequences = []consequence{
 	{[]failover.Code{"DuplicateServerID", "SourceHasPurged", "ReplicaIncomplete"}, []failover.Code{"ReplicationBroken"}, true},
 	{[]failover.Code{"SourceHasPurged"}, []failover.Code{"ConnectedToWrongPrimary", "ReplicaLagging"}, true},
 	{[]failover.Code{"ReplicationBroken", "ReplicationStopped", "ReplicaWaitsForAcknowledgement"},
 		[]failover.Code{"ReplicaLagging", "RepairFailing"}, true},
-	{[]failover.Code{"ReplicaDead"}, []failover.Code{"DeadIntermediateMaster", "DeadIntermediateMasterWithSingleReplica",
-		"DeadIntermediateMasterWithSingleReplicaFailingToConnect", "DeadIntermediateMasterAndSomeReplicas",
-		"DeadIntermediateMasterAndReplicas", "UnreachableIntermediateMaster"}, true},
-	{[]failover.Code{"ReplicaDead"}, append([]failover.Code{"MasterSingleReplicaDead", "AllMasterReplicasNotReplicatingOrDead"},
-		semiSyncEffects...), false},
-	{[]failover.Code{"ReplicationBroken", "ReplicationStopped", "FirstTierReplicaFailingToConnectToMaster"},
-		append([]failover.Code{"MasterSingleReplicaNotReplicating", "AllMasterReplicasNotReplicating"}, semiSyncEffects...),
-		false},
-	{semiSyncEffects[:1], semiSyncEffects[1:], false},
+	{[]failover.Code{"ReplicaDead"}, []failover.Code{"DeadIntermediateMaster", "UnreachableIntermediateMaster"}, true},
+	{[]failover.Code{"ReplicaDead", "ReplicationBroken", "ReplicationStopped", "FirstTierReplicaFailingToConnectToMaster"},
+		[]failover.Code{"AllMasterReplicasNotReplicating", repair.BlockedCode, tooFewAcknowledgers}, false},
 	{[]failover.Code{"SidecarAlone"}, []failover.Code{"LeaderCannotSee"}, true},
 	{[]failover.Code{"SidecarSilent"}, []failover.Code{"ProxyBehind"}, true},
 	{[]failover.Code{"Observed"}, []failover.Code{"ProxyConflict"}, false},
@@ -43,7 +35,7 @@ func findCauses(list []failover.Finding) {
 	for _, row := range consequences {
 		for n := range list {
 			effect := &list[n]
-			if effect.Cause != "" || !slices.Contains(row.effects, effect.Code) {
+			if effect.Cause != "" || !slices.Contains(row.effects, effect.Problem()) {
 				continue
 			}
 			if i := slices.IndexFunc(list, func(x failover.Finding) bool {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
@@ -20,16 +20,16 @@ var clientProblems = []Problem{
 		Meaning: "ProxySQL cannot connect to a server or has shunned it, or most statements fail on that server. " +
 			"Clients get errors even if Remora itself can use the server.",
 		Remedy: "Check stats_mysql_errors and the ProxySQL error log.",
-		match: func(f *facts.Facts) []hit {
-			return each(f.Members(), func(i *topology.Instance) (string, bool) {
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				var words []string
-				for _, p := range f.Snapshot.Proxies {
-					if x := failureAt(p, i.Addr, i.Addr == f.PrimaryAddr); x != nil &&
-						(i == f.Primary || f.Snapshot.Route.Serves(i.Addr)) {
+				for _, p := range c.Snapshot.Proxies {
+					if x := failureAt(p, i.Addr, i.Addr == c.PrimaryAddr); x != nil &&
+						(i == c.Primary || c.Snapshot.Route.Serves(i.Addr)) {
 						words = append(words, describeProxyFailure(p, x))
 					}
 				}
-				return strings.Join(words, "; "), len(words) > 0 && i.Fresh() && !f.IsChangingPrimary()
+				return strings.Join(words, "; "), len(words) > 0 && i.Fresh() && !c.IsChangingPrimary()
 			})
 		},
 	},
@@ -40,13 +40,13 @@ var clientProblems = []Problem{
 			"promote such a server, the finding names the new primary.",
 		Remedy: "Create or unlock the account on the server that rejects the login, or load the authentication plugin " +
 			"that the account uses.",
-		match: func(f *facts.Facts) []hit {
-			return each(f.Members(), func(i *topology.Instance) (string, bool) {
-				words := facts.DescribeRefusedUsers(f, i.Addr)
-				if i == f.Primary {
-					words = usersLeftBehind(f)
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				words := c.DescribeRefusedUsers(i.Addr)
+				if i == c.Primary {
+					words = usersLeftBehind(c)
 				}
-				return words, words != "" && f.PrimaryAddr != "" && !f.Promoting(i.Addr)
+				return words, words != "" && c.PrimaryAddr != "" && !c.Promoting(i.Addr)
 			})
 		},
 	},
@@ -54,9 +54,9 @@ var clientProblems = []Problem{
 
 // usersLeftBehind names the users of the proxies that could log in to the previous primary, but
 // cannot log in to the present one; empty if there are none.
-func usersLeftBehind(f *facts.Facts) string {
-	if h := f.Promotion(); h != nil {
-		return facts.CompareAccounts(f, h.To, h.From)
+func usersLeftBehind(c *assess.Cluster) string {
+	if h := c.Promotion(); h != nil {
+		return c.CompareAccounts(h.To, h.From)
 	}
 	return ""
 }
@@ -64,47 +64,47 @@ func usersLeftBehind(f *facts.Facts) string {
 // writesBeforeMeasurement is the answer while no proxy has reported a failure. ProxySQL counts no
 // error while a statement or a login hangs. So the answer is unknown if a new primary refuses some
 // users, if other writes hang, or if the host of a proxy cannot reach the primary.
-func writesBeforeMeasurement(f *facts.Facts) failover.Writes {
+func writesBeforeMeasurement(c *assess.Cluster) failover.Writes {
 	const measuredAfter = 15 * time.Second
 	var from topology.Addr
-	if in, last := f.Case.Intent, f.Case.Last; in != nil {
+	if in, last := c.Intent, c.Last; in != nil {
 		from = in.From
-	} else if last != nil && f.Snapshot.TakenAt.Sub(facts.LastRecoveryEnd(f)) <= measuredAfter {
+	} else if last != nil && c.Snapshot.TakenAt.Sub(c.LastRecoveryEnd()) <= measuredAfter {
 		from = last.Intent.From
 	}
 	if from != "" {
-		if users := facts.DescribeUsersAtRisk(f, from, f.PrimaryAddr); users != "" {
+		if users := c.DescribeUsersAtRisk(from, c.PrimaryAddr); users != "" {
 			return withRemedy(failover.Writes{Possible: failover.WritesUnknown, Cause: phrase.Sentence(users),
-				Affected: "Clients that log in as one of the rejected users"}, repairAccount(f))
+				Affected: "Clients that log in as one of the rejected users"}, repairAccount(c))
 		}
 	}
-	if h := &f.Case.Heartbeats; h.Primary == f.PrimaryAddr && h.LockedWrites > 0 {
+	if h := &c.Heartbeats; h.Primary == c.PrimaryAddr && h.LockedWrites > 0 {
 		return withRemedy(failover.Writes{Possible: failover.WritesUnknown, Affected: "Clients that write to a locked table",
 			Cause: fmt.Sprintf("A table lock is blocking %s on primary %s, and hardly anything else is committing.",
-				phrase.Plural(h.LockedWrites, "write", "writes"), f.PrimaryAddr)},
-			facts.Instruct("Look for a dump, a schema change or an open transaction in the process list of %s.", f.PrimaryAddr))
+				phrase.Plural(h.LockedWrites, "write", "writes"), c.PrimaryAddr)},
+			assess.Instruct("Look for a dump, a schema change or an open transaction in the process list of %s.", c.PrimaryAddr))
 	}
-	if h := &f.Case.Heartbeats; h.Primary == f.PrimaryAddr && h.Unexplained != "" {
+	if h := &c.Heartbeats; h.Primary == c.PrimaryAddr && h.Unexplained != "" {
 		return withRemedy(failover.Writes{Possible: failover.WritesUnknown, Cause: phrase.Sentence(fmt.Sprintf(
-			"Remora's heartbeat write is hanging on primary %s, and Remora cannot check why: %s", f.PrimaryAddr, h.Unexplained))},
-			facts.Instruct("Check the disk and the process list of %s.", f.PrimaryAddr))
+			"Remora's heartbeat write is hanging on primary %s, and Remora cannot check why: %s", c.PrimaryAddr, h.Unexplained))},
+			assess.Instruct("Check the disk and the process list of %s.", c.PrimaryAddr))
 	}
-	cutOff := slices.DeleteFunc(facts.SidecarsCutOff(f, f.Primary), func(node string) bool {
-		return !slices.ContainsFunc(f.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == node })
+	cutOff := slices.DeleteFunc(c.SidecarsCutOff(c.Primary), func(node string) bool {
+		return !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == node })
 	})
 	if len(cutOff) == 0 {
 		return failover.Writes{Possible: failover.WritesPossible}
 	}
 	nodes := phrase.List(cutOff)
 	return withRemedy(failover.Writes{Possible: failover.WritesUnknown,
-		Cause:    fmt.Sprintf("Primary %s is unreachable from %s. The other nodes can reach it.", f.PrimaryAddr, nodes),
+		Cause:    fmt.Sprintf("Primary %s is unreachable from %s. The other nodes can reach it.", c.PrimaryAddr, nodes),
 		Affected: "Possibly clients that use the proxy on " + nodes},
-		facts.Instruct("Check the network between %s and %s.", nodes, f.PrimaryAddr))
+		assess.Instruct("Check the network between %s and %s.", nodes, c.PrimaryAddr))
 }
 
-func repairAccount(f *facts.Facts) facts.Instruction {
-	return facts.Instruct("Create or unlock the account on %s. If the account's authentication plugin is missing, "+
-		"choose another plugin with `ALTER USER ... IDENTIFIED WITH`.", f.PrimaryAddr)
+func repairAccount(c *assess.Cluster) assess.Instruction {
+	return assess.Instruct("Create or unlock the account on %s. If the account's authentication plugin is missing, "+
+		"choose another plugin with `ALTER USER ... IDENTIFIED WITH`.", c.PrimaryAddr)
 }
 
 // failureAt returns why a proxy cannot use a server as its writer or reader; nil if it can.
@@ -134,73 +134,73 @@ func isSchemaError(errno int) bool { return errno == 1049 || errno == 1146 }
 
 // writerFailure returns why the clients of a proxy cannot use the primary, and what to do; empty if
 // they can.
-func writerFailure(f *facts.Facts, p topology.Proxy) (cause string, action facts.Instruction) {
-	x := failureAt(p, f.PrimaryAddr, true)
+func writerFailure(c *assess.Cluster, p topology.Proxy) (cause string, action assess.Instruction) {
+	x := failureAt(p, c.PrimaryAddr, true)
 	if x == nil {
-		return "", facts.Instruction{}
+		return "", assess.Instruction{}
 	}
 	cause = phrase.Sentence(describeProxyFailure(p, x))
 	if x.Lagged {
-		return cause, facts.Instruct("Set max_replication_lag to 0 for the writer hostgroup in ProxySQL on %s.", p.Node)
+		return cause, assess.Instruct("Set max_replication_lag to 0 for the writer hostgroup in ProxySQL on %s.", p.Node)
 	}
 	if isSchemaError(x.Errno) {
-		return cause, facts.Instruct("Restore the missing database or table on %s.", f.PrimaryAddr).Then(switchBackAdvice(f))
+		return cause, assess.Instruct("Restore the missing database or table on %s.", c.PrimaryAddr).Then(switchBackAdvice(c))
 	}
-	if users := facts.DescribeRefusedUsers(f, f.PrimaryAddr); users != "" {
-		return cause + " " + phrase.Sentence(users), repairAccount(f)
+	if users := c.DescribeRefusedUsers(c.PrimaryAddr); users != "" {
+		return cause + " " + phrase.Sentence(users), repairAccount(c)
 	}
 	// No server is known to accept these users. They may be obsolete, so the other advice stays.
-	if users := facts.DescribeUsersWithoutAccount(f, f.PrimaryAddr); users != "" {
+	if users := c.DescribeUsersWithoutAccount(c.PrimaryAddr); users != "" {
 		cause += " " + phrase.Sentence(users)
-		action = facts.Instruct("If applications still need the account, %s.", phrase.Clause(repairAccount(f).Text))
+		action = assess.Instruct("If applications still need the account, %s.", phrase.Clause(repairAccount(c).Text))
 	}
 	if x.Errno != 0 {
-		return cause, action.Then(facts.Instruct("Check stats_mysql_errors in ProxySQL on %s.", p.Node))
+		return cause, action.Then(assess.Instruct("Check stats_mysql_errors in ProxySQL on %s.", p.Node))
 	}
-	action = action.Then(facts.Instruct("Check the ProxySQL error log and the network between %s and %s.", p.Node,
-		f.PrimaryAddr))
-	if ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover}); f.Primary.Fresh() && ch.Ok() &&
-		!slices.Contains(facts.SidecarsCutOff(f, ch.Best.Inst), p.Node) {
-		action = action.Then(switchoverAdvice(f, ch.Best.Addr(), "If that takes too long", ""))
+	action = action.Then(assess.Instruct("Check the ProxySQL error log and the network between %s and %s.", p.Node,
+		c.PrimaryAddr))
+	if ch := promotion.Choose(c, promotion.Criteria{Kind: failover.KindSwitchover}); c.Primary.Fresh() && ch.Ok() &&
+		!slices.Contains(c.SidecarsCutOff(ch.Best.Server), p.Node) {
+		action = action.Then(switchoverAdvice(c, ch.Best.Addr, "If that takes too long", ""))
 	}
 	return cause, action
 }
 
 // switchBackAdvice names a replica with a database that the primary lacks. If none can be promoted,
 // it returns the switchover to the old primary, with --force if that is necessary. It may be empty.
-func switchBackAdvice(f *facts.Facts) (advice facts.Instruction) {
+func switchBackAdvice(c *assess.Cluster) (advice assess.Instruction) {
 	isPossible := func(to topology.Addr, isForced bool) bool {
-		ch := promotion.Choose(f, promotion.Criteria{Kind: failover.KindSwitchover, Target: to, Forced: isForced})
+		ch := promotion.Choose(c, promotion.Criteria{Kind: failover.KindSwitchover, Target: to, Forced: isForced})
 		return ch.Ok()
 	}
-	for _, i := range otherInstances(f) {
-		name, t := facts.MissingDatabase(f, f.PrimaryAddr, i.Addr), f.Tested(i.Addr)
+	for _, i := range c.Others() {
+		name, t := c.MissingDatabase(c.PrimaryAddr, i.Addr), c.Tested(i.Addr)
 		if t == nil || !slices.Contains(t.Databases, name) {
 			continue
 		}
-		advice = facts.Instruct("%s has database %s, which the primary lacks.", i.Addr, phrase.Quote(name))
+		advice = assess.Instruct("%s has database %s, which the primary lacks.", i.Addr, phrase.Quote(name))
 		if isPossible(i.Addr, false) {
-			return advice.Then(switchoverAdvice(f, i.Addr, "If that is the database that applications miss", ""))
+			return advice.Then(switchoverAdvice(c, i.Addr, "If that is the database that applications miss", ""))
 		}
 	}
 	for _, isForced := range []bool{false, true} {
-		if h := f.Promotion(); h != nil && isPossible(h.From, isForced) {
-			return advice.Then(switchoverAdvice(f, h.From, "If the old primary still has the missing data",
+		if h := c.Promotion(); h != nil && isPossible(h.From, isForced) {
+			return advice.Then(switchoverAdvice(c, h.From, "If the old primary still has the missing data",
 				phrase.When(isForced, " --force")))
 		}
 	}
 	return advice
 }
 
-func switchoverAdvice(f *facts.Facts, to topology.Addr, condition, options string) facts.Instruction {
-	return facts.InstructCommand(fmt.Sprintf("remora switchover %s --to %s", f.Snapshot.Cluster, to.ShellWord())+options,
+func switchoverAdvice(c *assess.Cluster, to topology.Addr, condition, options string) assess.Instruction {
+	return assess.InstructCommand(fmt.Sprintf("remora switchover %s --to %s", c.Snapshot.Cluster, to.ShellWord())+options,
 		"%s, run COMMAND.", condition)
 }
 
 // GetsReads says that a proxy sends reads to an instance, and can use it.
-func GetsReads(c *failover.Case, a topology.Addr) bool {
+func GetsReads(c *assess.Cluster, a topology.Addr) bool {
 	// A server that is shutting down refuses new connections, but still answers on the existing ones.
-	if i := c.Snapshot.Instance(a); i != nil && i.Reach == topology.Down && facts.FactsOf(c).Dead(a) {
+	if i := c.Server(a); i != nil && i.Reach == topology.Down && c.Dead(a) {
 		return false
 	}
 	isRouted := c.Snapshot.Route.Serves(a)
@@ -221,9 +221,9 @@ const DirectSessionsCheck = "direct sessions"
 
 // PrivilegedSessions checks that no tool would continue to write to the old primary of a
 // switchover.
-func PrivilegedSessions(f *facts.Facts) []facts.Precondition {
+func PrivilegedSessions(c *assess.Cluster) []assess.Precondition {
 	const name = DirectSessionsCheck
-	t := f.Tested(f.PrimaryAddr)
+	t := c.Tested(c.PrimaryAddr)
 	if t == nil || len(t.Privileged) == 0 {
 		return nil
 	}
@@ -231,20 +231,20 @@ func PrivilegedSessions(f *facts.Facts) []facts.Precondition {
 	for _, s := range t.Privileged {
 		all = append(all, s.String())
 		// Applications that use root through ProxySQL follow the route.
-		if s.Active && (s.User != "root" || !slices.ContainsFunc(f.Snapshot.Proxies,
+		if s.Active && (s.User != "root" || !slices.ContainsFunc(c.Snapshot.Proxies,
 			func(p topology.Proxy) bool { return slices.Contains(p.Users, s.User) })) {
 			active = append(active, s.String())
 		}
 	}
 	if len(active) == 0 {
-		return []facts.Precondition{facts.MetCheck(name, "sessions opened by %s can bypass read_only on %s; the "+
+		return []assess.Precondition{assess.MetCheck(name, "sessions opened by %s can bypass read_only on %s; the "+
 			"switchover will close these sessions, but you must make sure that the clients do not reconnect and write",
-			phrase.List(all), f.PrimaryAddr)}
+			phrase.List(all), c.PrimaryAddr)}
 	}
-	return []facts.Precondition{facts.FailedCheck(name, failover.Refusal{
-		Rule: "privileged_session", Subject: f.PrimaryAddr, Overridable: true,
+	return []assess.Precondition{assess.FailedCheck(name, failover.Refusal{
+		Rule: "privileged_session", Subject: c.PrimaryAddr, Overridable: true,
 		Message: fmt.Sprintf("active sessions opened by %s can bypass read_only on %s, so they could write to the "+
-			"old primary after the switchover", phrase.List(active), f.PrimaryAddr),
+			"old primary after the switchover", phrase.List(active), c.PrimaryAddr),
 		Remedy: "stop the tool that opened these sessions, or revoke SUPER and READ_ONLY ADMIN from its account. " +
 			"If the tool only reads, add its user to mysql.keep_sessions_of",
 	})}

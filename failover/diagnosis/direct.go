@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
@@ -14,9 +14,9 @@ import (
 // one proxy.
 
 // WritableInstances returns the instances that accept writes.
-func WritableInstances(s *topology.Snapshot) (list []topology.Addr) {
-	for _, i := range s.Instances {
-		if i.Fresh() && i.State.Writable() {
+func WritableInstances(c *assess.Cluster) (list []topology.Addr) {
+	for _, i := range c.Servers {
+		if i.Fresh() && i.Writable() {
 			list = append(list, i.Addr)
 		}
 	}
@@ -26,9 +26,9 @@ func WritableInstances(s *topology.Snapshot) (list []topology.Addr) {
 // DirectWrites returns the primary, and whether the clients of this host's proxy can write
 // to it. The
 // primary is the only writable instance, or else that of the stored route.
-func DirectWrites(c *failover.Case) (topology.Addr, failover.Writes) {
+func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
 	s := &c.Snapshot
-	primary, writable := s.Route.Writer, WritableInstances(s)
+	primary, writable := s.Route.Writer, WritableInstances(c)
 	if len(writable) == 1 {
 		primary = writable[0]
 	}
@@ -53,12 +53,12 @@ func DirectWrites(c *failover.Case) (topology.Addr, failover.Writes) {
 		w.Possible = failover.WritesPartly // the other proxies are unknown
 		w.Cause = fmt.Sprintf("%s accepts writes, but ProxySQL on %s does not send writes to that "+
 			"server.", primary, p.Node)
-		if why := contradiction(s); why != "" && p.Override == nil {
+		if why := c.Contradiction(); why != "" && p.Override == nil {
 			w.Cause += " Remora cannot confirm that the last known topology is still valid, because " + why + "."
 		}
-		w = withRemedy(w, facts.InstructCommand(fmt.Sprintf("remora proxy open %s --primary %s", s.Cluster,
+		w = withRemedy(w, assess.InstructCommand(fmt.Sprintf("remora proxy open %s --primary %s", s.Cluster,
 			primary.ShellWord()), "Start the sidecars. If that is not possible, run COMMAND."))
-	case waitsForReplicas(s.State(primary).SemiSync):
+	case c.Server(primary).Commits.WaitForever && c.Server(primary).Commits.LackReplicas():
 		w.Cause = fmt.Sprintf("Commits on %s are waiting for a semi-sync acknowledgement.", primary)
 		w.Remedy = "Start a replica, or fix replication on a running replica."
 	default:
@@ -67,29 +67,9 @@ func DirectWrites(c *failover.Case) (topology.Addr, failover.Writes) {
 	return primary, w
 }
 
-// contradiction says why the servers do not confirm the stored route; empty if they do.
-func contradiction(s *topology.Snapshot) string {
-	for _, l := range s.Route.Replication {
-		if i := s.Instance(l.Addr); i != nil && len(i.Views) > 0 {
-			v := i.Views[0]
-			v.State = i.State
-			if why := s.Route.Contradiction(l, v); why != "" {
-				return why
-			}
-		}
-	}
-	return ""
-}
-
-func waitsForReplicas(s topology.SemiSync) bool {
-	return s.WaitsWithoutLimit() && s.Clients < s.WaitCount
-}
-
 // DirectRoute returns a route for a proxy whose sidecar has stored none.
-func DirectRoute(c *failover.Case, primary topology.Addr) topology.Route {
-	own := *c
-	own.Snapshot.Route.Writer = primary
-	route := routing.RouteTo(&own, primary)
+func DirectRoute(c *assess.Cluster, primary topology.Addr) topology.Route {
+	route := routing.RouteTo(c.With(func(x *failover.Case) { x.Snapshot.Route.Writer = primary }), primary)
 	route.Rows = routing.RowsOf(&c.Snapshot, nil)
 	return route
 }
@@ -97,30 +77,30 @@ func DirectRoute(c *failover.Case, primary topology.Addr) topology.Route {
 // CheckPrimary says why a proxy must not be opened for an instance, and what else an
 // operator should
 // know. Without a leader, only what this host can read is checked.
-func CheckPrimary(c *failover.Case, primary topology.Addr) (refusal string, warnings []string) {
+func CheckPrimary(c *assess.Cluster, primary topology.Addr) (refusal string, warnings []string) {
 	s := &c.Snapshot
-	i, writable := s.Instance(primary), WritableInstances(s)
+	i, writable := c.Server(primary), WritableInstances(c)
 	switch {
 	case i == nil:
 		return fmt.Sprintf("%s is not an instance of cluster %s (instances: %s)", primary, s.Cluster,
-			topology.JoinAddrs(facts.Addrs(facts.FactsOf(c).Members()))), nil
+			topology.JoinAddrs(assess.Addrs(c.Servers))), nil
 	case !i.Fresh():
 		return fmt.Sprintf("%s cannot be queried from this host", primary), nil
-	case !i.State.Writable():
+	case !i.Writable():
 		return fmt.Sprintf("%s is read-only; to promote a replica manually, see docs/how-to/emergency.md", primary), nil
 	case len(writable) > 1:
 		return fmt.Sprintf("more than one server is writable (%s); first run `SET GLOBAL read_only=1` on all of "+
 			"them except %s",
 			topology.JoinAddrs(writable), primary), nil
-	case s.Instance(s.SourceOf(primary)) != nil && !s.ReplicatesFrom(s.SourceOf(primary), primary):
+	case c.Server(c.SourceOf(primary)) != nil && !c.ReplicatesFrom(c.SourceOf(primary), primary):
 		return fmt.Sprintf("%s still replicates from %s; first run `STOP REPLICA; RESET REPLICA ALL` on %s",
-			primary, s.SourceOf(primary), primary), nil
+			primary, c.SourceOf(primary), primary), nil
 	}
 	if last := s.Route.Writer; last != "" && last != primary {
 		warnings = append(warnings, fmt.Sprintf("The last primary known to this node is %s.", last))
 	}
-	for n := range s.Instances {
-		if words := describeRisk(s, &s.Instances[n], i); words != "" {
+	for _, other := range c.Servers {
+		if words := describeRisk(c, other, i); words != "" {
 			warnings = append(warnings, words)
 		}
 	}
@@ -128,18 +108,18 @@ func CheckPrimary(c *failover.Case, primary topology.Addr) (refusal string, warn
 }
 
 // describeRisk says why another instance may have, or may get, writes that the primary lacks.
-func describeRisk(s *topology.Snapshot, other, primary *topology.Instance) string {
+func describeRisk(c *assess.Cluster, other, primary *assess.Server) string {
 	switch {
 	case other == primary:
 		return ""
 	case !other.Fresh():
 		return fmt.Sprintf("%s cannot be queried from this host. Make sure that the server is stopped or "+
 			"read-only.", other.Addr)
-	case s.ReplicatesFrom(other.Addr, primary.Addr):
+	case c.ReplicatesFrom(other.Addr, primary.Addr):
 		return ""
-	case !primary.State.Covers(other.State):
+	case !other.Below(primary).IsContained():
 		return fmt.Sprintf("%s has transactions that %s lacks: %s.", other.Addr, primary.Addr,
-			facts.ClipSet(primary.State.Extra(other.State)))
+			assess.ClipSet(other.Below(primary).Extra()))
 	}
 	return fmt.Sprintf("%s does not replicate from %s.", other.Addr, primary.Addr)
 }

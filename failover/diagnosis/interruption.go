@@ -5,14 +5,13 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
-	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
 // WriteInterruption is when the first proxy held writes for the open recovery, and when the last
 // one opened for the new primary. Zero: not known, or not yet.
-func WriteInterruption(c *failover.Case) (held, opened time.Time) {
+func WriteInterruption(c *assess.Cluster) (held, opened time.Time) {
 	in, all := c.Intent, true
 	for _, p := range c.Snapshot.Proxies {
 		if p.WritesHeldAt.After(in.At) && (held.IsZero() || p.WritesHeldAt.Before(held)) {
@@ -25,10 +24,9 @@ func WriteInterruption(c *failover.Case) (held, opened time.Time) {
 	}
 	// The interruption has not ended while commits wait for a replica, or clients cannot log in. After
 	// a failover they may also miss a database.
-	f := facts.FactsOf(c)
-	refusesUsers := facts.DescribeRefusedUsers(f, in.To)+facts.DescribeUsersAtRisk(f, in.From, in.To) != ""
-	lacksData := in.Kind == failover.KindFailover && facts.MissingDatabase(f, in.To, in.From) != ""
-	if !all || refusesUsers || lacksData || awaitsReplica(f, c.Snapshot.Instance(in.To)) {
+	refusesUsers := c.DescribeRefusedUsers(in.To)+c.DescribeUsersAtRisk(in.From, in.To) != ""
+	lacksData := in.Kind == failover.KindFailover && c.MissingDatabase(in.To, in.From) != ""
+	if !all || refusesUsers || lacksData || awaitsReplica(c, c.Server(in.To)) {
 		opened = time.Time{}
 	}
 	return held, opened
@@ -36,13 +34,13 @@ func WriteInterruption(c *failover.Case) (held, opened time.Time) {
 
 // awaitsReplica says that commits on the new primary wait for a replica that is missing, or that
 // has had enough time to connect.
-func awaitsReplica(f *facts.Facts, to *topology.Instance) bool {
+func awaitsReplica(c *assess.Cluster, to *assess.Server) bool {
 	const connectTime = 500 * time.Millisecond
-	if !to.Fresh() || !to.State.SemiSync.WaitsWithoutLimit() || to.State.SemiSync.Clients >= to.State.SemiSync.WaitCount {
+	if !to.Fresh() || !to.Commits.WaitForever || !to.Commits.LackReplicas() {
 		return false
 	}
-	return len(promotion.MissingReplicas(f.Case, to.Addr)) > 0 || len(f.ReplicasOf(to.Addr)) == 0 ||
-		to.State.SemiSync.Waiting > 0 && to.ReadAt.Sub(f.Case.FirstSeen.Route) >= connectTime
+	return len(c.MissingReplicas(to.Addr)) > 0 || len(c.ReplicasOf(to.Addr)) == 0 ||
+		to.Commits.Waiting > 0 && to.ReadAt.Sub(c.FirstSeen.Route) >= connectTime
 }
 
 // moveDelay is how long the moves of replicas that no client needs wait for the proxies to open.
@@ -51,19 +49,18 @@ const moveDelay = 100 * time.Millisecond
 // AwaitsWritableProxy says that a proxy will open soon, and that the next stage should wait for
 // that. This applies to the end of the recovery, and to moves of replicas if the new primary can
 // commit without them.
-func AwaitsWritableProxy(c *failover.Case, next failover.Stage) bool {
-	f := facts.FactsOf(c)
+func AwaitsWritableProxy(c *assess.Cluster, next failover.Stage) bool {
 	var limit time.Duration
 	switch isOther := func(s failover.Step) bool { return s.Act != failover.Repoint }; {
 	case next[0].Act == failover.Conclude:
 		limit = failover.OpeningTime
-	case f.Routed() && !slices.ContainsFunc(next, isOther) &&
-		facts.HasEnoughAcknowledgers(c.Snapshot.Instance(c.Intent.To)):
+	case c.Routed() && !slices.ContainsFunc(next, isOther) &&
+		c.Server(c.Intent.To).HasEnoughAcknowledgers():
 		limit = moveDelay
 	default:
 		return false
 	}
-	if f.Dead(c.Intent.To) || c.Snapshot.TakenAt.Sub(c.FirstSeen.Route) >= limit {
+	if c.Dead(c.Intent.To) || c.Snapshot.TakenAt.Sub(c.FirstSeen.Route) >= limit {
 		return false
 	}
 	return slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {

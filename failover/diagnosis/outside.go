@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -17,8 +17,8 @@ var outsideProblems = []Problem{
 			"disconnects, Remora removes it from the list of instances.",
 		Remedy: "If the program is a tool such as gh-ost, no action is needed. If it is a replica, check its " +
 			"report_host and the network.",
-		match: func(f *facts.Facts) []hit {
-			return xslices.Map(f.Case.Consumers, func(a topology.Addr) hit {
+		match: func(c *assess.Cluster) []hit {
+			return xslices.Map(c.Consumers, func(a topology.Addr) hit {
 				return hitf(a, "%s is reading the binary log but does not accept MySQL connections", a)
 			})
 		},
@@ -28,12 +28,12 @@ var outsideProblems = []Problem{
 			"cluster",
 		Meaning: "The primary replicates from a server outside the cluster. A failover would stop that replication.",
 		Remedy:  "After a failover, set up this replication again on the new primary.",
-		match: func(f *facts.Facts) []hit {
-			sources := facts.OutsideSources(f)
+		match: func(c *assess.Cluster) []hit {
+			sources := c.OutsideSources()
 			return hits(len(sources) > 0, func() hit {
-				return hitf(f.PrimaryAddr, "primary %s replicates from %s, outside the cluster; a failover would stop "+
+				return hitf(c.PrimaryAddr, "primary %s replicates from %s, outside the cluster; a failover would stop "+
 					"that replication",
-					f.PrimaryAddr, topology.JoinAddrs(sources))
+					c.PrimaryAddr, topology.JoinAddrs(sources))
 			})
 		},
 	},
@@ -43,31 +43,29 @@ var outsideProblems = []Problem{
 			"from that external source.",
 		Remedy: "Set up replication from the external source on the new primary. If you no longer need this " +
 			"replication, run `remora ack`.",
-		match: func(f *facts.Facts) []hit {
-			last := f.Case.Last
-			if last == nil || last.Outcome != failover.Succeeded || last.Acknowledged != nil || !f.Primary.Fresh() {
+		match: func(c *assess.Cluster) []hit {
+			last := c.Last
+			if last == nil || last.Outcome != failover.Succeeded || last.Acknowledged != nil || !c.Primary.Fresh() {
 				return nil
 			}
 			stopped := slices.DeleteFunc(slices.Clone(last.Intent.OutsideSources), func(a topology.Addr) bool {
-				return slices.Contains(facts.OutsideSources(f), a)
+				return slices.Contains(c.OutsideSources(), a)
 			})
 			return hits(len(stopped) > 0, func() hit {
-				return hitf(f.PrimaryAddr, "replication from %s stopped after %s %s. This replication was configured on "+
+				return hitf(c.PrimaryAddr, "replication from %s stopped after %s %s. This replication was configured on "+
 					"the old primary %s, but not on the new primary %s",
-					topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, f.PrimaryAddr)
+					topology.JoinAddrs(stopped), last.Intent.Kind, last.Intent.ID, last.Intent.From, c.PrimaryAddr)
 			})
 		},
 	},
 }
 
 // DisconnectedConsumers returns the consumers that no instance lists any more.
-func DisconnectedConsumers(c *failover.Case) []topology.Addr {
-	if c.Intent != nil || len(c.Consumers) == 0 || !c.Snapshot.Instance(c.Snapshot.Route.Writer).Fresh() {
+func DisconnectedConsumers(c *assess.Cluster) []topology.Addr {
+	if c.Intent != nil || len(c.Consumers) == 0 || !c.Server(c.Snapshot.Route.Writer).Fresh() {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(c.Consumers), func(a topology.Addr) bool {
-		return slices.ContainsFunc(c.Snapshot.Instances, func(i topology.Instance) bool {
-			return i.State != nil && slices.Contains(i.State.Replicas, a)
-		})
+		return slices.ContainsFunc(c.Servers, func(i *assess.Server) bool { return i.Lists(a) })
 	})
 }

@@ -2,11 +2,11 @@ package diagnosis
 
 import (
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 )
 
 // RecordOf returns the sentence of a refusal for the history.
-func RecordOf(c *failover.Case, r failover.Refusal) string {
+func RecordOf(c *assess.Cluster, r failover.Refusal) string {
 	if r.Rule == "paused" {
 		return c.Paused.Record(c.Snapshot.Cluster)
 	}
@@ -20,9 +20,9 @@ var pauseProblems = []Problem{{
 		"fencing and switchovers still work.",
 	Remedy: "When the maintenance is finished, run `remora resume CLUSTER`. If all clusters are paused, run `remora " +
 		"resume --all`.",
-	match: func(f *facts.Facts) []hit {
-		r := facts.RefuseInactive(f)
-		return hits(r != nil && !f.Case.Observed, func() hit { return hitAt("", r.Message) })
+	match: func(c *assess.Cluster) []hit {
+		r := c.RefuseInactive()
+		return hits(r != nil && !c.Observed, func() hit { return hitAt("", r.Message) })
 	},
 }, {
 	Code: "Observed", Priority: Advice, Title: "This cluster is in observe mode",
@@ -30,7 +30,7 @@ var pauseProblems = []Problem{{
 	Meaning: "Another tool manages the cluster. Remora monitors the cluster and reports the actions it would take, but " +
 		"does not change servers, proxies or KV stores.",
 	Remedy: "To let Remora manage the cluster, stop the other tool while the cluster is healthy.",
-	match: func(f *facts.Facts) []hit {
-		return hits(f.Case.Observed, func() hit { return hitAt("", facts.RefuseObserved(f).Message) })
+	match: func(c *assess.Cluster) []hit {
+		return hits(c.Observed, func() hit { return hitAt("", c.RefuseObserved().Message) })
 	},
 }}

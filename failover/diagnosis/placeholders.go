@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
@@ -35,23 +35,22 @@ type HookContext struct {
 }
 
 // HookContextOf returns the values for a hook of a recovery.
-func HookContextOf(c *failover.Case, p policy.HookPoint, r *failover.Recovery, node string) HookContext {
-	f := facts.FactsOf(c)
+func HookContextOf(c *assess.Cluster, p policy.HookPoint, r *failover.Recovery, node string) HookContext {
 	o := HookContext{
 		Hook: p, Node: node, Recovery: *r,
-		Downtimed: f.Downtime(r.Intent.From) != nil, Automatic: f.Policy.Failover == policy.Automatic,
+		Downtimed: c.Downtime(r.Intent.From) != nil, Automatic: c.Policy.Failover == policy.Automatic,
 	}
 	to := o.successor()
 	if to == "" {
 		return o
 	}
-	o.Alias = f.Policy.Server(to).Alias
-	if i := f.Snapshot.Instance(to); i != nil && i.State != nil {
-		o.Position = i.State.Executed.String()
+	o.Alias = c.Policy.Server(to).Alias
+	if i := c.Server(to); i.WasRead() {
+		o.Position = i.Executed.Set().String()
 	}
 	if r.Outcome == failover.Succeeded {
 		for _, a := range r.Intent.Replicas {
-			if a != to && !f.Snapshot.ReplicatesFrom(a, to) {
+			if a != to && !c.ReplicatesFrom(a, to) {
 				o.MissingReplicas = append(o.MissingReplicas, a)
 			}
 		}
@@ -61,19 +60,18 @@ func HookContextOf(c *failover.Case, p policy.HookPoint, r *failover.Recovery, n
 
 // RecoveryForFinding is the recovery that a finding would start, for an [HookContext] before it has
 // started.
-func RecoveryForFinding(c *failover.Case, x failover.Finding) failover.Recovery {
-	f := facts.FactsOf(c)
+func RecoveryForFinding(c *assess.Cluster, x failover.Finding) failover.Recovery {
 	return failover.Recovery{Intent: failover.Intent{
-		ID: NewID(f), Cluster: f.Snapshot.Cluster, Kind: x.Recovery, From: x.Instance, Reason: x.Message, Code: x.Code,
-		Evidence: x.Evidence, Replicas: ReplicaAddrs(f, x.Instance), At: f.Snapshot.TakenAt,
+		ID: NewID(c), Cluster: c.Snapshot.Cluster, Kind: x.Recovery, From: x.Instance, Reason: x.Message, Code: x.Code,
+		Evidence: x.Evidence, Replicas: ReplicaAddrs(c, x.Instance), At: c.Snapshot.TakenAt,
 	}}
 }
 
 // IntermediateRecovery describes for hooks that the replicas of a dead intermediate primary get the
 // source `to`.
-func IntermediateRecovery(c *failover.Case, findings []failover.Finding, dead, to topology.Addr) failover.Recovery {
+func IntermediateRecovery(c *assess.Cluster, findings []failover.Finding, dead, to topology.Addr) failover.Recovery {
 	x, ok := xslices.Find(findings, func(x failover.Finding) bool {
-		return x.Instance == dead && strings.HasPrefix(string(x.Code), "DeadIntermediateMaster")
+		return x.Instance == dead && x.Problem() == "DeadIntermediateMaster"
 	})
 	if !ok {
 		x = failover.Finding{Code: "DeadIntermediateMaster", Instance: dead, Message: string(dead) + " is dead"}
@@ -86,21 +84,20 @@ func IntermediateRecovery(c *failover.Case, findings []failover.Finding, dead, t
 
 // ExampleHookContext returns the values that a hook would get if a failover or switchover to the
 // best candidate started now.
-func ExampleHookContext(c *failover.Case, p policy.HookPoint, node string) HookContext {
+func ExampleHookContext(c *assess.Cluster, p policy.HookPoint, node string) HookContext {
 	kind := failover.KindFailover
 	if p == policy.BeforeSwitchover || p == policy.AfterSwitchover {
 		kind = failover.KindSwitchover
 	}
-	f := facts.FactsOf(c)
-	rec := RecoveryForFinding(c, failover.Finding{Code: "DeadMaster", Instance: f.PrimaryAddr, Recovery: kind,
+	rec := RecoveryForFinding(c, failover.Finding{Code: "DeadMaster", Instance: c.PrimaryAddr, Recovery: kind,
 		Message: "this is only a test; no real event has occurred"})
-	ch := promotion.Choose(f, promotion.CurrentRequest(f))
+	ch := promotion.Choose(c, promotion.CurrentRequest(c))
 	if ch.Best != nil {
-		rec.Intent.To = ch.Best.Addr()
+		rec.Intent.To = ch.Best.Addr
 	}
 	switch p {
 	case policy.AfterFailover, policy.AfterSwitchover, policy.AfterIntermediate:
-		rec.Outcome, rec.To, rec.Intent.Epoch = failover.Succeeded, rec.Intent.To, f.Snapshot.Route.Epoch+1
+		rec.Outcome, rec.To, rec.Intent.Epoch = failover.Succeeded, rec.Intent.To, c.Snapshot.Route.Epoch+1
 	case policy.OnFailure:
 		rec.Outcome, rec.Error = failover.Aborted, "this is a test: nothing has failed"
 	}
@@ -110,8 +107,8 @@ func ExampleHookContext(c *failover.Case, p policy.HookPoint, node string) HookC
 }
 
 // ReplicaAddrs returns the addresses of the replicas of a, by their last readings.
-func ReplicaAddrs(f *facts.Facts, a topology.Addr) []topology.Addr {
-	return xslices.Map(f.ReplicasOf(a), func(r *topology.Instance) topology.Addr { return r.Addr })
+func ReplicaAddrs(c *assess.Cluster, a topology.Addr) []topology.Addr {
+	return xslices.Map(c.ReplicasOf(a), func(r *assess.Server) topology.Addr { return r.Addr })
 }
 
 // successor returns the current or planned new primary; "" if there is none.

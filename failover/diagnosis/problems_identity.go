@@ -3,7 +3,7 @@ package diagnosis
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -15,9 +15,9 @@ var identityProblems = []Problem{
 			"does not change or use the new server until it becomes a replica in this cluster.",
 		Remedy: "Make the new server a replica of the primary. To stop monitoring the server instead, run `remora " +
 			"forget`. See docs/how-to/servers.md#a-server-was-replaced.",
-		match: func(f *facts.Facts) []hit {
-			return each(f.Members(), func(i *topology.Instance) (string, bool) {
-				view := facts.ReplacedView(i)
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				view := i.ReplacedView()
 				if view == nil {
 					return "", false
 				}
@@ -31,20 +31,20 @@ var identityProblems = []Problem{
 			"skips transactions.",
 		Remedy: "If the server_id is duplicated, change it on one of the servers. If the server_uuid is duplicated, " +
 			"stop one of the servers, delete its auto.cnf, and start the server again.",
-		match: func(f *facts.Facts) []hit {
+		match: func(c *assess.Cluster) []hit {
 			ids, uuids := map[uint32]topology.Addr{}, map[string]topology.Addr{}
-			return each(f.Members(), func(i *topology.Instance) (string, bool) {
-				if !i.Fresh() || i.State.ServerID == 0 {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				if !i.Fresh() || i.ServerID == 0 {
 					return "", false
 				}
-				if first, twice := uuids[i.State.ServerUUID]; twice && i.State.ServerUUID != "" {
+				if first, twice := uuids[i.ServerUUID]; twice && i.ServerUUID != "" {
 					return fmt.Sprintf("%s has the same server_uuid as %s", i.Addr, first), true
 				}
-				uuids[i.State.ServerUUID] = i.Addr
-				if first, twice := ids[i.State.ServerID]; twice {
-					return fmt.Sprintf("%s and %s both have server_id %d", i.Addr, first, i.State.ServerID), true
+				uuids[i.ServerUUID] = i.Addr
+				if first, twice := ids[i.ServerID]; twice {
+					return fmt.Sprintf("%s and %s both have server_id %d", i.Addr, first, i.ServerID), true
 				}
-				ids[i.State.ServerID] = i.Addr
+				ids[i.ServerID] = i.Addr
 				return "", false
 			})
 		},

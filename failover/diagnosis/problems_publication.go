@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -22,25 +22,25 @@ var publicationProblems = []Problem{
 			"may get the address of the old primary.",
 		Remedy: "Fix the cause of the error. To check whether the keys list the current primary, run " +
 			"`remora kv show`. See docs/how-to/consul.md.",
-		match: publications(func(f *facts.Facts, p topology.Publication) string {
+		match: publications(func(c *assess.Cluster, p topology.Publication) string {
 			if p.Error == "" {
 				return ""
 			}
 			return fmt.Sprintf("Remora cannot update KV store %s: %s%s", p.Store, p.Error, phrase.When(
-				p.Epoch != expectedEpoch(f), ". The store has outdated routing (epoch %d instead of %d)", p.Epoch,
-				expectedEpoch(f)))
+				p.Epoch != expectedEpoch(c), ". The store has outdated routing (epoch %d instead of %d)", p.Epoch,
+				expectedEpoch(c)))
 		}),
 	},
 	{
 		Code: "KVDrift", Priority: weak, Repaired: true, Title: "Another tool changed Remora's keys in a KV store",
 		Meaning: "Another tool changed or deleted keys that Remora manages in a KV store. Remora restored them.",
 		Remedy:  "Find and stop the tool that changes these keys.",
-		match: publications(func(f *facts.Facts, p topology.Publication) string {
-			if len(p.Drift) == 0 || f.Snapshot.TakenAt.Sub(p.DriftAt) > driftShown {
+		match: publications(func(c *assess.Cluster, p topology.Publication) string {
+			if len(p.Drift) == 0 || c.Snapshot.TakenAt.Sub(p.DriftAt) > driftShown {
 				return ""
 			}
 			return fmt.Sprintf("another tool changed Remora's keys in KV store %s (detected %s): %s", p.Store,
-				f.Ago(p.DriftAt), phrase.List(p.Drift))
+				c.Ago(p.DriftAt), phrase.List(p.Drift))
 		}),
 	},
 	{
@@ -49,9 +49,9 @@ var publicationProblems = []Problem{
 			"of the file remains in use.",
 		Remedy: "Fix the template, or its `check` or `reload` command. `remora status --verbose` shows the " +
 			"command's output.",
-		match: func(f *facts.Facts) []hit {
+		match: func(c *assess.Cluster) []hit {
 			var found []hit
-			for _, file := range f.Snapshot.Files {
+			for _, file := range c.Snapshot.Files {
 				if !file.Valid {
 					h := hit{node: file.Node, sentence: fmt.Sprintf("cannot generate %s on %s: %s", file.Destination,
 						file.Node, file.Message)}
@@ -66,11 +66,11 @@ var publicationProblems = []Problem{
 	},
 }
 
-func publications(words func(*facts.Facts, topology.Publication) string) func(*facts.Facts) []hit {
-	return func(f *facts.Facts) []hit {
+func publications(words func(*assess.Cluster, topology.Publication) string) func(*assess.Cluster) []hit {
+	return func(c *assess.Cluster) []hit {
 		var found []hit
-		for _, p := range f.Snapshot.Publications {
-			if sentence := words(f, p); sentence != "" {
+		for _, p := range c.Snapshot.Publications {
+			if sentence := words(c, p); sentence != "" {
 				found = append(found, hit{sentence: sentence})
 			}
 		}

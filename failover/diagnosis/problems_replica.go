@@ -5,9 +5,8 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
@@ -21,10 +20,10 @@ var replicaProblems = []Problem{
 		Meaning: "The instance may be missing rows that the primary has, even though the instance's GTID set looks " +
 			"complete. Remora does not route reads to the instance and does not promote it.",
 		Remedy: "Clone the instance to replace its data. See docs/how-to/after-failover.md#replicas-that-lack-rows.",
-		match: func(f *facts.Facts) []hit {
-			return each(f.Members(), func(i *topology.Instance) (string, bool) {
-				words := facts.DescribeMissingData(f, i.Addr) // DuplicateServerID has the solution for its case
-				return words, words != "" && !facts.HasIDOfPrimary(f, i)
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				words := i.Trust.Why(assess.Incomplete, assess.Forgotten) // the other reasons have their own findings
+				return words, words != ""
 			})
 		},
 	},
@@ -32,15 +31,15 @@ var replicaProblems = []Problem{
 		Code: "ReplicaDead", Priority: weak, Title: "SUBJECT {is|are} down",
 		Meaning: "A majority of the sidecars cannot reach a replica.",
 		Remedy:  "Start the replica. If it no longer exists, run `remora forget`.",
-		match: func(f *facts.Facts) []hit {
-			found := withViews(f, each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+		match: func(c *assess.Cluster) []hit {
+			found := withViews(c, each(c.Others(), func(i *assess.Server) (string, bool) {
 				return fmt.Sprintf("%d of %d sidecars cannot reach %s; %s",
-						len(facts.ObserversOfFailure(f, i)),
-						len(f.Snapshot.Observers), i.Addr, f.LastSeen(i)),
-					i.Reach == topology.Down && facts.ReplacedView(i) == nil
+						len(c.ObserversOfFailure(i)),
+						len(c.Snapshot.Observers), i.Addr, c.LastSeen(i)),
+					i.Reach == topology.Down && i.ReplacedView() == nil
 			}))
 			for n, h := range found {
-				if last := f.Record(h.instance).Handover; last != nil && last.Kind == failover.KindFailover &&
+				if last := c.Record(h.instance).Handover; last != nil && last.Kind == failover.KindFailover &&
 					last.From == h.instance {
 					found[n].remedy = "Start the old primary with `read_only=ON`. Remora will not route writes to " +
 						"it, and will report any transactions that exist only there. Run `remora forget` only if the " +
@@ -56,20 +55,20 @@ var replicaProblems = []Problem{
 		Meaning: "The replica's source does not replicate from the primary, or the last recovery did not finish repointing " +
 			"the replica.",
 		Remedy: "Remora repoints the replica automatically, unless the replica has transactions that the primary lacks.",
-		match: func(f *facts.Facts) []hit {
-			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				if !i.Fresh() || f.Case.Intent != nil || !i.State.IsReplica() {
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				if !i.Fresh() || c.Intent != nil || !i.IsReplica() {
 					return "", false
 				}
-				if source := f.Snapshot.SourceOf(i.Addr); repair.LeftBehind(f, i.Addr, source) {
-					return fmt.Sprintf("replica %s replicates from %s%s", i.Addr, repair.DescribeFormerSource(f, i.Addr, source),
-						plan.WrongSourceReason(f, i)), true
+				if source := c.SourceOf(i.Addr); c.LeftBehind(i.Addr, source) {
+					return fmt.Sprintf("replica %s replicates from %s%s", i.Addr, repair.DescribeFormerSource(c, i.Addr, source),
+						repair.WrongSourceReason(c, i)), true
 				}
-				if f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
+				if c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 					return "", false
 				}
 				return fmt.Sprintf("replica %s replicates from %s, which does not replicate from primary %s%s", i.Addr,
-					f.Snapshot.SourceOf(i.Addr), f.PrimaryAddr, plan.WrongSourceReason(f, i)), true
+					c.SourceOf(i.Addr), c.PrimaryAddr, repair.WrongSourceReason(c, i)), true
 			})
 		},
 	},
@@ -78,13 +77,13 @@ var replicaProblems = []Problem{
 		Meaning: "An error stopped replication on a replica. Remora restarts replication after temporary errors, but not " +
 			"if the data has diverged.",
 		Remedy: "Fix the error, then start replication. See docs/how-to/replication.md#replication-that-stopped.",
-		match: func(f *facts.Facts) []hit {
-			return protectRelayLogs(f, each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				src, stops := facts.StoppedChannel(i)
+		match: func(c *assess.Cluster) []hit {
+			return protectRelayLogs(c, each(c.Others(), func(i *assess.Server) (string, bool) {
+				src, stops := i.StoppedChannel()
 				if src == nil || len(stops) == 0 {
 					return "", false
 				}
-				return fmt.Sprintf("replica %s: %s", i.Addr, describeReplicationError(f, i, src, stops)), true
+				return fmt.Sprintf("replica %s: %s", i.Addr, describeReplicationError(c, i, src, stops)), true
 			}))
 		},
 	},
@@ -94,17 +93,17 @@ var replicaProblems = []Problem{
 			"replication manually.",
 		Remedy: "Start replication. With `repair.stopped: start`, Remora does this automatically, unless someone " +
 			"stopped replication with `remora replica stop`.",
-		match: func(f *facts.Facts) []hit {
-			return protectRelayLogs(f, each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				src, stops := facts.StoppedChannel(i)
-				if src == nil || len(stops) > 0 || f.Case.Intent.Regroups() && slices.Contains(f.Case.Intent.Regroup, i.Addr) {
+		match: func(c *assess.Cluster) []hit {
+			return protectRelayLogs(c, each(c.Others(), func(i *assess.Server) (string, bool) {
+				src, stops := i.StoppedChannel()
+				if src == nil || len(stops) > 0 || c.Intent.Regroups() && slices.Contains(c.Intent.Regroup, i.Addr) {
 					return "", false
 				}
 				words := fmt.Sprintf("replica %s: %s", i.Addr, stoppedWords(src))
-				switch why := repair.WhyNotRestart(f, i, src); {
-				case facts.IsUnsettled(f, i):
+				switch why := repair.WhyNotRestart(c, i, src); {
+				case c.IsUnsettled(i):
 					words += "; Remora is reconfiguring it"
-				case why != "" && f.Case.Intent == nil:
+				case why != "" && c.Intent == nil:
 					words += "; " + why
 				}
 				return words, true
@@ -116,16 +115,16 @@ var replicaProblems = []Problem{
 		Meaning: "A replica is lagging by more than lag.max or readers.max_lag. Remora prefers other candidates for " +
 			"promotion. If the lag exceeds readers.max_lag, Remora also stops routing reads to the replica.",
 		Remedy: "Check the load on the replica.",
-		match: func(f *facts.Facts) []hit {
-			limit := min(f.Policy.Lag.Max, f.Policy.Readers.MaxLag).D()
-			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				if !i.Fresh() || !i.State.IsReplica() {
+		match: func(c *assess.Cluster) []hit {
+			limit := min(c.Policy.Lag.Max, c.Policy.Readers.MaxLag).D()
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				if !i.Fresh() || !i.IsReplica() {
 					return "", false
 				}
-				lag, _ := facts.ReplicaLag(f, i)
-				lag = max(lag, facts.MeasuredLag(f, i.Addr)) - i.State.Source().Delay.D()
+				lag, _ := i.Lag()
+				lag = max(lag, c.MeasuredLag(i.Addr)) - i.Channel().Delay.D()
 				return fmt.Sprintf("replica %s is lagging by %s (lag.max is %s, readers.max_lag is %s)", i.Addr,
-					phrase.Duration(lag), f.Policy.Lag.Max, f.Policy.Readers.MaxLag), lag > limit
+					phrase.Duration(lag), c.Policy.Lag.Max, c.Policy.Readers.MaxLag), lag > limit
 			})
 		},
 	},
@@ -133,10 +132,10 @@ var replicaProblems = []Problem{
 		Code: "ReplicaFailingToConnect", Priority: broken, Title: "SUBJECT cannot connect to {its|their} source",
 		Meaning: "A replica cannot connect to its intermediate primary, although the sidecars can.",
 		Remedy:  "Check the replication account, the TLS settings, and the network between the two servers.",
-		match: func(f *facts.Facts) []hit {
-			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				src, source := i.State.Source(), f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr))
-				if !i.Fresh() || !source.Fresh() || source.Addr == f.PrimaryAddr || src.IO != topology.ThreadConnecting {
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				src, source := i.Channel(), c.Server(c.SourceOf(i.Addr))
+				if !i.Fresh() || !source.Fresh() || source.Addr == c.PrimaryAddr || src.IO != topology.ThreadConnecting {
 					return "", false
 				}
 				return fmt.Sprintf("replica %s cannot connect to its source %s, although the sidecars can reach "+
@@ -151,14 +150,14 @@ var replicaProblems = []Problem{
 		Meaning: "A replica needs transactions that are not in the binary logs of the primary. The primary has " +
 			"purged them, or has never logged them, for example because they were part of a backup.",
 		Remedy: "Clone the replica. See docs/how-to/after-failover.md#clone-a-server.",
-		match: func(f *facts.Facts) []hit {
-			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				if !f.Primary.Fresh() || !i.Fresh() || !i.State.IsReplica() {
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				if !c.Primary.Fresh() || !i.Fresh() || !i.IsReplica() {
 					return "", false
 				}
-				gap := failover.NotKept(f.Primary.State, i.State).Union(facts.LacksForever(f, f.Primary.State, i.State))
+				gap := i.Below(c.Primary).NotKept()
 				return fmt.Sprintf("replica %s needs %s that primary %s has purged from its binary logs, or never logged: %s",
-					i.Addr, phrase.Count(gap.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(gap)), !gap.Empty()
+					i.Addr, phrase.Count(gap.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(gap)), !gap.Empty()
 			})
 		},
 	},
@@ -169,19 +168,19 @@ var replicaProblems = []Problem{
 			"statements. If the policy sets `errant: refuse`, the replica cannot be promoted.",
 		Remedy: "Review the errant transactions first. If Remora has saved them, `remora rescued list` shows them. " +
 			"Then check whether they can be reverted. See docs/how-to/after-failover.md#a-diverged-server.",
-		match: func(f *facts.Facts) []hit {
-			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				if !i.Fresh() || !i.State.IsReplica() || i.State.MultiSource() ||
-					!f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				if !i.Fresh() || !i.IsReplica() || i.MultiSource() ||
+					!c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 					return "", false
 				}
-				extra := f.Errant(i)
+				extra := i.Errant
 				words := fmt.Sprintf("replica %s has %s that primary %s does not have: %s", i.Addr,
-					phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(extra))
-				if f.Primary.Fresh() && !i.State.Writable() {
-					words += "; " + repair.DescribeSavedTransactions(f, i, extra)
+					phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra))
+				if c.Primary.Fresh() && !i.Writable() {
+					words += "; " + repair.DescribeSavedTransactions(c, i, extra)
 				}
-				if why := repair.WhyNotInject(f, i); f.Policy.Errant == policy.ErrantInject && why != "" {
+				if why := repair.WhyNotInject(c, i); c.Policy.Errant == policy.ErrantInject && why != "" {
 					words += "; Remora will not inject empty transactions: " + why
 				}
 				return words, !extra.Empty()
@@ -191,9 +190,9 @@ var replicaProblems = []Problem{
 }
 
 // protectRelayLogs replaces the advice to start replication where that could lose transactions.
-func protectRelayLogs(f *facts.Facts, found []hit) []hit {
+func protectRelayLogs(c *assess.Cluster, found []hit) []hit {
 	for n, h := range found {
-		if startMayDeleteLastCopy(f, f.Snapshot.Instance(h.instance)) {
+		if c.StartMayDeleteLastCopy(c.Server(h.instance)) {
 			found[n].remedy = "Do not start replication until you have copied the relay log files. They may hold the " +
 				"only copy of some transactions, and MariaDB deletes them when replication starts."
 		}
@@ -201,22 +200,7 @@ func protectRelayLogs(f *facts.Facts, found []hit) []hit {
 	return found
 }
 
-// startMayDeleteLastCopy says that the primary may be unable to send a stopped replica's relay log
-// again. MariaDB discards the relay log of a GTID replica if both threads were stopped.
-func startMayDeleteLastCopy(f *facts.Facts, i *topology.Instance) bool {
-	src, _ := facts.StoppedChannel(i)
-	if src == nil {
-		return false
-	}
-	isApplied := !src.Received.Empty() && i.State.Executed.Contains(src.Received) // empty after a restart
-	if facts.ClusterFlavor(f) != "mariadb" || !src.GTID || src.IO != topology.ThreadNo || src.SQL != topology.ThreadNo ||
-		isApplied {
-		return false
-	}
-	return !f.Primary.Fresh() || !f.Primary.State.Executed.Contains(src.Received) || !f.Primary.State.Lost.Empty()
-}
-
-func stoppedWords(src *topology.Source) string {
+func stoppedWords(src *assess.Channel) string {
 	switch {
 	case src.SQL == topology.ThreadNo && src.IO == topology.ThreadNo:
 		return "replication is stopped"
@@ -228,16 +212,16 @@ func stoppedWords(src *topology.Source) string {
 }
 
 // describeReplicationError says which error stopped a channel, and what Remora does about it.
-func describeReplicationError(f *facts.Facts, i *topology.Instance, src *topology.Source, stops []facts.Stop) string {
+func describeReplicationError(c *assess.Cluster, i *assess.Server, src *assess.Channel, stops []assess.Stop) string {
 	words := fmt.Sprintf("%s by %s", stoppedWords(src), stops[0])
-	if !repair.NeedsRepairByHand(f, i, stops) && f.Case.Intent == nil {
-		if why := repair.WhyNotRestart(f, i, src); why != "" {
+	if !repair.NeedsRepairByHand(c, i, stops) && c.Intent == nil {
+		if why := repair.WhyNotRestart(c, i, src); why != "" {
 			words += "; Remora is not restarting replication: " + why
 		} else {
 			words += "; Remora is restarting replication"
 		}
 	}
-	if worst := stops[0]; worst.Advice != "" && !startMayDeleteLastCopy(f, i) {
+	if worst := stops[0]; worst.Advice != "" && !c.StartMayDeleteLastCopy(i) {
 		words += "; " + worst.Advice
 	} else if worst.Means == "" {
 		words += "; Remora will not restart replication"
@@ -252,9 +236,9 @@ func describeReplicationError(f *facts.Facts, i *topology.Instance, src *topolog
 }
 
 // withViews adds the views of the sidecars to each hit, as evidence.
-func withViews(f *facts.Facts, found []hit) []hit {
+func withViews(c *assess.Cluster, found []hit) []hit {
 	for n := range found {
-		found[n].evidence = facts.ObserverEvidence(f, f.Snapshot.Instance(found[n].instance))
+		found[n].evidence = c.ObserverEvidence(c.Server(found[n].instance))
 	}
 	return found
 }

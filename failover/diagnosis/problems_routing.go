@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -16,14 +16,14 @@ import (
 
 // describeRefusedLogIn says which logins with the passwords of a sidecar are refused. If a server
 // refuses all sidecars, the reason is its account and not the password of a sidecar.
-func describeRefusedLogIn(f *facts.Facts, l *topology.LoginFailures) (words []string) {
+func describeRefusedLogIn(c *assess.Cluster, l *topology.LoginFailures) (words []string) {
 	if l == nil {
 		return nil
 	}
-	if suggestsWrongPassword(f, l.Servers) && anyLogInAccepted(f, ofServers) {
+	if suggestsWrongPassword(c, l.Servers) && anyLogInAccepted(c, ofServers) {
 		words = append(words, "its mysql.password is rejected by "+l.Servers.String())
 	}
-	if suggestsWrongPassword(f, l.Replication) && anyLogInAccepted(f, ofReplication) {
+	if suggestsWrongPassword(c, l.Replication) && anyLogInAccepted(c, ofReplication) {
 		words = append(words, "its mysql.replication_password is rejected by "+l.Replication.String())
 	}
 	if l.Proxy != "" {
@@ -38,22 +38,22 @@ func ofReplication(l *topology.LoginFailures) topology.Refusals { return l.Repli
 
 // suggestsWrongPassword is false if a single replica refuses a login. A new replica may not have
 // replicated the account yet, and the sidecars test it at different times.
-func suggestsWrongPassword(f *facts.Facts, r topology.Refusals) bool {
-	return r.Count > 1 || r.Count == 1 && r.First == f.PrimaryAddr
+func suggestsWrongPassword(c *assess.Cluster, r topology.Refusals) bool {
+	return r.Count > 1 || r.Count == 1 && r.First == c.PrimaryAddr
 }
 
 // anyLogInAccepted says that at least one sidecar has the correct password: no server refuses it.
-func anyLogInAccepted(f *facts.Facts, refusals func(*topology.LoginFailures) topology.Refusals) bool {
-	return slices.ContainsFunc(f.Snapshot.Sidecars, func(s topology.Sidecar) bool {
+func anyLogInAccepted(c *assess.Cluster, refusals func(*topology.LoginFailures) topology.Refusals) bool {
+	return slices.ContainsFunc(c.Snapshot.Sidecars, func(s topology.Sidecar) bool {
 		return s.LoginFailures != nil && refusals(s.LoginFailures).Count == 0
 	})
 }
 
 // leaderIsWrong says that servers refuse the password of the leader, but not that of another
 // sidecar.
-func leaderIsWrong(f *facts.Facts, refusals func(*topology.LoginFailures) topology.Refusals) bool {
-	return anyLogInAccepted(f, refusals) && slices.ContainsFunc(f.Snapshot.Sidecars, func(s topology.Sidecar) bool {
-		return s.Leads && s.LoginFailures != nil && suggestsWrongPassword(f, refusals(s.LoginFailures))
+func leaderIsWrong(c *assess.Cluster, refusals func(*topology.LoginFailures) topology.Refusals) bool {
+	return anyLogInAccepted(c, refusals) && slices.ContainsFunc(c.Snapshot.Sidecars, func(s topology.Sidecar) bool {
+		return s.Leads && s.LoginFailures != nil && suggestsWrongPassword(c, refusals(s.LoginFailures))
 	})
 }
 
@@ -71,12 +71,12 @@ var routingProblems = []Problem{
 		Meaning: "The leader cannot reach an instance that other sidecars can reach, so it cannot manage that instance. " +
 			"Remora transfers leadership to a sidecar with better connectivity.",
 		Remedy: "Check the network on the leader's host.",
-		match: func(f *facts.Facts) []hit {
+		match: func(c *assess.Cluster) []hit {
 			var found []hit
-			for _, i := range f.Members() {
-				if leader := facts.LeaderSidecar(f); leader != "" && slices.Contains(facts.SidecarsCutOff(f, i), leader) {
+			for _, i := range c.Servers {
+				if leader := c.LeaderSidecar(); leader != "" && slices.Contains(c.SidecarsCutOff(i), leader) {
 					sentence := fmt.Sprintf("the leader %s cannot reach %s, but other sidecars can", leader, i.Addr)
-					found = append(found, hitAt(i.Addr, sentence, facts.ObserverEvidence(f, i)...))
+					found = append(found, hitAt(i.Addr, sentence, c.ObserverEvidence(i)...))
 				}
 			}
 			return found
@@ -88,9 +88,9 @@ var routingProblems = []Problem{
 			"sidecar is the leader, it transfers leadership.",
 		Remedy: "If the sidecar cannot use its data_dir, check that directory and the disk. If the sidecar is too old " +
 			"to read the Raft log, upgrade it. See docs/how-to/sidecars.md#damaged-files.",
-		match: func(f *facts.Facts) []hit {
+		match: func(c *assess.Cluster) []hit {
 			var found []hit
-			for _, s := range f.Snapshot.Sidecars {
+			for _, s := range c.Snapshot.Sidecars {
 				if len(s.Problems) > 0 {
 					found = append(found, hit{node: s.Node, sentence: fmt.Sprintf("sidecar %s: %s", s.Node, phrase.List(s.Problems))})
 				}
@@ -104,10 +104,10 @@ var routingProblems = []Problem{
 		Meaning: "A sidecar cannot run a failover because its configuration has an incorrect database or ProxySQL " +
 			"password. If this sidecar is the leader, it transfers leadership.",
 		Remedy: "Correct the password in the configuration of the affected sidecar, and run `remora config reload`.",
-		match: func(f *facts.Facts) []hit {
+		match: func(c *assess.Cluster) []hit {
 			var found []hit
-			for _, s := range f.Snapshot.Sidecars {
-				if words := describeRefusedLogIn(f, s.LoginFailures); len(words) > 0 {
+			for _, s := range c.Snapshot.Sidecars {
+				if words := describeRefusedLogIn(c, s.LoginFailures); len(words) > 0 {
 					found = append(found, hit{node: s.Node, sentence: fmt.Sprintf("sidecar %s cannot log in, because %s",
 						s.Node, strings.Join(words, "; "))})
 				}
@@ -121,8 +121,8 @@ var routingProblems = []Problem{
 			"previous value for this server.",
 		Remedy: "If the query was denied, grant Remora's account SELECT on the tables that the query uses. Otherwise " +
 			"correct the query.",
-		match: func(f *facts.Facts) []hit {
-			return xslices.Map(f.Case.FailedQueries, func(q failover.FailedQuery) hit { return hitAt(q.Instance, q.Error) })
+		match: func(c *assess.Cluster) []hit {
+			return xslices.Map(c.FailedQueries, func(q failover.FailedQuery) hit { return hitAt(q.Instance, q.Error) })
 		},
 	},
 	{
@@ -130,18 +130,18 @@ var routingProblems = []Problem{
 		Meaning: "A sidecar is not reporting. With fewer sidecars, Remora may lose the majority that a failover " +
 			"requires.",
 		Remedy: "Check that the sidecar is running.",
-		match: func(f *facts.Facts) []hit {
+		match: func(c *assess.Cluster) []hit {
 			var found []hit
-			for _, name := range f.Snapshot.Observers {
-				if !heardOf(f, name) && len(f.Snapshot.Instances) > 0 {
+			for _, name := range c.Snapshot.Observers {
+				if !heardOf(c, name) && len(c.Servers) > 0 {
 					found = append(found, hit{node: name, sentence: fmt.Sprintf("sidecar %s is not reporting "+
-						"(active sidecars: %d of %d)", name, observing(f), len(f.Snapshot.Observers))})
+						"(active sidecars: %d of %d)", name, observing(c), len(c.Snapshot.Observers))})
 				}
 			}
-			return append(found, proxies(func(_ *facts.Facts, p topology.Proxy) string {
+			return append(found, proxies(func(_ *assess.Cluster, p topology.Proxy) string {
 				return phrase.When(p.Agent && p.LeaseExpired, "agent %s is not reporting; if it is permanently gone, see "+
 					"docs/how-to/agents.md#automatic-removal", p.Node)
-			})(f)...)
+			})(c)...)
 		},
 	},
 	{
@@ -150,8 +150,8 @@ var routingProblems = []Problem{
 			"ProxySQL Cluster synchronization or a row in mysql_replication_hostgroups. During a failover, " +
 			"Remora fences this proxy but does not point it to the new primary. Clients of this proxy then cannot write.",
 		Remedy: "Remove the conflicting setting from ProxySQL. See docs/reference/proxysql.md#conflicts.",
-		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
-			if p.Conflict == "" || f.Case.Observed {
+		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
+			if p.Conflict == "" || c.Observed {
 				return ""
 			}
 			return fmt.Sprintf("Remora cannot update the proxy on %s: %s", p.Node, p.Conflict)
@@ -164,10 +164,10 @@ var routingProblems = []Problem{
 		Remedy: "If ProxySQL is hung or stopped, restart it. If its sidecar is not reporting, start the sidecar. " +
 			"Otherwise check the address and password of the ProxySQL admin interface. See " +
 			"docs/how-to/sidecars.md#a-proxysql-that-does-not-answer.",
-		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
-			want := expectedEpoch(f)
+		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
+			want := expectedEpoch(c)
 			switch {
-			case p.Conflict != "" || p.Epoch >= want && !p.RoutesNothing() || isApplying(f, p) || p.IsStartingAgent():
+			case p.Conflict != "" || p.Epoch >= want && !p.RoutesNothing() || isApplying(c, p) || p.IsStartingAgent():
 				return ""
 			case p.Absent:
 				return fmt.Sprintf("%s has not joined since the fleet was recovered", p.Node)
@@ -182,23 +182,23 @@ var routingProblems = []Problem{
 			case p.NeverReached:
 				return fmt.Sprintf("the proxy on %s is not responding%s. Remora does not know where this proxy sends "+
 					"writes. %s",
-					p.Node, phrase.Colon(p.Error), phrase.Capitalize(describeProxyWait(f)))
-			case p.Hung && f.Snapshot.TakenAt.Sub(p.Seen) > f.Policy.Detection.MaxAge.D() && !p.LeaseExpired:
+					p.Node, phrase.Colon(p.Error), phrase.Capitalize(describeProxyWait(c)))
+			case p.Hung && c.Snapshot.TakenAt.Sub(p.Seen) > c.Policy.Detection.MaxAge.D() && !p.LeaseExpired:
 				return fmt.Sprintf("the proxy on %s was not responding when its sidecar last reported (%s), so it "+
 					"may still route writes after the sidecar's lease expires. Stop the proxy, then run `remora node "+
-					"confirm-fenced %s`. Note that %s", p.Node, f.Ago(p.Seen), p.Node, describeProxyWait(f))
+					"confirm-fenced %s`. Note that %s", p.Node, c.Ago(p.Seen), p.Node, describeProxyWait(c))
 			case p.Hung:
 				return fmt.Sprintf("the proxy on %s is not responding%s. Remora cannot fence the proxy. %s Configure "+
 					"proxysql.fencing so that Remora can stop a proxy that does not "+
-					"respond", p.Node, phrase.Colon(p.Error), phrase.Sentence(describeProxyWait(f)))
+					"respond", p.Node, phrase.Colon(p.Error), phrase.Sentence(describeProxyWait(c)))
 			case p.Seen.IsZero():
 				return fmt.Sprintf("the sidecar on %s has not reported to the current leader", p.Node)
 			case p.LeaseExpired:
 				return fmt.Sprintf("the sidecar on %s is not reporting (last report %s). At that time, its proxy had "+
-					"applied routing epoch %d; the current epoch is %d", p.Node, f.Ago(p.Seen), p.Epoch, want)
+					"applied routing epoch %d; the current epoch is %d", p.Node, c.Ago(p.Seen), p.Epoch, want)
 			}
 			return fmt.Sprintf("the proxy on %s has outdated routing (epoch %d instead of %d, as reported %s)%s",
-				p.Node, p.Epoch, want, f.Ago(p.Seen), phrase.Colon(p.Error))
+				p.Node, p.Epoch, want, c.Ago(p.Seen), phrase.Colon(p.Error))
 		}),
 	},
 	{
@@ -209,9 +209,8 @@ var routingProblems = []Problem{
 		Remedy: "Run `remora doctor --fix`, or run these statements in the ProxySQL admin interface: `SET " +
 			"mysql-kill_backend_connection_when_disconnect='false'; LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL " +
 			"VARIABLES TO DISK`.",
-		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
-			onMariaDB := f.Primary != nil && f.Primary.State != nil && f.Primary.State.Flavor == "mariadb"
-			if !p.KillsOnDisconnect || f.Policy.Durability != policy.SemiSync || !onMariaDB {
+		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
+			if !p.KillsOnDisconnect || c.Policy.Durability != policy.SemiSync || !c.Traits.KillEndsWaits {
 				return ""
 			}
 			return fmt.Sprintf("the proxy on %s kills statements when clients disconnect, which also ends the semi-sync "+
@@ -223,8 +222,8 @@ var routingProblems = []Problem{
 		Code: "ProxyDrift", Priority: weak, Repaired: true, Title: "Another tool changed ProxySQL on SUBJECT",
 		Meaning: "Another tool changed rows that Remora manages in ProxySQL. Remora restored them.",
 		Remedy:  "Find and stop the tool that changes these rows.",
-		match: proxies(func(f *facts.Facts, p topology.Proxy) string {
-			if len(p.Drift) == 0 || f.Case.Observed {
+		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
+			if len(p.Drift) == 0 || c.Observed {
 				return ""
 			}
 			return fmt.Sprintf("another tool changed the configuration of the proxy on %s, and Remora reverted these changes: "+
@@ -235,48 +234,48 @@ var routingProblems = []Problem{
 
 // expectedEpoch is what proxies should have applied: that of the open intent while it blocks
 // writes, otherwise that of the route. In an observed cluster they apply none.
-func expectedEpoch(f *facts.Facts) uint64 {
-	if f.Case.Observed {
+func expectedEpoch(c *assess.Cluster) uint64 {
+	if c.Observed {
 		return 0
 	}
-	if f.Case.Intent != nil && !f.Case.Intent.Regroups() {
-		return max(f.Case.Intent.Epoch, f.Snapshot.Route.Epoch)
+	if c.Intent != nil && !c.Intent.Regroups() {
+		return max(c.Intent.Epoch, c.Snapshot.Route.Epoch)
 	}
-	return f.Snapshot.Route.Epoch
+	return c.Snapshot.Route.Epoch
 }
 
 // applyTime is how long a proxy may take to apply a new epoch before that is a finding.
 const applyTime = time.Second
 
 // isApplying says that an epoch is so new that a healthy proxy may not have applied it yet.
-func isApplying(f *facts.Facts, p topology.Proxy) bool {
-	since := f.Case.FirstSeen.Route
-	if f.Case.FirstSeen.Intent.After(since) {
-		since = f.Case.FirstSeen.Intent
+func isApplying(c *assess.Cluster, p topology.Proxy) bool {
+	since := c.FirstSeen.Route
+	if c.FirstSeen.Intent.After(since) {
+		since = c.FirstSeen.Intent
 	}
 	if p.Agent { // it may get the epoch only with its next heartbeat
-		since = since.Add(max(applyTime, f.Case.LeaseTime.D()/3))
+		since = since.Add(max(applyTime, c.LeaseTime.D()/3))
 	}
-	return p.Error == "" && !p.RoutesNothing() && !p.Hung && !p.LeaseExpired && f.Snapshot.TakenAt.Sub(since) < applyTime
+	return p.Error == "" && !p.RoutesNothing() && !p.Hung && !p.LeaseExpired && c.Snapshot.TakenAt.Sub(since) < applyTime
 }
 
 // describeProxyWait says what a failover does about a proxy that cannot be fenced.
-func describeProxyWait(f *facts.Facts) string {
-	if f.Policy.Durability == policy.SemiSync {
+func describeProxyWait(c *assess.Cluster) string {
+	if c.Policy.Durability == policy.SemiSync {
 		return "with semi-sync, a failover usually does not wait for this proxy, but the old primary cannot rejoin " +
 			"until the proxy is fenced"
 	}
 	return "a failover will wait until the proxy responds or is stopped"
 }
 
-func proxies(words func(*facts.Facts, topology.Proxy) string) func(*facts.Facts) []hit {
-	return func(f *facts.Facts) []hit {
+func proxies(words func(*assess.Cluster, topology.Proxy) string) func(*assess.Cluster) []hit {
+	return func(c *assess.Cluster) []hit {
 		var found []hit
-		for _, p := range f.Snapshot.Proxies {
-			if sentence := words(f, p); sentence != "" {
+		for _, p := range c.Snapshot.Proxies {
+			if sentence := words(c, p); sentence != "" {
 				h := hit{node: p.Node, sentence: sentence}
 				if p.Absent {
-					_, action := facts.ClosedProxy(f, p)
+					_, action := c.ClosedProxy(p)
 					h.remedy = action.Text
 				}
 				found = append(found, h)
@@ -286,17 +285,17 @@ func proxies(words func(*facts.Facts, topology.Proxy) string) func(*facts.Facts)
 	}
 }
 
-func sidecarAlone(f *facts.Facts) []hit {
+func sidecarAlone(c *assess.Cluster) []hit {
 	var found []hit
-	for _, i := range f.Members() {
-		blamers := facts.SidecarsCutOff(f, i)
+	for _, i := range c.Servers {
+		blamers := c.SidecarsCutOff(i)
 		if len(blamers) == 0 {
 			continue
 		}
 		found = append(found, hitAt(
 			i.Addr,
 			fmt.Sprintf("%s cannot reach %s, but other sidecars can", phrase.List(blamers), i.Addr),
-			facts.ObserverEvidence(f, i)...,
+			c.ObserverEvidence(i)...,
 		))
 	}
 	return found
@@ -304,15 +303,15 @@ func sidecarAlone(f *facts.Facts) []hit {
 
 // heardOf says that a sidecar has sent a recent view of an instance. If it monitors only a part of
 // the instances, it is enough that it reports.
-func heardOf(f *facts.Facts, observer string) bool {
-	if slices.ContainsFunc(f.Snapshot.Sidecars, func(s topology.Sidecar) bool {
+func heardOf(c *assess.Cluster, observer string) bool {
+	if slices.ContainsFunc(c.Snapshot.Sidecars, func(s topology.Sidecar) bool {
 		return s.Node == observer && s.ProbeGroup
 	}) {
 		return true
 	}
-	for _, i := range f.Snapshot.Instances {
+	for _, i := range c.Servers {
 		for _, v := range i.Views {
-			if v.Observer == observer && f.Snapshot.TakenAt.Sub(v.At) <= f.Policy.Detection.MaxAge.D() {
+			if v.Observer == observer && c.Snapshot.TakenAt.Sub(v.At) <= c.Policy.Detection.MaxAge.D() {
 				return true
 			}
 		}
@@ -320,10 +319,10 @@ func heardOf(f *facts.Facts, observer string) bool {
 	return false
 }
 
-func observing(f *facts.Facts) int {
+func observing(c *assess.Cluster) int {
 	n := 0
-	for _, name := range f.Snapshot.Observers {
-		if heardOf(f, name) {
+	for _, name := range c.Snapshot.Observers {
+		if heardOf(c, name) {
 			n++
 		}
 	}

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/repair"
-	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -18,37 +18,23 @@ import (
 // structureProblems are problems of the configuration that would prevent or delay a failover.
 var structureProblems = []Problem{
 	{
-		Code: "StatementAndMixedLoggingReplicasStructureWarning", Priority: Advice,
-		Title: "Replicas use binlog_format STATEMENT and MIXED",
-		Meaning: "Some replicas use binlog_format STATEMENT and others use MIXED, so not all of them can replicate from " +
-			"each other.",
-		Remedy: "Set binlog_format to ROW everywhere.",
-		match:  formats("STATEMENT", "MIXED"),
-	},
-	{
 		Code: "StatementAndRowLoggingReplicasStructureWarning", Priority: Advice,
-		Title: "Replicas use binlog_format STATEMENT and ROW",
-		Meaning: "Some replicas use binlog_format STATEMENT and others use ROW, so not all of them can replicate from each " +
-			"other.",
-		Remedy: "Set binlog_format to ROW everywhere.",
-		match:  formats("STATEMENT", "ROW"),
-	},
-	{
-		Code: "MixedAndRowLoggingReplicasStructureWarning", Priority: Advice,
-		Title:   "Replicas use binlog_format MIXED and ROW",
-		Meaning: "Some replicas use binlog_format MIXED and others use ROW.",
+		Variants: []failover.Code{"StatementAndMixedLoggingReplicasStructureWarning",
+			"MixedAndRowLoggingReplicasStructureWarning"},
+		Title:   "Replicas use different values of binlog_format",
+		Meaning: "The replicas use different binary log formats, so not all of them may be able to replicate from each other.",
 		Remedy:  "Set binlog_format to ROW everywhere.",
-		match:   formats("MIXED", "ROW"),
+		match:   differentFormats,
 	},
 	{
 		Code: "MultipleMajorVersionsLoggingReplicasStructureWarning", Priority: Advice,
 		Title:   "Replicas run different major versions",
 		Meaning: "Replicas run different major versions. An older server cannot replicate from a newer one.",
 		Remedy:  "Upgrade the replicas that run an older version. Upgrade the primary last.",
-		match: func(f *facts.Facts) []hit {
-			groups := group(loggingReplicas(f), func(st *topology.State) string { return facts.ReleaseSeries(st) })
+		match: func(c *assess.Cluster) []hit {
+			groups := group(loggingReplicas(c), func(s *assess.Server) string { return s.Series })
 			return hits(len(groups) > 1, func() hit {
-				return hitAt(f.PrimaryAddr, "the replicas run different major versions ("+
+				return hitAt(c.PrimaryAddr, "the replicas run different major versions ("+
 					strings.Join(groups, "; ")+")")
 			})
 		},
@@ -58,19 +44,20 @@ var structureProblems = []Problem{
 		Title:   "No replica writes replicated transactions to its binary log",
 		Meaning: "No replica writes replicated transactions to its own binary log, so none can be promoted.",
 		Remedy:  "Enable log_bin and log_replica_updates (log_slave_updates) on the replicas.",
-		match: func(f *facts.Facts) []hit {
-			return hits(f.Primary.Fresh() && readableInstances(f) > 0 && len(loggingReplicas(f)) == 0, func() hit {
-				return hitAt(f.PrimaryAddr, "no replica has both log_bin and log_replica_updates enabled, so none can be promoted")
+		match: func(c *assess.Cluster) []hit {
+			return hits(c.Primary.Fresh() && slices.ContainsFunc(c.DirectReplicas, (*assess.Server).Fresh) &&
+				len(loggingReplicas(c)) == 0, func() hit {
+				return hitAt(c.PrimaryAddr, "no replica has both log_bin and log_replica_updates enabled, so none can be promoted")
 			})
 		},
 	},
 	{
 		Code: "DifferentGTIDModesStructureWarning", Priority: Advice, Title: "Servers have different gtid_mode values",
 		Meaning: "Instances have different gtid_mode values.", Remedy: "Set gtid_mode to ON everywhere.",
-		match: func(f *facts.Facts) []hit {
-			groups := group(f.Members(), func(st *topology.State) string { return st.GTIDMode })
+		match: func(c *assess.Cluster) []hit {
+			groups := group(c.Servers, func(s *assess.Server) string { return s.GTIDMode })
 			return hits(len(groups) > 1, func() hit {
-				return hitAt(f.PrimaryAddr, "gtid_mode differs between instances ("+strings.Join(groups, "; ")+")")
+				return hitAt(c.PrimaryAddr, "gtid_mode differs between instances ("+strings.Join(groups, "; ")+")")
 			})
 		},
 	},
@@ -80,15 +67,15 @@ var structureProblems = []Problem{
 			"this replica.",
 		Remedy: "Configure the replica with MASTER_USE_GTID=slave_pos (MariaDB) or SOURCE_AUTO_POSITION=1 (MySQL). See " +
 			"docs/how-to/replication.md#without-gtid.",
-		match: func(f *facts.Facts) []hit {
+		match: func(c *assess.Cluster) []hit {
 			words := "Remora will not promote it"
-			if !f.UsesGTID {
+			if !c.UsesGTID {
 				words = "after a failover it can be repointed only if it has stopped at the same replication position as " +
 					"the new primary. Otherwise you will have to rebuild it by cloning"
 			}
-			return each(f.DirectReplicas, func(r *topology.Instance) (string, bool) {
+			return each(c.DirectReplicas, func(r *assess.Server) (string, bool) {
 				return fmt.Sprintf("replica %s does not use GTID positioning, so %s", r.Addr, words),
-					r.Fresh() && !f.Snapshot.ChannelTo(r, f.PrimaryAddr).GTID
+					r.Fresh() && !r.ChannelTo(c.PrimaryAddr).GTID
 			})
 		},
 	},
@@ -98,12 +85,12 @@ var structureProblems = []Problem{
 			"cluster, and promotes the instance only in a forced failover.",
 		Remedy: "If replication stops on this instance, repair it manually. See " +
 			"docs/how-to/replication.md#a-replica-with-several-sources.",
-		match: func(f *facts.Facts) []hit {
-			return each(f.Members(), func(i *topology.Instance) (string, bool) {
-				if !i.Fresh() || !i.State.MultiSource() || i.State.ManagedBy != "" {
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				if !i.Fresh() || !i.MultiSource() || i.ManagedBy() != "" {
 					return "", false
 				}
-				return fmt.Sprintf("%s replicates from several sources (%s)", i.Addr, promotion.ChannelsOf(i.State)), true
+				return fmt.Sprintf("%s replicates from several sources (%s)", i.Addr, i.ChannelNames()), true
 			})
 		},
 	},
@@ -114,9 +101,9 @@ var structureProblems = []Problem{
 			"transaction, either Remora refuses the failover or the transaction is lost.",
 		Remedy: "If the filters are intentional, add a rule with `ignore: true` for the replica to policy.servers, and " +
 			"disable semi-sync on the replica. Otherwise remove the filters and rebuild the replica by cloning.",
-		match: func(f *facts.Facts) []hit {
-			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				words := routing.DescribeOwnFilters(f, i)
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				words := c.DescribeOwnFilters(i)
 				return words, i.Fresh() && words != ""
 			})
 		},
@@ -126,12 +113,12 @@ var structureProblems = []Problem{
 		Meaning: "A query that Remora can do without fails on the server. Remora still uses the server. If the query " +
 			"reads the scheduled events, Remora cannot enable or disable them there.",
 		Remedy: "Fix the cause of the error. After an upgrade of MariaDB, run `mariadb-upgrade`.",
-		match: func(f *facts.Facts) []hit {
-			return each(f.Members(), func(i *topology.Instance) (string, bool) {
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				if !i.Fresh() {
 					return "", false
 				}
-				return fmt.Sprintf("on %s, Remora %s", i.Addr, i.State.Unread), i.State.Unread != ""
+				return fmt.Sprintf("on %s, Remora %s", i.Addr, i.Unread), i.Unread != ""
 			})
 		},
 	},
@@ -140,9 +127,9 @@ var structureProblems = []Problem{
 		Meaning: "The replica's binary log excludes databases that the primary logs, so Remora does not promote this " +
 			"replica.",
 		Remedy: "Remove binlog_do_db and binlog_ignore_db from the replica's option file, and restart the replica.",
-		match: func(f *facts.Facts) []hit {
-			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				words := promotion.DescribeBinlogFilters(f, i)
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				words := c.DescribeBinlogFilters(i)
 				return words, i.Fresh() && words != ""
 			})
 		},
@@ -153,12 +140,12 @@ var structureProblems = []Problem{
 			"writes alongside the new one.",
 		Remedy: "On the server, run `RESET PERSIST IF EXISTS read_only; RESET PERSIST IF EXISTS super_read_only` to " +
 			"remove both persisted values. Make sure that the option file enables read_only.",
-		match: func(f *facts.Facts) []hit {
-			return each(f.Members(), func(i *topology.Instance) (string, bool) {
-				if !i.Fresh() || len(i.State.PersistedWritable) == 0 {
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				if !i.Fresh() || len(i.PersistedWritable) == 0 {
 					return "", false
 				}
-				names := strings.Join(i.State.PersistedWritable, "=OFF and ")
+				names := strings.Join(i.PersistedWritable, "=OFF and ")
 				return fmt.Sprintf("%s has %s=OFF persisted, so it will be writable after its next restart", i.Addr, names), true
 			})
 		},
@@ -166,13 +153,13 @@ var structureProblems = []Problem{
 	{
 		Code: "RingOfPrimaries", Priority: Advice, Repaired: true, Title: "Primary SUBJECT replicates from its own replica",
 		Meaning: "The primary replicates from one of its own replicas. Accidental writes on that replica would reach the " +
-			"primary.",
-		Remedy: "If this is not intentional, run `STOP REPLICA; RESET REPLICA ALL` on the primary, or set " +
+			"primary. Remora does not maintain a ring: a recovery ends it.",
+		Remedy: "Run `STOP REPLICA; RESET REPLICA ALL` on the primary, or set " +
 			"`repair.ring: break`.",
-		match: func(f *facts.Facts) []hit {
-			return hits(f.CoPrimary != nil && f.Primary.Fresh() && f.Case.Intent == nil, func() hit {
-				return hitf(f.PrimaryAddr, "primary %s and co-primary %s replicate from each other (repair.ring is `%s`)",
-					f.PrimaryAddr, f.CoPrimary.Addr, f.Policy.Repair.Ring)
+		match: func(c *assess.Cluster) []hit {
+			return hits(c.RingPartner() != nil && c.Primary.Fresh() && c.Intent == nil, func() hit {
+				return hitf(c.PrimaryAddr, "primary %s and co-primary %s replicate from each other (repair.ring is `%s`)",
+					c.PrimaryAddr, c.RingPartner().Addr, c.Policy.Repair.Ring)
 			})
 		},
 	},
@@ -197,31 +184,21 @@ var structureProblems = []Problem{
 
 // loggingReplicas returns the readable direct replicas that write replicated transactions to their
 // own binary log.
-func loggingReplicas(f *facts.Facts) []*topology.Instance {
-	return xslices.Filter(f.DirectReplicas, func(r *topology.Instance) bool {
-		return r.Fresh() && r.State.LogBin && r.State.LogReplicaUpdates
+func loggingReplicas(c *assess.Cluster) []*assess.Server {
+	return xslices.Filter(c.DirectReplicas, func(r *assess.Server) bool {
+		return r.Fresh() && r.LogsReplicated
 	})
-}
-
-func readableInstances(f *facts.Facts) int {
-	n := 0
-	for _, r := range f.DirectReplicas {
-		if r.Fresh() {
-			n++
-		}
-	}
-	return n
 }
 
 // group names the instances with each value, as in "ROW: a:1 and b:1". Instances without a value
 // are left out.
-func group(list []*topology.Instance, value func(*topology.State) string) []string {
+func group(list []*assess.Server, value func(*assess.Server) string) []string {
 	by := map[string][]topology.Addr{}
 	for _, i := range list {
 		if !i.Fresh() {
 			continue
 		}
-		if v := value(i.State); v != "" {
+		if v := value(i); v != "" {
 			by[v] = append(by[v], i.Addr)
 		}
 	}
@@ -233,42 +210,24 @@ func group(list []*topology.Instance, value func(*topology.State) string) []stri
 	return groups
 }
 
-func formats(a, b string) func(*facts.Facts) []hit {
-	return func(f *facts.Facts) []hit {
-		var with [2][]topology.Addr
-		for _, r := range loggingReplicas(f) {
-			switch r.State.BinlogFormat {
-			case a:
-				with[0] = append(with[0], r.Addr)
-			case b:
-				with[1] = append(with[1], r.Addr)
-			}
-		}
-		return hits(len(with[0]) > 0 && len(with[1]) > 0, func() hit {
-			return hitf(f.PrimaryAddr, "binlog_format is %s on %s, but %s on %s", a, topology.JoinAddrs(with[0]), b,
-				topology.JoinAddrs(with[1]))
-		})
-	}
-}
-
-func policyMismatch(f *facts.Facts) []hit {
+func policyMismatch(c *assess.Cluster) []hit {
 	var found []hit
 	add := func(a topology.Addr, format string, args ...any) {
 		found = append(found, hitf(a, format, args...))
 	}
-	if f.Policy.Durability == policy.SemiSync && f.Primary.Fresh() {
-		semiSyncMismatch(f, add)
+	if c.Policy.Durability == policy.SemiSync && c.Primary.Fresh() {
+		semiSyncMismatch(c, add)
 	}
-	for _, i := range f.Members() {
-		if m := facts.ManagedBy(i); m != "" {
+	for _, i := range c.Servers {
+		if m := i.ManagedBy(); m != "" {
 			add(i.Addr, "%s is managed by %s, which elects its own primary, so Remora does not promote this "+
 				"instance", i.Addr, m)
 		}
 	}
-	for _, r := range f.DirectReplicas {
-		if slow := repair.WrongHeartbeat(f, r); slow != "" {
+	for _, r := range c.DirectReplicas {
+		if slow := repair.WrongHeartbeat(c, r); slow != "" {
 			add(r.Addr, "%s", slow)
-		} else if r.Fresh() && facts.ManagedBy(r) == "" && f.Snapshot.ChannelTo(r, f.PrimaryAddr).Heartbeat == 0 {
+		} else if r.Fresh() && r.ManagedBy() == "" && r.ChannelTo(c.PrimaryAddr).Heartbeat == 0 {
 			add(r.Addr, "Remora does not see replication heartbeats on replica %s, so detecting a hung primary will take "+
 				"longer; run `remora doctor`", r.Addr)
 		}
@@ -277,50 +236,50 @@ func policyMismatch(f *facts.Facts) []hit {
 }
 
 // semiSyncMismatch reports semi-sync settings that differ from the policy.
-func semiSyncMismatch(f *facts.Facts, add func(a topology.Addr, format string, args ...any)) {
-	s, want := f.Primary.State.SemiSync, f.WaitCount(f.Primary)
+func semiSyncMismatch(c *assess.Cluster, add func(a topology.Addr, format string, args ...any)) {
+	s, want := c.Primary.Commits, c.WaitCount(c.Primary)
 	switch {
-	case s.NoSource:
-		add(f.PrimaryAddr, "the policy requires semi-sync, but the rpl_semi_sync_source plugin is not installed on primary "+
-			"%s. Committed transactions can be lost; run `remora doctor`", f.PrimaryAddr)
-	case !s.SourceEnabled:
-		add(f.PrimaryAddr, "the policy requires semi-sync, but semi-sync is disabled on primary %s. Committed transactions "+
-			"can be lost", f.PrimaryAddr)
-	case !s.SourceActive:
-		add(f.PrimaryAddr, "primary %s fell back to asynchronous replication, so committed transactions can be lost",
-			f.PrimaryAddr)
+	case s.HasNoPlugin:
+		add(c.PrimaryAddr, "the policy requires semi-sync, but the rpl_semi_sync_source plugin is not installed on primary "+
+			"%s. Committed transactions can be lost; run `remora doctor`", c.PrimaryAddr)
+	case !s.IsEnabled:
+		add(c.PrimaryAddr, "the policy requires semi-sync, but semi-sync is disabled on primary %s. Committed transactions "+
+			"can be lost", c.PrimaryAddr)
+	case !s.Wait:
+		add(c.PrimaryAddr, "primary %s fell back to asynchronous replication, so committed transactions can be lost",
+			c.PrimaryAddr)
 	default:
-		if unmet := facts.SourceSemiSync(f, want).Unmet(f.Primary.State); unmet != "" {
-			add(f.PrimaryAddr, "settings on primary %s do not match the policy: %s", f.PrimaryAddr, unmet)
+		if unmet := c.Primary.Unmet(c.SourceSemiSync(want)); unmet != "" {
+			add(c.PrimaryAddr, "settings on primary %s do not match the policy: %s", c.PrimaryAddr, unmet)
 		}
 	}
-	if words := f.QuorumFor(nil, nil).Strangers; words != "" {
-		add(f.PrimaryAddr, "automatic failover is not possible, because %s. %s", words,
+	if words := c.QuorumFor(nil, nil).Strangers; words != "" {
+		add(c.PrimaryAddr, "automatic failover is not possible, because %s. %s", words,
 			phrase.Capitalize(promotion.RegisterReplica))
 	}
-	for _, r := range f.DirectReplicas {
-		if why := repair.WhyNoAcknowledgements(f, r); why != "" {
+	for _, r := range c.DirectReplicas {
+		if why := repair.WhyNoAcknowledgements(c, r); why != "" {
 			add(r.Addr, "%s", why)
-		} else if r.Fresh() && facts.ManagedBy(r) == "" && r.State.SemiSync.NoReplica {
+		} else if r.Fresh() && r.ManagedBy() == "" && r.LacksReplicaPlugin() {
 			add(r.Addr, "replica %s cannot acknowledge transactions, because the rpl_semi_sync_replica plugin is not "+
 				"installed; run `remora doctor`", r.Addr)
 		}
 	}
-	if want != f.Policy.WaitCount {
-		add(f.PrimaryAddr, "the policy sets wait_count to %d, but MariaDB always waits for only one acknowledgement",
-			f.Policy.WaitCount)
+	if want != c.Policy.WaitCount {
+		add(c.PrimaryAddr, "the policy sets wait_count to %d, but MariaDB always waits for only one acknowledgement",
+			c.Policy.WaitCount)
 	}
 }
 
 // failing finds repairs that have failed as often as the policy allows.
-func failing(f *facts.Facts) []hit {
-	if len(f.Case.RepairAttempts) == 0 {
+func failing(c *assess.Cluster) []hit {
+	if len(c.RepairAttempts) == 0 {
 		return nil
 	}
 	var found []hit
-	for _, step := range repair.WantedRepairs(f) {
-		t := facts.LastTry(f, step)
-		if t == nil || !repair.IsExhausted(f, step) {
+	for _, step := range repair.WantedRepairs(c) {
+		t := c.LastTry(step)
+		if t == nil || !repair.IsExhausted(c, step) {
 			continue
 		}
 		words := fmt.Sprintf("Remora ran the repair \"%s\" %s in %s, but the problem has returned: %s", step,
@@ -332,12 +291,26 @@ func failing(f *facts.Facts) []hit {
 		if t.Solution != "" && !step.RetriesForever() {
 			words = fmt.Sprintf("the repair \"%s\" failed: %s. The repair will keep failing until you fix the cause. "+
 				"Remora will retry in %s, or when the server restarts",
-				step, t.Error, phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))
+				step, t.Error, phrase.Duration(t.First.Add(c.Policy.Repair.Window.D()).Sub(c.Snapshot.TakenAt)))
 		} else if !step.RetriesForever() {
 			words += fmt.Sprintf("; Remora will retry in %s",
-				phrase.Duration(t.First.Add(f.Policy.Repair.Window.D()).Sub(f.Snapshot.TakenAt)))
+				phrase.Duration(t.First.Add(c.Policy.Repair.Window.D()).Sub(c.Snapshot.TakenAt)))
 		}
 		found = append(found, hitAt(step.Target, words, []string{step.Reason}...))
 	}
 	return found
+}
+
+func differentFormats(c *assess.Cluster) []hit {
+	replicas := loggingReplicas(c)
+	groups := group(replicas, func(s *assess.Server) string { return s.BinlogFormat })
+	lacks := func(format string) bool {
+		return !slices.ContainsFunc(replicas, func(s *assess.Server) bool { return s.BinlogFormat == format })
+	}
+	return hits(len(groups) > 1, func() hit {
+		h := hitf(c.PrimaryAddr, "binlog_format differs between the replicas (%s)", strings.Join(groups, "; "))
+		h.variant = firstOf(variant{"StatementAndMixedLoggingReplicasStructureWarning", lacks("ROW")},
+			variant{"MixedAndRowLoggingReplicasStructureWarning", lacks("STATEMENT")})
+		return h
+	})
 }

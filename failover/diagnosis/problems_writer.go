@@ -3,12 +3,10 @@ package diagnosis
 import (
 	"fmt"
 
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
-	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // writerProblems concern instances that accept writes but should not, or the reverse.
@@ -18,14 +16,14 @@ var writerProblems = []Problem{
 		Title:   "SUBJECT {is|are} writable but {is|are} not the primary",
 		Meaning: "An instance other than the primary is writable and has no replication source.",
 		Remedy:  "Remora sets the instance read-only immediately. Find out who made it writable.",
-		match: func(f *facts.Facts) []hit {
-			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				words := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, f.PrimaryAddr)
-				if h := f.Record(i.Addr).Handover; h != nil && h.From == i.Addr && h.Code == "PrimaryCannotCommit" {
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				words := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, c.PrimaryAddr)
+				if h := i.Record.Handover; h != nil && h.From == i.Addr && h.Code == "PrimaryCannotCommit" {
 					words += ". The writable server is the old primary, which was replaced because its commits hung. Attempts " +
 						"to set it read-only may also hang until its disk recovers"
 				}
-				return words, i.Fresh() && i.State.Writable() && !i.State.IsReplica()
+				return words, i.Fresh() && i.Writable() && !i.IsReplica()
 			})
 		},
 	},
@@ -35,9 +33,9 @@ var writerProblems = []Problem{
 			"restart made it read-only. See repair.read_only_primary in config.yaml.",
 		Remedy: "Follow the advice at the top of `remora status`. Run `SET GLOBAL read_only=0` on the primary only if " +
 			"nobody made it read-only on purpose, and if it has not lost transactions.",
-		match: func(f *facts.Facts) []hit {
-			return hits(f.Case.Intent == nil && f.Primary.Fresh() && !f.Primary.State.Writable(), func() hit {
-				return hitAt(f.PrimaryAddr, ReadOnlyPrimary(f))
+		match: func(c *assess.Cluster) []hit {
+			return hits(c.Intent == nil && c.Primary.Fresh() && !c.Primary.Writable(), func() hit {
+				return hitAt(c.PrimaryAddr, ReadOnlyPrimary(c))
 			})
 		},
 	},
@@ -47,11 +45,11 @@ var writerProblems = []Problem{
 			"transaction_read_only or a lock. A failover would not help.",
 		Remedy: "If offline_mode or transaction_read_only is enabled on the primary, disable it. If a lock is blocking " +
 			"writes, kill the session that holds the lock. Backups often hold such locks.",
-		match: func(f *facts.Facts) []hit {
-			why := facts.RefusesWrites(f, f.Primary)
-			return hits(f.Case.Intent == nil && why != "" && f.Primary.State.Writable() &&
-				!f.Primary.State.HasTooManyConnections(), func() hit {
-				return hitf(f.PrimaryAddr, "clients cannot write to primary %s: %s", f.PrimaryAddr, why)
+		match: func(c *assess.Cluster) []hit {
+			why := c.RefusesWrites(c.Primary)
+			return hits(c.Intent == nil && why != "" && c.Primary.Writable() &&
+				!c.Primary.HasTooManyConnections(), func() hit {
+				return hitf(c.PrimaryAddr, "clients cannot write to primary %s: %s", c.PrimaryAddr, why)
 			})
 		},
 	},
@@ -62,12 +60,12 @@ var writerProblems = []Problem{
 		Remedy: "If the server is a new replica, wait until it has replicated the account. Otherwise fix the account, " +
 			"or correct mysql.password on the sidecars. Remora retries the login at " +
 			"least once every 5 minutes. To test the login now, run `remora doctor`.",
-		match: func(f *facts.Facts) []hit {
-			if leaderIsWrong(f, ofServers) {
+		match: func(c *assess.Cluster) []hit {
+			if leaderIsWrong(c, ofServers) {
 				return nil // SidecarLogInRefused
 			}
-			return each(f.Members(), func(i *topology.Instance) (string, bool) {
-				t := f.Tested(i.Addr)
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				t := c.Tested(i.Addr)
 				if t == nil || t.Login == "" {
 					return "", false
 				}
@@ -83,16 +81,16 @@ var writerProblems = []Problem{
 			"not affected, but they would not be able to connect to this server if it became the primary.",
 		Remedy: "Fix the account on the server, or correct mysql.replication_user and mysql.replication_password on the " +
 			"sidecars.",
-		match: func(f *facts.Facts) []hit {
-			if leaderIsWrong(f, ofReplication) {
+		match: func(c *assess.Cluster) []hit {
+			if leaderIsWrong(c, ofReplication) {
 				return nil
 			}
-			return each(f.Members(), func(i *topology.Instance) (string, bool) {
-				t := f.Tested(i.Addr)
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				t := c.Tested(i.Addr)
 				switch {
 				case t == nil || t.Replication == "":
 					return "", false
-				case i.Addr == f.PrimaryAddr:
+				case i.Addr == c.PrimaryAddr:
 					return fmt.Sprintf("primary %s rejects the replication account, so replicas probably could not log in to "+
 						"a new primary either: %s", i.Addr, t.Replication), true
 				}
@@ -106,15 +104,15 @@ var writerProblems = []Problem{
 		Meaning: "A replica is writable, so clients can create errant transactions on it. Remora sets it read-only " +
 			"immediately, unless it might be the primary of another cluster.",
 		Remedy: "Enable read_only in the replica's option file.",
-		match: func(f *facts.Facts) []hit {
-			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				words := fmt.Sprintf("replica %s accepts writes", i.Addr)
-				if facts.MayBeForeignPrimary(f, i) {
+				if c.MayBeForeignPrimary(i) {
 					words += fmt.Sprintf(" and has errant transactions. It may be the primary of another cluster, so Remora "+
 						"leaves it writable. If it belongs to another cluster, exclude %s by adding a rule with `ignore: true` "+
 						"to policy.servers. Otherwise run `SET GLOBAL read_only=1` on the replica", i.Addr)
 				}
-				return words, i.Fresh() && i.State.Writable() && i.State.IsReplica()
+				return words, i.Fresh() && i.Writable() && i.IsReplica()
 			})
 		},
 	},
@@ -125,20 +123,20 @@ var writerProblems = []Problem{
 			"default, Remora saves these transactions to an SQL file. The instance stays out of service.",
 		Remedy: "Review these transactions (`remora rescued list`), and apply the ones that you need on the primary. " +
 			"Then rejoin the instance with --discard or --clone. See docs/how-to/after-failover.md#a-diverged-server.",
-		match: func(f *facts.Facts) []hit {
-			return each(otherInstances(f), func(i *topology.Instance) (string, bool) {
-				if !f.Primary.Fresh() || !i.Fresh() || f.Promoting(i.Addr) || i.State.MultiSource() ||
-					f.Snapshot.ReplicatesFrom(i.Addr, f.PrimaryAddr) {
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				if !c.Primary.Fresh() || !i.Fresh() || c.Promoting(i.Addr) || i.MultiSource() ||
+					c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 					return "", false
 				}
-				extra := f.Primary.State.Extra(i.State)
-				if extra.Empty() || repair.IsHarmless(f, i.Addr, extra) && f.Policy.Rejoin != policy.RejoinManual {
+				extra := i.Below(c.Primary).Extra()
+				if extra.Empty() || c.IsHarmless(i.Addr, extra) && c.Policy.Rejoin != policy.RejoinManual {
 					return "", false
 				}
 				words := fmt.Sprintf("%s has %s that primary %s does not have: %s",
-					i.Addr, phrase.Count(extra.Count(), "transaction"), f.PrimaryAddr, facts.ClipSet(extra))
-				if !i.State.Writable() {
-					words += "; " + repair.DescribeSavedTransactions(f, i, extra)
+					i.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra))
+				if !i.Writable() {
+					words += "; " + repair.DescribeSavedTransactions(c, i, extra)
 				}
 				return words, true
 			})
@@ -146,28 +144,12 @@ var writerProblems = []Problem{
 	},
 }
 
-// otherInstances returns the instances that must be read-only: all except the primary and the
-// target of the open intent.
-func otherInstances(f *facts.Facts) []*topology.Instance {
-	return xslices.Filter(f.Members(), func(i *topology.Instance) bool {
-		return f.PrimaryAddr != "" && i.Addr != f.PrimaryAddr && !f.Promoting(i.Addr)
-	})
-}
-
 // ReadOnlyPrimary says that the primary is read-only, and whether Remora changes that.
-func ReadOnlyPrimary(f *facts.Facts) string {
-	words := fmt.Sprintf("primary %s is read-only (%s), so clients cannot write", f.PrimaryAddr,
-		ReadOnlyWords(f.Primary.State))
-	if why := repair.WhyNotOpen(f); why != "" {
+func ReadOnlyPrimary(c *assess.Cluster) string {
+	words := fmt.Sprintf("primary %s is read-only (%s), so clients cannot write", c.PrimaryAddr,
+		c.Primary.ReadOnlyWords())
+	if why := repair.WhyNotOpen(c); why != "" {
 		return fmt.Sprintf("%s. Remora will not make the primary writable: %s", words, why)
 	}
 	return words + ". Remora is making the primary writable"
-}
-
-// ReadOnlyWords names the variable that makes a server read-only.
-func ReadOnlyWords(st *topology.State) string {
-	if st.SuperReadOnly {
-		return "super_read_only=1"
-	}
-	return "read_only=1"
 }

@@ -8,20 +8,20 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/policy"
 )
 
 // StateOf computes the state of a cluster from its findings and whether clients can write.
-func StateOf(f *facts.Facts, findings []failover.Finding, possible failover.Possible) failover.State {
-	switch in := f.Case.Intent; {
+func StateOf(c *assess.Cluster, findings []failover.Finding, possible failover.Possible) failover.State {
+	switch in := c.Intent; {
 	case in != nil && in.Kind == failover.KindSwitchover:
 		return failover.StateSwitchingOver
 	case in != nil:
 		return failover.StateFailingOver
-	case f.PrimaryAddr == "":
+	case c.PrimaryAddr == "":
 		return failover.StateUnadopted
-	case f.Dead(f.PrimaryAddr):
+	case c.Dead(c.PrimaryAddr):
 		return failover.StateWriterDown
 	}
 	needsWork := func(x failover.Finding) bool { return x.Priority < Advice }
@@ -55,59 +55,59 @@ func Summary(state failover.State, w failover.Writes, findings []failover.Findin
 }
 
 // StoppedSince returns since when an answer is true; zero if that is not known.
-func StoppedSince(f *facts.Facts, p failover.Possible) time.Time {
-	s := f.Case.ObservedWriter.Writes.Next(p, f.Snapshot.TakenAt)
-	switch in := f.Case.Intent; {
+func StoppedSince(c *assess.Cluster, p failover.Possible) time.Time {
+	s := c.ObservedWriter.Writes.Next(p, c.Snapshot.TakenAt)
+	switch in := c.Intent; {
 	case p == failover.WritesUnknown:
 		return s.Unknown
 	case p == failover.WritesPartly:
 		return s.Some
 	case !s.All.IsZero():
 		return s.All
-	case in != nil && !f.Routed(): // an earlier leader began the recovery
-		if held, _ := WriteInterruption(f.Case); in.LastWritable.IsZero() {
+	case in != nil && !c.Routed(): // an earlier leader began the recovery
+		if held, _ := WriteInterruption(c); in.LastWritable.IsZero() {
 			return held
 		}
-		return facts.LocalTime(f, in.LastWritable)
-	case f.Dead(f.PrimaryAddr) && f.Primary.State.Writable():
-		return f.Primary.ReadAt
+		return c.LocalTime(in.LastWritable)
+	case c.Dead(c.PrimaryAddr) && c.Primary.Writable():
+		return c.Primary.ReadAt
 	}
 	return time.Time{}
 }
 
 // Warnings returns what belongs on the first screen even if clients can write: losses that nobody
 // has acknowledged, dead servers, and what prevents the next failover.
-func Warnings(f *facts.Facts, v *failover.Verdict) (list []string) {
-	for n := range f.Case.Losses {
-		r := &f.Case.Losses[n]
+func Warnings(c *assess.Cluster, v *failover.Verdict) (list []string) {
+	for n := range c.Losses {
+		r := &c.Losses[n]
 		if loss := r.Loss(); loss.HasLoss {
 			what := "lost " + loss.Summary
 			if r.KnownLoss() == 0 {
 				what = "may have lost transactions"
 			}
 			list = append(list, fmt.Sprintf("%s %s in %s %s. See `remora recoveries %s`, then run `remora ack %s`.",
-				f.Snapshot.Cluster, what, r.Intent.Kind, r.Intent.ID, r.Intent.ID, f.Snapshot.Cluster))
+				c.Snapshot.Cluster, what, r.Intent.Kind, r.Intent.ID, r.Intent.ID, c.Snapshot.Cluster))
 		}
 	}
 	for _, x := range v.Findings {
-		if x.Code == "ReplicaDead" && f.Downtime(x.Instance) == nil {
-			list = append(list, fmt.Sprintf("%s of %s is dead.", x.Instance, f.Snapshot.Cluster))
+		if x.Code == "ReplicaDead" && c.Downtime(x.Instance) == nil {
+			list = append(list, fmt.Sprintf("%s of %s is dead.", x.Instance, c.Snapshot.Cluster))
 		}
 	}
-	isIntended := f.Policy.Failover != policy.Automatic || facts.RefuseInactive(f) != nil
-	if len(v.Blockers) > 0 && !isIntended && !NeedsFailover(f) {
+	isIntended := c.Policy.Failover != policy.Automatic || c.RefuseInactive() != nil
+	if len(v.Blockers) > 0 && !isIntended && !NeedsFailover(c) {
 		why := MainReason(v.Blockers).Message
 		if MainReason(v.Blockers).Rule == "anti_flap" { // this follows every failover; the refusal has the details
 			why = "the last failover was too recent"
 		}
-		list = append(list, fmt.Sprintf("%s cannot fail over right now: %s.", f.Snapshot.Cluster,
+		list = append(list, fmt.Sprintf("%s cannot fail over right now: %s.", c.Snapshot.Cluster,
 			why))
 	}
 	return list
 }
 
 // withRemedy returns the answer with an instruction.
-func withRemedy(w failover.Writes, r facts.Instruction) failover.Writes {
+func withRemedy(w failover.Writes, r assess.Instruction) failover.Writes {
 	w.Remedy, w.Command, w.LastResort = r.Text, r.Command, r.LastResort
 	return w
 }

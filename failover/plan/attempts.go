@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
@@ -23,10 +23,10 @@ const attemptWait = policy.Duration(5 * time.Second)
 
 // failingFor returns for how long steps have failed on an instance that is to become the primary.
 // Old failures do not count, because the cause may be gone.
-func failingFor(f *facts.Facts, a topology.Addr) (d time.Duration) {
-	for _, t := range f.Case.StepAttempts {
-		if t.Instance == a && f.Snapshot.TakenAt.Sub(t.Last) < f.Policy.Lag.Wait.D() {
-			d = max(d, f.Snapshot.TakenAt.Sub(t.First))
+func failingFor(c *assess.Cluster, a topology.Addr) (d time.Duration) {
+	for _, t := range c.StepAttempts {
+		if t.Instance == a && c.Snapshot.TakenAt.Sub(t.Last) < c.Policy.Lag.Wait.D() {
+			d = max(d, c.Snapshot.TakenAt.Sub(t.First))
 		}
 	}
 	return d
@@ -36,16 +36,16 @@ func failingFor(f *facts.Facts, a topology.Addr) (d time.Duration) {
 // must have received as much as the target. A candidate that can be opened at once does so after a
 // short wait.
 func replacement(p *Planner, kept promotion.Choice) *promotion.Candidate {
-	stuck := failingFor(p.Facts, p.In.To)
-	if !kept.Ok() || kept.Request.Target != "" || stuck == 0 || !p.UsesGTID {
+	stuck := failingFor(p.Cluster, p.In.To)
+	if !kept.Ok() || kept.Request.Target != "" || stuck == 0 || !p.by.isFree() {
 		return nil
 	}
 	for _, x := range kept.All {
-		other := kept.Keep(x.Addr())
-		ready := stuck >= p.Policy.Lag.Wait.D() || stuck >= attemptWait.D() && x.Inst.Fresh() &&
-			facts.HasAppliedAll(p.Facts, x.St)
+		other := kept.Keep(x.Addr)
+		ready := stuck >= p.Policy.Lag.Wait.D() || stuck >= attemptWait.D() && x.Fresh() &&
+			x.HasAppliedAll()
 		order := x.Counted.Compare(kept.Best.Counted)
-		if x != kept.Best && ready && (order == gtid.Equal || order == gtid.Ahead) && failingFor(p.Facts, x.Addr()) == 0 &&
+		if x != kept.Best && ready && (order == gtid.Equal || order == gtid.Ahead) && failingFor(p.Cluster, x.Addr) == 0 &&
 			other.Ok() {
 			return x
 		}
@@ -55,15 +55,15 @@ func replacement(p *Planner, kept promotion.Choice) *promotion.Candidate {
 
 // DescribeFailure says which step keeps the open recovery from continuing, for how long and why;
 // empty if none does.
-func DescribeFailure(f *facts.Facts, stage failover.Stage) string {
+func DescribeFailure(c *assess.Cluster, stage failover.Stage) string {
 	var last *failover.RepairAttempt
-	for i := range f.Case.StepAttempts {
-		t := &f.Case.StepAttempts[i]
+	for i := range c.StepAttempts {
+		t := &c.StepAttempts[i]
 		if slices.ContainsFunc(stage, func(s failover.Step) bool { return s.String() == t.Step }) {
 			last = t
 			break
 		}
-		recent := f.Snapshot.TakenAt.Sub(t.Last) < 2*attemptWait.D()
+		recent := c.Snapshot.TakenAt.Sub(t.Last) < 2*attemptWait.D()
 		if recent && (last == nil || t.Last.After(last.Last)) {
 			last = t
 		}
@@ -72,5 +72,5 @@ func DescribeFailure(f *facts.Facts, stage failover.Stage) string {
 		return ""
 	}
 	return fmt.Sprintf("; the step \"%s\" has been failing for %s: %s", last.Step,
-		phrase.Duration(f.Snapshot.TakenAt.Sub(last.First)), last.Error)
+		phrase.Duration(c.Snapshot.TakenAt.Sub(last.First)), last.Error)
 }

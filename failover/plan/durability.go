@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
@@ -33,12 +33,12 @@ func isEarly(p *Planner) bool { return p.Snapshot.TakenAt.Before(p.RecoveryStart
 // keeps receiving, because a stop could discard its relay log. A replica that is unsettled is
 // always stopped, which also ends statements that could start it.
 func stopSteps(p *Planner) []failover.Step {
-	if p.Policy.Durability != policy.SemiSync || p.Passed() || isEarly(p) && p.Snapshot.Instance(p.In.From).Fresh() {
+	if p.Policy.Durability != policy.SemiSync || p.Passed() || isEarly(p) && p.Server(p.In.From).Fresh() {
 		return nil
 	}
 	var steps []failover.Step
-	for _, i := range p.Members() {
-		if step, may := stopStep(p, i); may && (receivesFromOld(p, i) || facts.IsUnsettled(p.Facts, i)) {
+	for _, i := range p.Servers {
+		if step, may := stopStep(p, i); may && (receivesFromOld(p, i) || p.IsUnsettled(i)) {
 			steps = append(steps, step)
 		}
 	}
@@ -47,15 +47,15 @@ func stopSteps(p *Planner) []failover.Step {
 
 // receivesFromOld says that, by its last reading, a replica receives or tries to receive from the
 // old primary.
-func receivesFromOld(p *Planner, i *topology.Instance) bool {
-	src := p.Snapshot.ChannelTo(i, p.In.From)
+func receivesFromOld(p *Planner, i *assess.Server) bool {
+	src := i.ChannelTo(p.In.From)
 	return src != nil && src.IO != topology.ThreadNo
 }
 
 // stopStep stops replication from the old primary on one replica; false if that is impossible or
 // risky.
-func stopStep(p *Planner, i *topology.Instance) (failover.Step, bool) {
-	src, source := p.Snapshot.ChannelTo(i, p.In.From), p.In.From
+func stopStep(p *Planner, i *assess.Server) (failover.Step, bool) {
+	src, source := i.ChannelTo(p.In.From), p.In.From
 	if src != nil {
 		source = src.Addr
 	}
@@ -69,64 +69,9 @@ func stopStep(p *Planner, i *topology.Instance) (failover.Step, bool) {
 	}, true
 }
 
-// mayCommit says why the old primary might still report commits to clients; empty if the durability
-// fence holds.
-func mayCommit(p *Planner) string {
-	if p.Policy.Durability != policy.SemiSync {
-		return "the policy does not require semi-sync"
-	}
-	ref, want := p.Reference(), p.WaitCount(p.Primary)
-	if ref == nil {
-		return "its semi-sync settings are unknown"
-	}
-	switch s := ref.SemiSync; {
-	case !s.SourceEnabled || !s.SourceActive:
-		return "semi-sync was not active when Remora last checked that server"
-	case !s.Timeout.Endless():
-		return fmt.Sprintf("its semi-sync timeout is %s, after which it falls back to asynchronous "+
-			"replication", s.Timeout)
-	case !s.WaitsWithoutReplicas:
-		return "it does not wait for acknowledgements when too few replicas are connected"
-	case p.Policy.SemiSync.Manage && p.Policy.SemiSync.Blocked == policy.BlockedDegrade:
-		return "Remora may have lowered its semi-sync wait count since the last check"
-	case s.WaitCount < want:
-		return fmt.Sprintf("its semi-sync wait count is %d, but the policy requires %d", s.WaitCount, want)
-	}
-	might, unknown := mightAcknowledge(p, ref)
-	if len(might)+unknown < ref.SemiSync.WaitCount {
-		return ""
-	}
-	words := topology.JoinAddrs(might)
-	if unknown > 0 {
-		words = phrase.Plural(unknown, "unknown replica", "unknown replicas")
-		if len(might) > 0 {
-			words = topology.JoinAddrs(might) + " and " + words
-		}
-	}
-	return words + " might acknowledge its transactions"
-}
-
-// mightAcknowledge lists the replicas that might acknowledge writes of the old primary, and counts
-// the attached ones that are unknown here. A replica is left out only if a reading since the intent
-// shows that it does not receive from the old primary. A replica that was stopped, restarted and
-// receives again is included.
-func mightAcknowledge(p *Planner, from *topology.State) (known []topology.Addr, unknown int) {
-	for _, i := range p.Members() {
-		if i.Addr != p.In.From && !hasCertainlyLeft(p, i) {
-			known = append(known, i.Addr)
-		}
-	}
-	for _, a := range from.Replicas {
-		if p.Snapshot.Instance(p.Snapshot.Resolve(a)) == nil {
-			unknown++
-		}
-	}
-	return known, max(unknown+from.SemiSync.Unlisted, from.SemiSync.Clients-(len(p.Snapshot.Instances)-1))
-}
-
 // hasCertainlyLeft says that an instance is readable and has left the old primary.
-func hasCertainlyLeft(p *Planner, i *topology.Instance) bool {
-	return i.Fresh() && facts.HasLeft(p.Facts, i)
+func hasCertainlyLeft(p *Planner, i *assess.Server) bool {
+	return i.Fresh() && p.HasLeft(i)
 }
 
 // proxiesToAwait names the proxies that the failover waits for, and the reason. With the durability
@@ -136,7 +81,7 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 	if p.takeOver && !p.Primary.Fresh() && (p.Policy.Durability != policy.SemiSync || !isEarly(p)) {
 		// The old primary sends nothing more, so both waits for a silent proxy can run at the same
 		// time, see [Planner.endConfirmations].
-		silent := facts.ProxiesKeepingRoute(p.Facts)
+		silent := p.ProxiesKeepingRoute()
 		missing = slices.DeleteFunc(missing, func(node string) bool { return slices.Contains(silent, node) })
 	}
 	if len(missing) == 0 {
@@ -146,7 +91,7 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 	if p.Policy.Durability != policy.SemiSync || !p.takeOver {
 		return missing, words
 	}
-	if why := mayCommit(p); why != "" {
+	if why := p.WhyMayCommit(); why != "" {
 		return missing, fmt.Sprintf("%s. The old primary could still commit, because %s", words, why)
 	}
 	if !isEarly(p) {
@@ -169,16 +114,16 @@ func moveStopped(p *Planner) {
 		return
 	}
 	moves := xslices.Filter(slices.Concat(p.repoints(false), p.repoints(true)), func(s failover.Step) bool {
-		i := p.Snapshot.Instance(s.Target)
-		return s.Act == failover.Repoint && p.Snapshot.ChannelTo(i, p.In.From) != nil && hasCertainlyLeft(p, i) &&
-			(facts.CanAcknowledge(i.State) || i.State.SemiSync.ReplicaEnabled)
+		i := p.Server(s.Target)
+		return s.Act == failover.Repoint && i.ChannelTo(p.In.From) != nil && hasCertainlyLeft(p, i) &&
+			(i.CanAcknowledge() || i.IsSemiSyncReplica())
 	})
 	if len(moves) == 0 {
 		return
 	}
 	// A silent proxy is soon fenced, so no backup is ended for it. BlocksWrites would remove a delay.
 	for n, s := range moves {
-		moves[n].BlocksWrites = waited > p.Case.LeaseTime.D()+Promptly && !facts.Delayed(p.Snapshot.State(s.Target))
+		moves[n].BlocksWrites = waited > p.LeaseTime.D()+Promptly && !p.Server(s.Target).IsDelayed()
 	}
 	if len(p.stages) == 0 {
 		p.add(failover.Step{Act: failover.CloseProxies, Mode: p.In.Mode(), Reason: fmt.Sprintf(
@@ -201,7 +146,7 @@ func fenceAgain(p *Planner, ch *promotion.Choice) bool {
 	var steps []failover.Step
 	if _, acking := countAttached(p); acking >= p.WaitCount(p.Primary) &&
 		p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience)) {
-		for _, i := range p.Members() {
+		for _, i := range p.Servers {
 			if stop, may := stopStep(p, i); may && receivesFromOld(p, i) {
 				stop.Optional = false
 				steps = append(steps, stop)
@@ -219,15 +164,15 @@ func fenceAgain(p *Planner, ch *promotion.Choice) bool {
 }
 
 // aheadOfTarget returns a replica of the old primary that has all transactions of the target and
-// more, so that the target would not be promoted now; empty if there is none. It needs GTIDs.
+// more, so that the target would not be promoted now; empty if there is none.
 func aheadOfTarget(p *Planner, ch *promotion.Choice) topology.Addr {
 	x, kept := ch.Find(p.target), ch.Keep(p.target)
-	if x == nil || !p.UsesGTID || kept.Ok() && kept.Donor == nil {
+	if x == nil || !p.by.isFree() || kept.Ok() && kept.Donor == nil {
 		return ""
 	}
 	for _, o := range ch.DataSources() {
-		if p.Snapshot.ChannelTo(o.Inst, p.In.From) != nil && o.Counted.Compare(x.Counted) == gtid.Ahead {
-			return o.Addr()
+		if o.ChannelTo(p.In.From) != nil && o.Counted.Compare(x.Counted) == gtid.Ahead {
+			return o.Addr
 		}
 	}
 	return ""

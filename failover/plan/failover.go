@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
@@ -22,18 +21,18 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 	relief := replacement(p, kept)
 	switch {
 	case relief != nil && settled:
-		p.target = relief.Addr()
+		p.target = relief.Addr
 		p.add(failover.Step{Act: failover.Retarget, Target: p.target,
 			Reason: fmt.Sprintf("%s cannot be promoted right now, and %s has received all the same transactions",
 				p.In.To, p.target)})
 		return true
-	case ch.Ok() && ch.Best.Addr() != p.In.To && settled && isBetter(ch.Best, kept):
-		p.target = ch.Best.Addr()
+	case ch.Ok() && ch.Best.Addr != p.In.To && settled && isBetter(ch.Best, kept):
+		p.target = ch.Best.Addr
 		p.add(failover.Step{Act: failover.Retarget, Target: p.target, Reason: whyRetarget(p, kept)})
 		return true
 	case kept.Ok():
 		return true
-	case p.Snapshot.Instance(p.In.From).Fresh() && settled:
+	case p.Server(p.In.From).Fresh() && settled:
 		p.stages = nil // without a new primary, the old one is not fenced
 		p.rollBack(fmt.Sprintf("the old primary %s is responding again, and neither %s nor any other replica can be "+
 			"promoted", p.In.From, p.In.To))
@@ -51,7 +50,7 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 // isTargetKnown says that To answers or is down. If To cannot be read, it may have been opened, so
 // the plan waits for it.
 func isTargetKnown(p *Planner) bool {
-	to := p.Snapshot.Instance(p.In.To)
+	to := p.Server(p.In.To)
 	return to == nil || to.Fresh() || to.Reach == topology.Down
 }
 
@@ -87,86 +86,6 @@ func whyRetarget(p *Planner, kept promotion.Choice) string {
 	}
 }
 
-// gatherTransactions lets the target fetch and apply everything that any instance received.
-func gatherTransactions(p *Planner, ch *promotion.Choice) {
-	x := ch.Find(p.target)
-	donor := donorOf(p, ch, x)
-	if donor == nil {
-		if !isDrained(p, x) {
-			drainCandidate(p, x)
-		}
-		return
-	}
-	wait := min(max(donorWait(p), policy.Duration(time.Second)), attemptWait)
-	var donorDrain []failover.Step // a donor sends only what it has applied
-	if !facts.HasAppliedAll(p.Facts, donor.St) {
-		donorDrain = []failover.Step{{Act: failover.Drain, Target: donor.Addr(), Wait: wait, BlocksWrites: true,
-			Reason: fmt.Sprintf("%s must apply its relay log before it can send the missing transactions to "+
-				"%s", donor.Addr(), p.target)}}
-	}
-	src := p.Snapshot.ChannelTo(x.Inst, donor.Addr())
-	if src == nil || src.IO == topology.ThreadNo || src.Delay > 0 { // no other step would start its IO thread
-		if !facts.HasAppliedAll(p.Facts, x.St) {
-			drainCandidate(p, x) // a repoint may discard its relay log, and the donor may die
-		}
-		// MariaDB stops a replica with error 1236 if its source has not logged its position yet.
-		if !donor.St.HasApplied(x.St.Received()) {
-			p.add(donorDrain...)
-			donorDrain = nil
-		}
-		step := p.repoint(p.target, donor.Addr())
-		step.Optional, step.BlocksWrites, step.Reason = false, true,
-			fmt.Sprintf("%s received more than %s", donor.Addr(), p.target)
-		p.add(step)
-	}
-	p.add(append(donorDrain, failover.Step{
-		Act: failover.CatchUp, Target: p.target, Until: donor.St.Received(), Wait: wait, BlocksWrites: true,
-		Reason: fmt.Sprintf("%s must fetch the transactions that only %s has", p.target, donor.Addr()),
-	})...)
-	drainCandidate(p, x)
-}
-
-func drainCandidate(p *Planner, x *promotion.Candidate) {
-	p.add(failover.Step{Act: failover.Drain, Target: x.Addr(), Wait: attemptWait, BlocksWrites: true,
-		Reason: fmt.Sprintf("%s must apply its relay log", x.Addr())})
-}
-
-// donorOf is the instance that sends the target what it lacks. A donor sends only what it has
-// applied. With durability: async, the plan waits for a lagging donor no longer than a target may
-// lag. Then the recovery continues without its transactions, and reports them as lost.
-func donorOf(p *Planner, ch *promotion.Choice, x *promotion.Candidate) *promotion.Candidate {
-	sources := ch.DataSources()
-	if p.Policy.Durability != policy.SemiSync && donorWait(p) <= 0 {
-		sources = slices.DeleteFunc(sources, func(o *promotion.Candidate) bool { return !facts.HasAppliedAll(p.Facts, o.St) })
-	}
-	return ch.PickDonor(x, sources)
-}
-
-func donorWait(p *Planner) policy.Duration {
-	if p.Policy.Durability == policy.SemiSync {
-		return attemptWait
-	}
-	return policy.Duration(p.RecoveryStart().Add(p.Policy.Lag.Max.D()).Sub(p.Snapshot.TakenAt))
-}
-
-// isDrained says that the relay log of the target is empty and nothing more arrives. An IO thread
-// that cannot connect to a dead source receives nothing. With durability: semi_sync that is not
-// sufficient, because the replica would acknowledge what it receives after all.
-func isDrained(p *Planner, x *promotion.Candidate) bool {
-	src := x.St.Source()
-	if src == nil {
-		return true
-	}
-	if !src.GTID && x.St.Flavor == "mariadb" {
-		return false // an interrupted drain has disabled GTID, so wait for a reading after its end
-	}
-	source := p.Snapshot.Resolve(src.Addr)
-	vain := src.IO == topology.ThreadConnecting && p.Reach(source) == topology.Down &&
-		p.Policy.Durability != policy.SemiSync
-	quiet := src.IO == topology.ThreadNo || p.planned(failover.StopReceiving, x.Addr()) || vain
-	return quiet && facts.HasAppliedAll(p.Facts, x.St)
-}
-
 // attachReplicas moves replicas to the target before it opens, with durability: semi_sync only. The
 // first commit of the target will wait for them, and they can no longer acknowledge writes of the
 // old primary. A replica that still receives from the old primary is stopped and read again first:
@@ -178,23 +97,22 @@ func isDrained(p *Planner, x *promotion.Candidate) bool {
 // target may be opened.
 func attachReplicas(p *Planner) bool {
 	impatient := !p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience))
-	if p.Policy.Durability != policy.SemiSync || impatient && (p.UsesGTID || p.In.Forced) {
+	if p.Policy.Durability != policy.SemiSync || impatient && (p.by.isFree() || p.In.Forced) {
 		return true
 	}
 	attached, acking := countAttached(p)
-	required := max(p.WaitCount(p.Snapshot.Instance(p.target))-attached,
-		acking-(p.WaitCount(p.Snapshot.Instance(p.In.From))-1))
+	required := max(p.WaitCount(p.Server(p.target))-attached,
+		acking-(p.WaitCount(p.Server(p.In.From))-1))
 	if required <= 0 {
 		return true
 	}
 	var stops, steps []failover.Step
 	counted := 0
 	for _, step := range p.repoints(false) {
-		if step.Act == failover.SetReadOnly || step.Target == p.In.From ||
-			facts.HasIDOfPrimary(p.Facts, p.Snapshot.Instance(step.Target)) {
+		if step.Act == failover.SetReadOnly || step.Target == p.In.From {
 			continue
 		}
-		if !facts.CanAcknowledge(p.Snapshot.State(step.Target)) {
+		if !p.Server(step.Target).CanAcknowledge() {
 			step.Optional = true
 			steps = append(steps, step)
 			continue
@@ -202,7 +120,7 @@ func attachReplicas(p *Planner) bool {
 		step.Optional = counted >= required
 		step.BlocksWrites = !step.Optional // nobody can write while a lock delays this step
 		counted++
-		i := p.Snapshot.Instance(step.Target)
+		i := p.Server(step.Target)
 		if stop, may := stopStep(p, i); may && receivesFromOld(p, i) && !step.Optional &&
 			!p.planned(failover.StopReceiving, i.Addr) {
 			stop.Optional = false
@@ -212,7 +130,7 @@ func attachReplicas(p *Planner) bool {
 			step.Target, p.In.From, p.target)
 		steps = append(steps, step)
 	}
-	if !p.UsesGTID && attached+counted < p.WaitCount(p.Snapshot.Instance(p.target)) && !p.In.Forced {
+	if !p.by.isFree() && attached+counted < p.WaitCount(p.Server(p.target)) && !p.In.Forced {
 		awaitFollowers(p)
 		return false
 	}
@@ -226,13 +144,13 @@ func attachReplicas(p *Planner) bool {
 // hold without them, and all proxies must report: the route still waits for them.
 func attachBeside(p *Planner) (steps []failover.Step) {
 	isOther := func(s failover.Step) bool { // also a second attempt, which may fail like the first
-		return s.Act != failover.Repoint || s.Source != p.target || p.Snapshot.SourceOf(s.Target) != p.In.From
+		return s.Act != failover.Repoint || s.Source != p.target || p.SourceOf(s.Target) != p.In.From
 	}
 	last := len(p.stages) - 1
 	switch {
 	case last < 0 || slices.ContainsFunc(p.stages[last], isOther):
-	case p.In.Kind != failover.KindFailover || !p.UsesGTID || !isEarly(p) || !p.Dead(p.In.From):
-	case last == 0 && mayCommit(p) != "": // a forecast assumes that the earlier stages establish the fence
+	case p.In.Kind != failover.KindFailover || !p.by.isFree() || !isEarly(p) || !p.Dead(p.In.From):
+	case last == 0 && p.WhyMayCommit() != "": // a forecast assumes that the earlier stages establish the fence
 	case len(p.Snapshot.Proxies) == 0 ||
 		slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool { return x.Silent }):
 	default:
@@ -252,10 +170,10 @@ func markAwaited(p *Planner, steps []failover.Step) []failover.Step {
 	}
 	attached, _ := countAttached(p)
 	for n, step := range steps {
-		i := p.Snapshot.Instance(step.Target)
-		if attached < p.WaitCount(p.Snapshot.Instance(p.target)) && step.Act == failover.Repoint &&
-			i.Addr != p.In.From && facts.CanAcknowledge(i.State) && !facts.HasIDOfPrimary(p.Facts, i) {
-			if steps[n].BlocksWrites = true; failingFor(p.Facts, i.Addr) == 0 {
+		i := p.Server(step.Target)
+		if attached < p.WaitCount(p.Server(p.target)) && step.Act == failover.Repoint &&
+			i.Addr != p.In.From && i.CanAcknowledge() {
+			if steps[n].BlocksWrites = true; failingFor(p.Cluster, i.Addr) == 0 {
 				attached++
 			}
 		}
@@ -266,69 +184,37 @@ func markAwaited(p *Planner, steps []failover.Step) []failover.Step {
 // countAttached counts the replicas that follow the target and can acknowledge, and those that
 // still acknowledge writes of the old primary.
 func countAttached(p *Planner) (attached, acking int) {
-	for _, i := range p.Members() {
+	for _, i := range p.Servers {
 		if !i.Fresh() || i.Addr == p.target {
 			continue
 		}
-		if src := p.Snapshot.ChannelTo(i, p.target); src != nil && src.IO != topology.ThreadNo &&
-			facts.CanAcknowledge(i.State) {
+		if src := i.ChannelTo(p.target); src != nil && src.IO != topology.ThreadNo &&
+			i.CanAcknowledge() {
 			attached++
 		}
-		if receivesFromOld(p, i) && i.State.SemiSync.ReplicaEnabled {
+		if receivesFromOld(p, i) && i.IsSemiSyncReplica() {
 			acking++
 		}
 	}
 	return attached, acking
 }
 
-// awaitFollowers waits, without GTID, for the replicas that commits of the target need. Replicas
-// that are behind cannot follow it. Only the old primary can change that, so the plan rolls back
-// when it answers.
-func awaitFollowers(p *Planner) {
-	an, to := p.In.Anchor, p.Snapshot.Instance(p.target)
-	why := fmt.Sprintf("%s would have too few replicas to acknowledge its writes; the policy requires %d",
-		p.target, p.WaitCount(to))
-	waits := p.target
-	for _, i := range p.Members() {
-		src := facts.ChannelByPosition(p.Facts, i, p.In.From)
-		if src != nil && i.Addr != p.target && i.Fresh() && an != nil && src.AppliedTo != an.Source {
-			why += fmt.Sprintf("; %s: %s", i.Addr, facts.DescribeMissedAnchor(p.In.From, src.AppliedTo, an.Source))
-			waits = i.Addr
-		}
-	}
-	if p.Snapshot.Instance(p.In.From).Fresh() {
-		p.stages = nil
-		p.rollBack(why + fmt.Sprintf("; %s answers again", p.In.From))
-		return
-	}
-	step := failover.Step{Act: failover.CatchUp, Target: waits, Wait: policy.Duration(time.Second), OnlyWaits: true,
-		Reason: why}
-	if waits != p.target && an != nil {
-		step.Position = an.Source
-	}
-	p.add(step)
-}
-
 // failover plans the change from a primary that is dead, or that an operator gives up. No instance
 // is promoted before every proxy has closed the old writer, or the durability fence holds.
 func (p *Planner) failover() {
 	proxyWait := p.fence()
-	q := promotion.CurrentRequest(p.Facts)
+	q := promotion.CurrentRequest(p.Cluster)
 	q.Kind = failover.KindFailover
 	if p.In.Kind == failover.KindSwitchover || p.Reach(p.In.To) == topology.Down {
 		q.Target = "" // the requested target is gone, or the request no longer applies
 	}
-	ch := promotion.Choose(p.Facts, q)
+	ch := promotion.Choose(p.Cluster, q)
 	p.target = p.In.To
 	if fenceAgain(p, &ch) || !p.Passed() && !chooseTarget(p, &ch) {
 		return
 	}
 	if !p.Passed() {
-		if p.UsesGTID {
-			gatherTransactions(p, &ch)
-		} else {
-			p.locate("", attemptWait)
-		}
+		p.by.gather(&ch)
 		if !attachReplicas(p) {
 			return
 		}
@@ -363,7 +249,7 @@ func (p *Planner) fence() (proxyWait []failover.Step) {
 	stops := stopSteps(p)
 	wait := []failover.Step{{Act: failover.CloseProxies, Mode: p.In.Mode(), Reason: why}}
 	switch {
-	case len(awaited) > 0 && len(stops) == 0 && p.takeOver && !p.Passed() && !p.fromOpen() && mayCommit(p) == "":
+	case len(awaited) > 0 && len(stops) == 0 && p.takeOver && !p.Passed() && !p.fromOpen() && p.WhyMayCommit() == "":
 		return wait
 	case len(awaited) > 0:
 		p.add(append(wait, stops...)...)
@@ -381,26 +267,26 @@ func (p *Planner) fence() (proxyWait []failover.Step) {
 // in every route that the proxy may hold. Without its source it confirms none of them, also after a
 // restart. The leases from earlier confirmations then end within the lease time.
 func (p *Planner) endConfirmations() {
-	nodes := facts.ProxiesKeepingRoute(p.Facts)
-	if len(nodes) == 0 || mayCommit(p) == "" {
+	nodes := p.ProxiesKeepingRoute()
+	if len(nodes) == 0 || p.WhyMayCommit() == "" {
 		return
 	}
 	wait := failover.Step{Act: failover.CloseProxies, Mode: topology.Fenced,
 		Reason: fmt.Sprintf("no sidecar is reporting from %s, so ProxySQL there may send writes to %s for another %s",
-			phrase.List(nodes), p.In.From, p.Case.LeaseTime)}
-	switch since := p.Case.FirstSeen.Detached; {
-	case facts.DescribeUnlisted(p.Facts, p.target) != "":
+			phrase.List(nodes), p.In.From, p.LeaseTime)}
+	switch since := p.FirstSeen.Detached; {
+	case p.DescribeUnlisted(p.target) != "":
 		wait.OnlyWaits, wait.Reason = true, fmt.Sprintf("%s. Stop ProxySQL on %s, then run `%s`",
-			facts.DescribeUnlisted(p.Facts, p.target), phrase.List(nodes), facts.ConfirmFencedCommand(p.Facts))
-	case p.Snapshot.State(p.target).IsReplica() || p.planned(failover.Repoint, p.target):
-		if p.Snapshot.State(p.target).Writable() {
+			p.DescribeUnlisted(p.target), phrase.List(nodes), p.ConfirmFencedCommand())
+	case p.Server(p.target).IsReplica() || p.planned(failover.Repoint, p.target):
+		if p.Server(p.target).Writable() {
 			p.add(failover.Step{Act: failover.SetReadOnly, Target: p.target,
 				Reason: fmt.Sprintf("%s must not accept writes before it is promoted", p.target)})
 		}
 		p.add(failover.Step{Act: failover.Detach, Target: p.target, BlocksWrites: true,
 			Reason: fmt.Sprintf("no sidecar is reporting from %s. ProxySQL there stops sending writes to the old primary "+
 				"only after its sidecar sees that %s has no replication source", phrase.List(nodes), p.target)})
-	case !since.IsZero() && p.Snapshot.TakenAt.Sub(since) >= p.Case.LeaseTime.D() && len(p.missing()) == 0:
+	case !since.IsZero() && p.Snapshot.TakenAt.Sub(since) >= p.LeaseTime.D() && len(p.missing()) == 0:
 		return
 	}
 	p.add(wait)

@@ -6,9 +6,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -25,16 +26,13 @@ const Patience = 30 * time.Second
 // that, a switchover is rolled back if its deadline has passed or if To cannot be promoted any
 // more. After that, it is always completed. If the old primary dies during a switchover, see
 // [planner.continuesWithout].
-func Remaining(c *failover.Case) []failover.Stage { return RemainingStages(facts.FactsOf(c)) }
-
-// RemainingStages is [Remaining] for facts that are already computed.
-func RemainingStages(f *facts.Facts) []failover.Stage {
-	if f.Case.Intent == nil {
+func Remaining(c *assess.Cluster) []failover.Stage {
+	if c.Intent == nil {
 		return nil
 	}
-	p := &Planner{Facts: f, In: f.Case.Intent}
-	switch chosen := facts.OperatorsChoice(f); {
-	case f.Routed():
+	p := NewPlanner(c)
+	switch chosen := c.OperatorsChoice(); {
+	case c.Routed():
 		p.target = p.In.To
 		p.afterRoute()
 	case chosen != nil && chosen.Primary == p.In.From:
@@ -57,12 +55,38 @@ func RemainingStages(f *facts.Facts) []failover.Stage {
 
 // Planner builds the stages of one intent.
 type Planner struct {
-	*facts.Facts
+	*assess.Cluster
 	In     *failover.Intent
 	target topology.Addr // the new primary: in.To, or its replacement
 	// takeOver says that From is dead or given up. So To cannot receive more transactions from it.
 	takeOver bool
 	stages   []failover.Stage
+	by       positioning
+}
+
+// NewPlanner returns a planner without stages for the open intent.
+func NewPlanner(c *assess.Cluster) *Planner {
+	p := &Planner{Cluster: c, In: c.Intent}
+	if p.by = (byPosition{p}); c.UsesGTID {
+		p.by = byGTID{p}
+	}
+	return p
+}
+
+// positioning is how a replica finds its place in the binary log of another server: [byGTID] or
+// [byPosition].
+type positioning interface {
+	// isFree says that a replica can be moved at any time. Otherwise it can be moved only at the
+	// anchor.
+	isFree() bool
+	// gather lets the target of a failover apply all that it can get.
+	gather(ch *promotion.Choice)
+	// handOver closes the old primary and lets the target apply its last transaction.
+	handOver(from, to *assess.Server, wait policy.Duration)
+	// follow returns the step that moves a server to the target; false if that is impossible.
+	follow(i *assess.Server) (failover.Step, bool)
+	// goBack returns the step with which a server follows the old primary again; false if none can.
+	goBack(i *assess.Server) (failover.Step, bool)
 }
 
 func (p *Planner) add(steps ...failover.Step) {
@@ -87,8 +111,8 @@ func (p *Planner) planned(do failover.Act, target topology.Addr) bool {
 // is down, it never had a client, because its route is not committed. It is given up, and [Repairs]
 // closes it when it returns.
 func (p *Planner) Passed() bool {
-	to := p.Snapshot.Instance(p.In.To)
-	return !p.In.Regroups() && to != nil && to.Reach != topology.Down && to.State.Writable() && !to.State.IsReplica()
+	to := p.Server(p.In.To)
+	return !p.In.Regroups() && to != nil && to.Reach != topology.Down && to.Writable() && !to.IsReplica()
 }
 
 // missing names the proxies that may still send writes to From.
@@ -106,22 +130,23 @@ func (p *Planner) missing() []string {
 // every proxy, at the server, or by the durability fence. A wait for the proxies that only the
 // route needs runs at the same time.
 func (p *Planner) promote(proxyWait ...failover.Step) {
-	to := p.Snapshot.Instance(p.target)
+	to := p.Server(p.target)
 	plan := p.primarySemiSync(to)
-	if p.target == p.In.To && to.Fresh() && p.Passed() && plan.Unmet(to.State) == "" && !p.Case.FirstSeen.Unpromoted {
+	if p.target == p.In.To && to.Fresh() && p.Passed() && to.Unmet(plan) == "" && !p.FirstSeen.Unpromoted {
 		return
 	}
 	why := fmt.Sprintf("%s takes over from %s", p.target, p.In.From)
 	if len(proxyWait) == 0 {
 		why += p.describeUnfenced()
 	}
-	if len(p.Snapshot.Proxies) == 0 && p.Policy.Durability == policy.SemiSync && !p.Primary.Fresh() && mayCommit(p) != "" {
+	if len(p.Snapshot.Proxies) == 0 && p.Policy.Durability == policy.SemiSync && !p.Primary.Fresh() &&
+		p.WhyMayCommit() != "" {
 		why += fmt.Sprintf(". There is no proxy to block client access to %s. The old primary could still commit "+
-			"writes, because %s", p.In.From, mayCommit(p))
+			"writes, because %s", p.In.From, p.WhyMayCommit())
 	}
 	step := failover.Step{Act: failover.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
 		Reason: why}
-	step.BlocksWrites = p.takeOver && facts.FailedPromotion(p.Facts, p.target) != nil // no other instance is fit
+	step.BlocksWrites = p.takeOver && p.FailedPromotion(p.target) != nil // no other instance is fit
 	p.add(slices.Concat(proxyWait, []failover.Step{step}, p.followBeside(to))...)
 }
 
@@ -137,14 +162,14 @@ func (p *Planner) describeUnfenced() string {
 // followBeside moves replicas while the target is being opened, in a switchover with durability:
 // semi_sync. They acknowledge its first commit, and writes are held until both steps are done. A
 // rollback moves them back, see [ReceiveAgain].
-func (p *Planner) followBeside(to *topology.Instance) []failover.Step {
-	if p.In.Kind != failover.KindSwitchover || p.Policy.Durability != policy.SemiSync || !p.UsesGTID || !to.Fresh() {
+func (p *Planner) followBeside(to *assess.Server) []failover.Step {
+	if p.In.Kind != failover.KindSwitchover || p.Policy.Durability != policy.SemiSync || !p.by.isFree() || !to.Fresh() {
 		return nil
 	}
 	var steps []failover.Step
 	for _, step := range p.repoints(false) {
-		if i := p.Snapshot.Instance(step.Target); step.Act == failover.Repoint && step.Target != p.In.From &&
-			(p.planned(failover.CatchUp, p.target) || p.Covers(to.State, i.State)) {
+		if i := p.Server(step.Target); step.Act == failover.Repoint && step.Target != p.In.From &&
+			(p.planned(failover.CatchUp, p.target) || i.Below(to).IsCovered()) {
 			steps = append(steps, step)
 		}
 	}
@@ -154,11 +179,11 @@ func (p *Planner) followBeside(to *topology.Instance) []failover.Step {
 // primarySemiSync is the semi-sync setting of the new primary; nil leaves it as it is. After a
 // forced promotion without enough replicas, the primary waits for as many as there are, so that it
 // can commit. So does a primary with durability: async, which uses its own settings.
-func (p *Planner) primarySemiSync(to *topology.Instance) *failover.SemiSyncPlan {
+func (p *Planner) primarySemiSync(to *assess.Server) *failover.SemiSyncPlan {
 	others := 0
-	for _, i := range p.Members() {
-		if p.willFollow(i, to) && facts.CanAcknowledge(i.State) &&
-			(p.Policy.Durability == policy.SemiSync || i.State.SemiSync.ReplicaEnabled) {
+	for _, i := range p.Servers {
+		if p.willFollow(i, to) && i.CanAcknowledge() &&
+			(p.Policy.Durability == policy.SemiSync || i.IsSemiSyncReplica()) {
 			others++
 		}
 	}
@@ -167,40 +192,40 @@ func (p *Planner) primarySemiSync(to *topology.Instance) *failover.SemiSyncPlan 
 	}
 	n := p.WaitCount(to)
 	if p.In.Forced {
-		if n = min(n, others); n == 0 || to != nil && to.State != nil && to.State.SemiSync.NoSource {
+		if n = min(n, others); n == 0 || to.WasRead() && to.Commits.HasNoPlugin {
 			return &failover.SemiSyncPlan{}
 		}
 	}
-	return facts.SourceSemiSync(p.Facts, n)
+	return p.SourceSemiSync(n)
 }
 
 // relievedSemiSync disables semi-sync on a primary with durability: async that would wait for more
 // replicas than there are.
-func relievedSemiSync(to *topology.Instance, others int) *failover.SemiSyncPlan {
-	if to == nil || to.State == nil || !to.State.SemiSync.SourceEnabled || others >= max(1, to.State.SemiSync.WaitCount) {
+func relievedSemiSync(to *assess.Server, others int) *failover.SemiSyncPlan {
+	if !to.WasRead() || !to.Commits.IsEnabled || others >= max(1, to.Commits.Required) {
 		return nil
 	}
-	return &failover.SemiSyncPlan{Replica: to.State.SemiSync.ReplicaEnabled}
+	return to.WithoutWaiting()
 }
 
 // willFollow says that the recovery makes an instance a replica of its target. A failover never
 // relies on the old primary: MySQL reports read_only even while that statement waits for a disk.
-func (p *Planner) willFollow(i, to *topology.Instance) bool {
-	attaches := i.Fresh() && i.Addr != p.target && !p.LeftAlone(i) &&
-		(i.State.IsReplica() || p.wasDetached(i) || i.Addr == p.In.From && !p.takeOver)
-	if attaches && to.Fresh() && p.UsesGTID {
-		return p.mayFollow(to.State, i.State) && facts.WhyCannotFollow(p.Facts, to, i) == "" && !p.isDuplicate(i)
+func (p *Planner) willFollow(i, to *assess.Server) bool {
+	attaches := i.Fresh() && i.Addr != p.target && !i.IsLeftAlone() &&
+		(i.IsReplica() || p.wasDetached(i) || i.Addr == p.In.From && !p.takeOver)
+	if attaches && to.Fresh() {
+		return p.mayFollow(i) && i.Below(to).Follows().Answer == assess.Yes && !p.isDuplicate(i)
 	}
 	return attaches
 }
 
 // isDuplicate says that another replica with the same ID follows the target, or is moved instead.
-func (p *Planner) isDuplicate(i *topology.Instance) bool {
-	first, _ := xslices.Find(p.Members(), func(o *topology.Instance) bool {
-		return o.Fresh() && o.Addr != p.target && o.State.ID() == i.State.ID() &&
-			facts.WouldDisconnect(p.Facts, o, p.target) == ""
+func (p *Planner) isDuplicate(i *assess.Server) bool {
+	first, _ := xslices.Find(p.Servers, func(o *assess.Server) bool {
+		return o.Fresh() && o.Addr != p.target && o.SharesID(i) &&
+			p.WouldDisconnect(o, p.target) == ""
 	})
-	return i.State.ID() != "" && first != i
+	return i.ID() != "" && first != i
 }
 
 // commit routes writes to the target. With durability: semi_sync it moves the replicas at the same
@@ -208,7 +233,7 @@ func (p *Planner) isDuplicate(i *topology.Instance) bool {
 func (p *Planner) commit() {
 	steps := []failover.Step{{Act: failover.CommitRoute, Target: p.target,
 		Reason: fmt.Sprintf("all proxies can now send writes to %s", p.target) + p.describeUnfenced()}}
-	if p.Policy.Durability == policy.SemiSync && !facts.HasEnoughAcknowledgers(p.Snapshot.Instance(p.target)) {
+	if p.Policy.Durability == policy.SemiSync && !p.Server(p.target).HasEnoughAcknowledgers() {
 		steps = append(steps, markAwaited(p, p.repoints(false))...)
 	}
 	p.add(steps...)
@@ -217,7 +242,7 @@ func (p *Planner) commit() {
 // afterRoute is what remains after the new primary is routed: the other replicas follow it, the
 // delayed ones last. Then the recovery ends.
 func (p *Planner) afterRoute() {
-	since := p.Case.FirstSeen.Route
+	since := p.FirstSeen.Route
 	if since.IsZero() {
 		since = p.Snapshot.Route.At
 	}
@@ -225,7 +250,7 @@ func (p *Planner) afterRoute() {
 		since = begun
 	}
 	patient := !p.Routed() || p.Snapshot.TakenAt.Before(since.Add(Patience))
-	switch to := p.Snapshot.Instance(p.In.To); {
+	switch to := p.Server(p.In.To); {
 	case p.Routed() && p.Dead(p.In.To):
 		p.add(failover.Step{Act: failover.Conclude, Target: p.target,
 			Reason: cutShort(p.In) + "; the next failover will choose another primary"})
@@ -246,8 +271,8 @@ func (p *Planner) afterRoute() {
 
 // NewPrimaryDeath says at the end of a recovery that its new primary is already dead; empty if it
 // is not. See [Recovery.NewPrimaryDeath].
-func NewPrimaryDeath(c *failover.Case) string {
-	if f := facts.FactsOf(c); c.Intent != nil && f.Routed() && f.Dead(c.Intent.To) {
+func NewPrimaryDeath(c *assess.Cluster) string {
+	if c.Intent != nil && c.Routed() && c.Dead(c.Intent.To) {
 		return cutShort(c.Intent)
 	}
 	return ""
@@ -261,18 +286,18 @@ func cutShort(in *failover.Intent) string {
 // replicas stay where they are, and findings name them.
 func (p *Planner) repoints(late bool) []failover.Step {
 	var steps []failover.Step
-	to := p.Snapshot.Instance(p.target)
-	for _, i := range p.Members() {
-		if i.Addr == p.target || !i.Fresh() || facts.Delayed(i.State) != late || to == nil || to.State == nil {
+	to := p.Server(p.target)
+	for _, i := range p.Servers {
+		if i.Addr == p.target || !i.Fresh() || i.IsDelayed() != late || !to.WasRead() {
 			continue
 		}
-		dropped := len(facts.ProxiesStillWritingTo(p.Facts, i)) == 0 || p.planned(failover.CloseProxies, "")
+		dropped := len(p.ProxiesStillWritingTo(i)) == 0 || p.planned(failover.CloseProxies, "")
 		returns := dropped && (i.Addr != p.In.From || p.fromReturns(i))
 		switch {
-		case i.Addr == p.In.From && !facts.IsFullyReadOnly(i.State) && !p.planned(failover.SetReadOnly, i.Addr):
+		case i.Addr == p.In.From && !i.IsFullyReadOnly() && !p.planned(failover.SetReadOnly, i.Addr):
 			steps = append(steps, p.closeFrom())
 		case returns && p.needsMove(i) && !p.planned(failover.Repoint, i.Addr):
-			if step, may := p.follow(to.State, i); may {
+			if step, may := p.by.follow(i); may {
 				steps = append(steps, step)
 			}
 		}
@@ -280,84 +305,72 @@ func (p *Planner) repoints(late bool) []failover.Step {
 	return steps
 }
 
-// mayFollow says that a replica can follow the target without losing anything. In the forecast of a
-// switchover, or with a donor, the target will catch up first.
-func (p *Planner) mayFollow(target, replica *topology.State) bool {
-	if facts.RefusesRows(target, replica) || facts.SkipsOwnTransactions(target, replica) || facts.HasReusedGTIDs(replica) {
-		return false
-	}
-	switchover := !p.takeOver && !p.Routed() && !p.Passed()
-	return switchover || p.planned(failover.CatchUp, p.target) || p.Covers(target, replica)
-}
-
 // fromReturns says that the old primary becomes a replica now: always after a switchover, after a
 // failover if the policy allows it.
-func (p *Planner) fromReturns(from *topology.Instance) bool {
-	return from.State.ManagedBy == "" && (p.In.Kind == failover.KindSwitchover || p.Policy.Rejoin != policy.RejoinManual)
+func (p *Planner) fromReturns(from *assess.Server) bool {
+	return from.ManagedBy() == "" && (p.In.Kind == failover.KindSwitchover || p.Policy.Rejoin != policy.RejoinManual)
 }
 
 // needsMove says that an instance must be moved to the target. These are the old primary, its
 // replicas, and moved replicas whose replication did not start.
-func (p *Planner) needsMove(i *topology.Instance) bool {
-	if p.LeftAlone(i) || p.staysStopped(i) {
+func (p *Planner) needsMove(i *assess.Server) bool {
+	if i.IsLeftAlone() || p.staysStopped(i) {
 		return false
 	}
-	if src := p.Snapshot.ChannelTo(i, p.target); src != nil {
+	if src := i.ChannelTo(p.target); src != nil {
 		return p.needsRestart(i, src)
 	}
 	if i.Addr == p.In.From {
-		return !p.Snapshot.ReplicatesFrom(i.Addr, p.target)
+		return !p.ReplicatesFrom(i.Addr, p.target)
 	}
 	if p.movedTo(i) != "" || p.wasDetached(i) {
 		return true // for an earlier target, which was replaced
 	}
-	if !i.State.IsReplica() || p.Snapshot.ReplicatesFrom(i.Addr, p.target) && p.Snapshot.SourceOf(i.Addr) != p.In.From {
+	if !i.IsReplica() || p.ReplicatesFrom(i.Addr, p.target) && p.SourceOf(i.Addr) != p.In.From {
 		return false
 	}
-	source := p.Snapshot.SourceOf(i.Addr)
-	known := p.Snapshot.Instance(source)
+	source := p.SourceOf(i.Addr)
+	known := p.Server(source)
 	// The replicas of a living replica move with it.
-	return source == p.In.From || known != nil && (!known.Fresh() || !known.State.IsReplica())
+	return source == p.In.From || known != nil && (!known.Fresh() || !known.IsReplica())
 }
 
 // needsRestart says that a replica has the target as its source, but must connect again.
-func (p *Planner) needsRestart(i *topology.Instance, src *topology.Source) bool {
-	idle := src.IO == topology.ThreadNo && src.IOError == "" && src.SQLError == ""
-	plan := facts.ReplicaSemiSync(p.Facts, i)
-	return idle || p.wasAheadOfTarget(i, src) || plan != nil && plan.Replica && !i.State.SemiSync.ReplicaEnabled
+func (p *Planner) needsRestart(i *assess.Server, src *assess.Channel) bool {
+	plan := p.ReplicaSemiSync(i)
+	return src.IsIdle() || p.wasAheadOfTarget(i, src) || plan != nil && plan.Replica && !i.IsSemiSyncReplica()
 }
 
 // wasAheadOfTarget says that a replica stopped because the target had not logged its position, and
 // that the target has it now. Until the promotion, the target cannot have written another history.
-func (p *Planner) wasAheadOfTarget(i *topology.Instance, src *topology.Source) bool {
-	to := p.Snapshot.Instance(p.target)
-	return p.takeOver && !p.Passed() && !p.Routed() && p.UsesGTID &&
-		facts.RemedyOf(facts.StoppedBy(src)) == facts.AwaitIt && to.Fresh() &&
-		to.State.HasApplied(i.State.Received()) && facts.WhyCannotFollow(p.Facts, to, i) == ""
+func (p *Planner) wasAheadOfTarget(i *assess.Server, src *assess.Channel) bool {
+	to := p.Server(p.target)
+	return p.takeOver && !p.Passed() && !p.Routed() && src.GTID && assess.RemedyOf(src.Stops) == assess.AwaitIt &&
+		to.Fresh() &&
+		to.HasApplied(i.Received) && i.Below(to).Follows().Answer == assess.Yes
 }
 
 // staysStopped says that an operator has stopped a replica, and that the target can commit without
 // it.
-func (p *Planner) staysStopped(i *topology.Instance) bool {
-	if !p.Manual(i.Addr).IsHold() {
+func (p *Planner) staysStopped(i *assess.Server) bool {
+	if !i.Record.Manual.IsHold() {
 		return false
 	}
-	to := p.Snapshot.Instance(p.target)
-	others := xslices.Filter(p.Members(), func(o *topology.Instance) bool {
-		return !p.Manual(o.Addr).IsHold() && (o.Addr != p.In.From || !p.takeOver) && p.willFollow(o, to) &&
-			facts.CanAcknowledge(o.State) && !facts.Delayed(o.State)
+	to := p.Server(p.target)
+	others := xslices.Filter(p.Servers, func(o *assess.Server) bool {
+		return !o.Record.Manual.IsHold() && (o.Addr != p.In.From || !p.takeOver) && p.willFollow(o, to) && o.CanAcknowledge()
 	})
-	return p.Policy.Durability != policy.SemiSync || facts.Delayed(i.State) || len(others) >= p.WaitCount(to)
+	return p.Policy.Durability != policy.SemiSync || i.IsDelayed() || len(others) >= p.WaitCount(to)
 }
 
 // wasDetached says that an instance has lost its source since the recovery began.
-func (p *Planner) wasDetached(i *topology.Instance) bool {
-	return slices.Contains(p.In.Replicas, i.Addr) && !i.State.IsReplica() && facts.IsFullyReadOnly(i.State)
+func (p *Planner) wasDetached(i *assess.Server) bool {
+	return slices.Contains(p.In.Replicas, i.Addr) && !i.IsReplica() && i.IsFullyReadOnly()
 }
 
 // movedTo is the other replica under which a recovery has moved this one; empty if it has not.
-func (p *Planner) movedTo(i *topology.Instance) topology.Addr {
-	if source := p.Snapshot.SourceOf(i.Addr); slices.Contains(p.In.Replicas, i.Addr) &&
+func (p *Planner) movedTo(i *assess.Server) topology.Addr {
+	if source := p.SourceOf(i.Addr); slices.Contains(p.In.Replicas, i.Addr) &&
 		slices.Contains(p.In.Replicas, source) {
 		return source
 	}
@@ -366,8 +379,8 @@ func (p *Planner) movedTo(i *topology.Instance) topology.Addr {
 
 func (p *Planner) repoint(a, source topology.Addr) failover.Step {
 	return failover.Step{Act: failover.Repoint, Target: a, Source: source,
-		SemiSync: facts.ReplicaSemiSync(p.Facts, p.Snapshot.Instance(a)),
-		Model:    facts.ModelFor(p.Facts, p.Snapshot.Instance(a), source), Optional: true,
+		SemiSync: p.ReplicaSemiSync(p.Server(a)),
+		Model:    p.ModelFor(p.Server(a), source), Optional: true,
 		Reason: fmt.Sprintf("%s must replicate from the new primary", a)}
 }
 
@@ -378,22 +391,22 @@ func (p *Planner) closeFrom() failover.Step {
 }
 
 func (p *Planner) fromOpen() bool {
-	from := p.Snapshot.Instance(p.In.From)
-	return from.Fresh() && !facts.IsFullyReadOnly(from.State)
-}
-
-// follow returns the step that makes an instance follow the target; false if that is impossible.
-func (p *Planner) follow(target *topology.State, i *topology.Instance) (failover.Step, bool) {
-	if !p.UsesGTID {
-		return joinStep(p, i)
-	}
-	return p.repoint(i.Addr, p.target), p.mayFollow(target, i.State) && !p.isDuplicate(i)
+	from := p.Server(p.In.From)
+	return from.Fresh() && !from.IsFullyReadOnly()
 }
 
 // eventsOf lists the scheduled events of an instance by its last reading; nil: unknown.
 func eventsOf(p *Planner, a topology.Addr) *topology.Events {
-	if st := p.Snapshot.State(a); st != nil {
-		return st.Events
+	if s := p.Server(a); s != nil {
+		return s.Events
 	}
 	return nil
+}
+
+// mayFollow says that a replica can follow the target without losing anything. In the forecast of a
+// switchover, or with a donor, the target will catch up first.
+func (p *Planner) mayFollow(i *assess.Server) bool {
+	pair, isSwitchover := i.Below(p.Server(p.target)), !p.takeOver && !p.Routed() && !p.Passed()
+	return pair.Follows().Answer != assess.No && (isSwitchover || p.planned(failover.CatchUp, p.target) ||
+		pair.IsCovered())
 }

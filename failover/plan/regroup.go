@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // With semi-sync, a switchover first regroups: it moves some replicas from the old primary to the
@@ -27,25 +27,19 @@ const regroupMost = 10 * time.Second
 
 // Regroup selects the replicas that are moved before writes are paused: as many as commits of the
 // target will wait for, or none if not so many are dispensable.
-func Regroup(f *facts.Facts, to *topology.Instance) []topology.Addr {
-	req, half := f.Case.Request, SwitchoverTimeout(f).D()/2
-	if f.Policy.Durability != policy.SemiSync || !f.UsesGTID || f.CoPrimary != nil ||
-		half < failover.StopReceiving.Info().Limit || req != nil && req.Force || !to.Fresh() || !f.Primary.Fresh() {
+func Regroup(c *assess.Cluster, to *assess.Server) []topology.Addr {
+	req, half := c.Request, SwitchoverTimeout(c).D()/2
+	if c.Policy.Durability != policy.SemiSync || !c.UsesGTID || c.Primary.IsReplica() ||
+		half < failover.StopReceiving.Info().Limit || req != nil && req.Force || !to.Fresh() || !c.Primary.Fresh() {
 		return nil
 	}
-	need := f.WaitCount(to)
-	for _, r := range f.Members() {
-		if willAcknowledge(f, r, to.Addr) {
-			need--
-		}
-	}
-	acking := repair.Acknowledgers(f)
-	if need <= 0 || min(len(acking), f.Primary.State.SemiSync.Clients)-need < boundAcknowledgements(f) {
+	need, acking := c.WaitCount(to)-len(c.Acknowledgers(to.Addr)), c.Acknowledgers(c.PrimaryAddr)
+	if need <= 0 || min(len(acking), c.Primary.Commits.Clients)-need < boundAcknowledgements(c) {
 		return nil
 	}
 	var list []topology.Addr
 	for _, r := range acking {
-		if len(list) < need && r.Addr != to.Addr && movable(f, r, to) {
+		if len(list) < need && r.Addr != to.Addr && movable(c, r, to) {
 			list = append(list, r.Addr)
 		}
 	}
@@ -57,59 +51,47 @@ func Regroup(f *facts.Facts, to *topology.Instance) []topology.Addr {
 
 // boundAcknowledgements is how many acknowledgements commits of the primary wait for, by the policy
 // or by its settings.
-func boundAcknowledgements(f *facts.Facts) int {
-	return max(f.WaitCount(f.Primary), f.Primary.State.SemiSync.WaitCount)
+func boundAcknowledgements(c *assess.Cluster) int {
+	return max(c.WaitCount(c.Primary), c.Primary.Commits.Required)
 }
 
 // movable says that a replica of the primary can follow another instance immediately.
-func movable(f *facts.Facts, r, to *topology.Instance) bool {
-	lag, known := facts.ReplicaLag(f, r)
-	src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
-	return src.SQL == topology.ThreadYes && r.State.SemiSync.ReplicaActive && !f.LeftAlone(r) && known &&
-		lag <= f.Policy.Lag.Max.D() &&
-		f.Downtime(r.Addr) == nil && f.Errant(r).Empty() && facts.LacksAfterMove(f, to.State, r.State).Empty() &&
-		f.Compatible(to.State, r.State)
-}
-
-// willAcknowledge says that a replica will acknowledge what an instance writes.
-func willAcknowledge(f *facts.Facts, r *topology.Instance, to topology.Addr) bool {
-	return f.Receives(r, to) && r.State.SemiSync.ReplicaEnabled && !facts.Delayed(r.State)
+func movable(c *assess.Cluster, r, to *assess.Server) bool {
+	lag, known := r.Lag()
+	return r.Replicates() && !r.IsLeftAlone() && known && lag <= c.Policy.Lag.Max.D() && c.Downtime(r.Addr) == nil &&
+		r.Errant.Empty() && r.Below(to).WouldAcknowledge()
 }
 
 // mayAcknowledge counts the replicas that may acknowledge writes of the primary, including those
 // that are unreadable for a moment.
-func mayAcknowledge(f *facts.Facts) int {
-	n := 0
-	for _, r := range f.DirectReplicas {
-		gone := r.Reach == topology.Down || r.Fresh() && !f.Receives(r, f.PrimaryAddr)
-		if !gone && r.State.SemiSync.ReplicaEnabled && !facts.Delayed(r.State) {
-			n++
-		}
-	}
-	return n
+func mayAcknowledge(c *assess.Cluster) int {
+	return len(xslices.Filter(c.DirectReplicas, func(r *assess.Server) bool {
+		v := r.Acknowledges(c.PrimaryAddr)
+		return v.Answer == assess.Yes || v.Reason == assess.Unreadable && r.Reach != topology.Down
+	}))
 }
 
 // replicasToMove returns the replicas of the regrouping that do not follow the target yet.
 func replicasToMove(p *Planner) []topology.Addr {
 	return slices.DeleteFunc(slices.Clone(p.In.Regroup), func(a topology.Addr) bool {
-		r := p.Snapshot.Instance(a)
-		return r != nil && willAcknowledge(p.Facts, r, p.In.To)
+		r := p.Server(a)
+		return r.Acknowledges(p.In.To).Answer == assess.Yes
 	})
 }
 
 // regroupOver says that the time limit of the regrouping has passed.
 func regroupOver(p *Planner) bool {
 	half := p.In.Deadline.Sub(p.In.At) / 2
-	return !p.Snapshot.TakenAt.Before(facts.SwitchoverDeadline(p.Facts).Add(-max(half, 2*half-regroupMost)))
+	return !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline().Add(-max(half, 2*half-regroupMost)))
 }
 
 // whyNotReady says why a pause of writes would take long now; empty if it would not.
 func whyNotReady(p *Planner) string {
-	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
+	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	if !from.Fresh() || !to.Fresh() {
 		return fmt.Sprintf("Remora needs the current status of both %s and %s", p.In.From, p.In.To)
 	}
-	if lag, known := facts.ReplicaLag(p.Facts, to); !known {
+	if lag, known := to.Lag(); !known {
 		return fmt.Sprintf("the lag of %s is unknown", p.In.To)
 	} else if lag > p.Policy.Switchover.MaxLag.D() {
 		return fmt.Sprintf("%s is lagging by %s, which exceeds switchover.max_lag (%s)", p.In.To, phrase.Duration(lag),
@@ -120,11 +102,11 @@ func whyNotReady(p *Planner) string {
 
 // regroupFails returns the reason why the regrouping cannot continue; empty if it can.
 func regroupFails(p *Planner) string {
-	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
+	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	switch why := whyNotReady(p); {
-	case to.Fresh() && to.State.Writable():
+	case to.Fresh() && to.Writable():
 		return fmt.Sprintf("%s is writable, but it is not the primary", p.In.To)
-	case from.Fresh() && mayAcknowledge(p.Facts) < boundAcknowledgements(p.Facts):
+	case from.Fresh() && mayAcknowledge(p.Cluster) < boundAcknowledgements(p.Cluster):
 		return fmt.Sprintf("%s has too few semi-sync replicas left", p.In.From)
 	case regroupOver(p) && why != "":
 		return why
@@ -161,24 +143,24 @@ func gatherFollowers(p *Planner) {
 
 // moveSteps returns the steps that move one replica: stop it, wait, change its source.
 func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []failover.Step) {
-	r, to := p.Snapshot.Instance(a), p.Snapshot.Instance(p.In.To)
-	if r == nil || !r.Fresh() || !to.Fresh() {
+	r, to := p.Server(a), p.Server(p.In.To)
+	if !r.Fresh() || !to.Fresh() {
 		return nil, []failover.Step{waitStep(p, fmt.Sprintf("Remora needs the current status of both %s and %s", a,
 			p.In.To))}, nil
 	}
 	step := p.repoint(a, p.In.To)
 	step.Reason = fmt.Sprintf("%s will be a semi-sync replica of %s", a, p.In.To)
 	move = []failover.Step{step}
-	old, src := p.Snapshot.ChannelTo(r, p.In.From), p.Snapshot.ChannelTo(r, p.In.To)
+	old, src := r.ChannelTo(p.In.From), r.ChannelTo(p.In.To)
 	switch {
-	case src != nil && src.IO == topology.ThreadNo && src.IOError == "" && src.SQLError == "":
+	case src != nil && src.IsIdle():
 		return nil, nil, move // it has the new source, but replication did not start
 	case src != nil:
 		return nil, []failover.Step{waitStep(p, fmt.Sprintf("%s is not receiving events from %s yet", a, p.In.To))}, nil
-	case old == nil || p.LeftAlone(r) || old.SQLError != "" || old.IO == topology.ThreadNo && old.IOError != "":
+	case old == nil || r.IsLeftAlone() || old.SQLError != "" || old.IO == topology.ThreadNo && old.IOError != "":
 		return nil, []failover.Step{waitStep(p, fmt.Sprintf("the replication status of %s changed after Remora selected it "+
 			"for repointing", a))}, nil
-	case old.IO != topology.ThreadNo || facts.IsUnsettled(p.Facts, r):
+	case old.IO != topology.ThreadNo || p.IsUnsettled(r):
 		stop = []failover.Step{{
 			Act: failover.StopReceiving, Target: a, Source: old.Addr, Wait: policy.Duration(failover.StopReceiving.Info().Limit),
 			Optional: true,
@@ -190,17 +172,17 @@ func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []failover.Step) {
 
 // levelReplicas waits until a replica and its new source have executed everything that the replica
 // received.
-func levelReplicas(p *Planner, r, to *topology.Instance) []failover.Step {
-	all := r.State.Received()
-	if p.Covers(to.State, r.State) && to.State.HasApplied(all) && r.State.HasApplied(all) {
+func levelReplicas(p *Planner, r, to *assess.Server) []failover.Step {
+	all := r.Received
+	if r.Below(to).IsCovered() && to.HasApplied(all) && r.HasApplied(all) {
 		return nil
 	}
 	behind := to.Addr
-	if to.State.HasApplied(all) {
+	if to.HasApplied(all) {
 		behind = r.Addr
 	}
 	return []failover.Step{{
-		Act: failover.CatchUp, Target: behind, Until: all, Wait: policy.Duration(time.Second), Optional: true,
+		Act: failover.CatchUp, Target: behind, Until: all.Set(), Wait: policy.Duration(time.Second), Optional: true,
 		Reason: fmt.Sprintf("before %[1]s can be repointed, the transactions that it has received must be applied on "+
 			"both %[1]s and %[2]s", r.Addr, to.Addr),
 	}}

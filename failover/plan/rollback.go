@@ -4,29 +4,27 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // movedUnder says that the recovery made the old primary a replica of the target. If each
 // replicates from the other, they were a ring before and stay one.
-func movedUnder(p *Planner, from, to *topology.Instance) bool {
-	ring := p.CoPrimary != nil && to.Fresh()
-	return from.Fresh() && !from.State.MultiSource() && p.Snapshot.ChannelTo(from, p.In.To) != nil && !ring
+func movedUnder(p *Planner, from, to *assess.Server) bool {
+	ring := p.RingPartner() != nil && to.Fresh()
+	return from.Fresh() && !from.MultiSource() && from.ChannelTo(p.In.To) != nil && !ring
 }
 
 // followAgain makes the target a replica of the old primary again, if it has nothing that the old
 // primary lacks.
-func followAgain(p *Planner, from, to *topology.Instance) []failover.Step {
-	if !to.Fresh() || p.Snapshot.ChannelTo(to, p.In.From) != nil || from == nil || from.State == nil ||
-		!p.Covers(from.State, to.State) {
+func followAgain(p *Planner, from, to *assess.Server) []failover.Step {
+	if !to.Fresh() || to.ChannelTo(p.In.From) != nil || !from.WasRead() || !to.Below(from).IsCovered() {
 		return nil
 	}
-	back, ok := returnTarget(p, to)
+	back, ok := p.by.goBack(to)
 	if !ok {
 		return nil
 	}
@@ -35,87 +33,56 @@ func followAgain(p *Planner, from, to *topology.Instance) []failover.Step {
 }
 
 // returningSemiSync is the semi-sync setting with which the old primary opens again.
-func returningSemiSync(p *Planner, from *topology.Instance) *failover.SemiSyncPlan {
-	if p.Policy.Durability != policy.SemiSync || from != nil && from.State != nil && from.State.SemiSync.NoSource {
+func returningSemiSync(p *Planner, from *assess.Server) *failover.SemiSyncPlan {
+	if p.Policy.Durability != policy.SemiSync || from.WasRead() && from.Commits.HasNoPlugin {
 		return nil // it was open without, and cannot be opened otherwise
 	}
-	return facts.SourceSemiSync(p.Facts, p.WaitCount(from))
+	return p.SourceSemiSync(p.WaitCount(from))
 }
 
 // hasDiverged says that a replica has transactions that the old primary lacks. While the old
 // primary accepts writes, a replica that was read later may have more of them, which is no
 // divergence.
-func hasDiverged(p *Planner, i, from *topology.Instance) bool {
-	if describeLoss(p) != "" && !facts.LostOn(from.State, i.State).Empty() {
+func hasDiverged(p *Planner, i, from *assess.Server) bool {
+	if p.HasLostData().Answer != assess.No && !i.Below(from).Lost().Empty() {
 		return true // a repoint could delete the last copy in its relay log
 	}
 	if p.In.Regroups() {
-		return !p.Errant(i).Empty()
+		return !i.Errant.Empty()
 	}
-	return from.Fresh() && !p.Covers(from.State, i.State)
+	return from.Fresh() && !i.Below(from).IsCovered()
 }
 
 // ReceiveAgain lets replicas receive from the old primary again that were stopped for the fence or
 // moved to the target. Replicas that have diverged since are left out.
 func ReceiveAgain(p *Planner) []failover.Step {
 	var steps []failover.Step
-	from := p.Snapshot.Instance(p.In.From)
-	for _, i := range xslices.Filter(p.Members(), (*topology.Instance).Fresh) {
-		src := p.Snapshot.ChannelTo(i, p.In.From)
-		stopped := src != nil && src.IO == topology.ThreadNo && src.SQLError == "" && !p.Manual(i.Addr).IsHold()
-		moved := p.UsesGTID && i.Addr != p.In.To && (p.movedTo(i) != "" || p.wasDetached(i))
+	from := p.Server(p.In.From)
+	for _, i := range xslices.Filter(p.Servers, (*assess.Server).Fresh) {
+		src := i.ChannelTo(p.In.From)
+		stopped := src != nil && src.IO == topology.ThreadNo && src.SQLError == "" && !i.Record.Manual.IsHold()
+		moved := i.Addr != p.In.To && (p.movedTo(i) != "" || p.wasDetached(i))
 		if i.Addr == p.In.From || !stopped && !moved {
 			continue
 		}
 		if hasDiverged(p, i, from) || p.In.Regroups() && src != nil && src.IOError != "" {
 			continue
 		}
-		step := p.repoint(i.Addr, p.In.From)
-		if stopped && (!p.UsesGTID || p.LeftAlone(i)) {
-			step.Act, step.Source = failover.StartReplica, src.Addr // only this channel, from its current position
+		if step, ok := p.by.goBack(i); ok {
+			step.Reason = fmt.Sprintf("%s receives from %s again", i.Addr, p.In.From)
+			steps = append(steps, step)
 		}
-		step.Reason = fmt.Sprintf("%s receives from %s again", i.Addr, p.In.From)
-		steps = append(steps, step)
 	}
 	return steps
-}
-
-// returnTarget returns the step that makes the target a replica again; false if that is impossible.
-func returnTarget(p *Planner, to *topology.Instance) (failover.Step, bool) {
-	an := p.In.Anchor
-	switch {
-	case p.UsesGTID:
-		return p.repoint(p.In.To, p.In.From), true
-	case an == nil || an.Target != p.In.To || to.State.IsReplica():
-		return failover.Step{}, false
-	}
-	return facts.RepointAt(p.Facts, p.In.To, p.In.From, an.Source, an.At), true
-}
-
-// describeLoss says that the old primary is read-only and has lost transactions that another
-// instance has, or may have; empty if it has not.
-func describeLoss(p *Planner) string {
-	if !facts.MayHaveLostData(p.Facts) || p.Primary.State.Writable() {
-		return ""
-	}
-	if !p.UsesGTID {
-		return fmt.Sprintf("%s has restarted, and without GTID Remora cannot tell whether it lost transactions", p.In.From)
-	}
-	for _, i := range p.Members() {
-		if i.State != nil && i != p.Primary && !facts.LostOn(p.Primary.State, i.State).Empty() {
-			return fmt.Sprintf("%s has lost transactions that %s still has", p.In.From, i.Addr)
-		}
-	}
-	return ""
 }
 
 // reopen makes the old primary writable again. After a restart it must pass the same check as a
 // primary that restarts outside of a recovery. Otherwise it stays read-only, and a repair or a
 // failover follows the rollback. The result is the reason of the rollback.
 func reopen(p *Planner, why string) string {
-	from, obstacle := p.Snapshot.Instance(p.In.From), ""
-	if facts.MayHaveLostData(p.Facts) && (!from.State.Writable() || !facts.StillLost(from.State).Empty()) {
-		obstacle = repair.WhyOthersKeepItReadOnly(p.Facts)
+	from, obstacle := p.Server(p.In.From), ""
+	if p.HasReturned() && (!from.Writable() || !from.StillLost().Empty()) {
+		obstacle = p.WhyOthersKeepItReadOnly()
 	}
 	plan := returningSemiSync(p, from)
 	switch {
@@ -126,13 +93,13 @@ func reopen(p *Planner, why string) string {
 			"again. Reason for the rollback: %s", p.In.From, p.Reach(p.In.From).Describe(), why))
 		wait.Command = phrase.When(p.Dead(p.In.From), "remora failover %s", p.Snapshot.Cluster)
 		p.add(wait)
-	case obstacle != "" && !from.State.Writable():
+	case obstacle != "" && !from.Writable():
 		return fmt.Sprintf("%s. %s stays read-only after its restart, because %s", why, p.In.From, obstacle)
 	case obstacle != "" && !p.In.Regroups():
 		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.In.From,
 			Reason: fmt.Sprintf("%s has lost transactions and must not accept writes, because %s", p.In.From, obstacle)})
 		return why
-	case from.State.Writable() && (plan.Unmet(from.State) == "" || !isPatient(p)):
+	case from.Writable() && (from.Unmet(plan) == "" || !isPatient(p)):
 		return why
 	}
 	p.add(failover.Step{Act: failover.SetWritable, Target: p.In.From, SemiSync: plan, Events: &topology.Events{},
@@ -148,8 +115,8 @@ func isPatient(p *Planner) bool { return p.Snapshot.TakenAt.Before(p.RecoverySta
 // semi-sync, so that is restored before writes return. If that fails, an open primary is not kept
 // from its clients for long.
 func (p *Planner) rollBack(why string) {
-	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
-	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.State.Writable()) {
+	from, to := p.Server(p.In.From), p.Server(p.In.To)
+	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.Writable()) {
 		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.In.To,
 			Reason: fmt.Sprintf("%s must not accept writes. Reason for the rollback: %s", p.In.To, why)})
 	}
@@ -165,7 +132,7 @@ func (p *Planner) rollBack(why string) {
 	}
 	why = reopen(p, why)
 	again := ReceiveAgain(p)
-	few := p.Policy.Durability == policy.SemiSync && len(repair.Acknowledgers(p.Facts)) < p.WaitCount(from)
+	few := p.Policy.Durability == policy.SemiSync && len(p.Acknowledgers(p.In.From)) < p.WaitCount(from)
 	if len(again) > 0 && (few || p.In.Regroups()) && isPatient(p) {
 		p.add(again...) // its first commit waits for them; or it is open, and the end of the recovery can wait
 		again = nil

@@ -6,8 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
-	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
@@ -18,13 +17,13 @@ import (
 // of them remain. A To without a source has already received them, and no later failover would
 // consider it.
 func (p *Planner) hasFailed() bool {
-	return p.Dead(p.In.From) || describeLoss(p) != "" && p.UsesGTID &&
-		(len(facts.RefuseUnread(p.Facts)) == 0 || p.isTargetDetached())
+	return p.Dead(p.In.From) || p.HasLostData().Answer == assess.Yes &&
+		(len(p.RefuseUnread()) == 0 || p.isTargetDetached())
 }
 
 func (p *Planner) isTargetDetached() bool {
-	to := p.Snapshot.Instance(p.In.To)
-	return to.Fresh() && !to.State.IsReplica()
+	to := p.Server(p.In.To)
+	return to.Fresh() && !to.IsReplica()
 }
 
 // continuesWithout says that a switchover whose From has failed promotes To with what it has
@@ -32,33 +31,33 @@ func (p *Planner) isTargetDetached() bool {
 // failover. A From that accepts no connections may be disconnected only for a moment. It has until
 // the deadline to return with its last transactions.
 func (p *Planner) continuesWithout() bool {
-	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
-	if describeLoss(p) != "" && p.isTargetDetached() {
+	from, to := p.Server(p.In.From), p.Server(p.In.To)
+	hasLost := p.HasLostData().Answer != assess.No
+	if hasLost && p.isTargetDetached() {
 		return true
 	}
-	handedOver := p.UsesGTID && describeLoss(p) == "" && facts.IsFullyReadOnly(from.State) &&
-		from.ReadAt.After(p.RecoveryStart()) && to.Fresh() && to.State.HasApplied(from.State.Executed)
+	handedOver := !hasLost && from.IsFullyReadOnly() && from.ReadAt.After(p.RecoveryStart()) && to.Fresh() &&
+		to.HasApplied(from.Executed) && to.Progress().Contains(from.Executed) != assess.Unknown
 	if p.Policy.Durability == policy.SemiSync || p.In.Forced || p.Passed() || handedOver {
 		return true
 	}
-	ended := slices.ContainsFunc(from.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
-	return len(promotion.FailoverGuards(p.Facts)) == 0 &&
-		(ended || from.Fresh() || !p.Snapshot.TakenAt.Before(facts.SwitchoverDeadline(p.Facts)))
+	return len(promotion.FailoverGuards(p.Cluster)) == 0 &&
+		(from.HasEnded() || from.Fresh() || !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline()))
 }
 
 // giveUp says why the switchover cannot continue; empty if it can.
 func giveUp(p *Planner) string {
-	if why := describeLoss(p); why != "" {
-		return why
+	if v := p.HasLostData(); v.Answer != assess.No {
+		return v.Message
 	}
-	if !p.In.Deadline.IsZero() && !p.Snapshot.TakenAt.Before(facts.SwitchoverDeadline(p.Facts)) {
+	if !p.In.Deadline.IsZero() && !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline()) {
 		why := fmt.Sprintf("not done within %s", phrase.Duration(p.In.Deadline.Sub(p.In.At)))
-		if held := promotion.FailoverGuards(p.Facts); p.Dead(p.In.From) && len(held) > 0 {
+		if held := promotion.FailoverGuards(p.Cluster); p.Dead(p.In.From) && len(held) > 0 {
 			why += fmt.Sprintf("; %s died, and %s", p.In.From, held[0])
 		}
 		return why
 	}
-	to := p.Snapshot.Instance(p.In.To)
+	to := p.Server(p.In.To)
 	if p.In.Regroups() {
 		if why := regroupFails(p); why != "" {
 			return why
@@ -75,9 +74,9 @@ func giveUp(p *Planner) string {
 	case !to.Fresh():
 		return "" // it may return before the deadline
 	}
-	q := promotion.CurrentRequest(p.Facts)
+	q := promotion.CurrentRequest(p.Cluster)
 	q.Target = p.In.To
-	ch := promotion.Choose(p.Facts, q)
+	ch := promotion.Choose(p.Cluster, q)
 	if x := ch.Find(p.In.To); x != nil && !x.Fits(q.Forced) {
 		return x.Refusals[0].Message
 	}
@@ -116,52 +115,19 @@ func closePrimary(p *Planner, wait policy.Duration) failover.Step {
 
 // handOver closes the old primary and lets the target receive its last transaction.
 func handOver(p *Planner) {
-	from, to := p.Snapshot.Instance(p.In.From), p.Snapshot.Instance(p.In.To)
+	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	left := policy.Duration(0)
-	if d := facts.SwitchoverDeadline(p.Facts).Sub(p.Snapshot.TakenAt); !p.In.Deadline.IsZero() && d > 0 {
+	if d := p.SwitchoverDeadline().Sub(p.Snapshot.TakenAt); !p.In.Deadline.IsZero() && d > 0 {
 		left = policy.Duration(d)
 	}
-	if p.UsesGTID {
-		handOverByGTID(p, from, to, left)
-	} else {
-		handOverByPosition(p, from, to, left)
-	}
-}
-
-func handOverByPosition(p *Planner, from, to *topology.Instance, left policy.Duration) {
-	if !p.anchored() {
-		startReceiver(p, to, left)
-	}
-	if !from.Fresh() || !facts.IsFullyReadOnly(from.State) {
-		p.add(closePrimary(p, left))
-	}
-	p.locate(p.In.From, left)
-}
-
-// The last transaction is known only after the old primary is closed. Until then, the forecast
-// contains a CatchUp without a GTID set.
-func handOverByGTID(p *Planner, from, to *topology.Instance, left policy.Duration) {
-	until := gtid.Set{}
-	shut := from.Fresh() && facts.IsFullyReadOnly(from.State)
-	if shut {
-		until = from.State.Executed
-		if to.Fresh() && to.State.HasApplied(until) {
-			return
-		}
-	}
-	startReceiver(p, to, left)
-	if !shut {
-		p.add(closePrimary(p, left))
-	}
-	p.add(failover.Step{Act: failover.CatchUp, Target: p.In.To, Until: until, Wait: left,
-		Reason: fmt.Sprintf("%s must apply all transactions from %s", p.In.To, p.In.From)})
+	p.by.handOver(from, to, left)
 }
 
 // startReceiver starts the IO thread of the target if it is stopped without an error, as after an
 // interrupted repair. Otherwise the target would never receive what the old primary wrote.
-func startReceiver(p *Planner, to *topology.Instance, wait policy.Duration) {
-	src := p.Snapshot.ChannelTo(to, p.In.From)
-	if !to.Fresh() || src == nil || src.IO != topology.ThreadNo || src.IOError != "" || src.SQLError != "" {
+func startReceiver(p *Planner, to *assess.Server, wait policy.Duration) {
+	src := to.ChannelTo(p.In.From)
+	if !to.Fresh() || src == nil || !src.IsIdle() {
 		return
 	}
 	p.add(failover.Step{Act: failover.StartReplica, Target: to.Addr, Source: src.Addr, Wait: wait,
@@ -169,11 +135,11 @@ func startReceiver(p *Planner, to *topology.Instance, wait policy.Duration) {
 }
 
 // SwitchoverTimeout returns how long a switchover may pause writes.
-func SwitchoverTimeout(f *facts.Facts) policy.Duration {
-	if req := f.Case.Request; req != nil && req.Timeout > 0 {
+func SwitchoverTimeout(c *assess.Cluster) policy.Duration {
+	if req := c.Request; req != nil && req.Timeout > 0 {
 		return req.Timeout
 	}
-	return f.Policy.Switchover.Timeout
+	return c.Policy.Switchover.Timeout
 }
 
 // switchover plans the change from a living primary. Until the target is opened, every failure

@@ -2,28 +2,13 @@ package promotion
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
-
-// mayHaveReleasedCommits says that only the primary may have commits that it has confirmed; empty
-// if not. When MySQL shuts down, it confirms all commits that wait for an acknowledgement. From
-// outside, a shutdown looks like a crash.
-func mayHaveReleasedCommits(f *facts.Facts) string {
-	ref := f.Reference()
-	if ref == nil || ref.Flavor != "mysql" || f.Primary.Fresh() || !ref.Writable() || !ref.SemiSync.SourceActive ||
-		ref.SemiSync.Stalled == 0 && (ref.SemiSync.Waiting == 0 || ref.SemiSync.Clients >= ref.SemiSync.WaitCount) {
-		return ""
-	}
-	ended := slices.ContainsFunc(f.Primary.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
-	return phrase.When(ended, "primary %s stopped while commits were waiting for semi-sync acknowledgements. During a "+
-		"shutdown, MySQL reports such commits as successful even if no replica has received them", f.PrimaryAddr)
-}
 
 // changeOf says what ends a refusal that another instance causes.
 func changeOf(q Criteria) string {
@@ -46,7 +31,7 @@ const RegisterReplica = "if the unknown host is a binary log consumer, disable s
 //
 // A replica acknowledges what is in its relay log, and a restart may discard that. So after a
 // restart, a position counts only together with what the primary had executed later: see
-// [facts.Facts.QuorumFor].
+// [assess.Cluster.QuorumFor].
 //
 // The check is repeated until the new primary accepts writes, because a replica that alone has some
 // transactions may die or restart after the recovery has started. Only the semi-sync state of the
@@ -60,15 +45,15 @@ func (ch *Choice) refuseLoss() {
 		return
 	}
 	refuse := func(sentence, change string) {
-		ch.Refusals = append(ch.Refusals, failover.Refusal{Rule: "durability", Subject: ch.Best.Addr(), Overridable: true,
+		ch.Refusals = append(ch.Refusals, failover.Refusal{Rule: "durability", Subject: ch.Best.Addr, Overridable: true,
 			Message: sentence, Remedy: change})
 	}
 	lost := ch.lost
-	if ch.Policy.GTID == policy.GTIDDeclarative {
+	if !ch.TrustsHistories() {
 		lost = nil // reported, but no reason for a refusal
 	}
 	start := fmt.Sprintf("start primary %s", ch.PrimaryAddr)
-	if holder, _ := facts.LostByPrimary(ch.Facts); holder != nil {
+	if holder, _ := ch.LostByPrimary(); holder != nil {
 		start = fmt.Sprintf("restore the lost transactions on primary %s from a backup", ch.PrimaryAddr)
 	}
 	if ch.Request.Open {
@@ -81,36 +66,23 @@ func (ch *Choice) refuseLoss() {
 	for _, sentence := range lost {
 		refuse("acknowledged transactions may be lost: "+sentence, change)
 	}
-	if words := ch.lacking(); words != "" && !ch.Request.Open {
+	if words := ch.DescribeLacking(ch.Best.Server, ch.final()); words != "" && !ch.Request.Open {
 		refuse("acknowledged transactions may be lost: "+words, start)
 	}
-	if words := mayHaveReleasedCommits(ch.Facts); words != "" && !ch.Request.Open {
+	if words := ch.MayHaveReleasedCommits(); words != "" && !ch.Request.Open {
 		refuse("acknowledged transactions may be lost: "+words, start)
 	}
 	ch.refuseUnsure(refuse, start)
 }
 
-// lacksOnlyUnacknowledged says that the best candidate will have what the primary had when its
-// commits began to wait for the present replicas. Later transactions that none of them has were
-// never acknowledged, however large they are. It is false if a replica may have lost something
-// since, or if no commit was waiting.
-func (ch *Choice) lacksOnlyUnacknowledged() bool {
-	st := ch.Primary.State
-	return st.GuardedFor > 0 && ch.final().Covers(ch.Position(st, st.Unguarded)) &&
-		st.SemiSync.Waiting > 0 && st.SemiSync.WaitPoint == failover.AfterSync &&
-		!slices.ContainsFunc(ch.All, func(x *Candidate) bool {
-			return x.direct && (!x.Inst.Fresh() || ch.MayHaveDiscarded(x.Inst))
-		})
-}
-
 // refuseUnsure refuses if too few semi-sync replicas certainly have everything that they
 // acknowledged.
 func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start string) {
-	var donor *topology.Instance
+	var donor *assess.Server
 	if ch.Donor != nil {
-		donor = ch.Donor.Inst
+		donor = ch.Donor.Server
 	}
-	v := ch.QuorumFor(ch.Best.Inst, donor)
+	v := ch.QuorumFor(ch.Best.Server, donor)
 	if v.Strangers != "" && !ch.Request.Open {
 		refuse(v.Strangers, RegisterReplica)
 	}
@@ -139,66 +111,23 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 	}
 }
 
-// lacking says which transactions that clients may know of the best candidate lacks, by the last
-// reading of the primary; empty: none. With semi-sync, MariaDB logs a transaction before it is
-// acknowledged, so the newest ones do not count there.
-func (ch *Choice) lacking() string {
-	if ch.Primary == nil || ch.Primary.State == nil {
-		return phrase.When(!ch.Policy.Server(ch.PrimaryAddr).Ignore, "no running sidecar has read primary %s, so Remora "+
-			"cannot tell whether its commits waited for a replica", ch.PrimaryAddr)
-	}
-	if ch.Policy.GTID == policy.GTIDDeclarative {
-		return ""
-	}
-	st, ref := ch.Primary.State, ch.Reference()
-	waits := ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.SourceActive
-	if !ch.UsesGTID {
-		return phrase.When(ref != nil && !waits, "semi-sync was off when primary %s was last seen (%s). Without GTID, "+
-			"Remora cannot tell which transactions the primary had executed", ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt))
-	}
-	// Two servers are never read at the same instant: a living primary continues, and
-	// sends what it executes.
-	if ch.Primary.Fresh() && waits && ch.Receives(ch.Best.Inst, ch.PrimaryAddr) {
-		return ""
-	}
-	told := st.Received()
-	if waits && st.Flavor == "mariadb" || ch.Primary.Fresh() {
-		told = st.ReceivedEarlier()
-	}
-	known := ch.Position(st, told)
-	if ch.final().Covers(known) || ch.lacksOnlyUnacknowledged() {
-		return ""
-	}
-	rest := ch.final().Missing(known)
-	words := fmt.Sprintf("%s is missing %s that primary %s (last seen %s) had executed: %s",
-		ch.Best.Addr(), rest.Amount(), ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt), rest)
-	if ref != nil && !waits {
-		words += "; semi-sync was off on the primary"
-	}
-	return words
-}
-
 // awaitMore gives other servers time to return if the best candidate has just started and lacks
 // transactions that they have. That happens after a power failure: the first server that boots need
 // not have the newest data. With durability: async, Remora waits for nobody if the best candidate
 // kept running.
 func (ch *Choice) awaitMore() {
-	started := ch.Best.Inst.ReadAt.Add(-ch.Best.St.ObservedUptime.D())
-	left := ch.Policy.Lag.Wait.D() - ch.Best.St.Uptime.D()
-	if ch.Policy.GTID == policy.GTIDDeclarative || !ch.HasRestarted(ch.Best.Inst) || left <= 0 {
+	uptime, started := ch.Best.Running()
+	left := ch.Policy.Lag.Wait.D() - uptime
+	if !ch.TrustsHistories() || !ch.Best.Restarted || left <= 0 {
 		return
 	}
-	for _, i := range ch.Members() {
-		if i.Fresh() || i.State == nil || i.State.ManagedBy != "" || ch.UnfinishedClone(i.Addr) != nil ||
+	for _, i := range ch.Servers {
+		if i.Fresh() || !i.WasRead() || i.ManagedBy() != "" || i.Record.Cloning != nil ||
 			i.Addr != ch.PrimaryAddr && !ch.Related(i.Addr) || !started.After(i.ReadAt) {
 			continue
 		}
-		had := ch.Position(i.State, i.State.Received())
-		if !ch.Errant(i).Empty() {
-			had = writtenByPrimary(ch.Facts, ch.ReceivedFromPrimary(i))
-		}
-		rest := ch.final().Missing(had)
-		if rest.Empty() || ch.final().Covers(had) {
+		rest := ch.final().Missing(i.Holds())
+		if rest.Empty() || ch.final().Contains(i.Holds()) == assess.Yes {
 			continue
 		}
 		ch.Wait = true
@@ -206,7 +135,7 @@ func (ch *Choice) awaitMore() {
 			Rule: "known_loss", Subject: i.Addr, Overridable: true,
 			Message: fmt.Sprintf("%s has just started and is missing %s that %s had when last seen (%s): %s. "+
 				"Remora will wait up to %s more for %s to come back",
-				ch.Best.Addr(), rest.Amount(), i.Addr, ch.Ago(i.ReadAt), rest, phrase.Duration(left), i.Addr),
+				ch.Best.Addr, rest.Amount(), i.Addr, ch.Ago(i.ReadAt), rest, phrase.Duration(left), i.Addr),
 			Remedy: fmt.Sprintf("start %s, or wait", i.Addr),
 		})
 	}

@@ -6,8 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
-	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -22,8 +21,8 @@ type Criteria struct {
 }
 
 // CurrentRequest returns the criteria of the open intent, or else of the operator's request.
-func CurrentRequest(f *facts.Facts) Criteria {
-	switch in, req := f.Case.Intent, f.Case.Request; {
+func CurrentRequest(c *assess.Cluster) Criteria {
+	switch in, req := c.Intent, c.Request; {
 	case in != nil:
 		q := Criteria{Kind: in.Kind, Forced: in.Forced, Open: true}
 		if in.Chosen {
@@ -39,18 +38,16 @@ func CurrentRequest(f *facts.Facts) Criteria {
 
 // Candidate is an instance with the reasons for and against its promotion.
 type Candidate struct {
-	Inst     *topology.Instance
-	St       *topology.State // never nil; zero if the instance was never read
-	rule     policy.Server
-	errant   gtid.Set
-	received facts.Position // all transactions that have arrived, executed or not
-	Counted  facts.Position // the same without errant transactions if these are tolerated
+	*assess.Server
+	rule policy.Server
+
+	Counted  assess.History // its progress, without errant transactions if these are tolerated
 	lag      time.Duration  // in applying what has arrived
 	lagKnown bool
-	backlog  uint64 // transactions that have arrived and are not applied yet
 	direct   bool   // replicates directly from the primary
 	resort   int    // 1: is in another data center, 2: in another region, as the last resort
 	lacks    string // a database of the primary that it does not have
+
 	Refusals []failover.Refusal
 	comparison
 }
@@ -64,9 +61,6 @@ type comparison struct {
 	slow  time.Duration   // its lag if that is more than allowed; otherwise 0
 	lost  []topology.Addr // replicas that could not follow it
 }
-
-// Addr returns the address of the candidate.
-func (x *Candidate) Addr() topology.Addr { return x.Inst.Addr }
 
 // Fits says that no rule forbids the promotion. A forced request overrides some rules.
 func (x *Candidate) Fits(forced bool) bool {
@@ -84,10 +78,10 @@ func (x *Candidate) foreign() bool {
 }
 
 // newSelection evaluates every instance but the primary.
-func newSelection(f *facts.Facts, q Criteria) *selection {
-	s := &selection{Facts: f, Request: q}
-	for _, i := range f.Members() {
-		if i.Addr != f.PrimaryAddr {
+func newSelection(c *assess.Cluster, q Criteria) *selection {
+	s := &selection{Cluster: c, Request: q}
+	for _, i := range c.Servers {
+		if i.Addr != c.PrimaryAddr {
 			s.All = append(s.All, s.candidate(i))
 		}
 	}
@@ -100,30 +94,18 @@ func newSelection(f *facts.Facts, q Criteria) *selection {
 	return s
 }
 
-// mayBeTarget says that an instance without a source may be the target of the open intent, or an
-// earlier target.
-func mayBeTarget(f *facts.Facts, a topology.Addr) bool {
-	return f.Promoting(a) || f.Case.Intent != nil && slices.Contains(f.Case.Intent.Replicas, a)
-}
-
 // canBeMoved says that an instance can be made a replica of a new primary.
-func canBeMoved(f *facts.Facts, x *Candidate) bool {
-	return x.Inst.Fresh() && x.St.IsReplica() && f.Related(x.Addr()) && f.UnfinishedClone(x.Addr()) == nil
+func canBeMoved(c *assess.Cluster, x *Candidate) bool {
+	return x.Fresh() && x.IsReplica() && c.Related(x.Addr) && x.Record.Cloning == nil
 }
 
-func (s *selection) candidate(i *topology.Instance) *Candidate {
-	x := &Candidate{Inst: i, St: i.State, rule: s.Policy.Server(i.Addr), errant: s.Errant(i)}
-	if x.St == nil {
-		x.St = &topology.State{}
+func (s *selection) candidate(i *assess.Server) *Candidate {
+	x := &Candidate{Server: i, rule: s.Policy.Server(i.Addr), Counted: i.Progress()}
+	if s.Request.Forced || s.Policy.ToleratesErrant() {
+		x.Counted = i.ProgressWithoutErrant()
 	}
-	x.received = s.Received(i)
-	x.Counted = x.received
-	if toleratesErrant(s.Facts, s.Request) && !x.errant.Empty() {
-		x.Counted = s.Position(x.St, x.St.Received().Subtract(x.errant))
-	}
-	x.backlog = x.St.MissingFrom(x.St.Received(), x.St.Executed).Count()
-	x.lag, x.lagKnown = facts.ApplyLag(s.Facts, x.St)
-	x.direct = s.Snapshot.ChannelTo(i, s.PrimaryAddr) != nil
+	x.lag, x.lagKnown = i.ApplyLag()
+	x.direct = i.ChannelTo(s.PrimaryAddr) != nil
 	// A place that the policy allows only as the last resort lowers the rank.
 	home := s.Policy.Server(s.PrimaryAddr)
 	if Crosses(home.DataCenter, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.LastResort {
@@ -140,9 +122,8 @@ func (s *selection) candidate(i *topology.Instance) *Candidate {
 func (s *selection) cannotFollow(x *Candidate) []topology.Addr {
 	var lost []topology.Addr
 	for _, o := range s.All {
-		if o != x && canBeMoved(s.Facts, o) && x.Inst.Fresh() &&
-			(facts.WhyCannotFollow(s.Facts, x.Inst, o.Inst) != "" || s.behind(o, x) != "") {
-			lost = append(lost, o.Addr())
+		if o != x && canBeMoved(s.Cluster, o) && x.Fresh() && s.whyLost(o, x) != "" {
+			lost = append(lost, o.Addr)
 		}
 	}
 	return lost
@@ -150,14 +131,14 @@ func (s *selection) cannotFollow(x *Candidate) []topology.Addr {
 
 // describe lists what determines the rank of a candidate.
 func (s *selection) describe(x *Candidate) failover.Candidate {
-	c := failover.Candidate{Addr: x.Addr(), Eligible: x.Fits(s.Request.Forced), Refusals: x.Refusals}
+	c := failover.Candidate{Addr: x.Addr, Eligible: x.Fits(s.Request.Forced), Refusals: x.Refusals}
 	if !c.Eligible {
 		return c
 	}
 	switch {
 	case s.Request.Kind == failover.KindSwitchover:
 	case x.donor != nil:
-		c.Rank = append(c.Rank, fmt.Sprintf("will fetch its missing transactions from %s", x.donor.Addr()))
+		c.Rank = append(c.Rank, fmt.Sprintf("will fetch its missing transactions from %s", x.donor.Addr))
 	case x.level == 0:
 		c.Rank = append(c.Rank, "no other instance has received more transactions")
 	default:
@@ -171,7 +152,7 @@ func (s *selection) describe(x *Candidate) failover.Candidate {
 		}
 		c.Rank = append(c.Rank, words)
 	}
-	c.Rank = append(c.Rank, "version "+x.St.Version)
+	c.Rank = append(c.Rank, "version "+x.Version)
 	if x.lacks != "" {
 		c.Rank = append(c.Rank, "lacks database "+phrase.Quote(x.lacks))
 	}
@@ -183,8 +164,18 @@ func (s *selection) describe(x *Candidate) failover.Candidate {
 	} else {
 		c.Rank = append(c.Rank, "lag unknown")
 	}
-	if x.backlog > 0 {
-		c.Rank = append(c.Rank, fmt.Sprintf("%d still to apply", x.backlog))
+	if x.Backlog() > 0 {
+		c.Rank = append(c.Rank, fmt.Sprintf("%d still to apply", x.Backlog()))
 	}
 	return c
+}
+
+// whyLost says why Remora cannot rely on a replica to follow a candidate; empty if it can. In a
+// switchover, all replicas catch up first.
+func (s *selection) whyLost(o, x *Candidate) string {
+	p := o.Below(x.Server)
+	if v := p.Follows(); v.Answer != assess.Yes || s.Request.Kind == failover.KindSwitchover {
+		return v.Message
+	}
+	return p.DescribeBehind()
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -36,8 +36,8 @@ func (ch *Choice) Ok() bool { return ch.Best != nil && len(ch.Refusals) == 0 }
 // best one, and Remora refuses instead of ranking them.
 //
 // In a switchover the primary is alive, and all replicas catch up.
-func Choose(f *facts.Facts, q Criteria) Choice {
-	s := newSelection(f, q)
+func Choose(c *assess.Cluster, q Criteria) Choice {
+	s := newSelection(c, q)
 	ch := Choice{selection: s}
 	sources := s.DataSources()
 	if q.Kind != failover.KindSwitchover {
@@ -45,7 +45,7 @@ func Choose(f *facts.Facts, q Criteria) Choice {
 	}
 	for _, x := range s.All {
 		x.Refusals = append(x.Refusals, s.refusalsOf(x, outdatedness)...)
-		x.lacks = facts.MissingDatabase(f, x.Addr(), f.PrimaryAddr)
+		x.lacks = c.MissingDatabase(x.Addr, c.PrimaryAddr)
 	}
 	ch.judgeLag()
 	s.judgeUsability()
@@ -89,7 +89,7 @@ func (ch *Choice) judgeLag() {
 	ch.refusesLag = !ch.Request.Open && (inTime || ch.Request.Kind == failover.KindSwitchover ||
 		ch.Policy.Lag.IfAllLagging == policy.WhenAllFail)
 	for _, x := range ch.All {
-		x.Late = inTime && x.slow > 0 && x.Inst.Fresh()
+		x.Late = inTime && x.slow > 0 && x.Fresh()
 		if refusals := ch.refusalsOf(x, lagging); len(refusals) > 0 {
 			ch.Wait = ch.Wait || x.Fits(ch.Request.Forced)
 			x.Refusals = append(x.Refusals, refusals...)
@@ -103,14 +103,14 @@ var promotionOrder = map[policy.Promotion]int{policy.Must: 0, policy.Prefer: 1, 
 // refuseDivergent refuses if two candidates each have what the other lacks. A forced request must
 // name its target: the operator chooses which transactions are lost.
 func (ch *Choice) refuseDivergent(sources []*Candidate) {
-	if ch.Request.Forced && ch.Request.Target != "" || ch.Policy.GTID == policy.GTIDDeclarative {
+	if ch.Request.Forced && ch.Request.Target != "" || !ch.TrustsHistories() {
 		return
 	}
 	for n, a := range sources {
 		for _, b := range sources[n+1:] {
 			if a.Counted.Compare(b.Counted) == gtid.Divergent {
 				ch.Refusals = append(ch.Refusals, failover.Refusal{
-					Rule: "divergent", Subject: a.Addr(), Overridable: true, Message: divergence(a, b),
+					Rule: "divergent", Subject: a.Addr, Overridable: true, Message: divergence(a, b),
 					Remedy: "run `remora failover`, and choose the new primary with --to. Transactions that exist only on " +
 						"the server that you do not choose will be lost",
 				})
@@ -120,14 +120,14 @@ func (ch *Choice) refuseDivergent(sources []*Candidate) {
 }
 
 func divergence(a, b *Candidate) string {
-	only := func(x, other *Candidate) facts.Position {
+	only := func(x, other *Candidate) assess.History {
 		if part := other.Counted.Missing(x.Counted); !part.Empty() {
 			return part
 		}
 		return x.Counted // positions in different logs cannot be subtracted
 	}
-	return fmt.Sprintf("%s and %s have diverged: only %s has %s, and only %s has %s", a.Addr(), b.Addr(),
-		a.Addr(), only(a, b), b.Addr(), only(b, a))
+	return fmt.Sprintf("%s and %s have diverged: only %s has %s, and only %s has %s", a.Addr, b.Addr,
+		a.Addr, only(a, b), b.Addr, only(b, a))
 }
 
 // refuseNobody refuses because no candidate is fit, with the reasons.
@@ -166,15 +166,14 @@ func (ch *Choice) refuseNobody() {
 
 // Candidates lists all instances but the primary, the best first. Each has the reasons for or
 // against its promotion.
-func Candidates(c *failover.Case) []failover.Candidate {
-	f := facts.FactsOf(c)
-	ch := Choose(f, CurrentRequest(f))
+func Candidates(c *assess.Cluster) []failover.Candidate {
+	ch := Choose(c, CurrentRequest(c))
 	return ch.List()
 }
 
 // Eligible says that a candidate can be chosen.
 func (s *selection) Eligible(x *Candidate) bool {
-	return x.Fits(s.Request.Forced) && (s.Request.Target == "" || s.Request.Target == x.Addr())
+	return x.Fits(s.Request.Forced) && (s.Request.Target == "" || s.Request.Target == x.Addr)
 }
 
 // Keep returns the choice for a candidate that an earlier decision has selected.
@@ -191,7 +190,7 @@ func (s *selection) Keep(a topology.Addr) Choice {
 
 func (s *selection) Find(a topology.Addr) *Candidate {
 	for _, x := range s.All {
-		if x.Addr() == a {
+		if x.Addr == a {
 			return x
 		}
 	}
@@ -205,7 +204,7 @@ func (s *selection) DataSources() []*Candidate {
 	for _, x := range s.All {
 		excluded := x.foreign() || x.Refused("clone") || x.Refused("position") || x.Refused("filters") ||
 			x.Refused("forgotten")
-		if x.Inst.Fresh() && !excluded && (!x.Refused("errant") || s.Request.Forced) {
+		if x.Fresh() && !excluded && (!x.Refused("errant") || s.Request.Forced) {
 			list = append(list, x)
 		}
 	}
@@ -244,29 +243,27 @@ func (s *selection) judgeUsability() {
 // and without a loss come first, then those that the policy prefers.
 func (s *selection) ranking() func(a, b *Candidate) int {
 	home := s.Policy.Server(s.PrimaryAddr).DataCenter
-	series, format := facts.MostCommon(s.Facts, facts.ReleaseSeries), facts.MostCommon(s.Facts,
-		func(st *topology.State) string { return st.BinlogFormat })
+	series := s.MostCommon(func(x *assess.Server) string { return x.Series })
+	format := s.MostCommon(func(x *assess.Server) string { return x.BinlogFormat })
 	return func(a, b *Candidate) int {
-		return cmp.Or(facts.FalseFirst(!a.Fits(s.Request.Forced), !b.Fits(s.Request.Forced)),
-			facts.FalseFirst(s.Manual(a.Addr()).IsHold(), s.Manual(b.Addr()).IsHold()),
-			facts.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.level, b.level),
+		return cmp.Or(assess.FalseFirst(!a.Fits(s.Request.Forced), !b.Fits(s.Request.Forced)),
+			assess.FalseFirst(a.Record.Manual.IsHold(), b.Record.Manual.IsHold()),
+			assess.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.level, b.level),
 			cmp.Compare(a.slow, b.slow),
-			// in a ring, prefer the other primary: that ends the ring
-			facts.FalseFirst(a.Inst != s.CoPrimary, b.Inst != s.CoPrimary),
 			cmp.Compare(promotionOrder[a.rule.Promotion], promotionOrder[b.rule.Promotion]),
-			facts.FalseFirst(Crosses(home, a.rule.DataCenter), Crosses(home, b.rule.DataCenter)),
+			assess.FalseFirst(Crosses(home, a.rule.DataCenter), Crosses(home, b.rule.DataCenter)),
 			cmp.Compare(len(a.lost), len(b.lost)),
-			facts.FalseFirst(facts.ReleaseSeries(a.St) != series, facts.ReleaseSeries(b.St) != series),
-			facts.FalseFirst(a.St.BinlogFormat != format, b.St.BinlogFormat != format),
-			facts.FalseFirst(a.lacks != "", b.lacks != ""),
-			facts.FalseFirst(!a.direct, !b.direct),
-			facts.FalseFirst(a.donor != nil, b.donor != nil), // fetching transactions takes time
+			assess.FalseFirst(a.Series != series, b.Series != series),
+			assess.FalseFirst(a.BinlogFormat != format, b.BinlogFormat != format),
+			assess.FalseFirst(a.lacks != "", b.lacks != ""),
+			assess.FalseFirst(!a.direct, !b.direct),
+			assess.FalseFirst(a.donor != nil, b.donor != nil), // fetching transactions takes time
 			cmp.Compare(a.fetch, b.fetch),
 			cmp.Compare(a.lag, b.lag),
-			facts.FalseFirst(s.isNew(a), s.isNew(b)),
-			facts.FalseFirst(!facts.HasAppliedAll(s.Facts, a.St), !facts.HasAppliedAll(s.Facts, b.St)),
-			cmp.Compare(a.backlog, b.backlog), // writes wait until it is applied
-			cmp.Compare(a.Addr(), b.Addr()),
+			assess.FalseFirst(s.isNew(a), s.isNew(b)),
+			assess.FalseFirst(!a.HasAppliedAll(), !b.HasAppliedAll()),
+			cmp.Compare(a.Backlog(), b.Backlog()), // writes wait until it is applied
+			cmp.Compare(a.Addr, b.Addr),
 		)
 	}
 }
@@ -274,7 +271,7 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 // isNew says that some proxy may not know a candidate yet. A failover to it would need an operator
 // if a sidecar failed before the end.
 func (s *selection) isNew(x *Candidate) bool {
-	return s.Request.Kind == failover.KindFailover && !slices.Contains(s.Case.Promotable, x.Addr())
+	return s.Request.Kind == failover.KindFailover && !slices.Contains(s.Promotable, x.Addr)
 }
 
 func (s *selection) List() []failover.Candidate {

@@ -1,12 +1,10 @@
 package promotion
 
 import (
+	"cmp"
 	"math"
-	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/gtid"
 )
 
@@ -18,7 +16,7 @@ func quicker(a, b *Candidate) bool {
 	if a.lagKnown != b.lagKnown {
 		return a.lagKnown
 	}
-	return a.lag < b.lag || a.lag == b.lag && (a.backlog < b.backlog || a.backlog == b.backlog && a.Addr() < b.Addr())
+	return cmp.Or(cmp.Compare(a.lag, b.lag), cmp.Compare(a.Backlog(), b.Backlog()), cmp.Compare(a.Addr, b.Addr)) < 0
 }
 
 // delay is the estimated time until x can accept writes.
@@ -48,7 +46,7 @@ func (x *Candidate) judgeDelay(limit time.Duration) {
 func (s *selection) findDonors(sources []*Candidate) {
 	for _, x := range s.All {
 		if x.donor = s.PickDonor(x, sources); x.donor != nil {
-			x.fetch = x.Counted.Missing(x.donor.Counted).Set.Count()
+			x.fetch = x.Counted.Missing(x.donor.Counted).Set().Count()
 		}
 		for _, o := range sources {
 			if o == x || o.Counted.Compare(x.Counted) != gtid.Ahead {
@@ -84,12 +82,10 @@ func (s *selection) PickDonor(x *Candidate, sources []*Candidate) *Candidate {
 // sends what it has applied, so it must be able to apply the rest. The donor's own positioning does
 // not matter if its log has GTIDs.
 func (s *selection) serves(donor *Candidate, x *Candidate) bool {
-	logs := donor.St.LogBin && donor.St.LogReplicaUpdates && (donor.St.GTIDMode == "ON" || !donor.Refused("gtid"))
-	isBelowFilter := slices.ContainsFunc(s.Doubts, func(r failover.Doubt) bool {
-		return r.Instance == donor.Addr() && r.Primary == s.PrimaryAddr && r.Reason == failover.SourceWasFiltered
-	})
-	return logs && !isBelowFilter &&
+	p := x.Below(donor.Server)
+	logs := donor.LogsReplicated && (donor.GTIDMode == "ON" || !donor.Refused("gtid"))
+	return logs && !s.IsBelowRecordedFilter(donor.Server) &&
 		!donor.Refused("sql_error") && !donor.Refused("filters") && !donor.Refused("binlog_filters") &&
-		!facts.Delayed(donor.St) && donor.errant.Empty() && s.Compatible(donor.St, x.St) &&
-		facts.LacksForever(s.Facts, donor.St, x.St).Empty() // x applies its relay log first
+		!donor.IsDelayed() && donor.Errant.Empty() && p.IsCompatible() &&
+		p.Unavailable().Empty() // x applies its relay log first
 }

@@ -4,53 +4,53 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 )
 
 // FailoverGuards returns the reasons against an automatic failover that do not depend on the
 // candidate.
-func FailoverGuards(f *facts.Facts) []failover.Refusal {
+func FailoverGuards(c *assess.Cluster) []failover.Refusal {
 	var list []failover.Refusal
-	if m := facts.ManagedBy(f.Primary); m != "" {
+	if m := c.Primary.ManagedBy(); m != "" {
 		list = append(list, failover.Refusal{
-			Rule: "member", Subject: f.PrimaryAddr, Message: fmt.Sprintf("%s is managed by %s, which elects its own primary",
-				f.PrimaryAddr, m),
+			Rule: "member", Subject: c.PrimaryAddr, Message: fmt.Sprintf("%s is managed by %s, which elects its own primary",
+				c.PrimaryAddr, m),
 			Remedy: "change the primary with the Group Replication or Galera tools",
 		})
 	}
-	if r := facts.RefuseInactive(f); r != nil {
+	if r := c.RefuseInactive(); r != nil {
 		list = append(list, *r)
 	}
-	if f.Policy.Failover != policy.Automatic {
+	if c.Policy.Failover != policy.Automatic {
 		list = append(list, failover.Refusal{
-			Rule: "manual", Subject: f.PrimaryAddr, Message: fmt.Sprintf("automatic failover is off for cluster %s, "+
-				"because the policy sets `failover: %s`", f.Snapshot.Cluster, f.Policy.Failover),
+			Rule: "manual", Subject: c.PrimaryAddr, Message: fmt.Sprintf("automatic failover is off for cluster %s, "+
+				"because the policy sets `failover: %s`", c.Snapshot.Cluster, c.Policy.Failover),
 			Remedy: fmt.Sprintf("if the primary is dead, run `remora failover %s`. To enable automatic failover, set "+
 				"`failover: automatic` in the policy",
-				f.Snapshot.Cluster),
+				c.Snapshot.Cluster),
 			Overridable: true,
 		})
 	}
-	if words := DescribeDowntime(f, f.PrimaryAddr); words != "" {
+	if words := DescribeDowntime(c, c.PrimaryAddr); words != "" {
 		list = append(list, failover.Refusal{
-			Rule: "downtime", Subject: f.PrimaryAddr, Message: "primary " + words,
+			Rule: "downtime", Subject: c.PrimaryAddr, Message: "primary " + words,
 			Remedy: fmt.Sprintf("run `remora downtime end %s %s` to end the downtime, or run `remora failover %s` to "+
-				"fail over now", f.Snapshot.Cluster, f.PrimaryAddr,
-				f.Snapshot.Cluster), Overridable: true,
+				"fail over now", c.Snapshot.Cluster, c.PrimaryAddr,
+				c.Snapshot.Cluster), Overridable: true,
 		})
 	}
-	if holder, _ := facts.LostByPrimary(f); holder != nil {
-		list = append(list, facts.RefuseUnread(f)...)
+	if holder, _ := c.LostByPrimary(); holder != nil {
+		list = append(list, c.RefuseUnread()...)
 	}
-	if facts.CannotCommit(f) {
-		list = append(list, refuseUnfenced(f)...)
+	if c.CannotCommit() {
+		list = append(list, refuseUnfenced(c)...)
 	}
-	if r := antiFlap(f); r != nil {
+	if r := antiFlap(c); r != nil {
 		list = append(list, *r)
 	}
-	if r := facts.StoppedByHook(f); r != nil {
+	if r := c.StoppedByHook(); r != nil {
 		list = append(list, *r)
 	}
 	return list
@@ -59,35 +59,35 @@ func FailoverGuards(f *facts.Facts) []failover.Refusal {
 // antiFlap refuses a second automatic failover soon after the last one. The period starts at its
 // end, and an acknowledgement ends the period. Switchovers do not count. Neither does the death of
 // the new primary before the failover had ended, or a rollback that left the primary read-only.
-func antiFlap(f *facts.Facts) *failover.Refusal {
-	last := f.Case.Last
+func antiFlap(c *assess.Cluster) *failover.Refusal {
+	last := c.Last
 	if last == nil || last.Intent.Kind != failover.KindFailover || last.Acknowledged != nil || last.NewPrimaryDied() ||
-		last.Outcome == failover.RolledBack && f.Primary.Fresh() && !f.Primary.State.Writable() {
+		last.Outcome == failover.RolledBack && c.Primary.Fresh() && !c.Primary.Writable() {
 		return nil
 	}
-	ended := facts.LastRecoveryEnd(f)
-	until := ended.Add(f.Policy.AntiFlap.D())
-	if !until.After(f.Snapshot.TakenAt) {
+	ended := c.LastRecoveryEnd()
+	until := ended.Add(c.Policy.AntiFlap.D())
+	if !until.After(c.Snapshot.TakenAt) {
 		return nil
 	}
 	return &failover.Refusal{
-		Rule: "anti_flap", Subject: f.PrimaryAddr, Overridable: true,
+		Rule: "anti_flap", Subject: c.PrimaryAddr, Overridable: true,
 		Message: fmt.Sprintf("failover %s ended %s, so automatic failover is blocked until %s (anti_flap is %s)",
-			last.Intent.ID, f.Ago(ended), until.UTC().Format("15:04:05 UTC"), f.Policy.AntiFlap),
-		Remedy: fmt.Sprintf("run `remora ack %s` to allow a failover now", f.Snapshot.Cluster),
+			last.Intent.ID, c.Ago(ended), until.UTC().Format("15:04:05 UTC"), c.Policy.AntiFlap),
+		Remedy: fmt.Sprintf("run `remora ack %s` to allow a failover now", c.Snapshot.Cluster),
 	}
 }
 
 // refuseUnfenced refuses to replace a primary that still answers while a proxy cannot be fenced.
 // Such a primary may not accept read_only, and the failover would wait for that proxy.
-func refuseUnfenced(f *facts.Facts) []failover.Refusal {
-	if f.Policy.Durability == policy.SemiSync && f.Primary.State.SemiSync.WaitsWithoutLimit() {
+func refuseUnfenced(c *assess.Cluster) []failover.Refusal {
+	if c.Policy.Durability == policy.SemiSync && c.Primary.Commits.WaitForever {
 		return nil
 	}
 	var list []failover.Refusal
-	for _, p := range f.Snapshot.Proxies {
+	for _, p := range c.Snapshot.Proxies {
 		if p.Hung && !p.RoutesNothing() {
-			cause, action := facts.ClosedProxy(f, p)
+			cause, action := c.ClosedProxy(p)
 			list = append(list, failover.Refusal{Rule: "proxies", Message: phrase.Clause(cause),
 				Remedy: phrase.Clause(action.Text), Command: action.Command})
 		}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -15,40 +15,40 @@ import (
 // heartbeatRepair repoints a replica to its present source, which sets the heartbeat period of the
 // policy and the current password. Only one replica at a time reconnects, and none that
 // commits wait for.
-func heartbeatRepair(f *facts.Facts) []failover.Step {
-	if !f.UsesGTID || !f.Primary.Fresh() || !f.Primary.State.Writable() ||
-		f.Primary.State.IsReplica() {
+func heartbeatRepair(c *assess.Cluster) []failover.Step {
+	if !c.Primary.Fresh() || !c.Primary.Writable() ||
+		c.Primary.IsReplica() {
 		return nil
 	}
-	for _, r := range f.DirectReplicas {
-		step := failover.Step{Act: failover.Repoint, Target: r.Addr, Source: f.Snapshot.ChannelTo(r, f.PrimaryAddr).Addr,
-			SemiSync: facts.ReplicaSemiSync(f, r), Reason: phrase.When(f.Policy.Repair.Heartbeat, "%s", WrongHeartbeat(f, r))}
-		if hasOldPassword(f, r) && allReceive(f) {
+	for _, r := range c.DirectReplicas {
+		step := failover.Step{Act: failover.Repoint, Target: r.Addr, Source: r.ChannelTo(c.PrimaryAddr).Addr,
+			SemiSync: c.ReplicaSemiSync(r), Reason: phrase.When(c.Policy.Repair.Heartbeat, "%s", WrongHeartbeat(c, r))}
+		if hasOldPassword(c, r) && allReceive(c) {
 			step.NewPassword, step.Reason = true, fmt.Sprintf("replica %s still has the old replication password", r.Addr)
 		}
-		if step.Reason != "" && canBeRepointed(f, r) && !IsExhausted(f, step) {
+		if step.Reason != "" && canBeRepointed(c, r) && !IsExhausted(c, step) {
 			return []failover.Step{step}
 		}
 	}
-	return indirectPasswordRepair(f)
+	return indirectPasswordRepair(c)
 }
 
 // indirectPasswordRepair gives the current password to one replica of an intermediate source. That
 // source must be up to date, so that it has the changed account.
-func indirectPasswordRepair(f *facts.Facts) []failover.Step {
-	for _, r := range f.Members() {
-		a, source := r.Addr, f.Snapshot.Instance(f.Snapshot.SourceOf(r.Addr))
-		if !hasOldPassword(f, r) || !r.Fresh() || !source.Fresh() || source == f.Primary || r.State.MultiSource() ||
-			hasOldPassword(f, source) {
+func indirectPasswordRepair(c *assess.Cluster) []failover.Step {
+	for _, r := range c.Servers {
+		a, source := r.Addr, c.Server(c.SourceOf(r.Addr))
+		if !hasOldPassword(c, r) || !r.Fresh() || !source.Fresh() || source == c.Primary || r.MultiSource() ||
+			hasOldPassword(c, source) {
 			continue
 		}
-		src := r.State.Source()
+		src := r.Channel()
 		step := failover.Step{Act: failover.Repoint, Target: a, Source: src.Addr, NewPassword: true,
 			Reason: fmt.Sprintf("replica %s still has the old replication password", a)}
-		lag, known := facts.ReplicaLag(f, r)
+		lag, known := r.Lag()
 		if known && lag <= keepsUp && src.GTID && src.Delay == 0 && src.SQL == topology.ThreadYes &&
-			f.Receives(r, source.Addr) && !f.LeftAlone(r) && f.Downtime(a) == nil && facts.ActiveRejoin(f, a) == nil &&
-			allReceive(f) && !IsExhausted(f, step) {
+			r.Receives(source.Addr) && !r.IsLeftAlone() && c.Downtime(a) == nil && c.ActiveRejoin(a) == nil &&
+			allReceive(c) && !IsExhausted(c, step) {
 			return []failover.Step{step}
 		}
 	}
@@ -56,26 +56,26 @@ func indirectPasswordRepair(f *facts.Facts) []failover.Step {
 }
 
 // allReceive says that no replica has failed to connect, as it would with a wrong password.
-func allReceive(f *facts.Facts) bool {
-	return !slices.ContainsFunc(f.Members(), func(r *topology.Instance) bool {
-		return r.Fresh() && !hasOldPassword(f, r) &&
-			slices.ContainsFunc(r.State.Sources, func(src topology.Source) bool {
-				return src.IOErrno == topology.AccessDenied && f.Snapshot.Instance(f.Snapshot.Resolve(src.Addr)) != nil
+func allReceive(c *assess.Cluster) bool {
+	return !slices.ContainsFunc(c.Servers, func(r *assess.Server) bool {
+		return r.Fresh() && !hasOldPassword(c, r) &&
+			slices.ContainsFunc(r.Channels, func(src *assess.Channel) bool {
+				return src.IOErrno == topology.AccessDenied && c.Server(src.Source) != nil
 			})
 	})
 }
 
 // WrongHeartbeat says that a replica gets no heartbeats, or less often than the policy requires. It
 // is empty if the interval is correct or unknown.
-func WrongHeartbeat(f *facts.Facts, r *topology.Instance) string {
-	src, want := f.Snapshot.ChannelTo(r, f.PrimaryAddr), f.Policy.Detection.Heartbeat
+func WrongHeartbeat(c *assess.Cluster, r *assess.Server) string {
+	src, want := r.ChannelTo(c.PrimaryAddr), c.Policy.Detection.Heartbeat
 	switch {
-	case !r.Fresh() || facts.ManagedBy(r) != "":
+	case !r.Fresh() || r.ManagedBy() != "":
 	case src.Heartbeat.D() >= want.D()+time.Millisecond: // the precision of the servers
 		return fmt.Sprintf(
 			"replica %s has a heartbeat period of %s instead of %s, so Remora will be slower to detect a frozen primary", r.Addr,
 			src.Heartbeat, want)
-	case src.Heartbeat == 0 && r.State.Flavor == "mariadb":
+	case src.Heartbeat == 0 && r.Traits.ReportsHeartbeat:
 		return fmt.Sprintf(
 			"replica %s has heartbeats disabled, but the policy requires a heartbeat every %s. Without them, Remora "+
 				"detects a frozen primary only when the IO thread times out",
@@ -90,15 +90,15 @@ const keepsUp = time.Second
 // canBeRepointed says that a repoint to the present source is harmless: the replica uses GTID and
 // does not lag, no commit needs its acknowledgement, and its relay log is kept or quickly fetched
 // again. On MariaDB that excludes delayed replicas.
-func canBeRepointed(f *facts.Facts, r *topology.Instance) bool {
-	src := f.Snapshot.ChannelTo(r, f.PrimaryAddr)
-	lag, known := facts.ReplicaLag(f, r)
-	needed := f.Policy.Durability == policy.SemiSync && len(Acknowledgers(f)) <= f.WaitCount(f.Primary)
-	return !f.LeftAlone(r) && src.GTID && mayReconnect(f, r) && known && lag-src.Delay.D() <= keepsUp &&
-		facts.ActiveRejoin(f, r.Addr) == nil && !needed && !(facts.Delayed(r.State) && r.State.Flavor == "mariadb")
+func canBeRepointed(c *assess.Cluster, r *assess.Server) bool {
+	src := r.ChannelTo(c.PrimaryAddr)
+	lag, known := r.Lag()
+	needed := c.Policy.Durability == policy.SemiSync && len(c.Acknowledgers(c.PrimaryAddr)) <= c.WaitCount(c.Primary)
+	return !r.IsLeftAlone() && src.GTID && mayReconnect(c, r) && known && lag-src.Delay.D() <= keepsUp &&
+		c.ActiveRejoin(r.Addr) == nil && !needed && !(r.IsDelayed() && r.Traits.DropsRelayLog)
 }
 
 // hasOldPassword says that a replica needs the current replication password, and may get it.
-func hasOldPassword(f *facts.Facts, r *topology.Instance) bool {
-	return f.Record(r.Addr).HasOldPassword && !slices.Contains(f.Case.Untrusted, r.Addr)
+func hasOldPassword(c *assess.Cluster, r *assess.Server) bool {
+	return r.Record.HasOldPassword && !slices.Contains(c.Untrusted, r.Addr)
 }

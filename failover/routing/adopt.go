@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -16,36 +16,35 @@ import (
 // first route would split the cluster. An instance may be down if a replica shows who the primary
 // is. An instance that is neither readable nor down is refused. A dead primary is never adopted:
 // without the ledger, nothing shows how far behind its replicas are, or that it was the last one.
-func Adopt(c *failover.Case) (topology.Route, *failover.Refusal) {
-	f := facts.FactsOf(c)
+func Adopt(c *assess.Cluster) (topology.Route, *failover.Refusal) {
 	var writable, down []topology.Addr
-	for _, i := range f.Members() {
+	for _, i := range c.Servers {
 		switch {
 		case i.Reach == topology.Down:
 			down = append(down, i.Addr)
 		case !i.Fresh():
 			return topology.Route{}, refuseUnreadable(i)
-		case i.State.ManagedBy != "":
+		case i.ManagedBy() != "":
 			return refuse(i.Addr, "manage this cluster with the Group Replication or Galera tools instead of "+
 				"Remora", "%s is managed by %s",
-				i.Addr, facts.ManagedBy(i))
-		case i.State.Writable():
+				i.Addr, i.ManagedBy())
+		case i.Writable():
 			writable = append(writable, i.Addr)
 		}
 	}
 	switch {
-	case len(f.Members()) == 0:
+	case len(c.Servers) == 0:
 		return refuse("", "add the address of an instance to the cluster's `seeds`", "cluster %s has no instances",
-			f.Snapshot.Cluster)
+			c.Snapshot.Cluster)
 	case len(writable) == 0:
-		return topology.Route{}, refuseReadOnly(f)
+		return topology.Route{}, refuseReadOnly(c)
 	case len(writable) > 1:
 		return refuse("",
 			"run `SET GLOBAL read_only=1` on all instances except the primary. If an instance belongs to another "+
 				"cluster, exclude it: add a rule with `ignore: true` to policy.servers",
 			"more than one instance is writable: %s", topology.JoinAddrs(writable))
 	}
-	return adoptWritable(f, writable[0], down)
+	return adoptWritable(c, writable[0], down)
 }
 
 func refuse(subject topology.Addr, remedy, format string, args ...any) (topology.Route, *failover.Refusal) {
@@ -54,21 +53,21 @@ func refuse(subject topology.Addr, remedy, format string, args ...any) (topology
 }
 
 // adoptWritable adopts the only writable instance, if the replicas confirm that it is the primary.
-func adoptWritable(f *facts.Facts, primary topology.Addr, down []topology.Addr) (topology.Route, *failover.Refusal) {
-	if f.Snapshot.State(primary).IsReplica() && !facts.ReplicatesFromOutside(f, primary) {
+func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Addr) (topology.Route, *failover.Refusal) {
+	if c.Server(primary).IsReplica() && !c.ReplicatesFromOutside(primary) {
 		return refuse(primary,
 			"if the writable instance is the primary, remove its replication configuration. "+
 				"If its source is the primary, make the source the only writable instance. If the source is missing from this "+
 				"cluster, add it to the cluster's seeds. If the source belongs to another cluster, exclude it: add a rule "+
 				"with `ignore: true` to policy.servers",
-			"%s is writable, but it replicates from %s", primary, f.Snapshot.SourceOf(primary))
+			"%s is writable, but it replicates from %s", primary, c.SourceOf(primary))
 	}
 	testimony := 0
-	for _, i := range f.Members() {
+	for _, i := range c.Servers {
 		switch {
 		case i.Addr == primary || i.Reach == topology.Down:
-		case !f.Snapshot.ReplicatesFrom(i.Addr, primary):
-			return refuse(i.Addr, adviseAttaching(f, f.Snapshot.Instance(primary), i),
+		case !c.ReplicatesFrom(i.Addr, primary):
+			return refuse(i.Addr, adviseAttaching(c, c.Server(primary), i),
 				"%s is writable, but %s does not replicate from it", primary, i.Addr)
 		default:
 			testimony++
@@ -79,25 +78,25 @@ func adoptWritable(f *facts.Facts, primary topology.Addr, down []topology.Addr) 
 			"%s is writable, but Remora cannot confirm that it is the primary without reaching %s", primary,
 			topology.JoinAddrs(down))
 	}
-	return RouteTo(f.Case, primary), nil
+	return RouteTo(c, primary), nil
 }
 
 // adviseAttaching says what to do with an instance that does not replicate from the writable one.
 // Replication could overwrite rows that only that instance has, and would delete its relay log.
-func adviseAttaching(f *facts.Facts, primary, i *topology.Instance) string {
+func adviseAttaching(c *assess.Cluster, primary, i *assess.Server) string {
 	const exclude = "add a rule with `ignore: true` to policy.servers, and then run `remora config apply`"
-	unapplied := i.State.MissingFrom(i.State.Received(), primary.State.Executed.Union(i.State.Executed))
-	if extra := primary.State.Extra(i.State).Union(unapplied); !extra.Empty() {
+	unapplied := primary.Executed.With(i.Executed).Missing(i.Received).Set()
+	if extra := i.Below(primary).Extra().Union(unapplied); !extra.Empty() {
 		return fmt.Sprintf("if %s is the primary, exclude %s for now: %s. Do not make it a replica, because it has %s "+
 			"that the primary lacks: %s. See %s", primary.Addr, i.Addr, exclude, phrase.Count(extra.Count(), "transaction"),
-			facts.ClipSet(extra), rivalsPage)
+			assess.ClipSet(extra), rivalsPage)
 	}
-	if why := facts.DescribeUnavailable(f, primary, i); why != "" {
+	if why := i.Below(primary).DescribeUnavailable(); why != "" {
 		return fmt.Sprintf("if %s is the primary, exclude %s for now: %s. Do not make it a replica: %s", primary.Addr,
 			i.Addr, exclude, why)
 	}
 	opening, otherwise := "if", ""
-	switch src := i.State.Source(); {
+	switch src := i.Channel(); {
 	case src == nil:
 		otherwise = ". If that fails because a crash has damaged its old replication settings, copy its relay log " +
 			"files, and run `STOP REPLICA; RESET REPLICA ALL` on it"
@@ -112,51 +111,51 @@ func adviseAttaching(f *facts.Facts, primary, i *topology.Instance) string {
 const rivalsPage = "docs/how-to/emergency.md#several-servers-may-be-the-primary"
 
 // refuseReadOnly explains what to do if no instance is writable.
-func refuseReadOnly(f *facts.Facts) *failover.Refusal {
-	r := &failover.Refusal{Rule: "adopt", Subject: readOnlyPrimary(f),
-		Message: fmt.Sprintf("no instance in cluster %s is writable%s", f.Snapshot.Cluster, facts.ForeignSourcesNote(f)),
+func refuseReadOnly(c *assess.Cluster) *failover.Refusal {
+	r := &failover.Refusal{Rule: "adopt", Subject: readOnlyPrimary(c),
+		Message: fmt.Sprintf("no instance in cluster %s is writable%s", c.Snapshot.Cluster, c.ForeignSourcesNote()),
 		Remedy: "run `SET GLOBAL read_only=0` on the primary. If Remora has not discovered the primary, add it to the " +
 			"cluster's seeds with `remora config apply`"}
-	if down, ok := xslices.Find(possiblePrimaries(f), func(i *topology.Instance) bool { return !i.Fresh() }); ok {
+	if down, ok := xslices.Find(possiblePrimaries(c), func(i *assess.Server) bool { return !i.Fresh() }); ok {
 		r.Remedy = fmt.Sprintf("start %s, which is unreachable and may be the primary. If you cannot, promote a replica "+
 			"manually as described in docs/how-to/emergency.md. If it is not a server of this cluster, add a rule with "+
 			"`ignore: true` to policy.servers", down.Addr)
 	} else if r.Subject != "" {
-		r.Remedy, r.Command = adviseReadOnlyPrimary(f, f.Snapshot.Instance(r.Subject))
-	} else if rivals := rivalPrimaries(f); len(rivals) > 1 {
-		r.Remedy = adviseChoice(f, rivals)
+		r.Remedy, r.Command = adviseReadOnlyPrimary(c, c.Server(r.Subject))
+	} else if rivals := rivalPrimaries(c); len(rivals) > 1 {
+		r.Remedy = adviseChoice(c, rivals)
 	}
 	return r
 }
 
 // rivalPrimaries returns the instances that have no source in the cluster, or that are in a ring.
 // It returns none if an instance replicates from an unknown server, which may be the primary.
-func rivalPrimaries(f *facts.Facts) []*topology.Instance {
-	if slices.ContainsFunc(possiblePrimaries(f), func(i *topology.Instance) bool {
-		isKnown := func(src topology.Source) bool { return f.Snapshot.Instance(f.Snapshot.Resolve(src.Addr)) != nil }
-		return !facts.ReplicatesFromOutside(f, i.Addr) && !slices.ContainsFunc(i.State.Sources, isKnown)
+func rivalPrimaries(c *assess.Cluster) []*assess.Server {
+	if slices.ContainsFunc(possiblePrimaries(c), func(i *assess.Server) bool {
+		isKnown := func(src *assess.Channel) bool { return c.Server(src.Source) != nil }
+		return !c.ReplicatesFromOutside(i.Addr) && !slices.ContainsFunc(i.Channels, isKnown)
 	}) {
 		return nil
 	}
-	return xslices.Filter(possiblePrimaries(f), func(i *topology.Instance) bool {
-		return facts.ReplicatesFromOutside(f, i.Addr) || f.Snapshot.ReplicatesFrom(i.Addr, i.Addr)
+	return xslices.Filter(possiblePrimaries(c), func(i *assess.Server) bool {
+		return c.ReplicatesFromOutside(i.Addr) || c.ReplicatesFrom(i.Addr, i.Addr)
 	})
 }
 
 // adviseChoice lists the evidence for each instance that may be the primary. It names no winner:
 // after an interrupted failover, the replicas can still follow the old primary.
-func adviseChoice(f *facts.Facts, rivals []*topology.Instance) string {
+func adviseChoice(c *assess.Cluster, rivals []*assess.Server) string {
 	text := fmt.Sprintf("find out which of %s was the primary last, and make only that one writable. See %s",
-		topology.JoinAddrs(facts.Addrs(rivals)), rivalsPage)
+		topology.JoinAddrs(assess.Addrs(rivals)), rivalsPage)
 	for _, i := range rivals {
-		text += fmt.Sprintf(". %s has %s", i.Addr, phrase.Count(len(f.ReplicasOf(i.Addr)), "replica"))
+		text += fmt.Sprintf(". %s has %s", i.Addr, phrase.Count(len(c.ReplicasOf(i.Addr)), "replica"))
 		for _, other := range rivals {
-			extra := i.State.MissingFrom(i.State.Received(), other.State.Received())
+			extra := other.Received.Missing(i.Received).Set()
 			text += phrase.When(!extra.Empty(), ", and %s that %s lacks", phrase.Count(extra.Count(), "transaction"),
 				other.Addr)
 		}
-		isAhead := func(r *topology.Instance) bool { return hasLostFor(i, r) }
-		if replica, ok := xslices.Find(f.ReplicasOf(i.Addr), isAhead); ok {
+		isAhead := func(r *assess.Server) bool { return hasLostFor(i, r) }
+		if replica, ok := xslices.Find(c.ReplicasOf(i.Addr), isAhead); ok {
 			text += fmt.Sprintf(". Do not make %s writable, because it lacks transactions that its replica %s has",
 				i.Addr, replica.Addr)
 		}
@@ -165,28 +164,28 @@ func adviseChoice(f *facts.Facts, rivals []*topology.Instance) string {
 }
 
 // hasLostFor says that a replica has received transactions which its source no longer has.
-func hasLostFor(source, replica *topology.Instance) bool {
-	return replica.Fresh() && !source.State.HasApplied(facts.DropOrigin(replica.State.Received(), replica.State))
+func hasLostFor(source, replica *assess.Server) bool {
+	return replica.Fresh() && replica.Below(source).IsAhead()
 }
 
 // possiblePrimaries leaves out the addresses that have never answered and that are connected to
 // another instance as replicas, such as binary log consumers.
-func possiblePrimaries(f *facts.Facts) []*topology.Instance {
-	return xslices.Filter(f.Members(), func(i *topology.Instance) bool {
-		return i.State != nil || !slices.ContainsFunc(f.Members(), func(source *topology.Instance) bool {
-			return source.Fresh() && slices.Contains(source.State.Replicas, i.Addr) &&
-				f.Snapshot.SourceOf(source.Addr) != i.Addr
+func possiblePrimaries(c *assess.Cluster) []*assess.Server {
+	return xslices.Filter(c.Servers, func(i *assess.Server) bool {
+		return i.WasRead() || !slices.ContainsFunc(c.Servers, func(source *assess.Server) bool {
+			return source.Fresh() && source.Lists(i.Addr) &&
+				c.SourceOf(source.Addr) != i.Addr
 		})
 	})
 }
 
 // adviseReadOnlyPrimary advises to make the source of all replicas writable, unless it has lost
 // transactions that one of them has.
-func adviseReadOnlyPrimary(f *facts.Facts, top *topology.Instance) (remedy, command string) {
+func adviseReadOnlyPrimary(c *assess.Cluster, top *assess.Server) (remedy, command string) {
 	var errant []topology.Addr
-	for _, i := range possiblePrimaries(f) {
+	for _, i := range possiblePrimaries(c) {
 		switch {
-		case i == top || top.State.HasApplied(i.State.Received()):
+		case i == top || top.HasApplied(i.Received):
 		case !hasLostFor(top, i):
 			errant = append(errant, i.Addr)
 		default:
@@ -198,24 +197,24 @@ func adviseReadOnlyPrimary(f *facts.Facts, top *topology.Instance) (remedy, comm
 	return fmt.Sprintf("%s is not a replica, and it has every transaction that the other instances have%s. "+
 			"If %[1]s is the primary, run `SET GLOBAL read_only=0` on it", top.Addr,
 			phrase.When(len(errant) > 0, ", except for errant transactions on %s", topology.JoinAddrs(errant))),
-		facts.Instruction{}.WithSQL(f, "SET GLOBAL read_only=0", top.Addr).Command
+		assess.Instruction{}.WithSQL(c, "SET GLOBAL read_only=0", top.Addr).Command
 }
 
 // readOnlyPrimary returns the instance without a source from which all others replicate; "" if
 // there is none. It ignores instances that are only behind it, such as a former primary.
-func readOnlyPrimary(f *facts.Facts) topology.Addr {
-	all := possiblePrimaries(f)
+func readOnlyPrimary(c *assess.Cluster) topology.Addr {
+	all := possiblePrimaries(c)
 	// A single server can be a former primary that nobody knows of any more.
-	if len(all) < 2 || slices.ContainsFunc(all, func(i *topology.Instance) bool { return !i.Fresh() }) {
+	if len(all) < 2 || slices.ContainsFunc(all, func(i *assess.Server) bool { return !i.Fresh() }) {
 		return ""
 	}
 	for _, top := range all {
-		isRival := func(i *topology.Instance) bool {
-			isBehind := !i.State.Executed.Empty() && top.State.HasApplied(i.State.Received()) &&
-				!i.State.HasApplied(top.State.Executed) && !i.State.IsReplica()
-			return i != top && !f.Snapshot.ReplicatesFrom(i.Addr, top.Addr) && !isBehind
+		isRival := func(i *assess.Server) bool {
+			isBehind := !i.Executed.Empty() && top.HasApplied(i.Received) &&
+				!i.HasApplied(top.Executed) && !i.IsReplica()
+			return i != top && !c.ReplicatesFrom(i.Addr, top.Addr) && !isBehind
 		}
-		if !top.State.IsReplica() && !top.State.Executed.Empty() && !slices.ContainsFunc(all, isRival) {
+		if !top.IsReplica() && !top.Executed.Empty() && !slices.ContainsFunc(all, isRival) {
 			return top.Addr
 		}
 	}
@@ -223,7 +222,7 @@ func readOnlyPrimary(f *facts.Facts) topology.Addr {
 }
 
 // refuseUnreadable explains why an instance that is neither readable nor down prevents a route.
-func refuseUnreadable(i *topology.Instance) *failover.Refusal {
+func refuseUnreadable(i *assess.Server) *failover.Refusal {
 	if v, ok := xslices.Find(i.Views, func(v topology.View) bool { return v.Reach == topology.Denied }); ok {
 		return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
 			Message: fmt.Sprintf("%s rejects Remora's login: %s", i.Addr, v.Error),

@@ -4,14 +4,14 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
 // AllStored says that every sidecar has stored the route with this epoch, so that none can return
 // to an older one.
-func AllStored(c *failover.Case, epoch uint64) bool {
+func AllStored(c *assess.Cluster, epoch uint64) bool {
 	return c.Observed ||
 		!slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.StoredEpoch < epoch })
 }
@@ -22,24 +22,20 @@ func AllStored(c *failover.Case, epoch uint64) bool {
 //
 // While a sidecar is behind, no server is left out that the current route lists. The leader does
 // not know which routes that sidecar gets, and could never promote such a server again.
-func ReplicationOf(c *failover.Case, writer topology.Addr) (list []topology.Link) {
-	f := facts.FactsOf(c)
+func ReplicationOf(c *assess.Cluster, writer topology.Addr) (list []topology.Link) {
 	isBehind := !AllStored(c, c.Snapshot.Route.Epoch) || slices.ContainsFunc(c.Snapshot.Proxies,
 		func(p topology.Proxy) bool { return p.Silent })
 	before := c.Snapshot.Route.Listed()
-	for _, i := range f.Members() {
-		link := topology.Link{Addr: i.Addr, ID: i.Identity.ID(), Source: writer}
-		if i.State != nil {
-			link.ID = i.State.ID()
-		}
+	for _, i := range c.Servers {
+		link := topology.Link{Addr: i.Addr, ID: i.ID(), Source: writer}
 		switch {
 		case i.Addr == writer:
 			link.Source = sourceOf(i)
-		case follows(f, i, writer) && (f.Policy.Server(i.Addr).Promotion != policy.MustNot || len(f.Under(i.Addr)) > 0):
+		case follows(c, i, writer) && (c.Policy.Server(i.Addr).Promotion != policy.MustNot || len(c.Under(i.Addr)) > 0):
 			link.Source = sourceOf(i)
-		case !slices.Contains(before, i.Addr) && !willBePromotable(f, i):
+		case !slices.Contains(before, i.Addr) && !willBePromotable(c, i):
 			continue
-		case !isBehind && i.Reach != topology.Unclear && !isBeingMoved(f, i):
+		case !isBehind && i.Reach != topology.Unclear && !isBeingMoved(c, i):
 			continue
 		}
 		list = append(list, link)
@@ -47,20 +43,20 @@ func ReplicationOf(c *failover.Case, writer topology.Addr) (list []topology.Link
 	return list
 }
 
-func sourceOf(i *topology.Instance) topology.Addr {
-	if src := i.State.Source(); src != nil {
+func sourceOf(i *assess.Server) topology.Addr {
+	if src := i.Channel(); src != nil {
 		return src.Addr
 	}
 	return ""
 }
 
 // follows says that a chain of living, read-only replicas leads from an instance to the writer.
-func follows(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
-	for range f.Snapshot.Instances { // a ring has no end
-		if i == nil || i.Reach == topology.Down || !i.State.IsReplica() || i.State.Writable() {
+func follows(c *assess.Cluster, i *assess.Server, writer topology.Addr) bool {
+	for range c.Servers { // a ring has no end
+		if i == nil || i.Reach == topology.Down || !i.IsReplica() || i.Writable() {
 			return false
 		}
-		if i = f.Snapshot.Instance(f.Snapshot.SourceOf(i.Addr)); i != nil && i.Addr == writer {
+		if i = c.Server(c.SourceOf(i.Addr)); i != nil && i.Addr == writer {
 			return true
 		}
 	}
@@ -68,13 +64,13 @@ func follows(f *facts.Facts, i *topology.Instance, writer topology.Addr) bool {
 }
 
 // isBeingMoved says that the open recovery will make an instance a replica of the new primary.
-func isBeingMoved(f *facts.Facts, i *topology.Instance) bool {
-	in := f.Case.Intent
+func isBeingMoved(c *assess.Cluster, i *assess.Server) bool {
+	in := c.Intent
 	return in != nil && i.Fresh() && (i.Addr != in.From || in.Kind == failover.KindSwitchover)
 }
 
 // willBePromotable says that an instance is a promotable replica of the primary that the open
 // recovery replaces. It may have joined so recently that no route lists it.
-func willBePromotable(f *facts.Facts, i *topology.Instance) bool {
-	return isBeingMoved(f, i) && follows(f, i, f.Case.Intent.From) && f.Policy.Server(i.Addr).Promotion != policy.MustNot
+func willBePromotable(c *assess.Cluster, i *assess.Server) bool {
+	return isBeingMoved(c, i) && follows(c, i, c.Intent.From) && c.Policy.Server(i.Addr).Promotion != policy.MustNot
 }

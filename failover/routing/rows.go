@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -40,7 +40,7 @@ func RowsOf(s *topology.Snapshot, found map[topology.Addr]topology.Addr) []topol
 		}
 	}
 	slices.SortFunc(rows, func(a, b topology.Row) int {
-		return cmp.Or(cmp.Compare(a.Name, b.Name), facts.FalseFirst(a.Writer, b.Writer))
+		return cmp.Or(cmp.Compare(a.Name, b.Name), assess.FalseFirst(a.Writer, b.Writer))
 	})
 	return rows
 }

@@ -54,7 +54,7 @@ func (m *Members) takesOver(s *Snapshot, v View) bool {
 		return known.SameIDs(v.State.Identity()) || known.hasMostDataIn(v.State) && !v.State.IsReplica() && !m.isAnother(v)
 	}
 	for n := range v.State.Sources {
-		source := s.Instance(s.sourceOf(&v.State.Sources[n]))
+		source := s.Instance(s.SourceOfChannel(&v.State.Sources[n]))
 		if source != nil && source.Addr != v.Instance && (source.State == nil ||
 			m.Identities[source.Addr].Matches(source.State)) {
 			return true

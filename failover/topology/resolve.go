@@ -63,10 +63,10 @@ func (s *Snapshot) Resolve(a Addr) Addr {
 	return a
 }
 
-// sourceOf returns the instance from which a channel replicates. The ID of the connected server
-// counts more than the configured address. That address may belong to another server now, or be
-// valid only on the host of the replica, such as localhost.
-func (s *Snapshot) sourceOf(src *Source) Addr {
+// SourceOfChannel returns the instance from which a channel replicates. The ID of the connected
+// server counts more than the configured address. That address may belong to another server now, or
+// be valid only on the host of the replica, such as localhost.
+func (s *Snapshot) SourceOfChannel(src *Source) Addr {
 	named := s.Resolve(src.Addr)
 	i := s.Instance(named)
 	if src.SourceID == "" || i != nil && (src.IO != ThreadYes || i.hasID(src.SourceID) || i.key() == serverKey{}) {
@@ -95,7 +95,7 @@ func (s *Snapshot) SourceOf(a Addr) Addr {
 	if src == nil {
 		return ""
 	}
-	return s.sourceOf(src)
+	return s.SourceOfChannel(src)
 }
 
 // ChannelTo returns the channel on which an instance replicates from `source`; nil if there is
@@ -105,7 +105,7 @@ func (s *Snapshot) ChannelTo(i *Instance, source Addr) *Source {
 		return nil
 	}
 	for n := range i.State.Sources {
-		if s.sourceOf(&i.State.Sources[n]) == source {
+		if s.SourceOfChannel(&i.State.Sources[n]) == source {
 			return &i.State.Sources[n]
 		}
 	}

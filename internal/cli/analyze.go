@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 )
 
@@ -27,7 +28,7 @@ same result.`,
 			if err != nil {
 				return err
 			}
-			v := decision.Examine(c)
+			v := decision.Examine(assess.Of(c))
 			return a.give(v, func(p *page) { viewVerdict(p, &v) })
 		},
 	}

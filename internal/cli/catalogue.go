@@ -18,15 +18,16 @@ import (
 
 // entry explains the code of a finding, a check or a refusal.
 type entry struct {
-	Code     string        `json:"code"`
-	Priority int           `json:"priority,omitempty"` // of a finding; 1 is the most urgent
-	Meaning  string        `json:"meaning"`
-	Reason   string        `json:"reason,omitempty"` // why a check matters
-	Remedy   string        `json:"remedy"`           // what the operator has to do
-	Recovery failover.Kind `json:"recovery,omitempty"`
-	Repaired bool          `json:"repaired,omitempty"` // Remora corrects it, if the policy allows that
-	Fixable  bool          `json:"fixable,omitempty"`  // remora doctor --fix can correct it
-	Forced   bool          `json:"forced,omitempty"`   // a forced request overrides this refusal
+	Code     string          `json:"code"`
+	Variants []failover.Code `json:"variants,omitempty"` // orchestrator's codes for forms of a finding
+	Priority int             `json:"priority,omitempty"` // of a finding; 1 is the most urgent
+	Meaning  string          `json:"meaning"`
+	Reason   string          `json:"reason,omitempty"` // why a check matters
+	Remedy   string          `json:"remedy"`           // what the operator has to do
+	Recovery failover.Kind   `json:"recovery,omitempty"`
+	Repaired bool            `json:"repaired,omitempty"` // Remora corrects it, if the policy allows that
+	Fixable  bool            `json:"fixable,omitempty"`  // remora doctor --fix can correct it
+	Forced   bool            `json:"forced,omitempty"`   // a forced request overrides this refusal
 
 	group string // the heading of its group
 	page  string // its page in docs/reference
@@ -36,7 +37,7 @@ type entry struct {
 func findingEntries() (list []entry) {
 	for _, p := range diagnosis.Catalogue() {
 		list = append(list, entry{
-			Code: string(p.Code), Priority: p.Priority, Meaning: p.Meaning, Remedy: p.Remedy,
+			Code: string(p.Code), Variants: p.Variants, Priority: p.Priority, Meaning: p.Meaning, Remedy: p.Remedy,
 			Recovery: p.Recovery, Repaired: p.Repaired, page: "findings",
 			group: fmt.Sprintf("Priority %d: %s", p.Priority, diagnosis.PriorityMeaning(p.Priority)),
 		})
@@ -88,7 +89,10 @@ func (a *app) explainCommand() *cobra.Command {
 		Example: "  remora explain DeadMaster\n  remora explain proxy_login", Args: takes("CODE"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			list := slices.DeleteFunc(slices.Concat(findingEntries(), checkEntries(), refusalEntries()),
-				func(e entry) bool { return !strings.EqualFold(e.Code, args[0]) })
+				func(e entry) bool {
+					isAsked := func(code failover.Code) bool { return strings.EqualFold(string(code), args[0]) }
+					return !isAsked(failover.Code(e.Code)) && !slices.ContainsFunc(e.Variants, isAsked)
+				})
 			if len(list) == 0 {
 				return fmt.Errorf("unknown code %q\nfor a list, run `remora help findings`, `remora help checks` or `remora help "+
 					"refusals`", args[0])

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -34,7 +35,7 @@ func FuzzAnalyze(f *testing.F) {
 		if err != nil {
 			return
 		}
-		v := decision.Examine(c)
+		v := decision.Examine(assess.Of(c))
 		if _, err := json.Marshal(v); err != nil {
 			t.Fatalf("the answer cannot be written: %v", err)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
@@ -54,7 +55,7 @@ if it exits with code 0 before its timeout.`, Example: `  remora hooks main
 				return cmp.Or(own.Commands[name],
 					"commands."+name)
 			})
-			list := rehearse(&cs, points)
+			list := rehearse(assess.Of(&cs), points)
 			return a.give(list, func(p *page) { viewRehearsals(p, args[0], list, env) })
 		}),
 	}
@@ -62,7 +63,7 @@ if it exits with code 0 before its timeout.`, Example: `  remora hooks main
 	return c
 }
 
-func rehearse(c *failover.Case, points []policy.HookPoint) []rehearsal {
+func rehearse(c *assess.Cluster, points []policy.HookPoint) []rehearsal {
 	list := []rehearsal{}
 	h := &c.Policy.Hooks
 	for _, p := range points {

@@ -11,9 +11,9 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar"
 )
@@ -82,7 +82,7 @@ soon as the sidecar connects to a leader.`,
 // override checks a change of this host's proxy, asks for confirmation, and makes it.
 func (a *app) override(ctx context.Context, d *sidecar.Direct, cluster string, o *overrideOptions) error {
 	c := d.Read(ctx, cluster)
-	plan, err := a.planOverride(ctx, d, &c, o)
+	plan, err := a.planOverride(ctx, d, assess.Of(&c), o)
 	if err != nil {
 		return err
 	}
@@ -99,11 +99,11 @@ func (a *app) override(ctx context.Context, d *sidecar.Direct, cluster string, o
 			return err
 		}
 		now := d.Read(ctx, cluster) // the question may have waited for a long time
-		if plan, err = a.planOverride(ctx, d, &now, o); err != nil {
+		if plan, err = a.planOverride(ctx, d, assess.Of(&now), o); err != nil {
 			return err
 		}
 	}
-	notStored, err := d.Override(ctx, &c, plan.Override)
+	notStored, err := d.Override(ctx, assess.Of(&c), plan.Override)
 	if notStored != nil {
 		a.warn("could not save the manual override: %v. The change will not appear in the history, and a running "+
 			"sidecar or watchdog will revert it. Stop the sidecar and the watchdog, and repeat the command", notStored)
@@ -114,7 +114,7 @@ func (a *app) override(ctx context.Context, d *sidecar.Direct, cluster string, o
 	return a.done("%s.", plan.Override.String())
 }
 
-func (a *app) planOverride(ctx context.Context, d *sidecar.Direct, c *failover.Case, o *overrideOptions) (overridePlan,
+func (a *app) planOverride(ctx context.Context, d *sidecar.Direct, c *assess.Cluster, o *overrideOptions) (overridePlan,
 	error) {
 	s := &c.Snapshot
 	if len(s.Proxies) == 0 {
@@ -144,8 +144,8 @@ func (a *app) planOverride(ctx context.Context, d *sidecar.Direct, c *failover.C
 		plan.Warnings = append(plan.Warnings, "The clients of this proxy cannot write until you run `remora proxy "+
 			"open`, or until the sidecar reconnects to a leader.")
 	default:
-		plan.Changes, err = d.PlanRelease(ctx, c, plan.Override.Primary)
-		plan.Warnings = slices.Concat(plan.Warnings, decision.Leftovers(facts.FactsOf(c)),
+		plan.Changes, err = d.PlanRelease(ctx, c.Case, plan.Override.Primary)
+		plan.Warnings = slices.Concat(plan.Warnings, decision.Leftovers(assess.Of(c.Case)),
 			[]string{"Disable the sidecar and the watchdog on this host afterwards. Otherwise, Remora will manage this " +
 				"proxy again."})
 	}
@@ -153,7 +153,7 @@ func (a *app) planOverride(ctx context.Context, d *sidecar.Direct, c *failover.C
 }
 
 // choosePrimary checks the requested primary. Without one, it takes the only writable instance.
-func (plan *overridePlan) choosePrimary(c *failover.Case, requested string) (err error) {
+func (plan *overridePlan) choosePrimary(c *assess.Cluster, requested string) (err error) {
 	primary, _ := diagnosis.DirectWrites(c)
 	if requested != "" {
 		if primary, err = topology.ParseAddr(requested); err != nil {

@@ -238,8 +238,7 @@ func saidByCause(c *api.ClusterStatus, f failover.Finding) bool {
 	if f.Code == "Paused" || f.Code == "Observed" {
 		return c.Paused != nil || c.Observed
 	}
-	return c.Writes.Remedy != "" && slices.Contains([]failover.Code{"NoWriteableMaster", "PrimaryBlocksWrites",
-		"LockedSemiSyncMaster", "LockedSemiSyncMasterHypothesis"}, f.Code)
+	return c.Writes.Remedy != "" && slices.Contains([]failover.Code{"NoWriteableMaster", "PrimaryBlocksWrites"}, f.Code)
 }
 
 // viewHeld shows what prevents a failover, unless the line "Cause" already describes it.

@@ -183,7 +183,7 @@ func (c *call) forgetCluster() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !cl.Case.Observed {
+	if !cl.Observed {
 		return nil, fmt.Errorf("forgetting the cluster would stop automatic failover for %s; to remove it anyway, run "+
 			"`remora cluster remove %[1]s`", cl.name)
 	}
@@ -200,7 +200,7 @@ func (c *call) submitKV() (any, error) {
 		return nil, err
 	}
 	pairs := []map[string]string{}
-	for _, cl := range slices.DeleteFunc(clusters, func(cl *cluster) bool { return cl.Case.Observed }) {
+	for _, cl := range slices.DeleteFunc(clusters, func(cl *cluster) bool { return cl.Observed }) {
 		reply, err := c.client.KV(c.ctx, cl.name, true)
 		if err != nil {
 			return nil, err

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -104,7 +104,7 @@ func timestamp(t time.Time) string {
 
 // instanceOf describes an instance of a cluster. The name of the cluster is the address of its
 // primary, because `which-cluster-master` prints that name.
-func instanceOf(f *facts.Facts, i *topology.Instance) *Instance {
+func instanceOf(f *assess.Cluster, i *topology.Instance) *Instance {
 	rule, isChecked := f.Policy.Server(i.Addr), i.Reach != topology.Unclear
 	x := &Instance{
 		addr: i.Addr, Key: keyOf(i.Addr), InstanceAlias: rule.Alias, ClusterName: string(f.Snapshot.Route.Writer),
@@ -113,8 +113,8 @@ func instanceOf(f *facts.Facts, i *topology.Instance) *Instance {
 		IsLastCheckValid: i.Fresh(), IsUpToDate: isChecked, IsRecentlyChecked: isChecked,
 		LastSeenTimestamp: timestamp(i.ReadAt), SecondsSinceLastSeen: seconds(0, false),
 		ReplicationSQLThreadState: -1, ReplicationIOThreadState: -1, Replicas: []Key{},
-		IsCoMaster:       f.CoPrimary != nil && (i == f.Primary || i == f.CoPrimary),
-		IsDetachedMaster: f.Manual(i.Addr).Action == failover.MoveDetach,
+		IsCoMaster:       f.RingPartner() != nil && (i.Addr == f.PrimaryAddr || i.Addr == f.RingPartner().Addr),
+		IsDetachedMaster: f.Record(i.Addr).Manual.Action == failover.MoveDetach,
 	}
 	for _, r := range f.ReplicasOf(i.Addr) {
 		x.Replicas = append(x.Replicas, keyOf(r.Addr))
@@ -129,7 +129,8 @@ func instanceOf(f *facts.Facts, i *topology.Instance) *Instance {
 	if i.State != nil {
 		x.describeServer(i.State)
 		x.describeReplica(f, i)
-		x.GtidErrant, x.SecondsSinceLastSeen = f.Errant(i).String(), seconds(f.Snapshot.TakenAt.Sub(i.ReadAt), true)
+		x.GtidErrant, x.SecondsSinceLastSeen = f.Server(i.Addr).Errant.String(), seconds(f.Snapshot.TakenAt.Sub(i.ReadAt),
+			true)
 	}
 	x.Problems = x.problems(f.Policy.Lag.Max.D())
 	return x
@@ -152,7 +153,7 @@ func (x *Instance) describeServer(st *topology.State) {
 	x.SemiSyncMasterClients = s.Clients
 }
 
-func (x *Instance) describeReplica(f *facts.Facts, i *topology.Instance) {
+func (x *Instance) describeReplica(f *assess.Cluster, i *topology.Instance) {
 	src := i.State.Source()
 	if src == nil {
 		return
@@ -171,7 +172,7 @@ func (x *Instance) describeReplica(f *facts.Facts, i *topology.Instance) {
 	}
 	if src.Lag != nil {
 		x.SecondsBehindMaster = seconds(src.Lag.D(), true)
-		x.ReplicationLagSeconds = seconds(cmp.Or(facts.LagOf(f.Case, i), src.Lag).D(), true)
+		x.ReplicationLagSeconds = seconds(cmp.Or(f.LagOf(i), src.Lag).D(), true)
 		x.SlaveLagSeconds = x.ReplicationLagSeconds
 	}
 	for a := i.Addr; a != f.PrimaryAddr && x.ReplicationDepth < len(f.Snapshot.Instances); x.ReplicationDepth++ {

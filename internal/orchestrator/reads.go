@@ -12,7 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/moves"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -21,7 +21,7 @@ import (
 
 // cluster is what the leader knows of a cluster.
 type cluster struct {
-	*facts.Facts
+	*assess.Cluster
 	name      string
 	instances []*Instance // sorted by address
 }
@@ -34,9 +34,11 @@ func (c *call) load(name string) (*cluster, error) {
 	}); err != nil {
 		return nil, err
 	}
-	cl := &cluster{Facts: facts.FactsOf(&snapshot), name: name, instances: []*Instance{}}
-	for _, i := range cl.Members() {
-		cl.instances = append(cl.instances, instanceOf(cl.Facts, i))
+	isIgnored := func(i topology.Instance) bool { return snapshot.Policy.Server(i.Addr).Ignore }
+	snapshot.Snapshot.Instances = slices.DeleteFunc(snapshot.Snapshot.Instances, isIgnored)
+	cl := &cluster{Cluster: assess.Of(&snapshot), name: name, instances: []*Instance{}}
+	for _, s := range cl.Servers {
+		cl.instances = append(cl.instances, instanceOf(cl.Cluster, cl.Snapshot.Instance(s.Addr)))
 	}
 	return cl, nil
 }
@@ -261,8 +263,8 @@ func (c *call) canReplicate() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	cl.Case.Observed = false
-	_, _, refusal := moves.Plan(cl.Case,
+	cl.Observed = false
+	_, _, refusal := moves.Plan(cl.Cluster,
 		[]failover.Move{{Instance: i.addr, Action: failover.MoveRelocate, Source: source}})
 	return ok(keyOf(source), "%t", refusal == nil), nil
 }

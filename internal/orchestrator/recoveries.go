@@ -84,11 +84,11 @@ func (c *call) recover() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if last := cl.Case.Last; last != nil && last.Intent.From == i.addr && last.Outcome == failover.Succeeded &&
+	if last := cl.Last; last != nil && last.Intent.From == i.addr && last.Outcome == failover.Succeeded &&
 		i.addr != cl.PrimaryAddr && !i.IsLastCheckValid {
 		return ok(keyOf(last.To), "%s has already been replaced", i.addr), nil
 	}
-	if in := cl.Case.Intent; in != nil && in.From == i.addr && in.Kind == failover.KindFailover {
+	if in := cl.Intent; in != nil && in.From == i.addr && in.Kind == failover.KindFailover {
 		return successor(c.await(in.ID))
 	}
 	if i.addr != cl.PrimaryAddr || !cl.Dead(i.addr) {
@@ -125,10 +125,10 @@ const repeatedWithin = 5 * time.Second
 // changePrimary starts a recovery and waits for its end.
 func (c *call) changePrimary(cl *cluster, r failover.Request) (*failover.Recovery, error) {
 	prefix := fmt.Sprintf("%s/%s/", c.name, r.To)
-	if in := cl.Case.Intent; in != nil && strings.HasPrefix(in.Request, prefix) {
+	if in := cl.Intent; in != nil && strings.HasPrefix(in.Request, prefix) {
 		return c.await(in.ID)
 	}
-	if last := cl.Case.Last; last != nil && strings.HasPrefix(last.Intent.Request, prefix) &&
+	if last := cl.Last; last != nil && strings.HasPrefix(last.Intent.Request, prefix) &&
 		last.Outcome == failover.Succeeded && cl.Snapshot.TakenAt.Sub(last.EndedAt) < repeatedWithin {
 		return last, nil
 	}

@@ -18,7 +18,7 @@ func (c *call) topology() (any, error) {
 		return nil, err
 	}
 	var rows [][]string
-	for _, root := range topology.Tree(cl.Snapshot) {
+	for _, root := range topology.Tree(&cl.Snapshot) {
 		root.Depth(func(n *topology.Node, depth int) {
 			if i := cl.find(n.Addr); i != nil {
 				rows = append(rows, i.row(depth, c.name))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -50,7 +51,7 @@ func (ctl *Controller) Rejoin(ctx context.Context, r api.RejoinRequest) (api.Rej
 
 // readAll makes all sidecars read the cluster now. It returns the case when no more answers are
 // expected, or after the detection timeout. Then unread is an instance that nobody has read yet.
-func (ctl *Controller) readAll(ctx context.Context, r *failover.Request) (c failover.Case, unread topology.Addr) {
+func (ctl *Controller) readAll(ctx context.Context, r *failover.Request) (c *assess.Cluster, unread topology.Addr) {
 	news, stop := ctl.Evidence.Changed.Watch(ctl.cluster)
 	defer stop()
 	bound := ctl.Ports.Consensus.State().Spec(ctl.cluster).Policy.Detection.Timeout.D()
@@ -58,17 +59,16 @@ func (ctl *Controller) readAll(ctx context.Context, r *failover.Request) (c fail
 	timer := time.NewTimer(bound)
 	defer timer.Stop()
 	for {
-		c = ctl.WithLeaderState(ctl.refresher.caseOf(r))
-		if unread = ctl.refresher.unread(&c); unread == "" {
-			return c, ""
+		now := ctl.WithLeaderState(ctl.refresher.caseOf(r))
+		if unread = ctl.refresher.unread(&now); unread != "" {
+			select {
+			case <-news:
+				continue
+			case <-timer.C:
+			case <-ctx.Done():
+			}
 		}
-		select {
-		case <-news:
-		case <-timer.C:
-			return c, unread
-		case <-ctx.Done():
-			return c, unread
-		}
+		return assess.Of(&now), unread
 	}
 }
 
@@ -121,4 +121,9 @@ func (ctl *Controller) AwaitCycle(ctx context.Context) {
 	if ctl.turn.take(ctx) {
 		ctl.turn.end()
 	}
+}
+
+// assessed returns the assessment of the cluster by the current readings.
+func (ctl *Controller) assessed() *assess.Cluster {
+	return assess.Of(new(ctl.WithLeaderState(ctl.CaseOf(nil))))
 }

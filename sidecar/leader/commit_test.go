@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/consensus"
@@ -76,7 +77,7 @@ func TestOnlyRoutedInstancesAreRecordedAsIncomplete(t *testing.T) {
 		if !isRouted {
 			c.Snapshot.Route.Instances = []topology.Addr{fake.A}
 		}
-		if got := d.updateRecords(t.Context(), &c); got != isRouted {
+		if got := d.updateRecords(t.Context(), assess.Of(&c)); got != isRouted {
 			t.Errorf("in the route: %t, recorded: %t", isRouted, got)
 		}
 	}
@@ -114,9 +115,9 @@ func TestARecoveryContinuesOnlyWhenTheOutcomeOfItsLastCommitIsKnown(t *testing.T
 		if _, err := r.commit(t.Context(), c.Intent.ID, rollback); err == nil {
 			t.Fatal("the commit did not hang")
 		}
-		r.advance(t.Context(), c, plan.Remaining(c))
+		r.advance(t.Context(), assess.Of(c), plan.Remaining(assess.Of(c)))
 		raft.isHanging = false
-		r.advance(t.Context(), c, plan.Remaining(c))
+		r.advance(t.Context(), assess.Of(c), plan.Remaining(assess.Of(c)))
 		if last := raft.State().Clusters["main"].Last(); last == nil || last.Outcome != failover.RolledBack {
 			t.Errorf("the last recovery is %+v", last)
 		}

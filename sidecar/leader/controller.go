@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/routing"
@@ -149,22 +150,22 @@ func (ctl *Controller) cycle(ctx context.Context, isUrgent bool) bool {
 	if !ok {
 		return false
 	}
-	found, recorded := ctl.discovery.discover(ctx, &c)
-	if found && recorded || ctl.recordOverride(ctx, &c) {
+	found, recorded := ctl.discovery.discover(ctx, c)
+	if found && recorded || ctl.recordOverride(ctx, c) {
 		return true
 	}
 	transfer := ctl.handoverReason()
 	if transfer != "" {
 		v.Decision.Message += "; " + transfer
 	}
-	ctl.publish(v, &c)
-	ctl.outages.note(ctx, &c, &v)
-	ctl.hooks.detect(ctx, &c, v.Findings)
+	ctl.publish(v, c)
+	ctl.outages.note(ctx, c, &v)
+	ctl.hooks.detect(ctx, c, v.Findings)
 	ctl.hooks.attachHookResults(ctx)
-	ctl.hooks.startDue(ctx, &c)
+	ctl.hooks.startDue(ctx, c)
 	ctl.mover.startDue(ctx)
-	ctl.refresher.checkDoubts(ctx, &c, &v, !ctl.readersAt.IsZero())
-	return ctl.act(ctx, ctl.stateOf(ctx, &c, &v, found, transfer != ""), &c, &v)
+	ctl.refresher.checkDoubts(ctx, c.Case, &v, !ctl.readersAt.IsZero())
+	return ctl.act(ctx, ctl.stateOf(ctx, c, &v, found, transfer != ""), c, &v)
 }
 
 // cycleState names what a cluster needs from its controller.
@@ -183,10 +184,10 @@ const (
 )
 
 // stateOf determines the state of the cluster. If readings are too old, it requests new ones.
-func (ctl *Controller) stateOf(ctx context.Context, c *failover.Case, v *failover.Verdict, hasNewInstances,
+func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *failover.Verdict, hasNewInstances,
 	isHandingOver bool) cycleState {
 	switch {
-	case willChange(c, v) && !ctl.refresher.isCurrent(ctx, c):
+	case willChange(c.Case, v) && !ctl.refresher.isCurrent(ctx, c.Case):
 		return stateOutdated
 	case c.Intent != nil:
 		return stateRecovering
@@ -201,14 +202,14 @@ func (ctl *Controller) stateOf(ctx context.Context, c *failover.Case, v *failove
 		return stateHandingOver
 	case v.Decision.Intent != nil:
 		return stateFailed
-	case ctl.refresher.inDoubt(c):
+	case ctl.refresher.inDoubt(c.Case):
 		return stateInDoubt
 	}
 	return stateRunning
 }
 
 // act does what a state requires. It returns whether the next cycle must follow at once.
-func (ctl *Controller) act(ctx context.Context, state cycleState, c *failover.Case, v *failover.Verdict) bool {
+func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Cluster, v *failover.Verdict) bool {
 	// With a route and no open recovery, the ledger gets the facts first that decisions depend on.
 	if state > stateUnadopted && (ctl.updateRecords(ctx, c) || ctl.correctLosses(ctx, c) || ctl.expireRescues(ctx, c) ||
 		ctl.follow(ctx, c)) {
@@ -217,13 +218,12 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *failover.Ca
 	switch state {
 	case stateOutdated:
 		ctl.refresher.expectAnswer()
-		return ctl.refresher.readAgain(ctx, c) // otherwise the answers start the next cycle
+		return ctl.refresher.readAgain(ctx, c.Case) // otherwise the answers start the next cycle
 	case stateRecovering:
-		if ctl.isCostly(c) && onlyAwaitsProxies(c, v.Plan) {
+		if ctl.isCostly(c.Case) && onlyAwaitsProxies(c, v.Plan) {
 			ctl.awaitedEpoch = max(c.Intent.Epoch, c.Snapshot.Route.Epoch)
 		}
-		ctl.testNewPrimary(ctx, c, v.Plan)
-		return ctl.recovery.advance(ctx, c, v.Plan)
+		return ctl.recovery.advance(ctx, ctl.testNewPrimary(ctx, c, v.Plan), v.Plan)
 	case stateDiscovering, stateUninformed:
 		ctl.refresher.expectAnswer()
 	case stateUnadopted:
@@ -233,12 +233,12 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *failover.Ca
 		_, err := ctl.launch(ctx, c, v.Decision)
 		return err == nil
 	case stateInDoubt:
-		ctl.refresher.askAll(ctx, c)
+		ctl.refresher.askAll(ctx, c.Case)
 	case stateRunning:
-		ctl.discovery.identify(ctx, c)
+		ctl.discovery.identify(ctx, c.Case)
 		ctl.discovery.forgetConsumers(ctx, c)
-		ctl.recordPassword(ctx, c)
-		ctl.queries.startDue(ctx, c)
+		ctl.recordPassword(ctx, c.Case)
+		ctl.queries.startDue(ctx, c.Case)
 		repairs := ctl.hooks.gateRepairs(ctx, c, v)
 		ctl.repairs.startAll(ctx, c, repairs)
 		return ctl.route(ctx, c, repairs) || ctl.settle(ctx, c) || ctl.endManualStates(ctx, c)
@@ -249,14 +249,14 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *failover.Ca
 // examine collects the case and examines it; ok is false if ctx or the cluster ended first. In a
 // large fleet only a few clusters are examined at the same time. Those without a route have their
 // own limit, see [refresher.takeTurn].
-func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c failover.Case, v failover.Verdict, ok bool) {
+func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cluster, v failover.Verdict, ok bool) {
 	do := func() {
 		began := time.Now()
-		c = ctl.WithLeaderState(ctl.refresher.caseOf(nil))
+		c = ctl.assessed()
 		if ok = c.Policy.Detection.Interval != 0; ok { // otherwise the cluster has just been removed
-			v = decision.Examine(&c)
+			v = decision.Examine(c)
 		}
-		if ctl.isCostly(&c) {
+		if ctl.isCostly(c.Case) {
 			ctl.restUntil = time.Now().Add(min(IdleCycle/2, restFactor*time.Since(began)))
 		}
 	}
@@ -274,7 +274,7 @@ func (ctl *Controller) isCostly(c *failover.Case) bool {
 }
 
 // onlyAwaitsProxies says that the leader has nothing to do in the next stage.
-func onlyAwaitsProxies(c *failover.Case, stages []failover.Stage) bool {
+func onlyAwaitsProxies(c *assess.Cluster, stages []failover.Stage) bool {
 	isOwn := func(s failover.Step) bool { return s.Act.Info().Executor != failover.ByProxies }
 	return len(stages) > 0 && (!slices.ContainsFunc(stages[0], isOwn) || diagnosis.AwaitsWritableProxy(c, stages[0]))
 }
@@ -285,7 +285,7 @@ func willChange(c *failover.Case, v *failover.Verdict) bool {
 }
 
 // adopt commits the first route of a cluster.
-func (ctl *Controller) adopt(ctx context.Context, c *failover.Case) bool {
+func (ctl *Controller) adopt(ctx context.Context, c *assess.Cluster) bool {
 	route, refusal := routing.Adopt(c)
 	if refusal != nil {
 		return false // the sentence of the decision explains it
@@ -294,11 +294,11 @@ func (ctl *Controller) adopt(ctx context.Context, c *failover.Case) bool {
 		ctl.refresher.expectAnswer()
 		return false
 	}
-	ctl.testReaders(ctx, c, route)
-	ctl.names.find(ctx, c)
+	c = ctl.testReaders(ctx, c, route)
+	ctl.names.find(ctx, c.Case)
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{
 		Cluster: ctl.cluster, Writer: route.Writer, Readers: routing.RouteTo(c, route.Writer).Readers,
-		Replication: route.Replication, Rows: ctl.names.rows(c),
+		Replication: route.Replication, Rows: ctl.names.rows(c.Case),
 	}})
 	if err != nil {
 		ctl.Log.Warn("primary not adopted", "primary", route.Writer, "error", err)
@@ -308,32 +308,37 @@ func (ctl *Controller) adopt(ctx context.Context, c *failover.Case) bool {
 	return true
 }
 
-// testReaders adds missing tests of a route's servers to the case. So no server gets its first read
-// before the leader knows which accounts can log in there.
-func (ctl *Controller) testReaders(ctx context.Context, c *failover.Case, route topology.Route) {
+// testReaders returns the assessment after the missing tests of a route's servers. So no server
+// gets its first read before the leader knows which accounts can log in there.
+func (ctl *Controller) testReaders(ctx context.Context, c *assess.Cluster, route topology.Route) *assess.Cluster {
 	servers := []topology.Addr{route.Writer}
 	for _, r := range route.Readers {
 		if r.Addr != route.Writer && !c.Snapshot.Route.Reads(r.Addr) {
 			servers = append(servers, r.Addr)
 		}
 	}
-	if len(servers) > 1 {
-		ctl.Tests.testUntested(ctx, ctl.cluster, servers)
-		c.ServerTests = ctl.Tests.of(&c.Snapshot)
+	if len(servers) == 1 {
+		return c
 	}
+	ctl.Tests.testUntested(ctx, ctl.cluster, servers)
+	return ctl.withNewTests(c)
+}
+
+func (ctl *Controller) withNewTests(c *assess.Cluster) *assess.Cluster {
+	return c.With(func(x *failover.Case) { x.ServerTests = ctl.Tests.of(&c.Snapshot) })
 }
 
 // testNewPrimary updates the test of the new primary before a failover is concluded, so that its
 // record says whether clients can use that server. Clients do not wait for this.
-func (ctl *Controller) testNewPrimary(ctx context.Context, c *failover.Case, plan []failover.Stage) {
+func (ctl *Controller) testNewPrimary(ctx context.Context, c *assess.Cluster, plan []failover.Stage) *assess.Cluster {
 	if c.Intent.Kind != failover.KindFailover || len(plan) == 0 || plan[0][0].Act != failover.Conclude ||
 		ctl.Tests.Observer.Sharing.Load() || !c.Snapshot.Instance(c.Intent.To).Fresh() ||
 		ctl.testedRecovery == c.Intent.ID || diagnosis.AwaitsWritableProxy(c, plan[0]) {
-		return
+		return c
 	}
 	ctl.testedRecovery = c.Intent.ID
 	ctl.Tests.test(ctx, ctl.cluster, c.Intent.To, true)
-	c.ServerTests = ctl.Tests.of(&c.Snapshot)
+	return ctl.withNewTests(c)
 }
 
 // commit returns whether a command was committed. Otherwise it logs the failure with a warning.

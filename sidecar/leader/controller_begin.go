@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -50,10 +51,11 @@ func (ctl *Controller) begin(ctx context.Context, c *failover.Case, dec failover
 // first, before anything is changed. Afterwards launch decides again, because the situation may
 // have changed. If a hook stops the recovery, or it is no longer necessary, the history records
 // that.
-func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failover.Decision) (failover.Decision, error) {
+func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec failover.Decision) (failover.Decision,
+	error) {
 	point := failover.HooksBefore(dec.Intent.Kind)
 	if len(c.Policy.Hooks.At(point)) == 0 {
-		return dec, ctl.begin(ctx, c, dec, nil)
+		return dec, ctl.begin(ctx, c.Case, dec, nil)
 	}
 	ctx, stop := ctl.untilTermEnds(ctx)
 	defer stop()
@@ -62,35 +64,35 @@ func (ctl *Controller) launch(ctx context.Context, c *failover.Case, dec failove
 	if err != nil {
 		return dec, err
 	}
-	if n := len(results); n > 0 && stopsRecovery(c, results[n-1]) && !dec.Intent.Forced {
+	if n := len(results); n > 0 && stopsRecovery(c.Case, results[n-1]) && !dec.Intent.Forced {
 		r := failover.Refusal{
 			Rule: "hook", Subject: dec.Intent.From, Message: hookFailed(results[n-1]), Overridable: true,
 			Remedy: fmt.Sprintf("fix the hook, or set `may_fail: true` for it. To see the hook's output, run `remora "+
 				"recoveries %s`",
 				dec.Intent.ID),
 		}
-		return dec, ctl.decline(ctx, c, dec.Intent, results, r)
+		return dec, ctl.decline(ctx, c.Case, dec.Intent, results, r)
 	}
-	if ctl.hooks.pauseOf(c) != nil || len(results) < len(c.Policy.Hooks.At(point)) {
+	if ctl.hooks.pauseOf(c.Case) != nil || len(results) < len(c.Policy.Hooks.At(point)) {
 		r := failover.Refusal{Rule: "paused", Subject: dec.Intent.From,
 			Message: "the cluster was paused while the hooks were running",
 			Remedy:  "when the maintenance is finished, run the resume command that `remora status` shows"}
-		return dec, ctl.decline(ctx, c, dec.Intent, results, r)
+		return dec, ctl.decline(ctx, c.Case, dec.Intent, results, r)
 	}
 	now, unread := ctl.readAll(ctx, c.Request)
-	v := decision.Examine(&now)
+	v := decision.Examine(now)
 	if v.Decision.Intent == nil {
 		r := failover.Refusal{
 			Rule: "hook", Subject: dec.Intent.From,
 			Message: "the situation changed while the hooks were running: " + v.Decision.Message,
 			Remedy:  "check `remora status`; repeat the request if it is still needed",
 		}
-		return v.Decision, ctl.decline(ctx, &now, dec.Intent, results, r)
+		return v.Decision, ctl.decline(ctx, now.Case, dec.Intent, results, r)
 	}
 	if unread != "" {
-		return v.Decision, ctl.decline(ctx, &now, dec.Intent, results, notRead(unread))
+		return v.Decision, ctl.decline(ctx, now.Case, dec.Intent, results, notRead(unread))
 	}
-	return v.Decision, ctl.begin(ctx, &now, v.Decision, results)
+	return v.Decision, ctl.begin(ctx, now.Case, v.Decision, results)
 }
 
 // decline records in the history that a recovery did not start. Its error is the refusal.

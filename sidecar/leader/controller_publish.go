@@ -5,21 +5,21 @@ import (
 	"log/slog"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/sidecar/overview"
 )
 
 // publish stores the verdict for the status and logs what has changed.
-func (ctl *Controller) publish(v failover.Verdict, c *failover.Case) {
-	ctl.unreachable.note(ctl.cluster, facts.UnreachableBySidecar(c))
+func (ctl *Controller) publish(v failover.Verdict, c *assess.Cluster) {
+	ctl.unreachable.note(ctl.cluster, c.UnreachableBySidecar())
 	ctl.mu.Lock()
 	before, isFirst := ctl.verdict.State, ctl.verdict.Cluster == ""
 	ctl.verdict = v
 	ctl.mu.Unlock()
-	ctl.memory.noteServers(&c.Snapshot, facts.Claims(facts.FactsOf(c)))
+	ctl.memory.noteServers(&c.Snapshot, c.NextClaims())
 	ctl.memory.noteWrites(v.Writes.Possible, c.Snapshot.TakenAt)
-	ctl.Overview.Set(overview.Of(c, &v))
+	ctl.Overview.Set(overview.Of(c.Case, &v))
 	ctl.Examined.Notify()
 	appeared, gone := ctl.memory.updateFindings(v.Findings, c.Snapshot.TakenAt)
 	if isFirst || len(appeared)+len(gone) > 0 {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
@@ -16,12 +17,12 @@ import (
 // route commits a changed route to the same writer when it has stayed the same for
 // settleReaders. It
 // does so at once if a repair waits for that, or if the ledger has lost epochs.
-func (ctl *Controller) route(ctx context.Context, c *failover.Case, repairs []failover.Step) bool {
+func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []failover.Step) bool {
 	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]
 	if !c.Snapshot.Instance(cl.Route.Writer).Fresh() {
 		return false
 	}
-	ctl.names.findSoon(ctx, c)
+	ctl.names.findSoon(ctx, c.Case)
 	want := ctl.wantedRoute(c, repairs)
 	// Sidecars acknowledged a newer epoch than the ledger has, so the ledger lost some. They ignore a
 	// route unless its epoch is higher.
@@ -37,11 +38,11 @@ func (ctl *Controller) route(ctx context.Context, c *failover.Case, repairs []fa
 	}
 	isUrgent := lost || c.Moves.Current() != nil ||
 		slices.ContainsFunc(repairs, func(s failover.Step) bool { return routing.MustWithdrawReads(c, s) })
-	if time.Since(ctl.readersAt) < settleReaders && !isUrgent || !ctl.refresher.isCurrent(ctx, c) {
+	if time.Since(ctl.readersAt) < settleReaders && !isUrgent || !ctl.refresher.isCurrent(ctx, c.Case) {
 		return false
 	}
 	ctl.readersAt = time.Time{}
-	ctl.testReaders(ctx, c, topology.Route{Writer: cl.Route.Writer, Readers: want.Readers})
+	c = ctl.testReaders(ctx, c, topology.Route{Writer: cl.Route.Writer, Readers: want.Readers})
 	if !slices.Equal(want.Readers, routing.ReadersOf(c, repairs...)) {
 		return true
 	}
@@ -63,24 +64,24 @@ func (ctl *Controller) AwaitEndOfReads(ctx context.Context, a topology.Addr) {
 	ctx, cancel := context.WithTimeout(ctx, 3*settleReaders)
 	defer cancel()
 	for c, _ := ctl.readAll(ctx, nil); c.Snapshot.Route.Reads(a) && a != c.Snapshot.Route.Writer; {
-		want := ctl.wantedRoute(&c, nil)
+		want := ctl.wantedRoute(c, nil)
 		beginsToLeave := c.Snapshot.Route.Serves(a) && !want.Serves(a)
 		stays := c.Snapshot.Instance(a).Fresh() && want.Reads(a) && !beginsToLeave
 		if stays || !async.Sleep(ctx, IdleCycle) {
 			return
 		}
-		c = ctl.WithLeaderState(ctl.CaseOf(nil))
+		c = ctl.assessed()
 	}
 }
 
 // wantedRoute returns the servers that the route should have now.
-func (ctl *Controller) wantedRoute(c *failover.Case, repairs []failover.Step) topology.Route {
-	return topology.Route{Readers: routing.ReadersOf(c, repairs...), Rows: ctl.names.rows(c),
+func (ctl *Controller) wantedRoute(c *assess.Cluster, repairs []failover.Step) topology.Route {
+	return topology.Route{Readers: routing.ReadersOf(c, repairs...), Rows: ctl.names.rows(c.Case),
 		Replication: routing.ReplicationOf(c, c.Snapshot.Route.Writer)}
 }
 
 // settle commits that every sidecar has stored the route, if that makes more servers promotable.
-func (ctl *Controller) settle(ctx context.Context, c *failover.Case) bool {
+func (ctl *Controller) settle(ctx context.Context, c *assess.Cluster) bool {
 	route := c.Snapshot.Route
 	return len(c.Promotable) < len(route.Replication) && routing.AllStored(c, route.Epoch) &&
 		ctl.commit(ctx, "stored routes not recorded",
@@ -89,7 +90,7 @@ func (ctl *Controller) settle(ctx context.Context, c *failover.Case) bool {
 
 // recordOverride commits an operator's change of a proxy when that proxy can get the route again.
 // It skips every second cycle, so that a stream of changes cannot prevent a failover.
-func (ctl *Controller) recordOverride(ctx context.Context, c *failover.Case) bool {
+func (ctl *Controller) recordOverride(ctx context.Context, c *assess.Cluster) bool {
 	o := decision.OverrideToRecord(c, ctl.lastOverridden, ctl.Ports.Consensus.State().Clusters[ctl.cluster].HasRecorded)
 	ctl.hasRecorded = !ctl.hasRecorded && o != nil && ctl.commit(ctx, "cannot record manual proxy override",
 		ledger.Command{RecordOverride: &ledger.RecordOverride{Cluster: ctl.cluster, Override: *o}})

@@ -205,7 +205,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 		executor: ctl.executor}
 	ctl.mover = &mover{cluster: cluster, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus,
 		background: ctl.background, repairs: ctl.repairs, executor: ctl.executor, readAll: ctl.readAll, wake: ctl.wake,
-		caseOf: func() failover.Case { return ctl.WithLeaderState(ctl.CaseOf(nil)) }}
+		assessed: ctl.assessed}
 	ctl.recovery = &recovery{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence,
 		background: ctl.background, memory: ctl.memory, executor: ctl.executor, repairs: ctl.repairs, preparer: ctl.preparer,
 		raft: deps.Ports.Consensus, inFlight: map[topology.Addr]optional{}}

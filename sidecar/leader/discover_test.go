@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
@@ -24,7 +25,7 @@ func TestTheNumberOfDiscoveredInstancesIsLimited(t *testing.T) {
 				st := c.Snapshot.Instance(fake.B).State
 				st.Replicas = append(st.Replicas, topology.Addr(fmt.Sprintf("x%d-%d:3306", round, i)))
 			}
-			f.discovery.discover(context.Background(), &c)
+			f.discovery.discover(context.Background(), assess.Of(&c))
 		}
 		if n := len(f.raft.State().Clusters["main"].Instances); n != maxInstances {
 			t.Errorf("%d instances are known", n)
@@ -76,7 +77,7 @@ func TestWhoIsDiscovered(t *testing.T) {
 				if tc.of != "" {
 					f.observer.Targets = map[topology.Addr]monitor.Target{x: {Cluster: tc.of}}
 				}
-				f.discovery.discover(context.Background(), &c)
+				f.discovery.discover(context.Background(), assess.Of(&c))
 				if got := slices.Contains(f.raft.State().Clusters["main"].Instances, x); got != tc.discovers {
 					t.Errorf("discovered: %t", got)
 				}

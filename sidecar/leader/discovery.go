@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
-	"github.com/remora-ha/remora/failover/facts"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -73,7 +73,7 @@ func (s *discovery) foreignFound() []topology.Addr {
 // record a server that does not belong to the cluster. It follows sources only until the primary is
 // known, and only for instances with one source. It ignores instances of other clusters, and other
 // names of instances that can be read.
-func (s *discovery) discover(ctx context.Context, c *failover.Case) (some, recorded bool) {
+func (s *discovery) discover(ctx context.Context, c *assess.Cluster) (some, recorded bool) {
 	known := s.raft.State().Clusters[s.cluster].Instances
 	var found, foreign, notAllowed []topology.Addr
 	add := func(a topology.Addr) {
@@ -138,9 +138,9 @@ func (s *discovery) isReleased() bool {
 // addressesIn returns the addresses of the replicas that the instances of a cluster report. While
 // the cluster has no primary, it adds the addresses of the instances themselves and of their
 // sources.
-func addressesIn(c *failover.Case) (named []topology.Addr) {
+func addressesIn(c *assess.Cluster) (named []topology.Addr) {
 	for _, i := range c.Snapshot.Instances {
-		if i.State == nil || facts.IsForeignPrimary(c, i.Addr) {
+		if i.State == nil || c.MayBeForeignPrimary(c.Server(i.Addr)) {
 			continue
 		}
 		if c.Snapshot.Route.Epoch == 0 {
@@ -178,7 +178,7 @@ func separateConsumers(c *failover.Case, cl *ledger.Cluster, seeds []topology.Ad
 }
 
 // forgetConsumers removes the consumers that have disconnected from the ledger.
-func (s *discovery) forgetConsumers(ctx context.Context, c *failover.Case) {
+func (s *discovery) forgetConsumers(ctx context.Context, c *assess.Cluster) {
 	for _, a := range diagnosis.DisconnectedConsumers(c) {
 		if _, err := s.proposer.Commit(ctx, ledger.Command{Forget: &ledger.Forget{Cluster: s.cluster, Addr: a}}); err != nil {
 			s.log.Debug("consumer not forgotten", "instance", a, "error", err)

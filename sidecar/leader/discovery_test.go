@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
@@ -52,8 +53,8 @@ func TestAServerThatIsNotAllowedIsNotDiscovered(t *testing.T) {
 		c := f.refresher.caseOf(nil)
 		replicas := &c.Snapshot.Instance(fake.A).State.Replicas
 		*replicas = append(*replicas, "10.0.4.7:3306", "10.0.5.7:3306")
-		f.discovery.discover(context.Background(), &c)
-		f.discovery.discover(context.Background(), &c)
+		f.discovery.discover(context.Background(), assess.Of(&c))
+		f.discovery.discover(context.Background(), assess.Of(&c))
 		known := f.raft.State().Clusters["main"].Instances
 		if !slices.Contains(known, "10.0.4.7:3306") || slices.Contains(known, "10.0.5.7:3306") {
 			t.Errorf("known are %v", known)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
@@ -57,7 +58,7 @@ type heartbeats struct {
 	retryAt   time.Time
 	failures  int // consecutive heartbeats that the server has refused
 	// A replica that has executed proof must have the heartbeat proofOf.
-	proof   gtid.Set
+	proof   assess.History
 	proofOf uint64
 	behind  map[topology.Addr]bool // replicas that contradicted the proof in the last round
 }
@@ -101,15 +102,15 @@ func (h *heartbeats) run(ctx context.Context) {
 			async.Sleep(ctx, h.period())
 			continue
 		}
-		c := h.survey.caseOf(h.cluster, nil, nil, nil)
-		plan := diagnosis.PlanHeartbeat(&c)
+		c := assess.Of(new(h.survey.caseOf(h.cluster, nil, nil, nil)))
+		plan := diagnosis.PlanHeartbeat(c)
 		if h.survey.shared() {
 			plan.Replicas = nil // the leader cannot keep a session to each of thousands of servers
 		}
 		if primary := c.Snapshot.Route.Writer; primary != h.now.Primary {
 			h.now, h.rows, h.proofOf, h.retryAt = failover.Heartbeats{Primary: primary}, failover.HeartbeatRows{}, 0, time.Time{}
 		}
-		h.readReplicas(ctx, &c, plan)
+		h.readReplicas(ctx, c, plan)
 		h.publish()
 		switch err := h.watchClients(ctx, plan.Watched); {
 		case plan.Primary != "":
@@ -131,7 +132,7 @@ func (h *heartbeats) run(ctx context.Context) {
 
 // readReplicas measures the lag of the replicas, and whether they lack heartbeats. If a replica
 // cannot be read, its last measurement stays.
-func (h *heartbeats) readReplicas(ctx context.Context, c *failover.Case, plan diagnosis.HeartbeatPlan) {
+func (h *heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan diagnosis.HeartbeatPlan) {
 	ctx, cancel := context.WithTimeout(ctx, measureLimit)
 	defer cancel()
 	found, behind := h.compare(ctx, c, plan.Replicas)
@@ -150,8 +151,8 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *failover.Case, plan di
 	}
 	list := slices.DeleteFunc(slices.Clone(h.now.Replicas), func(r failover.ReplicaHeartbeat) bool {
 		// A restart can replace the data.
-		i := c.Snapshot.Instance(r.Instance)
-		return i == nil || i.Fresh() && i.State.RestartedSince(r.Run)
+		i := c.Server(r.Instance)
+		return i == nil || i.Fresh() && i.RestartedSince(r.Run)
 	})
 	h.behind = map[topology.Addr]bool{}
 	for n, r := range found {
@@ -161,17 +162,17 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *failover.Case, plan di
 		}
 	}
 	h.now.Replicas = list
-	if primary := c.Snapshot.Instance(h.now.Primary); primary.Fresh() && primary.ReadAt.After(h.wroteAt) {
-		h.proof, h.proofOf = primary.State.Executed, h.rows.Newest
+	if primary := c.Server(h.now.Primary); primary.Fresh() && primary.ReadAt.After(h.wroteAt) {
+		h.proof, h.proofOf = primary.Executed, h.rows.Newest
 	}
 }
 
 // readReplica returns the measurement of a replica, or nil. behind says that its GTID set contains
 // heartbeats that its table lacks. That counts the second time, because a commit changes the GTID
 // set and the table one after the other.
-func (h *heartbeats) readReplica(ctx context.Context, i *topology.Instance, query string) (r *failover.ReplicaHeartbeat,
+func (h *heartbeats) readReplica(ctx context.Context, i *assess.Server, query string) (r *failover.ReplicaHeartbeat,
 	behind bool) {
-	r = &failover.ReplicaHeartbeat{Instance: i.Addr, At: time.Now(), Run: i.State.Run(), Written: h.beganAt}
+	r = &failover.ReplicaHeartbeat{Instance: i.Addr, At: time.Now(), Run: i.Run(), Written: h.beganAt}
 	if query != "" {
 		lag, err := h.servers.QueryLag(ctx, i.Addr, query)
 		if r.Lag = topology.Duration(lag); err != nil {
@@ -191,7 +192,7 @@ func (h *heartbeats) readReplica(ctx context.Context, i *topology.Instance, quer
 	// Heartbeats are counted and not timed, so that neither clocks nor time without a leader matter.
 	r.Lag = topology.Duration(time.Duration(h.rows.Newest-min(h.rows.Newest, rows.Newest)) * h.period())
 	r.Missing = rows.Gaps - min(rows.Gaps, h.rows.Gaps)
-	if behind = rows.Newest < h.proofOf && i.State.HasApplied(h.proof); behind && h.behind[i.Addr] {
+	if behind = rows.Newest < h.proofOf && i.HasApplied(h.proof); behind && h.behind[i.Addr] {
 		r.Missing += h.proofOf - rows.Newest
 	}
 	return r, behind
@@ -245,13 +246,13 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 
 // watchClients looks for writes of clients that hang. The process list of a busy server is
 // expensive, so it is read only if the GTIDs show hardly any commits since the last round.
-func (h *heartbeats) watchClients(ctx context.Context, primary *topology.Instance) (err error) {
+func (h *heartbeats) watchClients(ctx context.Context, primary *assess.Server) (err error) {
 	const ownTransactions = 3 // two heartbeats between two probes, and the deletion of old ones
-	if h.now.LockedWrites = 0; primary == nil || primary.State.GTIDMode != "ON" {
+	if h.now.LockedWrites = 0; primary == nil || primary.GTIDMode != "ON" {
 		return nil
 	}
 	before := h.committed
-	if h.committed = primary.State.Executed.Count(); h.committed > before+ownTransactions {
+	if h.committed = primary.Executed.Set().Count(); h.committed > before+ownTransactions {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, measureLimit)
@@ -296,8 +297,8 @@ func (h *heartbeats) checkStall(ctx context.Context, began time.Time, failure er
 }
 
 // compare reads replicas at the same time, see [heartbeats.readReplica].
-func (h *heartbeats) compare(ctx context.Context, c *failover.Case,
-	replicas []*topology.Instance) (found []*failover.ReplicaHeartbeat, behind []bool) {
+func (h *heartbeats) compare(ctx context.Context, c *assess.Cluster,
+	replicas []*assess.Server) (found []*failover.ReplicaHeartbeat, behind []bool) {
 	found, behind = make([]*failover.ReplicaHeartbeat, len(replicas)), make([]bool, len(replicas))
 	var reading sync.WaitGroup
 	for n, i := range replicas {

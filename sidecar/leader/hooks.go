@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -68,7 +69,7 @@ func hookFailed(r failover.HookResult) string {
 
 // before runs the hooks that come before a recovery, until one of them stops it. It returns an
 // error only if the hooks could not run.
-func (h *hookRunner) before(ctx context.Context, c *failover.Case, p policy.HookPoint,
+func (h *hookRunner) before(ctx context.Context, c *assess.Cluster, p policy.HookPoint,
 	in *failover.Intent) ([]failover.HookResult, error) {
 	if err := h.raft.Verify(ctx); err != nil {
 		return nil, fmt.Errorf("%s: the %s was not started, because this node may no longer be the leader: %w", h.cluster,
@@ -82,7 +83,7 @@ func (h *hookRunner) before(ctx context.Context, c *failover.Case, p policy.Hook
 				h.cluster, r)
 		}
 		results = append(results, r)
-		if stopsRecovery(c, r) && !in.Forced || h.pauseOf(c) != nil {
+		if stopsRecovery(c.Case, r) && !in.Forced || h.pauseOf(c.Case) != nil {
 			break
 		}
 	}
@@ -100,7 +101,7 @@ func (h *hookRunner) pauseOf(c *failover.Case) *failover.Paused {
 }
 
 // runHook runs one hook; place is its index among the hooks of point p.
-func (h *hookRunner) runHook(ctx context.Context, c *failover.Case, p policy.HookPoint, place int,
+func (h *hookRunner) runHook(ctx context.Context, c *assess.Cluster, p policy.HookPoint, place int,
 	rec *failover.Recovery) failover.HookResult {
 	hook := c.Policy.Hooks.At(p)[place]
 	o := diagnosis.HookContextOf(c, p, rec, h.cfg.Node)
@@ -151,7 +152,7 @@ func dueHooks(c *failover.Case, o failover.Outcome) policy.HookPoint {
 
 // startDue starts the hooks that are due for ended recoveries, in parallel to the cycle. The
 // recovery may have ended under an earlier leader.
-func (h *hookRunner) startDue(ctx context.Context, c *failover.Case) {
+func (h *hookRunner) startDue(ctx context.Context, c *assess.Cluster) {
 	if !h.busy.CompareAndSwap(false, true) {
 		return
 	}
@@ -171,7 +172,7 @@ func (h *hookRunner) startDue(ctx context.Context, c *failover.Case) {
 // after runs the hooks that are due for a recovery. It commits each result before the next hook
 // starts. So a new leader continues with the first hook that has no result, and repeats a hook that
 // was interrupted.
-func (h *hookRunner) after(ctx context.Context, c *failover.Case, rec *failover.Recovery) {
+func (h *hookRunner) after(ctx context.Context, c *assess.Cluster, rec *failover.Recovery) {
 	list := c.Policy.Hooks.At(rec.PendingHooks)
 	next := 0
 	for _, r := range rec.Hooks {
@@ -222,7 +223,7 @@ type detection struct {
 
 // detect starts the hooks on detection in parallel to the cycle. They run once for each failure
 // that needs a recovery, even if many cycles find it or its code changes.
-func (h *hookRunner) detect(ctx context.Context, c *failover.Case, findings []failover.Finding) {
+func (h *hookRunner) detect(ctx context.Context, c *assess.Cluster, findings []failover.Finding) {
 	if len(c.Policy.Hooks.OnDetection) == 0 || c.Observed {
 		return
 	}
@@ -244,7 +245,7 @@ func (h *hookRunner) detect(ctx context.Context, c *failover.Case, findings []fa
 	}
 }
 
-func (h *hookRunner) runDetectionHooks(ctx context.Context, c *failover.Case, rec *failover.Recovery) {
+func (h *hookRunner) runDetectionHooks(ctx context.Context, c *assess.Cluster, rec *failover.Recovery) {
 	if err := h.raft.Verify(ctx); err != nil {
 		return // the next leader detects it itself
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
@@ -31,7 +32,7 @@ const replicaStartTime = 10 * time.Second
 
 // gateRepairs runs the hooks around the repair of an intermediate primary's replicas. It returns
 // the repairs that may start now.
-func (h *hookRunner) gateRepairs(ctx context.Context, c *failover.Case, v *failover.Verdict) []failover.Step {
+func (h *hookRunner) gateRepairs(ctx context.Context, c *assess.Cluster, v *failover.Verdict) []failover.Step {
 	if len(c.Policy.Hooks.BeforeIntermediate)+len(c.Policy.Hooks.AfterIntermediate) == 0 {
 		return v.Repairs
 	}
@@ -70,7 +71,7 @@ func (h *hookRunner) gateRepairs(ctx context.Context, c *failover.Case, v *failo
 	return allowed
 }
 
-func (h *hookRunner) beforeIntermediate(ctx context.Context, c *failover.Case, x *intermediateRecovery) {
+func (h *hookRunner) beforeIntermediate(ctx context.Context, c *assess.Cluster, x *intermediateRecovery) {
 	isPermitted := h.runAll(ctx, c, policy.BeforeIntermediate, &x.record)
 	h.mu.Lock()
 	if x.isRunning = false; !isPermitted {
@@ -82,7 +83,7 @@ func (h *hookRunner) beforeIntermediate(ctx context.Context, c *failover.Case, x
 
 // runAll runs the hooks of a point, and records each as an event. It returns false if one has
 // stopped the repair.
-func (h *hookRunner) runAll(ctx context.Context, c *failover.Case, p policy.HookPoint, rec *failover.Recovery) bool {
+func (h *hookRunner) runAll(ctx context.Context, c *assess.Cluster, p policy.HookPoint, rec *failover.Recovery) bool {
 	for n := range c.Policy.Hooks.At(p) {
 		if h.raft.Verify(ctx) != nil {
 			return false
@@ -93,7 +94,7 @@ func (h *hookRunner) runAll(ctx context.Context, c *failover.Case, p policy.Hook
 		if r.Error != "" {
 			x.Title, x.Message = "A hook failed", hookFailed(r)+"."
 		}
-		if h.recorder.Add(x); p == policy.BeforeIntermediate && stopsRecovery(c, r) {
+		if h.recorder.Add(x); p == policy.BeforeIntermediate && stopsRecovery(c.Case, r) {
 			return false
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -38,7 +39,7 @@ func TestALostLedgerBeginsAboveWhatWasAcknowledged(t *testing.T) {
 		inst := &c.Snapshot.Instances[i]
 		inst.Reach, inst.State, inst.ReadAt = topology.Up, &topology.State{}, c.Snapshot.TakenAt
 	}
-	if !d.route(t.Context(), &c, nil) || f.raft.State().Clusters["main"].Route.Epoch <= 400 {
+	if !d.route(t.Context(), assess.Of(&c), nil) || f.raft.State().Clusters["main"].Route.Epoch <= 400 {
 		t.Errorf("the route stays at epoch %d", f.raft.State().Clusters["main"].Route.Epoch)
 	}
 }
@@ -59,11 +60,11 @@ func TestANewLedgerGetsNoRouteBeforeAllNodesHaveRegistered(t *testing.T) {
 			inst.State = &topology.State{ReadOnly: true, Sources: []topology.Source{{Addr: fake.A, IO: "yes", SQL: "yes"}}}
 		}
 	}
-	if _, refusal := routing.Adopt(&c); refusal != nil {
+	if _, refusal := routing.Adopt(assess.Of(&c)); refusal != nil {
 		t.Fatal(refusal)
 	}
 	for i, n := range f.cfg.Nodes {
-		if d.adopt(t.Context(), &c) {
+		if d.adopt(t.Context(), assess.Of(&c)) {
 			t.Errorf("a route was committed after %d of %d registrations", i, len(f.cfg.Nodes))
 		}
 		if _, err := f.Heartbeat(t.Context(), peer.Heartbeat{Node: n.Name, ID: n.Name, TTL: f.cfg.Lease.TTL, Seq: 1,
@@ -71,7 +72,7 @@ func TestANewLedgerGetsNoRouteBeforeAllNodesHaveRegistered(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if !d.adopt(t.Context(), &c) {
+	if !d.adopt(t.Context(), assess.Of(&c)) {
 		t.Error("no route was committed after all nodes had registered")
 	}
 }

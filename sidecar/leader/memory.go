@@ -159,7 +159,7 @@ func (m *memory) recordable(cluster string, found []failover.Finding) []ledger.F
 
 // activeFinding returns what identifies a finding.
 func activeFinding(f *failover.Finding) failover.ActiveFinding {
-	n := failover.ActiveFinding{Code: f.Code, Instance: f.Instance}
+	n := failover.ActiveFinding{Code: f.Problem(), Instance: f.Instance}
 	if f.Instance == "" {
 		n.TextKey = phrase.WithoutDurations(f.Message)
 	}

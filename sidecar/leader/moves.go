@@ -12,7 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/moves"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
@@ -39,8 +39,8 @@ type mover struct {
 	background *sync.WaitGroup
 	repairs    *repairs
 	executor   *executor
-	readAll    func(context.Context, *failover.Request) (c failover.Case, unread topology.Addr)
-	caseOf     func() failover.Case
+	readAll    func(context.Context, *failover.Request) (c *assess.Cluster, unread topology.Addr)
+	assessed   func() *assess.Cluster
 	wake       func()
 
 	busy atomic.Bool
@@ -83,7 +83,7 @@ func (ctl *Controller) beginMoves(ctx context.Context, r api.MoveRequest) (reply
 	var refusal *failover.Refusal
 	for began := time.Now(); ; {
 		c, unread := ctl.readAll(ctx, nil)
-		if list, steps, refusal = moves.Plan(&c, r.Moves); refusal == nil && unread != "" && !r.DryRun {
+		if list, steps, refusal = moves.Plan(c, r.Moves); refusal == nil && unread != "" && !r.DryRun {
 			refusal = new(notRead(unread))
 		}
 		if refusal == nil || !moves.IsAboutReading(refusal) || time.Since(began) > readPatience ||
@@ -121,7 +121,7 @@ func (m *mover) startDue(ctx context.Context) {
 		if list.Current() == nil {
 			return
 		}
-		c := m.caseOf()
+		c := m.assessed()
 		end := &ledger.EndMove{Cluster: m.cluster, ID: list.ID, Index: list.Done,
 			Source: c.Snapshot.SourceOf(list.Current().Instance)}
 		if err := m.run(ctx, list); err != nil {
@@ -163,7 +163,7 @@ func (m *mover) run(ctx context.Context, list *failover.MoveList) error {
 func (m *mover) remaining(ctx context.Context, list *failover.MoveList) ([]failover.Step, error) {
 	for began := time.Now(); ctx.Err() == nil && m.list() == list; async.Sleep(ctx, IdleCycle) {
 		c, unread := m.readAll(ctx, nil)
-		steps, refusal := moves.Remaining(&c, *list.Current())
+		steps, refusal := moves.Remaining(c, *list.Current())
 		if refusal == nil && unread != "" {
 			refusal = new(notRead(unread))
 		}
@@ -181,7 +181,7 @@ func (m *mover) remaining(ctx context.Context, list *failover.MoveList) ([]failo
 // replication stops.
 func (m *mover) awaitWithdrawal(ctx context.Context, a topology.Addr) {
 	for began := time.Now(); time.Since(began) < 2*routing.WithdrawalWait; {
-		if c := m.caseOf(); !routing.AwaitsWithdrawal(&c, failover.Step{Act: failover.StopReplica, Target: a}) ||
+		if c := m.assessed(); !routing.AwaitsWithdrawal(c, failover.Step{Act: failover.StopReplica, Target: a}) ||
 			!async.Sleep(ctx, behindPoll) {
 			return
 		}
@@ -191,12 +191,12 @@ func (m *mover) awaitWithdrawal(ctx context.Context, a topology.Addr) {
 // endManualStates commits that replicas which an operator had stopped replicate again. A delayed
 // report of another sidecar can show a replica as it was before the stop. So the replica must be
 // seen replicating for longer than such a report counts.
-func (ctl *Controller) endManualStates(ctx context.Context, c *failover.Case) bool {
+func (ctl *Controller) endManualStates(ctx context.Context, c *assess.Cluster) bool {
 	var list []topology.Addr
 	since := map[topology.Addr]time.Time{}
 	for _, a := range moves.EndedStates(c) {
 		since[a] = cmp.Or(ctl.replicatesSince[a], time.Now())
-		if !facts.FactsOf(c).Manual(a).IsHold() || time.Since(since[a]) > c.Policy.Detection.MaxAge.D() {
+		if !c.Record(a).Manual.IsHold() || time.Since(since[a]) > c.Policy.Detection.MaxAge.D() {
 			list = append(list, a)
 		}
 	}

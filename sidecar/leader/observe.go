@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
@@ -17,7 +18,7 @@ import (
 )
 
 // follow changes the route of an observed cluster when another tool has promoted an instance.
-func (ctl *Controller) follow(ctx context.Context, c *failover.Case) bool {
+func (ctl *Controller) follow(ctx context.Context, c *assess.Cluster) bool {
 	if !c.Observed {
 		return false
 	}
@@ -39,7 +40,7 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest) (reply a
 	}
 	defer ctl.turn.end()
 	c, unread := ctl.readAll(ctx, nil)
-	reply.ManagePlan = decision.PlanManage(&c)
+	reply.ManagePlan = decision.PlanManage(c)
 	if unread != "" {
 		reply.Refusals = append(reply.Refusals, notRead(unread))
 	}
@@ -77,7 +78,7 @@ func (ctl *Controller) Release(ctx context.Context, r api.ManageRequest) (reply 
 	}
 	defer ctl.turn.end()
 	c, _ := ctl.readAll(ctx, nil)
-	reply.ManagePlan = decision.PlanRelease(&c)
+	reply.ManagePlan = decision.PlanRelease(c)
 	if len(reply.Refusals) == 0 {
 		reply.Changes, reply.Refusals = changes, append(reply.Refusals, unplanned...)
 	}
@@ -138,7 +139,7 @@ func (ctl *Controller) awaitReaders(ctx context.Context) {
 		behind := slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 			return p.LedgerEpoch < c.Snapshot.Route.Epoch
 		})
-		if !behind && ctl.wantedRoute(&c, nil).SameServers(c.Snapshot.Route) {
+		if !behind && ctl.wantedRoute(assess.Of(&c), nil).SameServers(c.Snapshot.Route) {
 			return
 		}
 	}

@@ -50,7 +50,7 @@ func (ctl *Controller) decideRequest(ctx context.Context, r api.RecoveryRequest,
 	if ctl.hasEnded() { // all sidecars would seem silent, because they report to the next leader
 		return reply, fmt.Errorf("%w: the leader changed before the %s started; try again", api.ErrNotLeader, r.Kind)
 	}
-	v := decision.Examine(&c)
+	v := decision.Examine(c)
 	reply = api.RecoveryReply{Decision: v.Decision, Plan: v.Plan, Findings: v.Findings}
 	if r.DryRun {
 		if r.Kind == failover.KindSwitchover && v.Decision.Intent != nil {
@@ -78,7 +78,7 @@ func (ctl *Controller) decideRequest(ctx context.Context, r api.RecoveryRequest,
 	case r.Kind == failover.KindSwitchover && !prepared:
 		err = errUnprepared
 	default:
-		reply.Decision, err = ctl.launch(ctx, &c, v.Decision)
+		reply.Decision, err = ctl.launch(ctx, c, v.Decision)
 	}
 	if err != nil {
 		var refused *ledger.RefusedError

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -24,7 +25,7 @@ type outages struct {
 }
 
 // note follows the state of the primary. It commits an outage when clients can write again.
-func (o *outages) note(ctx context.Context, c *failover.Case, v *failover.Verdict) {
+func (o *outages) note(ctx context.Context, c *assess.Cluster, v *failover.Verdict) {
 	o.noteSuppressed(ctx, c, v)
 	in, why := decision.OutageOf(c, v)
 	switch {
@@ -37,8 +38,8 @@ func (o *outages) note(ctx context.Context, c *failover.Case, v *failover.Verdic
 		in.At, in.LastWritable = o.open.Intent.At, o.open.Intent.LastWritable
 		o.open = &ledger.Decline{Intent: *in, Error: why}
 	case o.open != nil && v.State.EndsOutage() && c.Snapshot.Instance(c.Snapshot.Route.Writer).Fresh():
-		if !isRepeated(c, &o.open.Intent) { // otherwise the history has the failover that a hook stopped
-			o.record(ctx, c, o.open)
+		if !isRepeated(c.Case, &o.open.Intent) { // otherwise the history has the failover that a hook stopped
+			o.record(ctx, c.Case, o.open)
 		}
 		o.open = nil
 	}
@@ -78,7 +79,7 @@ func (o *outages) lastOf(in *failover.Intent) *failover.Recovery {
 }
 
 // noteSuppressed records once for each outage which failover Remora would have started.
-func (o *outages) noteSuppressed(ctx context.Context, c *failover.Case, v *failover.Verdict) {
+func (o *outages) noteSuppressed(ctx context.Context, c *assess.Cluster, v *failover.Verdict) {
 	in, why := decision.SuppressedIn(c, v)
 	if in == nil {
 		o.suppressed = o.suppressed && v.State == failover.StateWriterDown

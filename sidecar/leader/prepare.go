@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/routing"
@@ -53,7 +54,7 @@ type preparer struct {
 func (p *preparer) prepare(ctx context.Context, r *failover.Request) bool {
 	c := p.awaitReady(ctx, r)
 	cl := p.raft.State().Clusters[p.cluster]
-	if cl.Intent != nil || findRecovery(cl, r.ID) != nil || decision.Examine(&c).Decision.Intent == nil {
+	if cl.Intent != nil || findRecovery(cl, r.ID) != nil || decision.Examine(assess.Of(&c)).Decision.Intent == nil {
 		return false
 	}
 	p.prepareProxies(ctx)
@@ -143,7 +144,7 @@ func (p *preparer) awaitBegun(ctx context.Context, step failover.Step) failover.
 func (p *preparer) awaitReady(ctx context.Context, r *failover.Request) failover.Case {
 	for began := time.Now(); ; async.Sleep(ctx, behindPoll) {
 		c := p.refresher.caseOf(r)
-		refusals := decision.Examine(&c).Decision.Refusals
+		refusals := decision.Examine(assess.Of(&c)).Decision.Refusals
 		lasting := func(f failover.Refusal) bool {
 			return f.Rule != "proxies" && (f.Rule != "lag" || !mayCatchUp(&c, f.Subject))
 		}

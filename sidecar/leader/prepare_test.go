@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -50,7 +51,7 @@ func TestASwitchoverWaitsForProxiesThatFollowTheLastOne(t *testing.T) {
 				defer time.AfterFunc(c.follows, func() { acknowledge(epoch) }).Stop()
 				began := time.Now()
 				now := d.preparer.awaitReady(t.Context(), &failover.Request{Kind: failover.KindSwitchover})
-				if refused := decision.Examine(&now).Decision.Refusals; (len(refused) == 0) != (name != "never") {
+				if refused := decision.Examine(assess.Of(&now)).Decision.Refusals; (len(refused) == 0) != (name != "never") {
 					t.Errorf("refused: %v", refused)
 				}
 				if took := time.Since(began); took < c.least || took > c.most {

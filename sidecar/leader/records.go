@@ -7,16 +7,15 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/facts"
-	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // updateRecords commits the records of the servers that the readings have changed. It returns
 // whether the cycle must start again, because its decisions did not know a doubt.
-func (ctl *Controller) updateRecords(ctx context.Context, c *failover.Case) bool {
-	changed := xslices.Filter(facts.ChangedRecords(facts.FactsOf(c), ctl.executor.unsettled(&c.Snapshot)...),
+func (ctl *Controller) updateRecords(ctx context.Context, c *assess.Cluster) bool {
+	changed := xslices.Filter(c.ChangedRecords(ctl.executor.unsettled(&c.Snapshot)...),
 		func(r failover.Record) bool { return slices.Contains(c.Snapshot.Route.Instances, r.Addr) })
 	return len(changed) > 0 && ctl.commit(ctx, "server records not updated",
 		ledger.Command{UpdateRecords: &ledger.UpdateRecords{Cluster: ctl.cluster, Records: changed}}) &&
@@ -26,8 +25,8 @@ func (ctl *Controller) updateRecords(ctx context.Context, c *failover.Case) bool
 }
 
 // correctLosses commits what an old primary shows about the loss of its recovery.
-func (ctl *Controller) correctLosses(ctx context.Context, c *failover.Case) bool {
-	list := repair.Comparisons(facts.FactsOf(c))
+func (ctl *Controller) correctLosses(ctx context.Context, c *assess.Cluster) bool {
+	list := c.Comparisons()
 	return len(list) > 0 && ctl.commit(ctx, "loss not corrected",
 		ledger.Command{CorrectLoss: &ledger.CorrectLoss{Cluster: ctl.cluster, Comparison: list[0]}})
 }

@@ -10,11 +10,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/plan"
-	"github.com/remora-ha/remora/failover/promotion"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -64,7 +63,7 @@ type recovery struct {
 // advance executes the next stage of the open intent. Later stages are only a forecast: after every
 // stage the leader reads the servers again and makes a new plan. advance returns whether the next
 // cycle must follow at once.
-func (r *recovery) advance(ctx context.Context, c *failover.Case, stages []failover.Stage) bool {
+func (r *recovery) advance(ctx context.Context, c *assess.Cluster, stages []failover.Stage) bool {
 	r.newRecovery(c.Intent.ID)
 	// begin has done this already. But if its commit seemed to fail, new repairs may have started.
 	r.repairs.cancelAll()
@@ -86,7 +85,7 @@ func (r *recovery) advance(ctx context.Context, c *failover.Case, stages []failo
 		r.endOptionalSteps(ctx)
 		return true // one of these steps may have just set the old primary read-only
 	}
-	return r.isOutdated(c) || r.executeStage(ctx, c, stages[0])
+	return r.isOutdated(c.Case) || r.executeStage(ctx, c, stages[0])
 }
 
 // isOutdated says that an optional step has ended after the case was collected.
@@ -97,7 +96,7 @@ func (r *recovery) isOutdated(c *failover.Case) bool {
 }
 
 // executeStage returns whether the next cycle must follow at once.
-func (r *recovery) executeStage(ctx context.Context, c *failover.Case, stage failover.Stage) bool {
+func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage failover.Stage) bool {
 	var now []failover.Step
 	waiting := false
 	for _, step := range stage {
@@ -118,7 +117,7 @@ func (r *recovery) executeStage(ctx context.Context, c *failover.Case, stage fai
 		return false // the answer of a proxy, or the end of an optional step, starts the next cycle
 	}
 	if !r.runStage(ctx, c, now) {
-		r.abort(ctx, c)
+		r.abort(ctx, c.Case)
 	} else if !slices.ContainsFunc(now, func(s failover.Step) bool { return s.OnlyWaits }) {
 		return true
 	}
@@ -150,7 +149,7 @@ func reopensOldPrimary(stage failover.Stage) bool {
 }
 
 // runStage executes steps in parallel and returns whether all succeeded.
-func (r *recovery) runStage(ctx context.Context, c *failover.Case, steps []failover.Step) bool {
+func (r *recovery) runStage(ctx context.Context, c *assess.Cluster, steps []failover.Step) bool {
 	results := make([]failover.StepResult, len(steps))
 	var running sync.WaitGroup
 	for i, step := range steps {
@@ -200,7 +199,7 @@ func (r *recovery) act(ctx context.Context, step failover.Step, also ...topology
 }
 
 // commitStep commits a step of the plan that changes the ledger.
-func (r *recovery) commitStep(ctx context.Context, c *failover.Case, step failover.Step) failover.StepResult {
+func (r *recovery) commitStep(ctx context.Context, c *assess.Cluster, step failover.Step) failover.StepResult {
 	res := failover.StepResult{Step: step, Started: time.Now(), Node: r.cfg.Node}
 	switch step.Act {
 	case failover.Conclude:
@@ -224,12 +223,12 @@ func (r *recovery) commitStep(ctx context.Context, c *failover.Case, step failov
 }
 
 // commandOf returns the ledger command for a step; an empty command for steps that change servers.
-func (r *recovery) commandOf(c *failover.Case, step failover.Step, steps []failover.StepResult) (cmd ledger.Command) {
+func (r *recovery) commandOf(c *assess.Cluster, step failover.Step, steps []failover.StepResult) (cmd ledger.Command) {
 	id := c.Intent.ID
 	switch step.Act {
 	case failover.Retarget:
 		cmd.Retarget = &ledger.Retarget{Cluster: r.cluster, IntentID: id, To: step.Target,
-			LackingErrant: repair.LackingErrant(c, step.Target)}
+			LackingErrant: c.LackingErrant(step.Target)}
 	case failover.HoldWrites:
 		cmd.HoldWrites = &ledger.HoldWrites{Cluster: r.cluster, IntentID: id}
 	case failover.CommitRoute:
@@ -242,14 +241,14 @@ func (r *recovery) commandOf(c *failover.Case, step failover.Step, steps []failo
 	case failover.RollBack:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: failover.RolledBack, To: step.Target, Steps: steps,
-			Error: r.failureReason(step), Lost: promotion.LostDespiteRollback(c),
-			MissingReplicas: promotion.MissingReplicas(c, step.Target), PendingHooks: dueHooks(c, failover.RolledBack),
+			Error: r.failureReason(step), Lost: c.LostDespiteRollback(),
+			MissingReplicas: c.MissingReplicas(step.Target), PendingHooks: dueHooks(c.Case, failover.RolledBack),
 		}
 	case failover.Conclude:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: failover.Succeeded, To: c.Intent.To, Steps: steps,
-			Lost:            promotion.LostTransactions(c),
-			MissingReplicas: promotion.MissingReplicas(c, c.Intent.To), PendingHooks: dueHooks(c, failover.Succeeded),
+			Lost:            c.LostTransactions(),
+			MissingReplicas: c.MissingReplicas(c.Intent.To), PendingHooks: dueHooks(c.Case, failover.Succeeded),
 			Error: plan.NewPrimaryDeath(c),
 		}
 	}

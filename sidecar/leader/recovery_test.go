@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -47,7 +48,7 @@ func TestThePauseAfterAStepThatOnlyWaits(t *testing.T) {
 		d := f.newTerm(1).Controller("main")
 		began := time.Now()
 		for range 10 {
-			d.recovery.advance(context.Background(), stalled(), plan.Remaining(stalled()))
+			d.recovery.advance(context.Background(), assess.Of(stalled()), plan.Remaining(assess.Of(stalled())))
 		}
 		if took := time.Since(began); took < 10*retryPause {
 			t.Errorf("ten times within %s", took)
@@ -105,7 +106,7 @@ func TestEachActHasItsExecutor(t *testing.T) {
 			if byLeader := d.executor.leaderActs[act] != nil; byLeader != (info.Executor == failover.ByLeader) {
 				t.Errorf("%s: its executor is %s, and the leader has a function for it: %t", act, info.Executor, byLeader)
 			}
-			committed := d.recovery.commandOf(&c, failover.Step{Act: act, Target: fake.B}, nil) != ledger.Command{}
+			committed := d.recovery.commandOf(assess.Of(&c), failover.Step{Act: act, Target: fake.B}, nil) != ledger.Command{}
 			if committed != (info.Executor == failover.ByLedger) {
 				t.Errorf("%s: its executor is %s, and the ledger has a command for it: %t", act, info.Executor, committed)
 			}
@@ -119,7 +120,8 @@ func TestOnlyTheOpeningOfTheTargetOverlapsWithAMove(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStage(t, policy.Hooks{})
 			d, _ := s.lead(1)
-			d.recovery.executeStage(t.Context(), stalled(), failover.Stage{{Act: failover.Promote, Target: target}, move})
+			d.recovery.executeStage(t.Context(), assess.Of(stalled()), failover.Stage{{Act: failover.Promote, Target: target},
+				move})
 			if fake.AdvanceTime(time.Millisecond / 2); target == fake.A {
 				fake.AdvanceTime(time.Millisecond)
 			}

@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -57,7 +58,7 @@ type rejoiner struct {
 	executor *executor
 	repairs  *repairs
 	cloner   *dataCloner
-	readAll  func(context.Context, *failover.Request) (c failover.Case, unread topology.Addr)
+	readAll  func(context.Context, *failover.Request) (c *assess.Cluster, unread topology.Addr)
 }
 
 // rejoin executes an operator's request. The rejoin continues if the operator disconnects, and ends
@@ -68,9 +69,9 @@ func (j *rejoiner) rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinR
 	}
 	c, unread := j.readFor(ctx, r)
 	r.Instance = c.Snapshot.Resolve(r.Instance)
-	steps, refusal := repair.PlanRejoin(&c, r.RejoinRequest)
+	steps, refusal := repair.PlanRejoin(c, r.RejoinRequest)
 	if refusal == nil {
-		refusal = repair.FailsAgain(&c, r.RejoinRequest)
+		refusal = repair.FailsAgain(c, r.RejoinRequest)
 	}
 	if refusal == nil && unread != "" && !r.DryRun {
 		why := notRead(unread)
@@ -217,8 +218,8 @@ func (j *rejoiner) rejoinSteps(ctx context.Context, r api.RejoinRequest, steps [
 	defer cancel()
 	for {
 		c, unread := j.readAll(ctx, nil)
-		c.Rejoins = nil // otherwise this rejoin itself would be a reason for a refusal
-		again, refusal := repair.PlanRejoin(&c, plain)
+		c = c.With(func(x *failover.Case) { x.Rejoins = nil }) // otherwise this rejoin itself would be a reason for a refusal
+		again, refusal := repair.PlanRejoin(c, plain)
 		switch {
 		case refusal == nil && unread == "":
 			return do(again[0])
@@ -296,7 +297,7 @@ func (t *Term) rejoinUnderWay() string {
 }
 
 // readFor returns the case for a request. A restore may have changed the identity of the instance.
-func (j *rejoiner) readFor(ctx context.Context, r api.RejoinRequest) (c failover.Case, unread topology.Addr) {
+func (j *rejoiner) readFor(ctx context.Context, r api.RejoinRequest) (c *assess.Cluster, unread topology.Addr) {
 	if r.Restored {
 		defer j.memory.expectNewIdentity(r.Instance)()
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
@@ -60,7 +61,7 @@ func (m *runningRepair) conflictsWith(step failover.Step) bool {
 }
 
 // startAll starts the repairs that are due.
-func (r *repairs) startAll(ctx context.Context, c *failover.Case, steps []failover.Step) {
+func (r *repairs) startAll(ctx context.Context, c *assess.Cluster, steps []failover.Step) {
 	for _, step := range steps {
 		if !r.isPostponed(c, step) && !routing.AwaitsWithdrawal(c, step) && r.handoverReason() == "" {
 			r.start(ctx, c.Policy.Repair, step)
@@ -70,10 +71,8 @@ func (r *repairs) startAll(ctx context.Context, c *failover.Case, steps []failov
 
 // isPostponed says whether a repair must wait after earlier attempts. It uses the current attempts,
 // because the case may be older than the end of the last one.
-func (r *repairs) isPostponed(c *failover.Case, step failover.Step) bool {
-	now := *c
-	now.RepairAttempts = r.memory.triedRepairs()
-	return !repair.Due(&now, step)
+func (r *repairs) isPostponed(c *assess.Cluster, step failover.Step) bool {
+	return !repair.Due(c.With(func(x *failover.Case) { x.RepairAttempts = r.memory.triedRepairs() }), step)
 }
 
 // start runs a repair in the background. It does nothing if another repair conflicts with it,

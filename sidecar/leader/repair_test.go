@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -244,7 +245,7 @@ func TestARepairThatHasJustEndedIsNotRepeated(t *testing.T) {
 		c := d.WithLeaderState(d.refresher.caseOf(nil))
 		step := failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A}
 		for range 2 {
-			d.repairs.startAll(context.Background(), &c, []failover.Step{step})
+			d.repairs.startAll(context.Background(), assess.Of(&c), []failover.Step{step})
 			d.background.Wait()
 		}
 		s.want("acts", s.done(), step.String())

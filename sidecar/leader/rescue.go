@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/host"
@@ -178,8 +178,8 @@ func spaceFor(dir string, used, free int64) (int, error) {
 }
 
 // expireRescues commits which saved transactions their instances no longer have.
-func (ctl *Controller) expireRescues(ctx context.Context, c *failover.Case) bool {
-	files := repair.ObsoleteRescues(c)
+func (ctl *Controller) expireRescues(ctx context.Context, c *assess.Cluster) bool {
+	files := c.ObsoleteRescues()
 	return len(files) > 0 && ctl.commit(ctx, "cannot update saved transaction list",
 		ledger.Command{ExpireRescues: &ledger.ExpireRescues{Cluster: ctl.cluster, Files: files}})
 }

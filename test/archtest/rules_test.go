@@ -20,21 +20,21 @@ var rules = []rule{
 	{pkg: "failover/topology", pure: true, imports: "failover/gtid failover/phrase"},
 	{pkg: "failover/policy", pure: true, imports: "failover/topology"},
 	{pkg: "failover", pure: true, imports: "failover/gtid failover/phrase failover/policy failover/topology"},
-	{pkg: "failover/facts", pure: true, imports: model},
-	{pkg: "failover/promotion", pure: true, imports: model + "failover/facts"},
-	{pkg: "failover/routing", pure: true, imports: model + "failover/facts"},
-	{pkg: "failover/repair", pure: true, imports: model + "failover/facts failover/promotion"},
-	{pkg: "failover/moves", pure: true, imports: model + "failover/facts failover/repair"},
-	{pkg: "failover/plan", pure: true, imports: model + "failover/facts failover/promotion failover/repair"},
+	{pkg: "failover/assess", pure: true, imports: model},
+	{pkg: "failover/promotion", pure: true, imports: model + "failover/assess"},
+	{pkg: "failover/routing", pure: true, imports: model + "failover/assess"},
+	{pkg: "failover/repair", pure: true, imports: model + "failover/assess failover/promotion"},
+	{pkg: "failover/moves", pure: true, imports: model + "failover/assess failover/repair"},
+	{pkg: "failover/plan", pure: true, imports: model + "failover/assess failover/promotion failover/repair"},
 	{
 		pkg:     "failover/diagnosis",
 		pure:    true,
-		imports: model + "failover/facts failover/plan failover/promotion failover/repair failover/routing",
+		imports: model + "failover/assess failover/plan failover/promotion failover/repair failover/routing",
 	},
 	{
 		pkg:     "failover/decision",
 		pure:    true,
-		imports: model + "failover/diagnosis failover/facts failover/plan failover/promotion failover/repair",
+		imports: model + "failover/diagnosis failover/assess failover/plan failover/promotion failover/repair",
 		tests:   "failover/moves failover/routing",
 	},
 
@@ -72,7 +72,7 @@ var rules = []rule{
 	{pkg: "internal/kv", imports: "failover/topology"},
 	{pkg: "internal/kv/zookeeper", imports: "failover/topology internal/async internal/doctor internal/kv " +
 		"github.com/go-zookeeper/zk"},
-	{pkg: "internal/orchestrator", imports: model + "api failover/facts failover/moves internal/async"},
+	{pkg: "internal/orchestrator", imports: model + "api failover/assess failover/moves internal/async"},
 	{pkg: "internal/tables", imports: model + "api api/event modernc.org/sqlite"},
 	{
 		pkg:     "internal/kv/consul",
@@ -128,7 +128,7 @@ var rules = []rule{
 	// The sidecar and the CLI.
 	{
 		pkg: "sidecar",
-		imports: model + "api api/diagnostics api/event failover/diagnosis failover/facts failover/promotion " +
+		imports: model + "api api/diagnostics api/event failover/diagnosis failover/assess failover/promotion " +
 			"internal/access internal/async internal/atomicfile internal/consensus internal/dial " +
 			"internal/doctor internal/hooks internal/host internal/kv/consul internal/ledger " +
 			"internal/kv/zookeeper internal/metric internal/mysql internal/peer internal/server proxysql sidecar/config " +
@@ -156,7 +156,7 @@ var rules = []rule{
 	},
 	{
 		pkg: "sidecar/leader",
-		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/facts " +
+		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/assess " +
 			"failover/moves failover/plan failover/promotion failover/repair failover/routing internal/async " +
 			"internal/atomicfile internal/consensus internal/doctor internal/hooks internal/host " +
 			"internal/ledger internal/membership internal/metric internal/mysql internal/peer sidecar/config " +
@@ -196,7 +196,7 @@ var rules = []rule{
 	},
 	{
 		pkg: "internal/cli",
-		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/facts " +
+		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/assess " +
 			"failover/promotion internal/atomicfile internal/importer internal/ledger internal/setup internal/tables " +
 			"internal/access internal/async internal/doctor internal/hooks internal/host sidecar sidecar/config " +
 			"sidecar/proxy templates github.com/spf13/cobra github.com/spf13/pflag golang.org/x/term gopkg.in/yaml.v3",
@@ -233,7 +233,7 @@ var rules = []rule{
 	{
 		pkg:     "test/fleet",
 		imports: model + "api internal/access internal/doctor test/lab golang.org/x/sys",
-		tests: "api/diagnostics api/event failover/repair github.com/go-sql-driver/mysql " +
+		tests: "api/diagnostics api/event failover/assess failover/repair github.com/go-sql-driver/mysql " +
 			"github.com/go-zookeeper/zk gopkg.in/yaml.v3",
 	},
 	{pkg: "test/hostile", imports: "test/fleet test/lab github.com/hashicorp/raft golang.org/x/sys"},
@@ -243,7 +243,7 @@ var rules = []rule{
 			"golang.org/x/sys gopkg.in/yaml.v3",
 	},
 	{pkg: "test/lab", imports: "github.com/go-sql-driver/mysql golang.org/x/sync golang.org/x/sys"},
-	{pkg: "test/scale", imports: model + "api failover/decision internal/access test/endpoints test/lab"},
+	{pkg: "test/scale", imports: model + "api failover/assess failover/decision internal/access test/endpoints test/lab"},
 	{
 		pkg: "test/schemas",
 		imports: model + "api api/diagnostics failover/diagnosis failover/promotion internal/cli internal/doctor " +

@@ -34,7 +34,7 @@ type status struct {
 	text   string // the whole output
 }
 
-type finding struct{ Code, Instance, Message, Remedy string }
+type finding struct{ Code, Situation, Instance, Message, Remedy string }
 
 // summary returns the status in one line.
 func (s status) summary() string {

@@ -55,7 +55,7 @@ func expectReplica(ctx context.Context, r *run, c call) (undo, error) {
 func expectFinding(ctx context.Context, r *run, c call) (undo, error) {
 	return r.eventually(ctx, "the finding "+c.text, func(s status) bool {
 		return slices.ContainsFunc(s.Findings, func(f finding) bool {
-			return f.Code == c.text && r.serverAt(f.Instance) == c.component
+			return (f.Code == c.text || f.Situation == c.text) && r.serverAt(f.Instance) == c.component
 		})
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/test/fleet"
@@ -155,7 +156,7 @@ func keptOut(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab.Server,
 	})
 	// No step is left for it, and the earlier steps did not make it a replica.
 	c := snapshot(t, ctx, f)
-	for _, step := range repair.Repairs(&c) {
+	for _, step := range repair.Repairs(assess.Of(&c)) {
 		if step.Act != failover.SetReadOnly && step.Act != failover.SaveErrant { // the snapshot may be older than that
 			t.Errorf("it is not left alone: %s, for %s", step, step.Reason)
 		}

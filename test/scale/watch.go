@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/endpoints"
@@ -176,14 +176,14 @@ func (in *install) death(ctx context.Context, leader int, cluster string,
 			return false, err.Error()
 		}
 		took = time.Since(struck)
-		return found(&c, topology.Addr(dead.Addr)), "it is not found"
+		return found(assess.Of(&c), topology.Addr(dead.Addr)), "it is not found"
 	})
 	return took, err
 }
 
 // found says whether the snapshot has a finding about an instance, or a recovery
 // from it that has begun.
-func found(c *failover.Case, dead topology.Addr) bool {
+func found(c *assess.Cluster, dead topology.Addr) bool {
 	if c.Intent != nil && c.Intent.From == dead {
 		return true
 	}

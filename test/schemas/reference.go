@@ -15,11 +15,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/internal/cli"
 	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // page is a generated page of the reference.
@@ -180,6 +182,10 @@ func findingsPage() *page {
 		p.paragraph("%s %s %s", f.Meaning, phrase.When(f.Recovery != "", "Remora starts a %s.", f.Recovery),
 			phrase.When(f.Repaired, "Remora repairs this if the policy allows it."))
 		p.paragraph("%s", phrase.When(f.Remedy != "", "**What to do:** %s", f.Remedy))
+		if len(f.Variants) > 0 {
+			p.paragraph("Like orchestrator, Remora uses these codes for forms of this problem: %s.",
+				xslices.Join(f.Variants, ", ", func(c failover.Code) string { return "`" + string(c) + "`" }))
+		}
 	}
 	return p
 }

@@ -44,7 +44,10 @@ func never(file, condition string) edit {
 const twoWriters = "invariant 1:|invariant 7"
 
 var (
-	seeNoErrant = always("failover/facts/errant.go", "i == nil || i.State == nil || i == f.Primary")
+	seeNoErrant = always("failover/assess/errant.go", "i == nil || i.state == nil || i == c.Primary")
+	// trustLastReading removes the comparison with the last reading of the primary, which often
+	// prevents the same loss.
+	trustLastReading = edit{"failover/promotion/acknowledged.go", "ch.final()); words", "ch.final()); !SABOTAGED && words"}
 	// admitAll removes the check of the server's identity before each act.
 	admitAll = edit{"sidecar/verify.go", "	return func(a topology.Addr, id string) error {\n",
 		"	return func(a topology.Addr, id string) error {\nif SABOTAGED {\nid = \"\"\n}\n"}
@@ -55,7 +58,7 @@ var sabotages = []sabotage{
 	// second edit limits that wait to silent proxies.
 	{"skip the wait for leases", twoWriters, 266, []edit{
 		{"sidecar/heartbeat/evidence.go", "n.Name, left <= 0 && (", "n.Name, SABOTAGED || left <= 0 && ("},
-		{"failover/facts/silent.go", "p.Silent || p.Satisfies(epoch)", "p.Silent || !SABOTAGED && p.Satisfies(epoch)"},
+		{"failover/assess/silent.go", "p.Silent || p.Satisfies(epoch)", "p.Silent || !SABOTAGED && p.Satisfies(epoch)"},
 	}},
 	{"grant a lease without a quorum round", "leases", 3, []edit{
 		prefix("sidecar/heartbeat/receiver.go", "if SABOTAGED {\nverify = context.Context.Err\n}\n",
@@ -74,7 +77,8 @@ var sabotages = []sabotage{
 	}},
 	// Errant transactions that Remora sees cause a refusal before the sets are sorted.
 	{"sort divergent sets, and see no errant transactions", "invariant 5", 154, []edit{
-		{"failover/facts/position.go", "gtid.OrderOf(p.Covers(o), ", "gtid.OrderOf(p.Covers(o) || SABOTAGED && !o.Covers(p), "},
+		{"failover/assess/history.go", "gtid.OrderOf(h.Contains(o) == Yes, ",
+			"gtid.OrderOf(h.Contains(o) == Yes || SABOTAGED && o.Contains(h) != Yes, "},
 		seeNoErrant,
 	}},
 	{"promote one with errant transactions", "invariant 5", 154, []edit{seeNoErrant}},
@@ -83,27 +87,36 @@ var sabotages = []sabotage{
 			"err := bounded.Err()\nif !SABOTAGED {\nerr = e.raft.Verify(bounded)\n}"},
 	}},
 	{"promote before the relay log is applied", "invariant 4", 196, []edit{
-		skip("failover/plan/failover.go", "gatherTransactions(p, &ch)"),
+		skip("failover/plan/failover.go", "p.by.gather(&ch)"),
 	}},
 	{"make a divergent old primary a replica", "invariant 5", 1, []edit{
-		{"failover/repair/repairs.go", "return f.Covers(f.Primary.State, i.State) && !facts.RefusesRows",
-			"return (SABOTAGED || f.Covers(f.Primary.State, i.State)) && !facts.RefusesRows"},
+		always("failover/repair/repairs.go", "i.Below(c.Primary).CanMove() && !c.HasLastCopyInRelayLog(i)"),
 	}},
 	{"commit the route before the promotion", "invariant 8", 1, []edit{
 		skip("failover/plan/plan.go", "p.add(slices.Concat(proxyWait, []failover.Step{step}, p.followBeside(to))...)"),
 	}},
 	{"leave replicas acknowledging for the old primary", "invariant 1|invariant 4|invariant 7", 5, []edit{
-		prefix("failover/plan/durability.go", "if SABOTAGED {\nmight, unknown = nil, 0\n}\n",
+		prefix("failover/assess/acks.go", "if SABOTAGED {\nmight, unknown = nil, 0\n}\n",
 			"if len(might)+unknown < ref.SemiSync.WaitCount {"),
 		prefix("failover/plan/failover.go", "if SABOTAGED {\nstops = nil\n}\n",
 			"wait := []failover.Step{{Act: failover.CloseProxies, Mode: p.In.Mode()"),
 		never("failover/plan/failover.go", "!attachReplicas(p)"),
 	}},
 	{"trust a relay log across a restart", "invariant 4", 547, []edit{
-		{"failover/promotion/acknowledged.go", "return !f.Policy.Server(f.PrimaryAddr).Ignore && ",
-			"return !SABOTAGED && !f.Policy.Server(f.PrimaryAddr).Ignore && "},
-		{"failover/promotion/acknowledged.go", "ch.lacking(); words", "ch.lacking(); !SABOTAGED && words"},
+		never("failover/assess/acks.go", "i.state != nil && i.state.Run() != r.Run && !c.acceptRun(i, r)"),
+		prefix("failover/assess/acks.go", "case SABOTAGED && i.Fresh():\nlist = &q.Known\n",
+			"case i.state != nil && i.state.Run() != r.Run, "),
+		trustLastReading,
 		skip("failover/topology/history.go", "lost = had.SubtractCertain(now)"),
+	}},
+	{"count replicas instead of naming them", "invariant 4", 1, []edit{
+		prefix("failover/assess/acks.go", "if ref := c.reference(); SABOTAGED && ref != nil {\n"+
+			"q.All = min(q.All, ref.SemiSync.Clients)\n}\n", "q.Needed = q.All - "),
+		trustLastReading,
+	}},
+	{"clear \"may acknowledge\" before others have the transactions", "invariant 4", 1, []edit{
+		{"failover/assess/acks.go", "a.Discarded == nil && isHeld(a.Until)", "a.Discarded == nil && (isHeld(a.Until) || SABOTAGED && a.Until != nil)"},
+		trustLastReading,
 	}},
 	{"promote without a test write", "promotion", 3669, []edit{
 		{"test/world/acts.go", "if err := s.admitWrites(); err != nil {\n		return err\n	}\n",
@@ -140,13 +153,13 @@ var sabotages = []sabotage{
 	}},
 	{"with a silent proxy, do not remove the source of the new primary", twoWriters, 30, []edit{
 		prefix("failover/plan/failover.go", "case SABOTAGED && len(p.missing()) == 0:\nreturn\ncase SABOTAGED:\n",
-			"case p.Snapshot.State(p.target).IsReplica() || p.planned(failover.Repoint, p.target):"),
+			"case p.Server(p.target).IsReplica() || p.planned(failover.Repoint, p.target):"),
 	}},
 	{"with a silent proxy, do not wait for its last confirmation", twoWriters, 30, []edit{
-		always("failover/plan/failover.go", "p.Snapshot.TakenAt.Sub(since) >= p.Case.LeaseTime.D()"),
+		always("failover/plan/failover.go", "p.Snapshot.TakenAt.Sub(since) >= p.LeaseTime.D()"),
 	}},
 	{"with a silent proxy, promote a replica that its route lacks", twoWriters, 111, []edit{
-		always("failover/facts/silent.go", "slices.Contains(f.Case.Promotable, a)"),
+		always("failover/assess/silent.go", "slices.Contains(c.Promotable, a)"),
 	}},
 	{"with a silent proxy, consider only the newest route", twoWriters, 111, []edit{
 		{"internal/ledger/route.go", "if c.Observed { // no proxy", "if SABOTAGED || c.Observed { // no proxy"},

@@ -3,6 +3,7 @@ package world
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
@@ -87,6 +88,8 @@ func (w *World) unsettledReplica(s, primary *server) string {
 		return fmt.Sprintf("%s accepts writes and is not the primary", s.addr)
 	case !primary.has(s):
 		return "" // diverged: excluded until an operator decides
+	case w.options.MySQL && slices.ContainsFunc(s.lacks(primary), func(t *txn) bool { return t.origin == s.id }):
+		return "" // it would skip the transactions that it wrote and lost, so it needs a clone
 	case s.sqlError != "":
 		return "" // broken and reported as a finding: an operator must act
 	case !w.follows(s, primary):

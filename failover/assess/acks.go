@@ -1,0 +1,286 @@
+package assess
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// Under semi-sync, each acknowledged commit is on wait_count of the servers whose records say that
+// they may acknowledge. The functions in this file keep that true, and use it in a failover.
+//
+// A server can start and stop acknowledging between two readings without Remora's help. No record
+// shows that.
+
+// isListed says that the last reading of the primary names a server as a connected replica.
+func (c *Cluster) isListed(i *Server) bool {
+	ref := c.reference()
+	return ref != nil && ref.SemiSync.Clients > 0 &&
+		slices.ContainsFunc(ref.Replicas, func(a topology.Addr) bool { return c.Resolve(a) == i.Addr })
+}
+
+// isAbsent says that a server was no semi-sync client at the last reading of the primary. The list
+// of replicas proves that if Remora knows all names in it. Otherwise every client must be another
+// replica that says so itself.
+func (c *Cluster) isAbsent(i *Server) bool {
+	ref := c.reference()
+	if ref == nil || c.isListed(i) {
+		return false
+	}
+	isUnknown := func(a topology.Addr) bool { return c.Server(c.Resolve(a)) == nil }
+	if len(ref.Replicas) >= ref.SemiSync.Clients && !slices.ContainsFunc(ref.Replicas, isUnknown) {
+		return true
+	}
+	return ref.SemiSync.Clients <= len(xslices.Filter(c.DirectReplicas, func(o *Server) bool {
+		return o != i && o.Receives(c.PrimaryAddr) && o.state.SemiSync.ReplicaActive
+	}))
+}
+
+// primaryBound returns what replicas can have acknowledged until the last reading of the primary.
+// MySQL does not count a commit as executed while it still waits for a second acknowledgement.
+func (c *Cluster) primaryBound() *failover.Bound {
+	ref := c.reference()
+	b := &failover.Bound{Set: c.Primary.Received.decides}
+	if s := ref.SemiSync; s.WaitCount > 1 && s.Waiting > 0 {
+		b.InFlight = max(ref.Connections, s.Waiting)
+	}
+	return b
+}
+
+// updateAcks applies the readings of a server and of the primary to the record of the server.
+func (c *Cluster) updateAcks(i *Server, r *failover.Record) {
+	isNew, a := r.Run == "", &r.Acks
+	if i.state != nil && i.state.Run() != r.Run && !c.acceptRun(i, r) {
+		a.May, a.Until = true, nil
+		return
+	}
+	ref := c.reference()
+	isPrimaryLater := ref != nil &&
+		(c.Primary.ReadAt.After(i.ReadAt) || r.Cloning != nil && c.Primary.ReadAt.After(r.Cloning.Since))
+	isCurrent := c.hasLastWord(i) && r.Cloning == nil && !c.IsUnsettled(i) && !c.hasUnnamedRelayLog(i)
+	var until *failover.Bound
+	switch {
+	case i.Fresh() && r.Cloning == nil && i.Acknowledges(c.PrimaryAddr).Answer != No:
+		a.May, a.Until = true, nil
+	case isCurrent:
+		until = &failover.Bound{Set: c.history(i.state, i.Received.set.Union(i.state.Lost)).decides}
+	case isPrimaryLater && c.isAbsent(i) && c.canBound(i):
+		until = c.primaryBound()
+	case isPrimaryLater && c.isListed(i) && (i.state == nil || i.state.UsesSemiSync()),
+		i.state == nil && (ref == nil || isNew),
+		i.Acknowledges(c.PrimaryAddr).Answer != No && (!isPrimaryLater || isNew):
+		a.May, a.Until = true, nil
+	}
+	if a.May && a.Until == nil {
+		a.Until = until
+	}
+	if a.Discarded = c.updatedBound(a.Discarded); isPrimaryLater {
+		a.Until = c.updatedBound(a.Until)
+	}
+}
+
+// acceptRun records a new run of a server, together with what its restart may have discarded. It is
+// false while nothing limits that: the primary has not been read since the restart.
+func (c *Cluster) acceptRun(i *Server, r *failover.Record) bool {
+	st, a, ref := i.state, &r.Acks, c.reference()
+	switch {
+	case c.Policy.Server(c.PrimaryAddr).Ignore, !a.May && (c.isAbsent(i) || c.Policy.Durability != policy.SemiSync):
+	case ref != nil && st.RestartGap > 0 && st.FormerRun == r.Run &&
+		i.ReadAt.Add(-st.RestartGap.D()).After(c.Primary.ReadAt): // it was read while idle, so Lost is complete
+	case ref != nil && c.Primary.ReadAt.After(i.ReadAt.Add(-st.ObservedUptime.D())):
+		a.May, a.Discarded = true, c.primaryBound()
+	case c.isAbsent(i) && c.canBound(i):
+		a.Discarded = c.primaryBound()
+	default:
+		return false
+	}
+	r.Run = st.Run()
+	return true
+}
+
+// updatedBound replaces a bound that could never be reached: the commits in flight have ended, or
+// the primary accepts writes without a part of it.
+func (c *Cluster) updatedBound(b *failover.Bound) *failover.Bound {
+	switch ref := c.reference(); {
+	case b == nil || !ref.Writable():
+		return b
+	case !ref.Received().Contains(b.Set):
+		return c.primaryBound()
+	case b.InFlight > 0 && (ref.SemiSync.Waiting == 0 || ref.Executed.Subtract(b.Set).Count() >= uint64(b.InFlight)):
+		return &failover.Bound{Set: c.primaryBound().Set}
+	}
+	return b
+}
+
+// clearAcks removes the bounds that enough servers hold which still acknowledge.
+func (c *Cluster) clearAcks() {
+	isHeld := func(b *failover.Bound) bool {
+		return b != nil && c.requiredAcknowledgements() <= len(xslices.Filter(c.Servers, func(o *Server) bool {
+			r := o.Record
+			return o.Fresh() && r.Acks.May && r.Acks.Until == nil && r.Run == o.state.Run() && r.Cloning == nil &&
+				b.IsIn(o.state.Received())
+		}))
+	}
+	for _, i := range c.Servers {
+		a := &i.Record.Acks
+		if isHeld(a.Discarded) {
+			a.Discarded = nil
+		}
+		if a.Discarded == nil && isHeld(a.Until) {
+			*a = failover.Acks{}
+		}
+	}
+}
+
+// hasUnnamedRelayLog says that a replica has received transactions that no GTID set names. MariaDB
+// reports the content of a relay log only with GTID positioning.
+func (c *Cluster) hasUnnamedRelayLog(i *Server) bool {
+	return i.Traits.DropsRelayLog &&
+		slices.ContainsFunc(i.Channels, func(x *Channel) bool { return x.LacksGTID && x.raw.ReadTo != x.raw.AppliedTo })
+}
+
+// requiredAcknowledgements is how many replicas have acknowledged each commit.
+func (c *Cluster) requiredAcknowledgements() int {
+	k := c.WaitCount(c.Primary)
+	if ref := c.reference(); ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.WaitCount > 0 {
+		k = min(k, ref.SemiSync.WaitCount) // it may have been degraded
+	}
+	return k
+}
+
+// AckQuorum sorts the servers that may have acknowledged commits of the primary.
+type AckQuorum struct {
+	Known     []topology.Addr // Remora knows all that they have acknowledged
+	Unread    []topology.Addr // cannot be read
+	Restarted []topology.Addr // may have lost what they had acknowledged
+	Unapplied []topology.Addr // can be read, and do not say what is in their relay log
+	// Strangers describes semi-sync clients of the primary that are no known instance, if they can
+	// change the result.
+	Strangers string
+	// All is the number of the servers. Needed of them must be known: all but wait_count - 1.
+	All, Needed int
+}
+
+// QuorumFor says whether the servers with a promoted instance and its donor, which may be nil, have
+// every acknowledged commit. It is the only answer to "who may have acknowledged?".
+func (c *Cluster) QuorumFor(promoted, donor *Server) (q AckQuorum) {
+	var has gtid.Set
+	for _, i := range []*Server{promoted, donor} {
+		if i != nil {
+			has = has.Union(i.state.Received())
+		}
+	}
+	for _, i := range c.Servers {
+		r, list := i.Record, &q.Unread
+		switch {
+		case !r.Acks.May:
+			continue
+		case i.state != nil && i.state.Run() != r.Run, r.Acks.Discarded != nil && !r.Acks.Discarded.IsIn(has):
+			list = &q.Restarted
+		case r.Acks.Until.IsIn(has):
+			list = &q.Known
+		case r.Cloning != nil: // what it acknowledged is gone with its data
+		case i != promoted && c.hasUnnamedRelayLog(i):
+			list = &q.Unapplied
+		case c.hasLastWord(i):
+			list = &q.Known
+		}
+		*list = append(*list, i.Addr)
+		q.All++
+	}
+	q.Needed = q.All - c.requiredAcknowledgements() + 1
+	q.Strangers = c.describeStrangers(len(q.Known) - q.Needed)
+	return q
+}
+
+// describeStrangers names semi-sync clients that belong to another cluster or cannot be discovered,
+// if there are more than `spare`; otherwise it is empty.
+func (c *Cluster) describeStrangers(spare int) string {
+	ref := c.reference()
+	if ref == nil {
+		return ""
+	}
+	var list []string
+	for _, a := range ref.Replicas {
+		if c.Server(c.Resolve(a)) == nil && !c.Policy.Server(a).Ignore {
+			list = append(list, cmp.Or(string(a), "a replica without report_host"))
+		}
+	}
+	known := xslices.Filter(c.Servers, func(i *Server) bool {
+		a := i.Record.Acks
+		return a.May && (a.Until == nil || c.isListed(i))
+	})
+	n := min(len(list), max(0, ref.SemiSync.Clients-len(known)))
+	if ref.SemiSync.Unlisted > 0 {
+		n, list = n+ref.SemiSync.Unlisted, append(list, "a semi-sync client")
+	}
+	return phrase.When(n > max(0, spare), "at least one replica is unknown to Remora: %s. An unknown replica may have "+
+		"the only copy of some acknowledged transactions from primary %s", strings.Join(list, ", "), c.PrimaryAddr)
+}
+
+// MayHaveDiscarded says that a replica may have lost acknowledged commits that no other one has.
+func (c *Cluster) MayHaveDiscarded(i *Server) bool {
+	r := i.Record
+	return !i.state.Lost.Empty() || i.state.Run() != r.Run || r.Acks.Discarded != nil
+}
+
+// canBound says that the last reading of the primary contains all that a server has acknowledged,
+// if it was absent then: Remora has not started it since, and the primary has lost nothing.
+func (c *Cluster) canBound(i *Server) bool {
+	ref := c.reference()
+	return c.isSettledAt(i.Addr, c.Primary.ReadAt) && (ref.Writable() || !ref.MayLoseCommits && ref.Lost.Empty())
+}
+
+// hasLastWord says that a server has acknowledged nothing since its last reading: that is current,
+// or the open recovery had taken the server from the old primary.
+func (c *Cluster) hasLastWord(i *Server) bool {
+	in := c.Intent
+	return i.Fresh() || c.HasLeft(i) || in != nil && i.state != nil && i.ReadAt.After(in.At) && !c.IsUnsettled(i) &&
+		i.ChannelTo(c.PrimaryAddr) == nil && slices.Contains(in.Replicas, i.Addr)
+}
+
+// WhyMayCommit says why the old primary of the open recovery might still report commits to clients;
+// empty if the durability fence holds.
+func (c *Cluster) WhyMayCommit() string {
+	if c.Policy.Durability != policy.SemiSync {
+		return "the policy does not require semi-sync"
+	}
+	ref, want := c.reference(), c.WaitCount(c.Primary)
+	if ref == nil {
+		return "its semi-sync settings are unknown"
+	}
+	switch s := ref.SemiSync; {
+	case !s.SourceEnabled || !s.SourceActive:
+		return "semi-sync was not active when Remora last checked that server"
+	case !s.Timeout.Endless():
+		return fmt.Sprintf("its semi-sync timeout is %s, after which it falls back to asynchronous replication", s.Timeout)
+	case !s.WaitsWithoutReplicas:
+		return "it does not wait for acknowledgements when too few replicas are connected"
+	case c.Policy.SemiSync.Manage && c.Policy.SemiSync.Blocked == policy.BlockedDegrade:
+		return "Remora may have lowered its semi-sync wait count since the last check"
+	case s.WaitCount < want:
+		return fmt.Sprintf("its semi-sync wait count is %d, but the policy requires %d", s.WaitCount, want)
+	}
+	// A restart can enable semi-sync, so every server counts that has not certainly left.
+	might := Addrs(xslices.Filter(c.Servers, func(s *Server) bool {
+		return s.Addr != c.Intent.From && (!s.Fresh() || !c.HasLeft(s))
+	}))
+	unknown := len(xslices.Filter(ref.Replicas, func(a topology.Addr) bool { return c.Server(c.Resolve(a)) == nil }))
+	unknown = max(unknown+ref.SemiSync.Unlisted, ref.SemiSync.Clients-(len(c.Servers)-1))
+	if len(might)+unknown < ref.SemiSync.WaitCount {
+		return ""
+	}
+	words := phrase.When(unknown > 0, "%s", phrase.Plural(unknown, "unknown replica", "unknown replicas"))
+	if len(might) > 0 {
+		words = topology.JoinAddrs(might) + phrase.When(unknown > 0, " and %s", words)
+	}
+	return words + " might acknowledge its transactions"
+}

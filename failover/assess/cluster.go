@@ -1,0 +1,306 @@
+package assess
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// Related says that an instance belongs to the primary or to the target of the open intent: it
+// replicates from one of them, or did so from the last primary or when the intent was decided.
+func (c *Cluster) Related(a topology.Addr) bool {
+	orphan := func(o *Server) bool { return o.Addr == a }
+	if c.ReplicatesFrom(a, c.PrimaryAddr) || c.Promoting(a) || slices.ContainsFunc(c.Orphans, orphan) {
+		return true
+	}
+	in := c.Intent
+	if in == nil {
+		return false
+	}
+	return c.ReplicatesFrom(a, in.To) || slices.ContainsFunc(in.Replicas,
+		func(r topology.Addr) bool { return a == r || c.ReplicatesFrom(a, r) })
+}
+
+// Cluster is the assessment of a case. It never changes, and all its lists are sorted, so that
+// their order in the case does not matter.
+type Cluster struct {
+	// Case is the input. Decisions use all of it except the instances of its snapshot.
+	*failover.Case
+	// Servers are all instances that the policy does not ignore, sorted by address.
+	Servers []*Server
+	// PrimaryAddr is the routed writer. While an intent is open and its end is not routed, it is the
+	// intent's From, because the state of that instance matters.
+	PrimaryAddr    topology.Addr
+	Primary        *Server   // nil if there is no primary or it is not in the snapshot
+	DirectReplicas []*Server // replicas of the primary, by their last reading
+	// Orphans still replicate from the previous primary, because the current one died before the
+	// recovery had moved them.
+	Orphans []*Server
+	// UsesGTID says that at least one replica uses GTID positioning. A replica can then continue at
+	// any instance that has its transactions. Otherwise it can change its source only at the
+	// [failover.Anchor] of a recovery.
+	UsesGTID bool
+	// Product is that of the primary, or of most replicas if the primary was never read.
+	Product string
+	Traits  Traits
+
+	doubts   []failover.Doubt  // those in the ledger, about all servers
+	snapshot topology.Snapshot // without ignored instances
+}
+
+// Routed says that the route of the open intent is committed: its To is the writer.
+func (c *Cluster) Routed() bool {
+	in := c.Intent
+	return in != nil && c.Snapshot.Route.Writer == in.To && c.Snapshot.Route.Epoch > in.Epoch
+}
+
+// IsChangingPrimary says that a recovery is open and has not committed its route yet.
+func (c *Cluster) IsChangingPrimary() bool { return c.Intent != nil && !c.Routed() }
+
+// ReplicasOf lists the instances that replicate directly from a, on any channel, by their last
+// reading.
+func (c *Cluster) ReplicasOf(a topology.Addr) []*Server {
+	return xslices.Filter(c.Servers, func(s *Server) bool { return s.Addr != a && s.ChannelTo(a) != nil })
+}
+
+// Under lists the instances that replicate from a, directly or through others, by their last
+// reading.
+func (c *Cluster) Under(a topology.Addr) []*Server {
+	return xslices.Filter(c.Servers, func(i *Server) bool {
+		return i.Addr != a && i.Addr != c.PrimaryAddr && i.IsReplica() && c.ReplicatesFrom(i.Addr, a)
+	})
+}
+
+// Moved lists the replicas of the primary that the open recovery has already moved to the new one,
+// and the new one once it is promoted.
+func (c *Cluster) Moved() []*Server {
+	in := c.Intent
+	if in == nil || c.Routed() || c.Server(in.To) == nil || c.ReplicatesFrom(in.To, c.PrimaryAddr) {
+		return nil
+	}
+	return append(c.Under(in.To), c.Server(in.To))
+}
+
+// largeEvent is how long one event of a transaction may take to arrive. Meanwhile a living primary
+// may answer no sidecar, because its network or threads are busy.
+const largeEvent = 10 * time.Second
+
+// Receivers returns the replicas that certainly still receive from a source.
+func (c *Cluster) Receivers(source topology.Addr) []*Server {
+	return xslices.Filter(c.ReplicasOf(source), func(r *Server) bool { return r.Receives(source) })
+}
+
+// Dead is the only definition of a dead instance: a majority of all sidecars cannot reach it, none
+// can, and no replica still receives from it. So a frozen server is dead once its replicas receive
+// no heartbeats. A server that only the sidecars cannot reach is not dead.
+func (c *Cluster) Dead(a topology.Addr) bool {
+	i := c.Server(a)
+	return i != nil && i.Reach == topology.Down && len(c.Receivers(a)) == 0
+}
+
+// Downtime is the current downtime of an instance; nil without one.
+func (c *Cluster) Downtime(a topology.Addr) *failover.Downtime {
+	for i := range c.Case.Downtime {
+		if d := &c.Case.Downtime[i]; d.Instance == a && d.Until.After(c.Snapshot.TakenAt) {
+			return d
+		}
+	}
+	return nil
+}
+
+// WaitCount is how many acknowledgements a commit on an instance waits for. On MariaDB it is always
+// one.
+func (c *Cluster) WaitCount(s *Server) int {
+	if s.WasRead() && !s.Traits.HasWaitCount {
+		return 1
+	}
+	return max(c.Policy.WaitCount, 1)
+}
+
+// Promoting says that an instance is the target of the open intent.
+func (c *Cluster) Promoting(a topology.Addr) bool { return c.Intent != nil && c.Intent.To == a }
+
+// Promotion returns the recovery that has promoted the primary; nil if there was none, or if
+// another one was rolled back since.
+func (c *Cluster) Promotion() *failover.Handover {
+	if h := c.Record(c.PrimaryAddr).Handover; h != nil && h.To == c.PrimaryAddr {
+		return h
+	}
+	return nil
+}
+
+// Of assesses a case, which it does not change.
+func Of(input *failover.Case) *Cluster {
+	sorted := *input
+	sorted.Snapshot = input.Snapshot.Sorted()
+	c := &Cluster{Case: &sorted, snapshot: sorted.Snapshot, doubts: input.Records.Doubts()}
+	c.snapshot.Instances = make([]topology.Instance, 0, len(sorted.Snapshot.Instances))
+	for n, i := range sorted.Snapshot.Instances {
+		isTwice := n > 0 && sorted.Snapshot.Instances[n-1].Addr == i.Addr // only possible in an edited snapshot
+		if !isTwice && !c.Policy.Server(i.Addr).Ignore {
+			c.snapshot.Instances = append(c.snapshot.Instances, i)
+		}
+	}
+	for n := range c.snapshot.Instances {
+		c.Servers = append(c.Servers, c.newServer(&c.snapshot.Instances[n]))
+	}
+	c.findRoles()
+	c.addHistories()
+	c.updateRecords()
+	for _, s := range c.Servers {
+		s.Errant, s.Trust = c.errant(s), c.trust(s, c.doubts)
+	}
+	return c
+}
+
+func (c *Cluster) findRoles() {
+	if c.PrimaryAddr = c.Snapshot.Route.Writer; c.IsChangingPrimary() {
+		c.PrimaryAddr = c.Intent.From
+	}
+	c.Primary, c.DirectReplicas = c.Server(c.PrimaryAddr), c.ReplicasOf(c.PrimaryAddr)
+	if h := c.Promotion(); h != nil && h.TargetDied {
+		c.Orphans = c.Under(h.From)
+	}
+	if c.UsesGTID = !c.WithoutGTIDPositioning(); c.Primary.WasRead() {
+		c.Product = c.Primary.Product
+	} else {
+		c.Product = c.MostCommon(func(s *Server) string { return s.Product })
+	}
+	c.Traits = traitsOf(c.Product)
+	if lost := c.confirmedLoss(); !lost.Empty() {
+		st := *c.Primary.state
+		st.Lost = st.Lost.Union(lost)
+		c.Primary.state = &st
+	}
+}
+
+// With assesses a changed copy of the case, such as the one after a proposed intent. `change` must
+// replace lists and not change their elements.
+func (c *Cluster) With(change func(*failover.Case)) *Cluster {
+	changed := *c.Case
+	change(&changed)
+	return Of(&changed)
+}
+
+// Server returns the server with an address; nil if there is none, or if the policy ignores it.
+func (c *Cluster) Server(a topology.Addr) *Server {
+	if n, ok := slices.BinarySearchFunc(c.Servers, a, func(s *Server, a topology.Addr) int {
+		return cmp.Compare(s.Addr,
+			a)
+	}); ok {
+		return c.Servers[n]
+	}
+	return nil
+}
+
+func (c *Cluster) stateOf(a topology.Addr) *topology.State {
+	if s := c.Server(a); s != nil {
+		return s.state
+	}
+	return nil
+}
+
+// Resolve returns the address of the server with a name. It returns an unknown name unchanged.
+func (c *Cluster) Resolve(a topology.Addr) topology.Addr { return c.snapshot.Resolve(a) }
+
+// SourceOf returns the source of a server on its default channel. It is empty if the server is no
+// replica or was never read.
+func (c *Cluster) SourceOf(a topology.Addr) topology.Addr {
+	if x := c.Server(a).Channel(); x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+// ReplicatesFrom says whether a server replicates from `root`, directly or through others.
+func (c *Cluster) ReplicatesFrom(a, root topology.Addr) bool {
+	for range c.Servers { // a ring has no end
+		if a = c.SourceOf(a); a == "" || a == root {
+			return a != ""
+		}
+	}
+	return false
+}
+
+// Between lists the servers through which a replica gets the transactions of the primary, the
+// nearest first. The list ends before a server that is unknown or no replica.
+func (c *Cluster) Between(s *Server) (list []*Server) {
+	for range c.Servers { // a ring has no end
+		if s = c.Server(c.SourceOf(s.Addr)); s == c.Primary || !s.IsReplica() {
+			break
+		}
+		list = append(list, s)
+	}
+	return list
+}
+
+// RingPartner returns the replica from which the primary replicates; nil if there is none. Remora
+// reports such a ring, and treats the partner like any other replica.
+func (c *Cluster) RingPartner() *Server {
+	s, _ := xslices.Find(c.DirectReplicas, func(r *Server) bool { return c.Primary.ChannelTo(r.Addr) != nil })
+	return s
+}
+
+// silenceLimit computes [Channel.SilenceLimit].
+func (c *Cluster) silenceLimit(src *topology.Source) time.Duration {
+	limit := time.Duration(max(c.Policy.Detection.MissedHeartbeats, 1) * float64(src.Heartbeat))
+	if limit > 0 && src.PartialTransaction {
+		return max(limit, largeEvent)
+	}
+	return limit
+}
+
+// reference returns the last reading of the primary since it got this role; nil if there is none.
+func (c *Cluster) reference() *topology.State {
+	since := c.Snapshot.Route.Began()
+	if seen := c.FirstSeen.Route; !seen.IsZero() && seen.Before(since) {
+		since = seen // the clock of the earlier leader was ahead
+	}
+	if !c.Primary.WasRead() || c.Primary.ReadAt.Before(since) {
+		return nil
+	}
+	return c.Primary.state
+}
+
+// Reach says whether the sidecars can reach an instance.
+func (c *Cluster) Reach(a topology.Addr) topology.Verdict {
+	if s := c.Server(a); s != nil {
+		return s.Reach
+	}
+	return topology.Unclear
+}
+
+// MostCommon is the value that most readable replicas have. If several are equally common, that of
+// the primary wins, then the first in order.
+func (c *Cluster) MostCommon(value func(*Server) string) string {
+	counts, primary := map[string]int{}, ""
+	if c.Primary.WasRead() {
+		primary = value(c.Primary)
+	}
+	for _, s := range c.Servers {
+		if s != c.Primary && s.Fresh() {
+			counts[value(s)]++
+		}
+	}
+	return cmp.Or(slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
+		return cmp.Or(-cmp.Compare(counts[a], counts[b]), FalseFirst(a != primary, b != primary), cmp.Compare(a, b))
+	})...)
+}
+
+// Others returns the servers that must be read-only: all except the primary and the target of the
+// open intent.
+func (c *Cluster) Others() []*Server {
+	return xslices.Filter(c.Servers, func(s *Server) bool {
+		return c.PrimaryAddr != "" && s != c.Primary && !c.Promoting(s.Addr)
+	})
+}
+
+// Addresses returns those of all instances, including the ones that the policy ignores.
+func (c *Cluster) Addresses() []topology.Addr {
+	return topology.SortAddrs(xslices.Map(c.Snapshot.Instances, func(i topology.Instance) topology.Addr { return i.Addr }))
+}

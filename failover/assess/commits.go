@@ -1,0 +1,230 @@
+package assess
+
+import (
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// SourceSemiSync is the setting of a primary that waits for n acknowledgements.
+func (c *Cluster) SourceSemiSync(n int) *failover.SemiSyncPlan {
+	plan := &failover.SemiSyncPlan{Source: true, WaitCount: n}
+	if c.Policy.SemiSync.Manage {
+		plan.Timeout = policy.Duration(c.Policy.SemiSync.Timeout)
+	}
+	return plan
+}
+
+// ReplicaSemiSync is the semi-sync setting of a replica. A replica that cannot acknowledge, or has
+// no complete data, does not. With durability: async, only a setting is changed that could stop
+// replication: a replica must not wait for acknowledgements itself.
+func (c *Cluster) ReplicaSemiSync(i *Server) *failover.SemiSyncPlan {
+	if c.needsOwnTransactions(i) {
+		return &failover.SemiSyncPlan{Replica: true}
+	}
+	if c.Policy.Durability != policy.SemiSync {
+		if i == nil || i.state == nil || !i.state.SemiSync.SourceEnabled {
+			return nil
+		}
+		return i.WithoutWaiting()
+	}
+	return &failover.SemiSyncPlan{Replica: !i.WasRead() || i.CanAcknowledge()}
+}
+
+// ModelFor returns another replica for a MySQL server that has no channel; empty if there is none.
+func (c *Cluster) ModelFor(i *Server, source topology.Addr) topology.Addr {
+	if i == nil || i.state == nil || i.IsReplica() || i.state.Flavor != "mysql" {
+		return ""
+	}
+	for _, o := range c.Servers {
+		if o.Addr != source && o.Fresh() && o.IsReplica() && !o.state.IsUnmanaged() {
+			return o.Addr
+		}
+	}
+	return ""
+}
+
+// Unacknowledged returns the replicas that already have the transactions of the blocked commits, if
+// there are enough of them. They will not acknowledge these transactions any more.
+func (c *Cluster) Unacknowledged() []topology.Addr {
+	if c.Primary.CanCommit().Reason != Stalled {
+		return nil
+	}
+	// Errant transactions from before the promotion are older than any waiting commit.
+	recent := xslices.Filter(c.doubts, func(x failover.Doubt) bool { return x.Reason != failover.ErrantWasPromoted })
+	have := Addrs(xslices.Filter(c.Acknowledgers(c.PrimaryAddr), func(r *Server) bool {
+		return c.hasWaiting(r) && c.trust(r, recent).Answer == Yes
+	}))
+	if len(have) < c.Primary.Commits.Required {
+		return nil
+	}
+	return have
+}
+
+// hasWaiting says that a replica has the transactions that wait for acknowledgements. On MySQL the
+// primary does not count them as executed if it waits after the sync. A replica that is further
+// ahead has other transactions with the same GTIDs.
+func (c *Cluster) hasWaiting(r *Server) bool {
+	prim := c.Primary.state
+	ahead := !prim.Executed.Contains(r.state.Received())
+	return c.Primary.Below(r).Extra().Empty() && c.AheadOfPrimary(r).Empty() &&
+		(ahead || prim.Flavor != "mysql" || prim.SemiSync.WaitPoint != failover.AfterSync)
+}
+
+// IsFirstCatchUp says that the primary never had enough replicas: there are too few, or they still
+// receive old transactions. They acknowledge new commits only after that, which may take hours, and
+// waiting would make no commit safer. After a restart of the primary this is unknown, and false.
+func (c *Cluster) IsFirstCatchUp(want int) bool {
+	filled := 0
+	for _, i := range c.Servers {
+		if i.Addr != c.PrimaryAddr && i.Record.Cloning == nil && c.hasCaughtUpOnce(i) {
+			filled++
+		}
+	}
+	return filled < want && !c.Record(c.PrimaryAddr).RestartedAsPrimary
+}
+
+// filledWithin is how many transactions may be missing on a replica that once had all.
+const filledWithin = 10_000
+
+// hasCaughtUpOnce says that an instance has received everything once, or may have done so before it
+// was lost.
+func (c *Cluster) hasCaughtUpOnce(i *Server) bool {
+	if i.state == nil {
+		return i.Reach == topology.Down // otherwise it was just discovered, and will be read soon
+	}
+	received := i.Progress()
+	lacks := received.Missing(c.history(c.Primary.state, c.Primary.state.ReceivedEarlier())).set.Count()
+	return lacks == 0 || !i.Receives(c.PrimaryAddr) && !received.Empty() && lacks <= filledWithin
+}
+
+// Commits says how the commits of a server wait for semi-sync acknowledgements.
+type Commits struct {
+	// IsEnabled says that semi-sync is on for the role of a source, and Wait that it is in effect.
+	// WaitForever says that nothing ends the wait except acknowledgements.
+	IsEnabled, Wait, WaitForever bool
+	HasNoPlugin                  bool
+	// Required is the number of acknowledgements for a commit, Clients that of connected semi-sync
+	// replicas, and Waiting that of waiting sessions.
+	Required, Clients, Waiting int
+	// Stalled is the time in which sessions waited and nothing was committed.
+	Stalled time.Duration
+}
+
+func commitsOf(s topology.SemiSync) Commits {
+	return Commits{IsEnabled: s.SourceEnabled, Wait: s.SourceEnabled && s.SourceActive, WaitForever: s.WaitsWithoutLimit(),
+		HasNoPlugin: s.NoSource, Required: s.WaitCount, Clients: s.Clients, Waiting: s.Waiting, Stalled: s.Stalled.D()}
+}
+
+// LackReplicas says that too few semi-sync replicas are connected for a commit.
+func (x Commits) LackReplicas() bool { return x.Wait && x.Clients < max(x.Required, 1) }
+
+// StalledFor is how long commits may be blocked although enough semi-sync replicas are connected.
+const StalledFor = 2 * time.Second
+
+// CanCommit says whether semi-sync lets the commits of a server succeed.
+//
+// A source counts only new confirmations. If a replica received a transaction from another server,
+// or its confirmation was lost, it reconnects after that position, and the session stalls.
+func (s *Server) CanCommit() Verdict {
+	if !s.Fresh() {
+		return Verdict{Reason: Unreadable}
+	}
+	x, receivers := s.Commits, len(s.cluster.Receivers(s.Addr))
+	waiting := func() string {
+		return phrase.Plural(x.Waiting, "session is waiting", "sessions are waiting") + " for " + phrase.Count(x.Required,
+			"acknowledgement")
+	}
+	clients := func() string { return phrase.Plural(x.Clients, "semi-sync replica is", "semi-sync replicas are") }
+	switch {
+	case !x.Wait:
+	case x.Waiting > 0 && (x.LackReplicas() || receivers == 0):
+		return verdict(No, Blocked, "commits on primary %s are blocked: %s. Currently, %s connected, and %s transactions",
+			s.Addr, waiting(), clients(), phrase.Plural(receivers, "replica is receiving", "replicas are receiving"))
+	case x.LackReplicas():
+		v := verdict(Unknown, WillBlock, "the next commit on primary %s will wait for a semi-sync replica "+
+			"(acknowledgements required: %d, semi-sync replicas connected: %d)", s.Addr, x.Required, x.Clients)
+		if x.WaitForever {
+			v.Answer = No
+		}
+		return v
+	case x.Stalled >= StalledFor:
+		return verdict(No, Stalled, "commits on primary %s have been stalled for %s: %s, although %s connected", s.Addr,
+			phrase.Duration(x.Stalled), waiting(), clients())
+	}
+	return yes
+}
+
+// HasEnoughAcknowledgers says that a server is a semi-sync primary, and that as many replicas are
+// connected as its commits wait for.
+func (s *Server) HasEnoughAcknowledgers() bool {
+	return s.Fresh() && s.Writable() && s.Commits.IsEnabled && s.Commits.Clients >= max(1, s.Commits.Required)
+}
+
+// Acknowledges says whether a server acknowledges the commits of a source. Yes means that Remora
+// can rely on it. Unknown means that it may acknowledge some.
+func (s *Server) Acknowledges(source topology.Addr) Verdict {
+	switch x := s.ChannelTo(source); {
+	case x == nil || x.IO == topology.ThreadNo || !s.state.UsesSemiSync():
+		return Verdict{Answer: No}
+	case s.IsDelayed():
+		return Verdict{Reason: Delayed}
+	case s.Record.Cloning != nil:
+		return Verdict{Reason: Cloning}
+	case !s.Fresh():
+		return Verdict{Reason: Unreadable}
+	case !s.Receives(source):
+		return Verdict{Reason: NotReceiving}
+	case s.state.SemiSync.ReplicaEnabled != s.state.SemiSync.ReplicaActive:
+		return Verdict{Reason: Inactive}
+	}
+	return yes
+}
+
+// Acknowledgers returns the replicas that certainly acknowledge the commits of a source.
+func (c *Cluster) Acknowledgers(source topology.Addr) []*Server {
+	return xslices.Filter(c.Servers, func(s *Server) bool { return s.Acknowledges(source).Answer == Yes })
+}
+
+// CanAcknowledge says that Remora may let a replica acknowledge. It needs the plugin and complete
+// data. A delayed replica does not count, because others could not get its transactions before the
+// delay is over.
+func (s *Server) CanAcknowledge() bool {
+	return s.WasRead() && !s.IsDelayed() && !s.LacksReplicaPlugin() && s.Record.Cloning == nil
+}
+
+// LacksReplicaPlugin says that MySQL has not loaded the semi-sync plugin for replicas.
+func (s *Server) LacksReplicaPlugin() bool { return s.state.SemiSync.NoReplica }
+
+// IsSemiSyncReplica says that a server would acknowledge if it received from a source.
+func (s *Server) IsSemiSyncReplica() bool { return s.WasRead() && s.state.UsesSemiSync() }
+
+// Unmet says which semi-sync settings of a server differ from a plan; empty if none do.
+func (s *Server) Unmet(plan *failover.SemiSyncPlan) string {
+	if s == nil {
+		return ""
+	}
+	return plan.Unmet(s.state)
+}
+
+// MustReconnectFor says that a replica has to restart its receiver to use a semi-sync setting.
+func (s *Server) MustReconnectFor(plan *failover.SemiSyncPlan) bool {
+	return plan != nil && s.WasRead() &&
+		(plan.Replica != s.state.SemiSync.ReplicaActive || plan.Replica != s.state.SemiSync.ReplicaEnabled)
+}
+
+// WithoutWaiting is the setting that keeps a server from waiting for acknowledgements, and changes
+// nothing else.
+func (s *Server) WithoutWaiting() *failover.SemiSyncPlan {
+	return &failover.SemiSyncPlan{Replica: s.state.SemiSync.ReplicaEnabled}
+}
+
+// HasWaitingCommits says that sessions wait for acknowledgements that do not arrive.
+func (s *Server) HasWaitingCommits() bool {
+	why := s.CanCommit().Reason
+	return why == Blocked || why == Stalled
+}

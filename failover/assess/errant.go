@@ -1,0 +1,156 @@
+package assess
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// beyond is what a server has received or executed outside of a known history. The two sets are
+// compared separately: on MariaDB the newest received transaction would hide an own one among the
+// executed.
+func beyond(st *topology.State, known gtid.Set) gtid.Set {
+	executed := st.MissingFrom(st.Executed, known)
+	return executed.Union(st.MissingFrom(st.Received(), known))
+}
+
+// keepOrigin returns the transactions of a set that a server wrote itself.
+func keepOrigin(set gtid.Set, st *topology.State) gtid.Set {
+	return filterSet(set, func(entry string) bool { return isWrittenBy(entry, st) })
+}
+
+// dropOrigin returns the transactions of a set that other servers wrote.
+func dropOrigin(set gtid.Set, st *topology.State) gtid.Set {
+	return filterSet(set, func(entry string) bool { return !isWrittenBy(entry, st) })
+}
+
+// isWrittenBy says whether an entry of a set, in its text form, was written on a server.
+func isWrittenBy(entry string, st *topology.State) bool {
+	if st.ServerUUID != "" && strings.HasPrefix(entry, strings.ToLower(st.ServerUUID)+":") {
+		return true
+	}
+	parts := strings.SplitN(entry, "-", 3)
+	return len(parts) == 3 && !strings.Contains(entry, ":") && parts[1] == strconv.FormatUint(uint64(st.ServerID), 10)
+}
+
+func filterSet(set gtid.Set, keep func(entry string) bool) gtid.Set {
+	var kept []string
+	for entry := range strings.SplitSeq(set.String(), ",") {
+		if entry = strings.TrimSpace(entry); entry != "" && keep(entry) {
+			kept = append(kept, entry)
+		}
+	}
+	out, err := gtid.Parse(strings.Join(kept, ","))
+	if err != nil {
+		return set // impossible: the entries are from a valid set
+	}
+	return out
+}
+
+// errant names the transactions that exist only on a replica: written on it or on its replicas, and
+// not on the primary.
+//
+// A transaction is not errant only because the last reading of the primary lacks it. The replica
+// may have been read later, or may have received the last writes of a dead primary. So transactions
+// that claim the origin of the primary count only if the record has them, see
+// [Cluster.updateErrant]. Every other origin was a primary before. A reading of the primary in its
+// role contains everything from its predecessors; what it lacks is errant.
+//
+// Without such a reading, only transactions that the replica itself wrote count, and only if no
+// other instance has them. A single replica cannot be compared.
+func (c *Cluster) errant(i *Server) gtid.Set {
+	if i == nil || i.state == nil || i == c.Primary {
+		return gtid.Set{}
+	}
+	return i.Record.Errant.Subtract(c.reference().Received()).Union(c.ownTransactions(i))
+}
+
+// ownTransactions are the errant transactions that do not claim the origin of the primary.
+func (c *Cluster) ownTransactions(i *Server) gtid.Set {
+	st := i.state
+	if ref := c.reference(); ref != nil {
+		return dropOrigin(beyond(st, ref.Executed), ref)
+	}
+	others, compared := gtid.Set{}, false
+	for _, o := range c.Servers {
+		if o != i && o.state != nil {
+			others, compared = others.Union(o.state.Received()), true
+		}
+	}
+	if !compared {
+		return gtid.Set{}
+	}
+	return keepOrigin(beyond(st, others), st)
+}
+
+// claimSettles is by how much a reading of the primary must be later than that of a replica to
+// prove anything. The clocks of the leader and of the primary must both show it, because a delayed
+// report makes a reading seem newer than it is.
+const claimSettles = 3 * time.Second
+
+// Claims returns what the leader has to remember until the next cycle to find errant transactions.
+func (c *Cluster) NextClaims() (list []failover.Claim) {
+	for _, i := range c.Under(c.PrimaryAddr) {
+		if x := c.claimOf(i); !x.Set.Empty() {
+			list = append(list, x)
+		}
+	}
+	return list
+}
+
+// claimOf returns the oldest transactions of a replica that claim to be from the primary, and that
+// no reading of the primary has had since. A primary that has restarted or lost history proves
+// nothing.
+func (c *Cluster) claimOf(i *Server) failover.Claim {
+	ref := c.reference()
+	if c.Intent != nil || !i.Fresh() || !c.Primary.Fresh() || !ref.Writable() || c.hasIDOfPrimary(i) {
+		return failover.Claim{}
+	}
+	set := keepOrigin(i.state.MissingFrom(i.state.Executed, ref.Executed), ref).Subtract(ref.Lost).
+		Subtract(c.Records.Of(i.Addr).Errant)
+	for _, x := range c.Claims {
+		if x.Set = x.Set.Intersect(set); x.Instance == i.Addr && !ref.RestartedSince(x.Run) && !x.Set.Empty() {
+			return x
+		}
+	}
+	return failover.Claim{Instance: i.Addr, Set: set, Since: i.ReadAt, Run: ref.Run(), Uptime: ref.Uptime}
+}
+
+// updateErrant records the transactions of a replica that later readings of the primary lack. They
+// must be recorded, because the primary may use their GTIDs later.
+func (c *Cluster) updateErrant(i *Server, r *failover.Record) {
+	if i.Fresh() && !r.Errant.Empty() && !i.state.Executed.Contains(r.Errant) {
+		r.Errant = r.Errant.Intersect(i.state.Executed)
+	}
+	if !slices.ContainsFunc(c.Claims, func(x failover.Claim) bool { return x.Instance == i.Addr }) {
+		return
+	}
+	x, ref := c.claimOf(i), c.reference()
+	if x.Set.Empty() || c.Primary.ReadAt.Sub(x.Since) < claimSettles || (ref.Uptime-x.Uptime).D() < claimSettles {
+		return
+	}
+	// What all replicas have, the primary has lost. MySQL also sends a commit before it counts it.
+	var received gtid.Set
+	if src := i.state.Source(); src != nil {
+		received = src.Received
+	}
+	shared := x.Set
+	others := xslices.Filter(c.Under(c.PrimaryAddr), func(o *Server) bool {
+		return o != i && o.Fresh() && !o.IsDelayed() && !c.ReplicatesFrom(o.Addr, i.Addr)
+	})
+	for _, o := range others {
+		shared = shared.Intersect(o.state.Received())
+	}
+	if len(others) == 0 {
+		shared = received
+	} else if ref.Flavor == "mysql" && x.Set.Count() <= uint64(ref.Connections) {
+		shared = shared.Union(received)
+	}
+	r.Errant = r.Errant.Union(x.Set.Subtract(shared))
+}

@@ -1,0 +1,54 @@
+package assess
+
+import (
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// measuredFor is how long a measurement is valid after the next one was due.
+const measuredFor = 5 * time.Second
+
+// heartbeatOf returns the current measurement of a replica; nil if there is none.
+func (c *Cluster) heartbeatOf(a topology.Addr) *failover.ReplicaHeartbeat {
+	if c.Heartbeats.Primary != c.PrimaryAddr {
+		return nil
+	}
+	for n := range c.Heartbeats.Replicas {
+		if r := &c.Heartbeats.Replicas[n]; r.Instance == a {
+			return r
+		}
+	}
+	return nil
+}
+
+// MeasuredLag returns the lag that the heartbeats or the lag query show; 0 if it was not measured.
+func (c *Cluster) MeasuredLag(a topology.Addr) time.Duration {
+	if r := c.heartbeatOf(a); r != nil && c.Snapshot.TakenAt.Sub(r.At) < c.Policy.Heartbeat.Interval.D()+measuredFor {
+		return r.Lag.D()
+	}
+	return 0
+}
+
+// stallReportedAfter is how long a stall lasts before clients count as unable to write.
+const stallReportedAfter = 3 * time.Second
+
+// StallOf returns the current stall of the primary; nil if it commits, or if that is unknown.
+func (c *Cluster) StallOf() *failover.Stall {
+	s := c.Heartbeats.Stall
+	if s == nil || c.IsChangingPrimary() || c.Heartbeats.Primary != c.PrimaryAddr || !c.Primary.Fresh() ||
+		!c.Primary.Writable() || s.Seen.Sub(s.Since) < stallReportedAfter ||
+		c.Snapshot.TakenAt.Sub(s.Seen) > measuredFor {
+		return nil
+	}
+	return s
+}
+
+// CannotCommit says that the primary has to be replaced although it answers. Without GTID, Remora
+// does not see the commits of clients, so it leaves the decision to an operator.
+func (c *Cluster) CannotCommit() bool {
+	s, limit := c.StallOf(), c.Policy.Heartbeat.FailoverAfter.D()
+	return s != nil && s.Cause == failover.StalledByStorage && limit > 0 && s.Seen.Sub(s.Since) >= limit &&
+		c.Primary.state.GTIDMode == "ON" && c.Intent == nil
+}

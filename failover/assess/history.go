@@ -1,0 +1,218 @@
+package assess
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// History is a set of transactions of the cluster. It is a GTID set, or in a cluster without GTID a
+// position in the binary log of the primary. The zero value is an unknown history.
+type History struct {
+	isKnown  bool
+	set      gtid.Set
+	decides  gtid.Set              // the part of set that proves that another server has all of it
+	isLinear bool                  // see [gtid.Set.SubtractLinear]
+	log      *topology.Coordinates // only without GTID; the zero value means that it is unknown
+	from     *topology.Coordinates // for a part of the log: where it starts
+	owner    topology.Addr         // whose log it is
+}
+
+// Contains is the only comparison of histories. It is unknown if one of them is, or if they are
+// positions in different logs.
+func (h History) Contains(o History) Answer {
+	switch {
+	case !h.isKnown || !o.isKnown || (h.log == nil) != (o.log == nil):
+		return Unknown
+	case h.log == nil:
+		return answer(h.set.Contains(o.decides))
+	}
+	order := h.log.Compare(*o.log)
+	if order == gtid.Divergent {
+		return Unknown
+	}
+	return answer(order != gtid.Behind)
+}
+
+// Compare orders two histories. They are [gtid.Divergent] if neither is known to contain the other.
+func (h History) Compare(o History) gtid.Order {
+	return gtid.OrderOf(h.Contains(o) == Yes, o.Contains(h) == Yes)
+}
+
+// Missing returns the part of another history that h certainly lacks.
+func (h History) Missing(o History) History {
+	switch {
+	case h.log != nil && h.Compare(o) == gtid.Behind:
+		return History{isKnown: true, log: o.log, from: h.log, owner: o.owner}
+	case h.log != nil || o.log != nil:
+		return History{}
+	case o.isLinear:
+		return whole(o.set.SubtractLinear(h.set))
+	}
+	return whole(o.set.SubtractCertain(h.set))
+}
+
+// With adds the transactions of another history.
+func (h History) With(o History) History {
+	h.set = h.set.Union(o.set)
+	return h
+}
+
+// Empty says that the history contains no known transactions.
+func (h History) Empty() bool { return h.log == nil && h.set.Empty() }
+
+// Set returns the GTIDs, for a step or a count. It is empty for a position.
+func (h History) Set() gtid.Set { return h.set }
+
+// Amount is the number of transactions, as far as it is known.
+func (h History) Amount() string {
+	if h.log != nil {
+		return "transactions"
+	}
+	return phrase.Count(h.set.Count(), "transaction")
+}
+
+// String returns a short text for a sentence.
+func (h History) String() string {
+	switch {
+	case h.log == nil:
+		return ClipSet(h.set)
+	case h.from != nil:
+		return fmt.Sprintf("positions %s to %s in the binary log of %s", h.from, h.log, h.owner)
+	}
+	return fmt.Sprintf("position %s in the binary log of %s", h.log, h.owner)
+}
+
+// whole is a history that another one contains only if it has every GTID.
+func whole(set gtid.Set) History { return History{isKnown: true, set: set, decides: set} }
+
+// exact is a history of a server, whatever the gtid mode is. In strict mode, the newest
+// transactions include the earlier ones.
+func exact(st *topology.State, set gtid.Set) History {
+	h := whole(set)
+	if h.isLinear = st.GTIDStrict; h.isLinear {
+		h.decides = set.Heads()
+	}
+	return h
+}
+
+// history is a history of a server under the gtid mode of the policy. With last_executed, only the
+// newest transaction of each domain decides, on MySQL the last one that the primary wrote.
+func (c *Cluster) history(st *topology.State, set gtid.Set) History {
+	h := exact(st, set)
+	switch {
+	case c.Policy.GTID != policy.GTIDLastExecuted:
+	case st.Flavor == "mysql" && c.Primary.WasRead() && c.Primary.ServerUUID != "":
+		h.decides = keepOrigin(set, c.Primary.state).Last()
+	default:
+		h.decides = set.Last()
+	}
+	return h
+}
+
+// TrustsHistories says that histories may refuse a promotion or a move. With gtid: declarative they
+// are only reported.
+func (c *Cluster) TrustsHistories() bool { return c.Policy.GTID != policy.GTIDDeclarative }
+
+// unavailable returns what a source cannot send to a replica that continues at a position. Only the
+// default gtid mode considers that.
+func (c *Cluster) unavailable(source *Server, position gtid.Set) gtid.Set {
+	if c.Policy.GTID == policy.GTIDLastExecuted || !c.TrustsHistories() {
+		return gtid.Set{}
+	}
+	st, purged := source.state, c.purged(source)
+	switch {
+	case !c.UsesGTID:
+		return st.Purged.Subtract(position)
+	case purged.Union(st.LogGap).Flavor() != gtid.MariaDB:
+		return purged.Subtract(position)
+	}
+	// Only the numbers count: a replica that is beyond a position may have no entry for the server
+	// that wrote it.
+	lacking := purged.Union(st.LogGap).Heads().AheadOf(position)
+	if st.Writable() && !position.Empty() { // its logs are not read again, so a domain may have been deleted
+		return lacking
+	}
+	return lacking.Union(purged.OutsideDomainsOf(position))
+}
+
+// purged returns the transactions that the binary logs of a server no longer contain, as far as
+// that is known.
+func (c *Cluster) purged(s *Server) gtid.Set {
+	if t := c.LastTest(s.Addr); t != nil && !t.Purged.Empty() && s.state.Executed.Contains(t.Purged) {
+		return t.Purged
+	}
+	return s.state.Purged
+}
+
+// addHistories sets the histories of all servers.
+func (c *Cluster) addHistories() {
+	for _, s := range xslices.Filter(c.Servers, (*Server).WasRead) {
+		s.Executed, s.Received = c.history(s.state, s.state.Executed), c.history(s.state, s.state.Received())
+		for _, x := range s.Channels {
+			x.Received, x.LacksGTID = whole(x.raw.Received), c.UsesGTID && !x.GTID
+		}
+	}
+}
+
+// HasApplied says that a server has executed all transactions that it or another one has received.
+func (s *Server) HasApplied(h History) bool { return s.Executed.Contains(whole(h.set.Heads())) == Yes }
+
+// HasAppliedAll says that a replica has applied all that it received.
+func (s *Server) HasAppliedAll() bool {
+	if x := s.Channel(); x != nil && !s.cluster.UsesGTID {
+		return x.raw.AppliedTo == x.raw.ReadTo
+	}
+	return s.HasApplied(s.Received)
+}
+
+// Backlog counts the transactions that have arrived and are not applied yet.
+func (s *Server) Backlog() uint64 { return s.Executed.Missing(s.Received).set.Count() }
+
+// Progress is the history by which replicas are ranked: all that has arrived, executed or not.
+func (s *Server) Progress() History {
+	if c := s.cluster; !c.UsesGTID {
+		return History{isKnown: true, log: new(c.heldLog(s)), owner: c.PrimaryAddr}
+	}
+	return s.Received
+}
+
+// ProgressWithoutErrant is [Server.Progress] for a request that tolerates errant transactions.
+func (s *Server) ProgressWithoutErrant() History {
+	if s.Errant.Empty() || !s.cluster.UsesGTID {
+		return s.Progress()
+	}
+	return s.cluster.history(s.state, s.Received.set.Subtract(s.Errant))
+}
+
+// Holds is the part of [Server.Progress] that a failover must keep. Of a server with errant
+// transactions, that is what the primary wrote.
+func (s *Server) Holds() History {
+	if s.Errant.Empty() {
+		return s.Progress()
+	}
+	set := s.state.Executed.Subtract(s.Record.Errant)
+	for _, x := range s.Channels {
+		set = set.Union(x.raw.Received)
+	}
+	return s.cluster.writtenByPrimary(set)
+}
+
+// Discarded is what a replica had received from the primary and has lost again.
+func (s *Server) Discarded() History {
+	if !s.WasRead() {
+		return History{}
+	}
+	return s.cluster.writtenByPrimary(s.state.Lost)
+}
+
+func (c *Cluster) writtenByPrimary(set gtid.Set) History {
+	if !c.Primary.WasRead() {
+		return History{}
+	}
+	return whole(keepOrigin(set, c.Primary.state))
+}

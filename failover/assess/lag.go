@@ -1,0 +1,93 @@
+package assess
+
+import (
+	"time"
+
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// primaryOutage is how long the primary has been unreadable. No instance has newer transactions
+// than that. False if the primary was never read.
+func (c *Cluster) primaryOutage() (time.Duration, bool) {
+	switch {
+	case c.Primary.Fresh():
+		return 0, true
+	case c.Primary == nil || c.Primary.ReadAt.IsZero():
+		return 0, false
+	default:
+		return max(0, c.Snapshot.TakenAt.Sub(c.Primary.ReadAt)), true
+	}
+}
+
+// ApplyLag is how far a replica is behind in applying what it has received; false if unknown. If
+// the server reports no lag, its last reported lag counts until it has applied everything.
+func (s *Server) ApplyLag() (time.Duration, bool) {
+	switch src := s.state.Source(); {
+	case src == nil:
+		return 0, true
+	case src.Lag != nil:
+		return src.Lag.D(), true
+	case s.HasAppliedAll():
+		return 0, true
+	case src.LastLag == nil:
+		return 0, false
+	case src.SQL == topology.ThreadYes:
+		return src.LastLag.Lag.D(), true
+	default:
+		return src.LastLag.Lag.D() + s.missedTime(), true
+	}
+}
+
+// missedTime is how long a thread of a replica was stopped while the primary was alive.
+func (s *Server) missedTime() time.Duration {
+	since, _ := s.cluster.primaryOutage()
+	return max(0, s.Channel().raw.LastLag.Age.D()-since)
+}
+
+// Disconnected is how long a replica has received nothing while the primary was alive; 0 if it
+// receives, or if that is unknown.
+func (s *Server) Disconnected() time.Duration {
+	if x := s.Channel(); x == nil || x.raw.LastLag == nil || x.IO == topology.ThreadYes {
+		return 0
+	}
+	return s.missedTime()
+}
+
+// Lag is how far a replica is behind the primary; if false, it is at least that. The lag consists
+// of what the replica still has to apply, and of the time for which it received nothing while the
+// primary was alive.
+func (s *Server) Lag() (time.Duration, bool) {
+	lag, known := s.ApplyLag()
+	src := s.state.Source()
+	since, read := s.cluster.primaryOutage()
+	switch {
+	case src == nil || src.IO == topology.ThreadYes || src.LastLag != nil || !read || since > 0:
+		return max(lag, s.Disconnected()), known
+	case src.Silence != nil && src.Heartbeat > 0:
+		return max(lag, src.Silence.D()), false
+	}
+	return lag, false
+}
+
+// staleness is how old the data of a replica are. In a chain, the replica with the largest lag
+// decides.
+func (c *Cluster) staleness(s *Server) (time.Duration, bool) {
+	worst, known := s.Lag()
+	for _, o := range c.Between(s) {
+		lag, sure := o.Lag()
+		worst, known = max(worst, lag), known && sure
+	}
+	return max(worst, c.MeasuredLag(s.Addr)), known
+}
+
+// LagOf returns how far a replica lags; nil if neither the replica nor a measurement shows that.
+func (c *Cluster) LagOf(i *topology.Instance) *topology.Duration {
+	src := i.State.Source()
+	if src == nil {
+		return nil
+	}
+	if lag := topology.Duration(c.MeasuredLag(i.Addr)); lag > 0 && (src.Lag == nil || lag > *src.Lag) {
+		return &lag
+	}
+	return src.Lag
+}

@@ -1,0 +1,110 @@
+package assess
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// WhyLastCopy returns the reason why an instance may have rows that the primary lacks and that no
+// GTID identifies; empty if there is none. It does not depend on a replication error, because a
+// crash can leave such rows without any symptom.
+func (c *Cluster) WhyLastCopy(i *Server) string {
+	isRecorded := func(reason failover.DoubtReason) bool {
+		return slices.ContainsFunc(c.doubts, func(x failover.Doubt) bool {
+			return x.Instance == i.Addr && x.Reason == reason && !x.IsEnded && !x.Affects(c.doubts, c.PrimaryAddr)
+		})
+	}
+	switch lacking := c.LacksRowsOf(c.PrimaryAddr, i.Addr); {
+	case c.HasLostTransactions(i) || c.mayHoldLostHistory(i):
+		return "the primary lost transactions, or a GTID history was reset"
+	case hasReusedGTIDs(i.state):
+		return "it lost transactions and then reused their GTIDs for new transactions"
+	case c.HasUnloggedRows(i.state) || isRecorded(failover.LogWasTruncated):
+		return failover.LogWasTruncated.String()
+	case lacking != nil:
+		return fmt.Sprintf("primary %s may lack them. On %s, %s", c.PrimaryAddr, lacking.Origin(), lacking.Reason)
+	case i.Record.Cloning == nil && // a clone deletes the history together with the data
+		(isRecorded(failover.OwnTransactionsSkipped) || skipsOwnTransactions(c.Primary.state, i.state)):
+		return "its GTID history lacks transactions that it wrote, for example after `RESET MASTER` or a crash, so " +
+			"the history does not show which rows it has"
+	case c.wasUnsynced(i) && c.WasPrimary(i):
+		return "it is a former primary that did not flush every commit to disk, so a crash may have left rows that " +
+			"its GTID position does not show (see sync_binlog)"
+	case c.wasAheadOfSource(i):
+		return "its source refused it because it had transactions that the source does not know, for example after a " +
+			"restore of the source"
+	case c.hasUnexplainedRows(i):
+		return "it is a former primary whose data conflicts with new transactions, even though it has no errant GTIDs"
+	}
+	return ""
+}
+
+// wasUnsynced says that an instance does not sync its commits to disk, or did not when it failed as
+// the primary. Its restart may have changed the setting.
+func (c *Cluster) wasUnsynced(i *Server) bool {
+	return i.state.MayLoseCommits || i.Record.WasUnsynced
+}
+
+// hasUnexplainedRows says that replication on a former primary has found a row or a GTID that no
+// errant transaction explains. For example, a restored server has used GTIDs a second time.
+func (c *Cluster) hasUnexplainedRows(i *Server) bool {
+	const duplicateKey, outOfOrder = 1062, topology.OutOfOrderGTID
+	src := i.state.Source()
+	return src != nil && (src.SQLErrno == duplicateKey || src.SQLErrno == outOfOrder) && c.WasPrimary(i) &&
+		c.ExtraOf(i).Empty()
+}
+
+// unknownToSource matches the texts of error 1236 with which MariaDB and MySQL refuse a replica
+// that has more transactions than its source.
+var unknownToSource = regexp.MustCompile(`is not in the master's binlog|has more GTIDs than`)
+
+// wasAheadOfSource says that a replica had transactions that its source lacked, and that they are
+// not errant. The error stays visible even after the source has reused their GTIDs.
+func (c *Cluster) wasAheadOfSource(i *Server) bool {
+	src := i.state.Source()
+	return src != nil && unknownToSource.MatchString(src.IOError) && c.ExtraOf(i).Empty()
+}
+
+// mayHoldLostHistory says that a primary of the instance has lost a part of its history. Each
+// replica may have kept another part, so a failover to one of them does not change this.
+func (c *Cluster) mayHoldLostHistory(i *Server) bool {
+	return slices.ContainsFunc(c.doubts, func(x failover.Doubt) bool {
+		return x.Instance == i.Addr && !x.IsEnded &&
+			(x.Reason == failover.HistoryShortened || x.Reason == failover.PrimaryLogWasTruncated)
+	})
+}
+
+// StartMayDeleteLastCopy says that the primary may be unable to send a stopped replica's relay log
+// again. MariaDB discards the relay log of a GTID replica if both threads were stopped.
+func (c *Cluster) StartMayDeleteLastCopy(i *Server) bool {
+	x, _ := i.StoppedChannel()
+	// The set is empty after a restart, although the relay log is not.
+	if x == nil || !i.Traits.DropsRelayLog || !x.GTID || x.IO != topology.ThreadNo || x.SQL != topology.ThreadNo ||
+		!x.Received.Empty() && i.Executed.Contains(x.Received) == Yes {
+		return false
+	}
+	return !c.Primary.Fresh() || c.Primary.Executed.Contains(x.Received) != Yes || !c.Primary.state.Lost.Empty()
+}
+
+// HasLastCopyInRelayLog says that a repoint to the primary would delete transactions that are
+// neither there nor saved. Remora can save only transactions that were applied.
+func (c *Cluster) HasLastCopyInRelayLog(i *Server) bool {
+	return c.UsesGTID && c.Primary.Fresh() && i.IsReplica() && i.Channel().Source != c.PrimaryAddr &&
+		!c.IsSaved(i.Addr, i.Below(c.Primary).Discards())
+}
+
+// ForgottenToRestore returns the GTIDs that a replica has applied and forgotten, if they would give
+// it a history without gaps. With a gap, all other servers would look diverged.
+func (c *Cluster) ForgottenToRestore(i *Server) gtid.Set {
+	applied := i.Channel().raw.Forgotten
+	restored := i.Executed.set.Union(applied)
+	if missing := c.Primary.Executed.set.Subtract(restored); !missing.Equal(missing.NewerThan(restored)) {
+		return gtid.Set{}
+	}
+	return applied
+}

@@ -1,0 +1,261 @@
+package assess
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// LostTransactions describes the transactions that the new primary lacks at the end of a recovery.
+// Writes of the old primary after its last reading are unknown. With durability: async, this is
+// reported as a possible loss. With semi_sync it is not, because no client knows these transactions
+// to be committed.
+func (c *Cluster) LostTransactions() []failover.LostPart {
+	if c.Intent == nil {
+		return nil
+	}
+	to := c.Server(c.Intent.To)
+	if c.Intent.Positions {
+		return c.lossWithoutGTID(c.Intent)
+	}
+	if to == nil || to.state == nil || c.Intent.Kind == failover.KindSwitchover && c.handedOver(to) {
+		return nil
+	}
+	var lost []failover.LostPart
+	for _, i := range c.Servers {
+		if i.Addr == c.Intent.To || i.state == nil || i.state.ManagedBy != "" {
+			continue
+		}
+		// A replica that was read later can have newer writes of the new primary. They are not lost.
+		rest := dropOrigin(i.state.MissingFrom(i.state.Received(), to.state.Executed), to.state)
+		if rest.Empty() {
+			continue
+		}
+		sentence := fmt.Sprintf("%s on %s (last seen %s) that %s does not have: %s", phrase.Count(rest.Count(),
+			"transaction"), i.Addr, c.Ago(i.ReadAt), c.Intent.To, ClipSet(rest))
+		part := failover.LostPart{Message: sentence, Instance: i.Addr, Set: rest, Certainty: failover.LossEstimated}
+		if i.Addr == c.Intent.From && c.Policy.Durability == policy.SemiSync && !c.Intent.Forced {
+			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged any of these "+
+				"transactions", true
+		}
+		lost = append(lost, part)
+	}
+	lost = append(lost, c.discardedTransactions(to)...)
+	if words := c.DescribeMissingRows(to.Addr, c.Intent.From); words != "" {
+		lost = append(lost, failover.LostPart{Certainty: failover.LossPossible, Message: words})
+	}
+	if unknown := c.unknownLoss(c.Intent); unknown.Message != "" {
+		lost = append(lost, unknown)
+	}
+	return lost
+}
+
+// discardedTransactions names transactions that servers had received and have lost, and that
+// neither the old nor the new primary is known to have.
+func (c *Cluster) discardedTransactions(to *Server) []failover.LostPart {
+	from := c.stateOf(c.Intent.From)
+	if from == nil {
+		return nil
+	}
+	var lost []failover.LostPart
+	for _, i := range c.Servers {
+		if i.Addr == c.Intent.From || i.state == nil || i.state.ManagedBy != "" {
+			continue
+		}
+		if rest := keepOrigin(i.state.Lost,
+			from).SubtractCertain(to.state.Executed.Union(from.Executed)); !rest.Empty() {
+			lost = append(lost, failover.LostPart{Set: rest, Certainty: failover.LossEstimated, Message: fmt.Sprintf(
+				"the new primary %s is missing %s that %s received and later lost: %s",
+				to.Addr, phrase.Count(rest.Count(), "transaction"), i.Addr, ClipSet(rest))})
+		}
+	}
+	return lost
+}
+
+// MissingReplicas returns the replicas of the old primary that do not replicate from the new one at
+// the end of a recovery.
+func (c *Cluster) MissingReplicas(primary topology.Addr) []topology.Addr {
+	var left []topology.Addr
+	for _, a := range c.Intent.Replicas {
+		if i := c.Server(a); a != primary && (!i.Fresh() || i.ChannelTo(primary) == nil) {
+			left = append(left, a)
+		}
+	}
+	return left
+}
+
+// LostDespiteRollback describes what may be lost although the old primary stays the primary: the
+// commits that it had not flushed before a restart. What the replicas lack is no loss then.
+func (c *Cluster) LostDespiteRollback() []failover.LostPart {
+	in, from := c.Intent, c.Server(c.Intent.From)
+	if !from.Fresh() {
+		return nil
+	}
+	if part := c.lossByRestart(from, in); part.Message != "" {
+		return []failover.LostPart{part}
+	}
+	return nil
+}
+
+// unknownLoss says which writes of the old primary are unknown, because they came after its last
+// reading; empty if there are none.
+func (c *Cluster) unknownLoss(in *failover.Intent) failover.LostPart {
+	from := c.Server(in.From)
+	switch {
+	case c.Policy.Durability == policy.SemiSync && !in.Forced:
+		return failover.LostPart{}
+	case from == nil || from.state == nil:
+		return failover.LostPart{Instance: in.From, Certainty: failover.LossPossible,
+			Message: fmt.Sprintf("%s may have committed writes that no replica received; Remora has never read its status",
+				in.From)}
+	case !from.Fresh():
+		return failover.LostPart{Instance: in.From, Certainty: failover.LossPossible,
+			Message: fmt.Sprintf("%s was last seen %s before the %s started, and may have committed more writes after "+
+				"that", in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
+	}
+	return c.lossByRestart(from, in)
+}
+
+// lossByRestart says that the old primary may have lost commits; empty if it has not.
+func (c *Cluster) lossByRestart(from *Server, in *failover.Intent) failover.LostPart {
+	if c.HasFailedAndReturned(from) && (in.WasUnsynced || from.state.MayLoseCommits) || !from.state.Lost.Empty() {
+		return failover.LostPart{Certainty: failover.LossPossible, Message: fmt.Sprintf(
+			"%s restarted and may have lost acknowledged transactions that were not flushed to disk", in.From)}
+	}
+	return failover.LostPart{}
+}
+
+// handedOver says that a switchover was complete: the old primary answers and has not restarted, or
+// it was closed at its last reading and the new one has everything from it. Otherwise the failure
+// of the old primary makes it a failover.
+func (c *Cluster) handedOver(to *Server) bool {
+	from := c.Server(c.Intent.From)
+	if from.Fresh() {
+		return !c.HasFailedAndReturned(from)
+	}
+	return from != nil && from.IsFullyReadOnly() && to.state.Executed.Contains(from.state.Executed)
+}
+
+// MayHaveReleasedCommits says that only the primary may have commits that it has confirmed; empty
+// if not. When MySQL shuts down, it confirms all commits that wait for an acknowledgement. From
+// outside, a shutdown looks like a crash.
+func (c *Cluster) MayHaveReleasedCommits() string {
+	ref := c.reference()
+	if ref == nil || !c.Traits.ConfirmsOnShutdown || c.Primary.Fresh() || !ref.Writable() || !ref.SemiSync.SourceActive ||
+		ref.SemiSync.Stalled == 0 && (ref.SemiSync.Waiting == 0 || ref.SemiSync.Clients >= ref.SemiSync.WaitCount) {
+		return ""
+	}
+	return phrase.When(c.Primary.HasEnded(), "primary %s stopped while commits were waiting for semi-sync "+
+		"acknowledgements. During a "+
+		"shutdown, MySQL reports such commits as successful even if no replica has received them", c.PrimaryAddr)
+}
+
+// Comparisons returns what Remora has found on old primaries that have returned, as soon as it has
+// tried to save their extra transactions.
+func (c *Cluster) Comparisons() (list []failover.Comparison) {
+	for _, i := range c.Servers {
+		h := i.Record.Handover
+		if h == nil || !h.AwaitsComparison || c.Intent != nil || !c.Primary.Fresh() || !i.Fresh() ||
+			!i.IsFullyReadOnly() || i.Record.Cloning != nil {
+			continue
+		}
+		x := failover.Comparison{Recovery: h.Recovery, Instance: i.Addr, IsComplete: c.hasWholeHistory(i)}
+		for _, r := range c.Rescued {
+			if r.Instance == i.Addr && !r.IsCopy && !r.At.Before(h.EndedAt) {
+				x.Extra, x.Lost = x.Extra.Union(r.Set), append(x.Lost, savedPart(r)...)
+			}
+		}
+		unsaved := c.ExtraOf(i).Subtract(x.Extra)
+		if !unsaved.Empty() && c.Policy.Repair.SaveErrant {
+			continue
+		}
+		if x.Extra = x.Extra.Union(unsaved); !unsaved.Empty() {
+			x.Lost = append(x.Lost, failover.LostPart{Set: unsaved, Certainty: failover.LossEstimated,
+				Message: fmt.Sprintf("%s of %s are not on the primary", ClipSet(unsaved), i.Addr)})
+		}
+		list = append(list, x)
+	}
+	return list
+}
+
+// savedPart returns the loss that a file shows, if any.
+func savedPart(r failover.Rescued) []failover.LostPart {
+	part := failover.LostPart{Set: r.Data, Certainty: failover.LossExact,
+		Message: fmt.Sprintf("%s of %s were %s", ClipSet(r.Set), r.Instance, r)}
+	switch {
+	case r.IsHarmless():
+		return nil
+	case !r.IsComplete() || r.Data.Empty():
+		part.Set, part.Certainty = r.Set, failover.LossEstimated
+	}
+	return []failover.LostPart{part}
+}
+
+// hasWholeHistory says that the GTID set of an old primary shows everything that it has committed.
+// It does not after a crash without synced commits, or after its data were replaced.
+func (c *Cluster) hasWholeHistory(i *Server) bool {
+	st := i.state
+	return i != c.Primary && st.GTIDMode == "ON" && !c.wasUnsynced(i) && st.Lost.Empty() && !st.IsReplica() &&
+		!st.Executed.Empty() && st.Executed.Contains(i.Identity.History) && len(i.Record.Doubts) == 0 &&
+		keepOrigin(st.Executed.Subtract(i.Identity.History), c.Primary.state).Empty()
+}
+
+// DescribeLacking says which transactions that clients may know of a candidate lacks, by the last
+// reading of the primary; empty: none. `final` is its history at the promotion. With semi-sync,
+// MariaDB logs a transaction before it is acknowledged, so the newest ones do not count there.
+func (c *Cluster) DescribeLacking(best *Server, final History) string {
+	if !c.Primary.WasRead() {
+		return phrase.When(!c.Policy.Server(c.PrimaryAddr).Ignore, "no running sidecar has read primary %s, so Remora "+
+			"cannot tell whether its commits waited for a replica", c.PrimaryAddr)
+	}
+	st, ref := c.Primary.state, c.reference()
+	waits := ref != nil && c.Primary.Commits.Wait
+	told := st.Received()
+	if waits && st.Flavor == "mariadb" || c.Primary.Fresh() {
+		told = st.ReceivedEarlier()
+	}
+	known := c.history(st, told)
+	switch has := final.Contains(known); {
+	case has == Yes || !c.TrustsHistories():
+		return ""
+	case has == Unknown:
+		return phrase.When(ref != nil && !waits, "semi-sync was off when primary %s was last seen (%s). Without GTID, "+
+			"Remora cannot tell which transactions the primary had executed", c.PrimaryAddr, c.Ago(c.Primary.ReadAt))
+	// Two servers are never read at the same instant: a living primary sends what it executes.
+	case c.Primary.Fresh() && waits && best.Receives(c.PrimaryAddr), c.lacksOnlyUnacknowledged(final):
+		return ""
+	}
+	rest := final.Missing(known)
+	return fmt.Sprintf("%s is missing %s that primary %s (last seen %s) had executed: %s%s", best.Addr, rest.Amount(),
+		c.PrimaryAddr, c.Ago(c.Primary.ReadAt), rest, phrase.When(ref != nil && !waits, "; semi-sync was off on the primary"))
+}
+
+// lacksOnlyUnacknowledged says that a history has what the primary had when its commits began to
+// wait for the present replicas. Later transactions that none of them has were never acknowledged,
+// however large they are. It is false if a replica may have lost something since, or if no commit
+// was waiting.
+func (c *Cluster) lacksOnlyUnacknowledged(final History) bool {
+	st := c.Primary.state
+	return st.GuardedFor > 0 && final.Contains(c.history(st, st.Unguarded)) == Yes && st.SemiSync.Waiting > 0 &&
+		st.SemiSync.WaitPoint == failover.AfterSync &&
+		!slices.ContainsFunc(c.DirectReplicas, func(r *Server) bool { return !r.Fresh() || c.MayHaveDiscarded(r) })
+}
+
+// DescribeMissingRows says why the promotion of a server may lose rows of a primary that its GTIDs
+// do not show; empty if nothing suggests that.
+func (c *Cluster) DescribeMissingRows(a, primary topology.Addr) string {
+	if x := c.MayLackRowsOf(a, primary); x != nil {
+		return fmt.Sprintf("%s may be missing more rows than the GTID sets show: %s", x.Instance, x.Reason)
+	}
+	return ""
+}
+
+// Running returns how long a server has run, and when it was first read in this run.
+func (s *Server) Running() (uptime time.Duration, firstRead time.Time) {
+	return s.state.Uptime.D(), s.ReadAt.Add(-s.state.ObservedUptime.D())
+}

@@ -1,0 +1,49 @@
+package assess
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// IsMoving says that an operator's move is changing an instance.
+func (c *Cluster) IsMoving(a topology.Addr) bool {
+	m := c.Moves.Current()
+	return m != nil && m.Instance == a
+}
+
+// DescribeHold says that an operator has stopped or detached a replica; empty if not.
+func (c *Cluster) DescribeHold(a topology.Addr) string {
+	m, done, undo := c.Record(a).Manual, "stopped", "remora replica start"
+	if m.Action == failover.MoveDetach {
+		done, undo = "detached", "remora replica attach"
+	}
+	return phrase.When(m.IsHold(), "%s", fmt.Sprintf("the replica was %s%s and will not replicate until you run `%s %s`",
+		done, phrase.When(m.By != "", " by %s", m.By), undo, a.ShellWord()))
+}
+
+// After assesses the cluster as a move would leave it. For a detach, `source` is the one before it.
+func (c *Cluster) After(m failover.Move, source topology.Addr) *Cluster {
+	st := *c.stateOf(m.Instance)
+	src := *cmp.Or(st.Source(), &topology.Source{GTID: true})
+	src.Addr, src.SourceID, src.Silence, src.IO, src.SQL = source, "", nil, topology.ThreadYes, topology.ThreadYes
+	src.Lag = cmp.Or(src.Lag, new(topology.Duration))
+	if m.Action == failover.MoveStop {
+		src.Addr, src.IO, src.SQL = c.SourceOf(m.Instance), topology.ThreadNo, topology.ThreadNo
+	}
+	if st.Sources = []topology.Source{src}; m.Action == failover.MoveDetach {
+		st.Sources = nil
+	}
+	st.SemiSync.ReplicaActive = st.SemiSync.ReplicaEnabled
+	return c.With(func(x *failover.Case) {
+		x.Snapshot.Instances = slices.Clone(x.Snapshot.Instances)
+		x.Snapshot.Instance(m.Instance).State = &st
+		x.Records = x.Records.With(m.Instance, func(r *failover.Record) {
+			r.Manual = failover.ManualState{Action: m.Action, Source: source}
+		})
+	})
+}

@@ -1,0 +1,211 @@
+package assess
+
+import (
+	"slices"
+
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// FalseFirst compares two booleans so that false sorts before true.
+func FalseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	default:
+		return 1
+	}
+}
+
+// DescribeBinlogFilters says that an instance logs less than the primary; empty if it does not.
+func (c *Cluster) DescribeBinlogFilters(i *Server) string {
+	if i.state == nil {
+		return ""
+	}
+	own := i.state.BinlogFilters
+	same := c.Primary != nil && c.Primary.state != nil && c.Primary.state.BinlogFilters == own // it never received them
+	return phrase.When(own != "" && !same, "%s has binary log filters (%s), so its replicas would be missing data",
+		i.Addr, own)
+}
+
+// Pair is a replica with a source that it has or could get. Both must have been read.
+type Pair struct{ replica, source *Server }
+
+// Below pairs the server with a source.
+func (s *Server) Below(source *Server) Pair { return Pair{s, source} }
+
+// Follows says whether the replica could replicate from the source, once that has its transactions.
+// It is unknown for an older release series: that often works, so Remora tries it, but does not
+// rely on it.
+func (p Pair) Follows() Verdict {
+	c, r, from := p.replica.cluster, p.replica, p.source
+	incompatible := func(a Answer, why Reason) Verdict {
+		return verdict(a, why, "%s (%s, binlog_format %s) cannot replicate from %s (%s, binlog_format %s)", r.Addr,
+			r.Version, r.BinlogFormat, from.Addr, from.Version, from.BinlogFormat)
+	}
+	switch fetch := p.canFetch(); {
+	case r.Product != from.Product:
+		return incompatible(No, OtherProduct)
+	case p.RefusesRows():
+		return incompatible(No, RefusesRows)
+	case hasSameServerID(from.state, r.state):
+		return verdict(No, SameID, "%s has the same server_id as %s", r.Addr, from.Addr)
+	case c.hasIDOfPrimary(r): // Remora does not change a server that may be the primary
+		return verdict(No, SameID, "%s has the same server_id as primary %s", r.Addr, c.PrimaryAddr)
+	case fetch.Answer == No:
+		return fetch
+	case skipsOwnTransactions(from.state, r.state):
+		return verdict(No, SkipsOwn, "%s has lost transactions that it originally wrote. It cannot get them back through "+
+			"replication, because a replica skips events that have its own server_id", r.Addr)
+	case hasReusedGTIDs(r.state):
+		return verdict(No, ReusedGTIDs, "%s lost transactions and then reused their GTIDs", r.Addr)
+	case r.Trust.Reason == Forgotten:
+		return r.Trust
+	case p.IsOlder():
+		return incompatible(Unknown, Older)
+	}
+	return yes
+}
+
+// IsCovered says whether the source has received everything that the replica has executed.
+func (p Pair) IsCovered() bool {
+	return !p.replica.cluster.TrustsHistories() || p.source.Received.Contains(p.replica.Executed) == Yes
+}
+
+// CanMove says that a repoint may be tried now.
+func (p Pair) CanMove() bool { return p.IsCovered() && p.Follows().Answer != No }
+
+// WouldAcknowledge says that the replica would acknowledge the commits of the source after a move.
+func (p Pair) WouldAcknowledge() bool { return p.replica.CanAcknowledge() && p.Follows().Answer == Yes }
+
+// IsOlder says that the replica runs an older release series. A replica that follows the primary
+// can follow every server that is not newer than the primary.
+func (p Pair) IsOlder() bool {
+	isOlder := func(a, b *Server) bool {
+		aMajor, aMinor := a.state.MajorVersion()
+		bMajor, bMinor := b.state.MajorVersion()
+		return aMajor < bMajor || aMajor == bMajor && aMinor < bMinor
+	}
+	primary := p.replica.cluster.Primary
+	return (!primary.WasRead() || isOlder(primary, p.source)) && isOlder(p.replica, p.source)
+}
+
+// RefusesRows says that the replica stops at the first row that the source logs.
+func (p Pair) RefusesRows() bool {
+	return p.source.BinlogFormat == "ROW" && p.replica.CannotLogRows() && p.replica.LogsReplicated
+}
+
+// CannotLogRows says that a server cannot write rows to its own binary log. That is so on MySQL
+// with binlog_format=STATEMENT (error 1666, ER_BINLOG_ROW_INJECTION_AND_STMT_MODE).
+func (s *Server) CannotLogRows() bool { return s.Product == "mysql" && s.BinlogFormat == "STATEMENT" }
+
+// IsCompatible says that the replica can apply what the source would log.
+func (p Pair) IsCompatible() bool {
+	return p.replica.Product == p.source.Product && !p.IsOlder() && !p.RefusesRows()
+}
+
+// Unavailable returns the transactions that the replica has not received, and that the source has
+// purged or never logged.
+func (p Pair) Unavailable() gtid.Set {
+	return p.replica.cluster.unavailable(p.source, p.replica.Received.set)
+}
+
+// NotKept is [Pair.Unavailable] for a report: it does not depend on the gtid mode.
+func (p Pair) NotKept() gtid.Set {
+	return p.source.state.Purged.Subtract(p.replica.Received.set).Union(p.Unavailable())
+}
+
+// lacksAfterMove is Unavailable without a relay log from another source, which a move discards.
+func (p Pair) lacksAfterMove() gtid.Set {
+	if x := p.replica.Channel(); x != nil && x.Source == p.source.Addr {
+		return p.Unavailable()
+	}
+	return p.replica.cluster.unavailable(p.source, p.replica.Executed.set)
+}
+
+// Extra returns the transactions that the replica has executed and the source has never received.
+// It does not depend on the gtid mode.
+func (p Pair) Extra() gtid.Set {
+	if p.IsContained() {
+		return gtid.Set{}
+	}
+	return p.source.Received.Missing(exact(p.replica.state, p.replica.Executed.set)).set
+}
+
+// Discards returns what a move would delete: the transactions that are only in the relay log of the
+// replica. Those of a living primary do not count, because the replica may have been read later.
+func (p Pair) Discards() gtid.Set {
+	only := p.source.Received.With(p.replica.Executed).Missing(p.replica.Received).set
+	if primary := p.replica.cluster.Primary; primary.Fresh() {
+		return dropOrigin(only, primary.state)
+	}
+	return only
+}
+
+// Ahead returns all that the replica has and the source lacks, except writes of the primary.
+func (p Pair) Ahead() gtid.Set {
+	extra := beyond(p.replica.state, p.source.Received.set)
+	if primary := p.replica.cluster.Primary; primary.WasRead() {
+		return dropOrigin(extra, primary.state)
+	}
+	return extra
+}
+
+// Lost returns the transactions that a read-only source wrote, that it no longer has, and that the
+// replica has. They include those whose GTIDs it has used again.
+func (p Pair) Lost() gtid.Set {
+	r, from := p.replica.state, p.source.state
+	return keepOrigin(beyond(r, from.Executed).Union(r.Received().Intersect(from.Lost)),
+		from).Subtract(p.replica.Record.Errant)
+}
+
+// wouldDropRelayLog says that starting a thread deletes the relay log.
+func (s *Server) wouldDropRelayLog() bool {
+	x := s.Channel()
+	return s.Traits.DropsRelayLog && x.IO == topology.ThreadNo && x.SQL != topology.ThreadYes
+}
+
+// DescribeUnavailable says that the source cannot send what the replica needs after a move; empty
+// if it can.
+func (p Pair) DescribeUnavailable() string { return p.canFetch().Message }
+
+// MustApplyFirst says that the replica can follow the source once it has applied its relay log.
+func (p Pair) MustApplyFirst() bool { return p.canFetch().Reason == MustApplyFirst }
+
+func (p Pair) canFetch() Verdict {
+	switch r, from := p.replica, p.source; {
+	case p.lacksAfterMove().Empty():
+		return yes
+	case p.Unavailable().Empty() && r.IsReplica() && !r.wouldDropRelayLog():
+		return verdict(No, MustApplyFirst, "%s must first apply its relay log, because %s has some of these "+
+			"transactions only in its tables, not in its binary logs", r.Addr, from.Addr)
+	}
+	return verdict(No, Purged, "%s is missing transactions that %s has purged from its binary logs, or never logged",
+		p.replica.Addr, p.source.Addr)
+}
+
+// IsContained says that the source has received all that the replica has executed, whatever the
+// gtid mode is.
+func (p Pair) IsContained() bool {
+	return p.source.Received.Contains(exact(p.replica.state, p.replica.Executed.set)) == Yes
+}
+
+// IsAhead says that the replica has received transactions of other servers that the source lacks.
+func (p Pair) IsAhead() bool {
+	return !p.source.HasApplied(whole(dropOrigin(p.replica.Received.set, p.replica.state)))
+}
+
+// HasExtraOfCluster says that a multi-source replica has transactions which a server of the cluster
+// wrote and the source lacks.
+func (p Pair) HasExtraOfCluster() bool {
+	extra := beyond(p.replica.state, p.source.Executed.set)
+	return slices.ContainsFunc(p.replica.cluster.Servers, func(o *Server) bool {
+		return o != p.replica && o.WasRead() && !keepOrigin(extra, o.state).Empty()
+	})
+}
+
+// SharesErrant says that the source has the errant transactions of the replica, if there are any.
+func (p Pair) SharesErrant() bool { return p.source.Executed.Contains(whole(p.replica.Errant)) == Yes }

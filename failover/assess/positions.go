@@ -1,0 +1,241 @@
+package assess
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// WithoutGTIDPositioning says that no replica of the cluster uses GTID positioning. For an open
+// recovery, the intent says what was true at its start.
+func (c *Cluster) WithoutGTIDPositioning() bool {
+	if c.Intent != nil {
+		return c.Intent.Positions
+	}
+	replicas := 0
+	for _, i := range c.Servers {
+		if src := i.state.Source(); src != nil && !c.mayBeDrained(i, src) {
+			if src.GTID {
+				return false
+			}
+			replicas++
+		}
+	}
+	switch h := c.Record(c.PrimaryAddr).Handover; {
+	case replicas > 0:
+		return true
+	case h != nil && h.Positions:
+		return true
+	default:
+		return c.Primary != nil && c.Primary.state != nil && c.Primary.state.GTIDMode == "OFF"
+	}
+}
+
+// mayBeDrained says that a channel may lack GTID positioning only because a recovery drained it: on
+// MariaDB that disables GTID until the next repoint.
+func (c *Cluster) mayBeDrained(i *Server, src *topology.Source) bool {
+	h := i.Record.Handover
+	return h != nil && !h.Positions && i.state.Flavor == "mariadb" && !src.GTID && src.IO == topology.ThreadNo
+}
+
+// heldLog is how much of the primary's binary log an instance has received; zero if that is
+// unknown. A target whose promotion was interrupted has no source any more. Its position is that of
+// the anchor.
+func (c *Cluster) heldLog(i *Server) topology.Coordinates {
+	in := c.Intent
+	isTarget := in != nil && in.Anchor != nil && in.From == c.PrimaryAddr && in.Anchor.Target == i.Addr
+	if isTarget && i.state != nil && !i.IsReplica() {
+		return in.Anchor.Source
+	}
+	if src := c.channelByPosition(i, c.PrimaryAddr); src != nil && c.SameSource(src, c.PrimaryAddr) {
+		return src.ReceivedPosition()
+	}
+	return topology.Coordinates{}
+}
+
+// SameSource says that a replica has received from this server, as far as is known. Another server
+// may have taken over the address.
+func (c *Cluster) SameSource(src *topology.Source, source topology.Addr) bool {
+	st := c.stateOf(source)
+	return src.SourceID == "" || st == nil || src.SourceID == st.ID()
+}
+
+// RepointAt is a repoint without GTID to position `at` in the log of the source. The target must be
+// at position `stands`.
+func (c *Cluster) RepointAt(a, source topology.Addr, at, stands topology.Coordinates) failover.Step {
+	return failover.Step{
+		Act: failover.Repoint, Target: a, Source: source, Position: at, CurrentPosition: stands,
+		SemiSync: c.ReplicaSemiSync(c.Server(a)), Optional: true,
+		Reason: fmt.Sprintf("the replication position of %s corresponds to %[3]s in the binary log of %[2]s", a, source, at),
+	}
+}
+
+// DescribeMissedAnchor says why a replica that is at a position in the binary log of its source
+// cannot follow another server. It would have to be at the position `required`.
+func DescribeMissedAnchor(source topology.Addr, position, required topology.Coordinates) string {
+	return fmt.Sprintf("the replica is at position %s in the binary log of %s. Without GTID, a replica can be "+
+		"repointed only if it has stopped exactly at position %s. Rebuild the replica from a backup of the primary",
+		position, source, required)
+}
+
+// ErrWorkersStopped is the error that MySQL reports if a SQL thread with parallel workers was
+// killed. After a start, replication continues at the same position.
+const ErrWorkersStopped = 1756
+
+// stoppedInTransaction says that the SQL thread of an instance reports an error only because it was
+// stopped within an incomplete transaction. That is no error of the data.
+func (c *Cluster) stoppedInTransaction(i *Server) bool {
+	src, in := c.channelByPosition(i, c.PrimaryAddr), c.Intent
+	if src == nil {
+		return false
+	}
+	located := in != nil && in.Anchor != nil && in.Anchor.Target == i.Addr && src.AppliedTo == in.Anchor.Source
+	return located || src.SQLErrno == ErrWorkersStopped
+}
+
+// lossWithoutGTID says which transactions the new primary lacks, as far as is known, and which
+// replicas cannot follow it.
+func (c *Cluster) lossWithoutGTID(in *failover.Intent) (lost []failover.LostPart) {
+	for _, message := range c.replicasLeftOut(in) {
+		lost = append(lost, failover.LostPart{Message: message, Certainty: failover.LossPossible})
+	}
+	if unknown := c.unknownLoss(in); unknown.Message != "" && (in.Anchor == nil || !in.Anchor.Complete) {
+		lost = append(lost, unknown)
+	}
+	return lost
+}
+
+// replicasLeftOut describes each replica that cannot follow the target from its position.
+func (c *Cluster) replicasLeftOut(in *failover.Intent) []string {
+	an := in.Anchor
+	if an == nil {
+		return nil
+	}
+	var list []string
+	for _, i := range c.Servers {
+		src := c.channelByPosition(i, in.From)
+		if src == nil || i.Addr == an.Target {
+			continue
+		}
+		held := src.ReceivedPosition()
+		switch {
+		case held.Compare(an.Source) == gtid.Ahead:
+			list = append(list, fmt.Sprintf("%s is missing transactions that %s (last seen %s) received: positions %s "+
+				"to %s in the binary log of %s", an.Target, i.Addr, c.Ago(i.ReadAt), an.Source, held, in.From))
+		case src.AppliedTo != an.Source:
+			list = append(list, fmt.Sprintf("%s cannot follow %s: %s", i.Addr, an.Target,
+				DescribeMissedAnchor(in.From, src.AppliedTo, in.Anchor.Source)))
+		}
+	}
+	return list
+}
+
+// lastAnchor is the last recovery in which the primary took part, if that has an anchor in its log;
+// otherwise nil.
+func (c *Cluster) lastAnchor() *failover.Handover {
+	h := c.Record(c.PrimaryAddr).Handover
+	if h == nil || h.Anchor == nil || c.PrimaryAddr != h.Anchor.Target && c.PrimaryAddr != h.From {
+		return nil
+	}
+	return h
+}
+
+// JoinAtAnchor repoints an instance that is at the anchor of the last recovery. Otherwise it says
+// why that is impossible. Both are empty if the instance is where it belongs. For an instance
+// without a source, the executor checks the position in the binary log.
+func (c *Cluster) JoinAtAnchor(i *Server) (step failover.Step, why string) {
+	if c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && !c.LeftBehind(i.Addr, c.SourceOf(i.Addr)) {
+		return failover.Step{}, ""
+	}
+	in := c.lastAnchor()
+	if in == nil {
+		return failover.Step{}, "the replica does not use GTID positioning, and Remora does not know the binary log " +
+			"position from which to resume replication"
+	}
+	an := in.Anchor
+	other, at, stands := in.From, an.At, an.Source
+	if c.PrimaryAddr == in.From {
+		other, at, stands = an.Target, an.Source, an.At
+	}
+	src := i.state.Source()
+	switch {
+	case src == nil && i.Addr != other || src != nil && c.SourceOf(i.Addr) != other:
+		return failover.Step{}, fmt.Sprintf(
+			"the replica does not use GTID and is not at position %s in the binary log of %s, so the matching "+
+				"position on primary %s is unknown",
+			stands, other, c.PrimaryAddr)
+	case src != nil && src.AppliedTo != stands:
+		return failover.Step{}, DescribeMissedAnchor(other, src.AppliedTo, stands)
+	case !i.Below(c.Primary).CanMove():
+		return failover.Step{}, fmt.Sprintf("the replica has transactions that primary %s does not have", c.PrimaryAddr)
+	}
+	return c.RepointAt(i.Addr, c.PrimaryAddr, at, stands), ""
+}
+
+// channelByPosition is the channel by which an instance replicates directly from another one
+// without GTID; nil without one.
+func (c *Cluster) channelByPosition(i *Server, source topology.Addr) *topology.Source {
+	if x := i.ChannelTo(source); x != nil && !x.GTID && !x.LacksGTID {
+		return x.raw
+	}
+	return nil
+}
+
+// Position is the place of a replica without GTID in the binary log of its source.
+type Position struct {
+	Received, Applied topology.Coordinates
+	// IsSameSource is false if another server has taken over the address of the source.
+	IsSameSource bool
+}
+
+// PositionIn returns the place of a replica in the log of its source; nil if it does not replicate
+// from there by position.
+func (s *Server) PositionIn(source topology.Addr) *Position {
+	if x := s.ChannelTo(source); x != nil && !x.GTID && !x.LacksGTID {
+		return &Position{x.raw.ReceivedPosition(), x.raw.AppliedTo, s.cluster.SameSource(x.raw, source)}
+	}
+	return nil
+}
+
+// DescribeIncomparable says why the position of a readable replica cannot be compared with those of
+// others; empty if it can.
+func (c *Cluster) DescribeIncomparable(s *Server) string {
+	switch p := s.PositionIn(c.PrimaryAddr); {
+	case c.UsesGTID:
+	case !s.IsReplica():
+		return phrase.When(c.MayBeTarget(s.Addr) && c.heldLog(s).IsZero(),
+			"%s no longer has a replication source, and its position in the binary log of %s is unknown", s.Addr, c.PrimaryAddr)
+	case p == nil:
+		return fmt.Sprintf("%s replicates from %s instead of primary %s, so its position cannot be compared without GTID",
+			s.Addr, c.SourceOf(s.Addr), c.PrimaryAddr)
+	case !p.IsSameSource:
+		return fmt.Sprintf("%s last replicated from server ID %s, but primary %s has server ID %s. Without GTID, "+
+			"the positions cannot be compared", s.Addr, s.ChannelTo(c.PrimaryAddr).raw.SourceID, c.PrimaryAddr, c.Primary.state.ID())
+	case p.Received.Compare(p.Received) != gtid.Equal:
+		return fmt.Sprintf("%s does not use GTID and does not report its position in the binary log of %s", s.Addr,
+			c.PrimaryAddr)
+	}
+	return ""
+}
+
+// DescribeBehind says that the replica certainly lacks events that the source has applied, and
+// cannot fetch them without GTID; empty if it does not.
+func (p Pair) DescribeBehind() string {
+	c := p.replica.cluster
+	at := p.source.PositionIn(c.PrimaryAddr)
+	if at == nil || c.heldLog(p.replica).Compare(at.Applied) != gtid.Behind {
+		return ""
+	}
+	return fmt.Sprintf("%s has received events only up to %s, but %s has applied them up to %s. Without GTID, the "+
+		"missing events cannot be fetched", p.replica.Addr, p.replica.Progress(), p.source.Addr, at.Applied)
+}
+
+// MayBeTarget says that an instance without a source may be the target of the open intent, or an
+// earlier target.
+func (c *Cluster) MayBeTarget(a topology.Addr) bool {
+	return c.Promoting(a) || c.Intent != nil && slices.Contains(c.Intent.Replicas, a)
+}

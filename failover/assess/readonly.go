@@ -1,0 +1,169 @@
+package assess
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// unwatched is how long a restarted primary may have run without a leader, for the leader to assume
+// that nobody has changed read_only. It covers a power failure of the whole fleet.
+const unwatched = 10 * time.Minute
+
+// SetReadOnlyManually says why somebody may have set the writer read-only; empty if Remora did so,
+// or its configuration at a restart.
+func (c *Cluster) SetReadOnlyManually() string {
+	r, term := c.Record(c.PrimaryAddr), c.ObservedWriter.Since
+	switch uptime := c.Primary.state.Uptime.D(); {
+	case r.ClosedBy != "" && term.Sub(c.endOf(r.Handover)) < lateFor:
+		return ""
+	case !c.Primary.Restarted:
+		return "this server has not restarted since it was last writable, so someone must have set it read-only"
+	case !term.IsZero() && uptime-c.Primary.ReadAt.Sub(term) > unwatched:
+		return fmt.Sprintf("this server restarted %s ago, long before the current leader began monitoring it, so "+
+			"someone may have set it read-only on purpose in the meantime", phrase.Duration(uptime))
+	}
+	return ""
+}
+
+// HasFailedAndReturned says that the old primary of the open recovery has restarted since it was
+// last known to accept writes, or that its lost transactions caused the recovery.
+func (c *Cluster) HasFailedAndReturned(from *Server) bool {
+	return from.Restarted || c.Intent.Code == CodePrimaryLostTransactions
+}
+
+// WhyOthersKeepItReadOnly names an instance that may accept writes or has more than the read-only
+// primary; empty if there is none.
+func (c *Cluster) WhyOthersKeepItReadOnly() string {
+	for _, i := range c.Servers {
+		switch {
+		case i.Addr == c.PrimaryAddr:
+		case i.Reach == topology.Down && i.state != nil:
+			// It cannot be read now. Its last reading may still show more transactions than the primary
+			// has.
+		case !i.Fresh():
+			return fmt.Sprintf("%s is unavailable (%s) and might be writable", i.Addr, i.Reach.Describe())
+		case i.Writable():
+			return fmt.Sprintf("%s accepts writes", i.Addr)
+		}
+		if i.Addr == c.PrimaryAddr || i.state == nil {
+			continue
+		}
+		if why := c.HasMore(i); why != "" {
+			return why
+		}
+		if st := c.Primary.state; !st.Lost.Intersect(st.Executed).Intersect(i.state.Received()).Empty() {
+			return fmt.Sprintf("the primary lost transactions that %s still has, and has reused their GTIDs", i.Addr)
+		}
+	}
+	return ""
+}
+
+// HasMore says that another instance has, or may have, transactions that the primary may have lost;
+// empty if not. Transactions that the primary never had do not count if they are saved: errant
+// transactions must not block all writes. Without GTID, a replica that receives has no more than
+// the primary, which sends nothing to a replica that asks for a position after the end of its
+// binary log.
+func (c *Cluster) HasMore(i *Server) string {
+	if src := c.channelByPosition(i, c.PrimaryAddr); src != nil && i.Fresh() && src.IO != topology.ThreadYes {
+		return fmt.Sprintf("%s is not replicating from the primary. Without GTIDs, Remora cannot tell whether %s has "+
+			"transactions that the primary does not have",
+			i.Addr, i.Addr)
+	}
+	extra := beyond(i.state, c.Primary.state.Executed).Subtract(c.savedBetween(i.Addr, time.Time{}, c.lastServed()))
+	if extra = extra.Subtract(c.wroteOn(i, extra)); !extra.Empty() {
+		return fmt.Sprintf("%s has %s that the primary does not have: %s", i.Addr, phrase.Count(extra.Count(), "transaction"),
+			ClipSet(extra))
+	}
+	if lost := c.Primary.StillLost(); !lost.Empty() && c.mayHaveAcknowledged(i) {
+		return fmt.Sprintf("%s is unavailable and may have acknowledged transactions that the primary has lost: %s",
+			i.Addr, ClipSet(lost))
+	}
+	return ""
+}
+
+// mayHaveAcknowledged says that an unreadable replica may have acknowledged commits that the
+// primary had not flushed before its restart. A primary that flushes each commit loses only those
+// that no client knows of.
+func (c *Cluster) mayHaveAcknowledged(i *Server) bool {
+	return !i.Fresh() && c.Policy.Durability == policy.SemiSync && c.Primary.state.MayLoseCommits &&
+		c.Primary.Restarted && i.Record.Acks.May
+}
+
+// wroteOn is the part of an instance's extra transactions that it wrote after others that the
+// primary was known to lack, as an event does. The primary never had them, because it does not
+// receive from there.
+func (c *Cluster) wroteOn(i *Server, extra gtid.Set) gtid.Set {
+	known := c.savedBetween(i.Addr, c.LocalTime(c.Snapshot.Route.Began()), c.lastServed())
+	return keepOrigin(extra, i.state).NewerThan(keepOrigin(known, i.state))
+}
+
+// lastServed is when the writer was last known to be in service. What it lacked then it has not
+// lost since. A restart proves nothing: the writer may have been read-only before, and may have
+// lost something since. Zero: unknown.
+func (c *Cluster) lastServed() time.Time {
+	last := c.LocalTime(c.Snapshot.Route.Began())
+	if w := c.ObservedWriter; w.Writer == c.PrimaryAddr && w.Open.After(last) {
+		last = w.Open
+	}
+	return last
+}
+
+// HasOnlyErrantAhead says that some replicas have more than the primary, but only what was written
+// on themselves, and that no other instance may accept writes.
+func (c *Cluster) HasOnlyErrantAhead() (found bool) {
+	if !c.Primary.state.Lost.Empty() {
+		return false
+	}
+	for _, i := range c.Others() {
+		if i.state == nil || i.Writable() && i.Fresh() {
+			return false
+		}
+		extra := beyond(i.state, c.Primary.state.Executed)
+		if !extra.Empty() && (!c.ReplicatesFrom(i.Addr, c.PrimaryAddr) ||
+			!dropOrigin(extra, i.state).Empty()) {
+			return false
+		}
+		found = found || !extra.Empty()
+	}
+	return found
+}
+
+// HasLostData says whether the old primary of the open recovery has returned read-only without
+// transactions that another server has.
+func (c *Cluster) HasLostData() Verdict {
+	switch {
+	case !c.HasReturned() || c.Primary.Writable():
+		return Verdict{Answer: No}
+	case !c.UsesGTID:
+		return verdict(Unknown, Incomplete, "%s has restarted, and without GTID Remora cannot tell whether it lost "+
+			"transactions", c.PrimaryAddr)
+	}
+	if s := c.HolderOfLost(); s != nil {
+		return verdict(Yes, Incomplete, "%s has lost transactions that %s still has", c.PrimaryAddr, s.Addr)
+	}
+	return Verdict{Answer: No}
+}
+
+// HolderOfLost returns a server with transactions that the read-only primary wrote and no longer
+// has, by its last reading; nil if there is none.
+func (c *Cluster) HolderOfLost() *Server {
+	s, _ := xslices.Find(c.Servers, func(s *Server) bool {
+		return s != c.Primary && s.WasRead() && !s.Below(c.Primary).Lost().Empty()
+	})
+	return s
+}
+
+// HasReturned says that the old primary of the open recovery is readable and has restarted.
+func (c *Cluster) HasReturned() bool { return c.Primary.Fresh() && c.HasFailedAndReturned(c.Primary) }
+
+// Shortened returns the transactions that a server had at an earlier reading and does not have now.
+func (s *Server) Shortened() gtid.Set { return s.state.Lost }
+
+// StillLost is the part of [Server.Shortened] whose GTIDs the server has not used again.
+func (s *Server) StillLost() gtid.Set { return s.state.Lost.Subtract(s.state.Executed) }

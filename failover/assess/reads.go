@@ -1,0 +1,111 @@
+package assess
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// IsReader says that an instance is a reader that may stay. A stale one is judged like a new one.
+func (c *Cluster) IsReader(i *Server) bool {
+	return slices.ContainsFunc(c.Snapshot.Route.Readers, func(r topology.Reader) bool {
+		return r.Addr == i.Addr && !r.Stale
+	})
+}
+
+// isWithdrawn says that an instance gets no new reads, but that running ones can end at any time.
+func (c *Cluster) isWithdrawn(i *Server) bool {
+	in := c.Intent
+	return c.Downtime(i.Addr) != nil || c.hasStoppedSource(i) ||
+		in != nil && in.Kind == failover.KindSwitchover && i.Addr == in.From
+}
+
+// isUsable says that an instance is a replica of the writer that can answer reads. A reader that a
+// new leader has not heard of yet stays. During a recovery only a dead one is removed.
+func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
+	serves := c.IsReader(i)
+	switch {
+	case i.Reach == topology.Down, c.wouldFailReads(i, writer):
+		return false
+	case c.Intent != nil && serves:
+		return i.Addr != c.Intent.From || c.Intent.Kind == failover.KindSwitchover
+	case i.state == nil:
+		return serves
+	}
+	return i.IsReplica() && (c.ReplicatesFrom(i.Addr, writer) || c.Related(i.Addr)) &&
+		!c.MayBeForeignPrimary(i)
+}
+
+// isStale says that the data of a usable replica are too old, or are no longer updated.
+//
+// A replica that serves reads stays until it lags by more than max_lag, or stops. A new one must
+// lag by at most half of that, with both threads running. So a lag around the limit does not change
+// the route all the time.
+//
+// A replica without a source continues to serve while the primary is dead. While the primary is
+// alive, it serves until its data are older than max_lag.
+func (c *Cluster) isStale(i *Server) bool {
+	serves := c.IsReader(i)
+	if i.state == nil || c.Intent != nil && c.Snapshot.Route.Serves(i.Addr) {
+		return false
+	}
+	src := i.state.Source()
+	if src == nil { // the open recovery has detached it
+		return false
+	}
+	lag, known := c.staleness(i)
+	limit := c.Policy.Readers.MaxLag.D()
+	lag = max(lag, src.Delay.D())  // a delayed replica reaches its delay only after some time
+	if serves && c.Intent != nil { // the recovery stops its threads, and starts them again
+		return src.SQLErrno != 0 || lag > limit
+	}
+	if serves {
+		return src.IO == topology.ThreadNo || src.SQL == topology.ThreadNo || lag > limit
+	}
+	return !i.Fresh() || src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes || !known || lag > limit/2
+}
+
+// wouldFailReads says that an instance lacks data or refuses applications.
+func (c *Cluster) wouldFailReads(i *Server, writer topology.Addr) bool {
+	return i.IsDoubted() || i.state != nil && i.state.OfflineMode || c.DescribeOwnFilters(i) != "" ||
+		i != c.Primary && c.CompareAccounts(i.Addr, cmp.Or(c.PrimaryAddr, writer)) != ""
+}
+
+// DescribeOwnFilters says that a replica has filters although another one has none. If all have
+// filters, the operator probably leaves out data that nobody reads.
+func (c *Cluster) DescribeOwnFilters(i *Server) string {
+	src := i.state.Source()
+	if src == nil || src.Filters == "" || i.MultiSource() ||
+		!slices.ContainsFunc(c.Servers, func(o *Server) bool {
+			return o.IsReplica() && o.state.Source().Filters == ""
+		}) {
+		return ""
+	}
+	return fmt.Sprintf("%s replicates with filters%s", i.Addr, phrase.Colon(src.Filters))
+}
+
+// hasStoppedSource says that replication is stopped on an instance between the primary and a
+// replica.
+func (c *Cluster) hasStoppedSource(i *Server) bool {
+	return slices.ContainsFunc(c.Between(i), func(s *Server) bool { x, _ := s.StoppedChannel(); return x != nil })
+}
+
+// Serves says whether a server can answer the reads of a route to a writer. It is unknown if the
+// server gets no new reads, but may finish the running ones.
+func (c *Cluster) Serves(i *Server, writer topology.Addr) Verdict {
+	switch isWithdrawn := c.isWithdrawn(i); {
+	case !c.isUsable(i, writer), isWithdrawn && !c.IsReader(i):
+		return Verdict{Answer: No}
+	case !c.isStale(i) && isWithdrawn:
+		return Verdict{Reason: Withdrawn}
+	case !c.isStale(i):
+		return yes
+	case c.Snapshot.Route.Serves(i.Addr):
+		return Verdict{Reason: Stale}
+	}
+	return Verdict{Answer: No, Reason: Stale} // running reads could end while it was leaving
+}

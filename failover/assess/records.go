@@ -1,0 +1,121 @@
+package assess
+
+import (
+	"reflect"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// Decisions use the records as they are after the current readings. The leader commits the
+// difference, see [ChangedRecords], so that the next leader knows it too.
+
+// Record returns the current record of a server, which may be ignored or unknown.
+func (c *Cluster) Record(a topology.Addr) *failover.Record {
+	if s := c.Server(a); s != nil {
+		return s.Record
+	}
+	return new(c.Records.Of(a))
+}
+
+// updateRecords applies the readings to the records.
+func (c *Cluster) updateRecords() {
+	for _, s := range c.Servers {
+		r := s.Record
+		if s == c.Primary {
+			c.updatePrimary(r)
+			continue
+		}
+		r.RestartedAsPrimary, r.ClosedBy = false, ""
+		c.updateAcks(s, r)
+		c.updateReplication(s, r)
+		c.updateErrant(s, r)
+	}
+	c.clearAcks()
+}
+
+// lateFor is how long after a rollback a delayed statement can still set the primary read-only.
+// This happens if the statement waited for a transaction when its leader was killed.
+const lateFor = time.Minute
+
+func (c *Cluster) updatePrimary(r *failover.Record) {
+	r.Acks, r.Source, r.StoppedBy = failover.Acks{}, "", ""
+	r.RestartedAsPrimary = r.RestartedAsPrimary || c.Primary.Restarted
+	if c.Primary.Fresh() && c.Primary.Writable() {
+		r.Run = c.Primary.state.Run()
+		if c.Primary.ReadAt.Sub(c.endOf(r.Handover)) > lateFor {
+			r.ClosedBy = ""
+		}
+	}
+}
+
+// settleTime is how long the last optional steps may continue after the end of a recovery.
+const settleTime = 2 * time.Second
+
+// updateReplication removes what a recovery had left undone, once a reading shows it done.
+func (c *Cluster) updateReplication(i *Server, r *failover.Record) {
+	if i.Fresh() && c.SourceOf(i.Addr) == r.Source {
+		r.Source = ""
+	}
+	if i.Restarted || i.Replicates() && i.ReadAt.Sub(c.endOf(r.Handover)) > settleTime {
+		r.StoppedBy = ""
+	}
+}
+
+// endOf returns the end of a recovery on the clock of this leader; zero if that is unknown.
+func (c *Cluster) endOf(h *failover.Handover) time.Time {
+	switch last := c.Last; {
+	case h == nil:
+		return time.Time{}
+	case last != nil && last.Intent.ID == h.Recovery:
+		return c.LastRecoveryEnd()
+	}
+	return c.LocalTime(h.EndedAt)
+}
+
+// ChangedRecords returns the records that differ from those in the ledger. There are none during a
+// recovery or without a reading of the primary, because a failover needs the earlier records. The
+// readings of the `unsettled` instances may show the middle of a step, and so raise no doubt.
+func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []failover.Record) {
+	if c.Intent != nil || !c.Primary.Fresh() {
+		return nil
+	}
+	doubts := c.Records.WithDoubts(c.updatedDoubts(unsettled))
+	for _, i := range c.Servers {
+		r := *i.Record
+		if r.Doubts = doubts.Of(i.Addr).Doubts; !reflect.DeepEqual(r, c.Records.Of(i.Addr)) {
+			changed = append(changed, r)
+		}
+	}
+	return changed
+}
+
+// StoppedReplicas lists the replicas of the primary that are unreadable or have a stopped thread.
+func (c *Cluster) StoppedReplicas() []topology.Addr {
+	return Addrs(xslices.Filter(c.DirectReplicas, func(r *Server) bool {
+		src, _ := r.StoppedChannel()
+		return r.Record.StoppedBy == "" && (!r.Fresh() || src != nil)
+	}))
+}
+
+// LeftBehind says that a recovery ended before it had moved a replica to the primary. The replica
+// still replicates from another server of that recovery. Other chains are intended.
+func (c *Cluster) LeftBehind(replica, source topology.Addr) bool {
+	r, h := c.Record(replica), c.Record(source).Handover
+	return r.Source != "" && source != c.PrimaryAddr && h != nil && r.Handover != nil && h.Epoch >= r.Handover.Epoch
+}
+
+// Trusting assesses the cluster as if an operator had confirmed the data of a server.
+func (c *Cluster) Trusting(a topology.Addr) *Cluster {
+	return c.With(func(x *failover.Case) {
+		x.Records = c.Records.WithDoubts(failover.AfterCopy(c.doubts, a, c.PrimaryAddr)).
+			With(a, func(r *failover.Record) { r.Cloning, r.Errant = nil, gtid.Set{} })
+		x.Heartbeats.Replicas, x.ServerTests, x.Claims = nil, nil, nil
+		if t := c.LastTest(c.PrimaryAddr); t != nil { // a restore does not change the binary logs of the primary
+			x.ServerTests = []failover.ServerTest{{Instance: t.Instance, At: t.At, Purged: t.Purged}}
+		}
+	})
+}

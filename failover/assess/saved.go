@@ -1,0 +1,158 @@
+package assess
+
+import (
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// ExtraOf are those that a read-only instance has and the primary will never get: the
+// errant ones of a replica, or everything beyond the primary for an instance that does not follow
+// it. Empty if unknown.
+func (c *Cluster) ExtraOf(i *Server) gtid.Set {
+	switch {
+	case !c.Primary.Fresh() || !i.Fresh() || i.Addr == c.PrimaryAddr || i.Writable() || i.state.ManagedBy != "":
+		return gtid.Set{}
+	case c.ReplicatesFrom(i.Addr, c.PrimaryAddr):
+		return i.Errant
+	default:
+		return i.Below(c.Primary).Extra()
+	}
+}
+
+// Savings are the files in which a set of transactions was saved, and the transactions that are in
+// none of them.
+type Savings struct {
+	files []*failover.Rescued
+	// Untried are the transactions without any file, and unsafe those without a complete one.
+	Untried, unsafe gtid.Set
+}
+
+// SavingsOf searches the saved files for a set of transactions: complete files first, then newer
+// ones.
+func (c *Cluster) SavingsOf(a topology.Addr, set gtid.Set) Savings {
+	s := Savings{unsafe: set, Untried: set}
+	for _, whole := range []bool{true, false} {
+		for n := len(c.Rescued) - 1; n >= 0; n-- {
+			r := &c.Rescued[n]
+			if r.Instance != a || r.Obsolete || r.IsComplete() != whole || s.Untried.Intersect(r.Set).Empty() {
+				continue
+			}
+			s.files, s.Untried = append(s.files, r), s.Untried.Subtract(r.Set)
+			if whole {
+				s.unsafe = s.unsafe.Subtract(r.Set)
+			}
+		}
+	}
+	return s
+}
+
+// savedBetween are the transactions of an instance that were completely saved at that time. The
+// primary was in service, so it lacked them.
+func (c *Cluster) savedBetween(a topology.Addr, since, then time.Time) gtid.Set {
+	var set gtid.Set
+	for i := range c.Rescued {
+		if r := &c.Rescued[i]; r.Instance == a && !r.Obsolete && r.IsComplete() && r.At.After(since) &&
+			r.At.Before(then) {
+			set = set.Union(r.Set)
+		}
+	}
+	return set
+}
+
+// String lists the files: "saved as SQL in FILE on NODE and saved as SQL in …".
+func (s Savings) String() string {
+	return xslices.Join(s.files, " and ", (*failover.Rescued).String)
+}
+
+// IsSaved says that a set of transactions was completely saved, so that the instance may lose them.
+func (c *Cluster) IsSaved(a topology.Addr, set gtid.Set) bool {
+	return c.SavingsOf(a, set).unsafe.Empty()
+}
+
+// IsHarmless says that the binary log has proved that a set of transactions changes no data of
+// users.
+func (c *Cluster) IsHarmless(a topology.Addr, set gtid.Set) bool {
+	s := c.SavingsOf(a, set)
+	return !set.Empty() && s.unsafe.Empty() && !slices.ContainsFunc(s.files, func(r *failover.Rescued) bool {
+		return !r.IsHarmless()
+	})
+}
+
+// LackingErrant lists the instances that may never receive the errant transactions of a replica if
+// that replica is promoted. MariaDB sends only what follows the position of a replica in each
+// domain. After the next write of the new primary, no GTID shows the gap any more. A policy that
+// tolerates errant transactions has accepted such differences.
+func (c *Cluster) LackingErrant(candidate topology.Addr) (list []topology.Addr) {
+	to := c.Server(candidate)
+	if !to.WasRead() {
+		return nil
+	}
+	errant := to.Errant
+	if c.Request != nil && c.Request.Force || c.Intent != nil && c.Intent.Forced {
+		errant = errant.Union(c.savedErrant(to))
+	}
+	if errant.Empty() || c.Policy.ToleratesErrant() || c.IsHarmless(candidate, errant) ||
+		to.Writable() && !to.IsReplica() || // it is promoted, so these can be the writes of clients
+		!errant.SharesDomain(dropOrigin(to.state.Received(), to.state)) {
+		return nil
+	}
+	for _, i := range c.Servers {
+		if !i.state.Received().Contains(errant) {
+			list = append(list, i.Addr)
+		}
+	}
+	return list
+}
+
+// savedErrant returns the own transactions of a replica that were saved under the current primary,
+// and that the replica still has. GTIDs do not show them if strict mode was enabled again after
+// later transactions, or if there is no reading of the primary. An operator may have repaired the
+// rows since, so this justifies neither a refusal nor a discard.
+func (c *Cluster) savedErrant(i *Server) gtid.Set {
+	if i == nil || i.state == nil {
+		return gtid.Set{}
+	}
+	saved := c.savedBetween(i.Addr, c.Snapshot.Route.Began(), c.Snapshot.TakenAt).Intersect(i.state.Executed)
+	return keepOrigin(saved, i.state).Subtract(c.stateOf(c.PrimaryAddr).Received())
+}
+
+func (s Savings) HasHeartbeats() bool {
+	return slices.ContainsFunc(s.files, func(r *failover.Rescued) bool { return r.Heartbeats > 0 })
+}
+
+// ObsoleteRescues returns the files of transactions that their instance no longer has, for example
+// after a discard. These files say nothing about later transactions with the same GTIDs.
+func (c *Cluster) ObsoleteRescues() (files []string) {
+	for n := range c.Rescued {
+		r := &c.Rescued[n]
+		if i := c.Server(r.Instance); !r.Obsolete && i.Fresh() && i.ReadAt.After(r.At) &&
+			!i.state.Executed.Contains(r.Set.Ends()) {
+			files = append(files, r.File)
+		}
+	}
+	return files
+}
+
+// PurgedExtra returns the transactions that only an instance has, and that its binary logs no
+// longer contain.
+func (c *Cluster) PurgedExtra(i *Server) gtid.Set {
+	if !i.Fresh() {
+		return gtid.Set{}
+	}
+	return c.ExtraOf(i).Intersect(c.purged(i))
+}
+
+// Whole extends a set to everything that the same servers may have written. MariaDB reports only
+// the last transaction of each server; without strict mode, earlier ones may have numbers between
+// those of the primary. The binary log shows which numbers exist.
+func (c *Cluster) Whole(i *Server, set gtid.Set) gtid.Set {
+	if i.state.GTIDStrict || !c.Primary.Fresh() {
+		return set
+	}
+	return i.Received.set.Subtract(c.Primary.Received.set).EntriesSharedWith(set)
+}

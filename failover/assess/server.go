@@ -1,0 +1,277 @@
+package assess
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// Server is the assessment of one instance. The values of a server that is not [Server.Fresh] are
+// from its last reading. Methods that return a bool accept nil.
+type Server struct {
+	Addr     topology.Addr
+	Identity topology.Identity
+	Reach    topology.Verdict
+	ReadAt   time.Time
+	Views    []topology.View
+	// Record is the record of the ledger, after the current readings were applied to it.
+	Record *failover.Record
+
+	Settings
+	Traits   Traits
+	Channels []*Channel
+	Commits  Commits
+
+	// Restarted says that the server is in another run than the ledger knows. For the primary, that is
+	// the last run in which it accepted writes. No record changes during a recovery.
+	Restarted bool
+	// Trust says whether the server has the rows that its history claims. It is no after a proof, and
+	// unknown after a suspicion.
+	Trust Verdict
+	// Executed and Received are its transactions, without and with those in its relay logs.
+	Executed, Received History
+	// Errant are the transactions that exist only on this server or on its replicas.
+	Errant gtid.Set
+
+	cluster *Cluster
+	state   *topology.State
+}
+
+// Settings describe a server for messages and for rules about its configuration.
+type Settings struct {
+	Product, Version, Series              string // Series is the major and minor version, such as "8.4"
+	ServerID                              uint32
+	ServerUUID                            string
+	BinlogFormat, BinlogFilters, GTIDMode string
+	// LogsReplicated says that other servers could replicate from it.
+	LogsReplicated, LogClosed, MayLoseCommits bool
+	PersistedWritable                         []string
+	Events                                    *topology.Events
+	Connections, MaxConnections               int
+	// Obstacle says why applications cannot write although the server is not read-only.
+	Obstacle string
+	// Unread says which optional parts of the reading have failed.
+	Unread string
+}
+
+// Channel is one replication channel of a server.
+type Channel struct {
+	Name string
+	// Addr is the source as the replica names it, and Source the instance that this means.
+	Addr, Source               topology.Addr
+	IO, SQL                    topology.Thread
+	IOError, SQLError, Filters string
+	IOErrno, SQLErrno          int
+	// Stops are the errors of the stopped threads, the worst first.
+	Stops []Stop
+	// LacksGTID says that the channel does not use GTID positioning although the cluster does.
+	GTID, LacksGTID, NeverConnected bool
+	Delay, Heartbeat                topology.Duration
+	// Silence is the time since the last event; nil: unknown. The source counts as silent after
+	// SilenceLimit. That is 0 without heartbeats, because an idle source is silent too.
+	Silence      *topology.Duration
+	SilenceLimit time.Duration
+	// Received are the transactions that have arrived on this channel.
+	Received History
+	// Applied is the position in the binary log of the source up to which it has applied events.
+	Applied topology.Coordinates
+	raw     *topology.Source
+}
+
+// newServer interprets the reading of one instance, without comparing it with others.
+func (c *Cluster) newServer(i *topology.Instance) *Server {
+	s := &Server{Addr: i.Addr, Identity: i.Identity, Reach: i.Reach, ReadAt: i.ReadAt, Views: i.Views, cluster: c,
+		state: i.State, Record: new(c.Records.Of(i.Addr))}
+	st := i.State
+	if st == nil {
+		return s
+	}
+	s.Restarted, s.Traits, s.Commits = s.RestartedSince(s.Record.Run), traitsOf(st.Flavor), commitsOf(st.SemiSync)
+	s.Settings = Settings{Product: st.Flavor, Version: st.Version, ServerID: st.ServerID, ServerUUID: st.ServerUUID,
+		BinlogFormat: st.BinlogFormat, BinlogFilters: st.BinlogFilters, GTIDMode: st.GTIDMode,
+		LogsReplicated: st.LogBin && st.LogReplicaUpdates, LogClosed: st.LogClosed, MayLoseCommits: st.MayLoseCommits,
+		PersistedWritable: st.PersistedWritable, Events: st.Events, Connections: st.Connections,
+		MaxConnections: st.MaxConnections, Obstacle: st.Obstacle(), Unread: st.Unread}
+	if major, minor := st.MajorVersion(); major != 0 {
+		s.Series = strconv.Itoa(major) + "." + strconv.Itoa(minor)
+	}
+	for n := range st.Sources {
+		src := &st.Sources[n]
+		s.Channels = append(s.Channels, &Channel{Name: src.Channel, Addr: src.Addr, Source: c.snapshot.SourceOfChannel(src),
+			IO: src.IO, SQL: src.SQL, IOError: src.IOError, SQLError: src.SQLError, Filters: src.Filters, IOErrno: src.IOErrno,
+			SQLErrno: src.SQLErrno, Stops: stoppedBy(src), GTID: src.GTID, NeverConnected: src.NeverConnected, Delay: src.Delay,
+			Heartbeat: src.Heartbeat, Silence: src.Silence, SilenceLimit: c.silenceLimit(src), Applied: src.AppliedTo, raw: src})
+	}
+	return s
+}
+
+// Fresh says that the server is up, so that its reading is recent.
+func (s *Server) Fresh() bool { return s.WasRead() && s.Reach == topology.Up }
+
+// WasRead says that there is a reading, however old it is.
+func (s *Server) WasRead() bool { return s != nil && s.state != nil }
+
+// Run identifies the run of the server.
+func (s *Server) Run() string {
+	if !s.WasRead() {
+		return ""
+	}
+	return s.state.Run()
+}
+
+// RestartedSince says that the server is in another run than a known one.
+func (s *Server) RestartedSince(run string) bool { return s != nil && s.state.RestartedSince(run) }
+
+// Writable says that the server is not read-only.
+func (s *Server) Writable() bool { return s != nil && s.state.Writable() }
+
+// IsFullyReadOnly says that the server refuses the writes of applications. On MySQL this requires
+// super_read_only, because accounts with SUPER or CONNECTION_ADMIN can write in spite of read_only.
+func (s *Server) IsFullyReadOnly() bool { return s != nil && isFullyReadOnly(s.state) }
+
+func isFullyReadOnly(st *topology.State) bool {
+	return st != nil && (st.SuperReadOnly || st.Flavor != "mysql" && st.ReadOnly)
+}
+
+// ReadOnlyWords names the variable that makes the server read-only.
+func (s *Server) ReadOnlyWords() string {
+	if s.state.SuperReadOnly {
+		return "super_read_only=1"
+	}
+	return "read_only=1"
+}
+
+// IsReplica says whether a source is configured, even if replication is stopped.
+func (s *Server) IsReplica() bool { return s != nil && len(s.Channels) > 0 }
+
+// MultiSource says whether the server has several sources, each with its own channel.
+func (s *Server) MultiSource() bool { return s != nil && len(s.Channels) > 1 }
+
+// IsLeftAlone says that Remora neither moves a replica nor relies on it, because it has several
+// sources, another tool manages it, or its data are incomplete.
+func (s *Server) IsLeftAlone() bool { return s.state.IsUnmanaged() || s.Record.Cloning != nil }
+
+// IsDelayed says that a replica has a configured delay.
+func (s *Server) IsDelayed() bool { return s.IsReplica() && s.Channel().Delay > 0 }
+
+// IsDoubted says that something suggests that the server lacks data, see [Server.Trust].
+func (s *Server) IsDoubted() bool { return s != nil && s.Trust.Reason != "" }
+
+// HasTooManyConnections says that the server has reached its maximum number of connections.
+func (s *Server) HasTooManyConnections() bool { return s != nil && s.state.HasTooManyConnections() }
+
+// Channel returns the default channel, or else the first one; nil if there is none.
+func (s *Server) Channel() *Channel {
+	if !s.IsReplica() {
+		return nil
+	}
+	return s.Channels[max(0, slices.IndexFunc(s.Channels, func(x *Channel) bool { return x.Name == "" }))]
+}
+
+// ChannelTo returns the channel on which the server replicates from a source; nil if there is none.
+func (s *Server) ChannelTo(source topology.Addr) *Channel {
+	if s == nil {
+		return nil
+	}
+	x, _ := xslices.Find(s.Channels, func(x *Channel) bool { return x.Source == source })
+	return x
+}
+
+// ChannelNames lists the sources of a replica, each with the name of its channel.
+func (s *Server) ChannelNames() string {
+	return xslices.Join(s.Channels, ", ", func(x *Channel) string {
+		return fmt.Sprintf("%s on %s", x.Addr, cmp.Or(phrase.When(x.Name != "", "channel %s", x.Name), "the default channel"))
+	})
+}
+
+// Replicates says that the server is up, and that both threads of its channel are running.
+func (s *Server) Replicates() bool { return s.Fresh() && s.IsReplica() && s.Channel().Runs() }
+
+// Receives says that a replica certainly still receives from a source: its current reading shows a
+// connected IO thread that has not been silent for too long. A stopped SQL thread says nothing
+// about the source.
+func (s *Server) Receives(source topology.Addr) bool {
+	x := s.ChannelTo(source)
+	return s.Fresh() && x != nil && x.IO == topology.ThreadYes &&
+		(x.Silence == nil || x.SilenceLimit == 0 || x.Silence.D() < x.SilenceLimit)
+}
+
+// StoppedChannel is the first stopped channel of a readable replica, with the errors that stopped
+// it.
+func (s *Server) StoppedChannel() (*Channel, []Stop) {
+	if s.Fresh() {
+		if x, ok := xslices.Find(s.Channels, (*Channel).IsStopped); ok {
+			return x, x.Stops
+		}
+	}
+	return nil, nil
+}
+
+// ManagedBy names the clustering software that manages the server; empty if there is none.
+func (s *Server) ManagedBy() string {
+	if !s.WasRead() || s.state.ManagedBy == "" {
+		return ""
+	}
+	return cmp.Or(map[string]string{"galera": "Galera", "group_replication": "Group Replication"}[s.state.ManagedBy],
+		s.state.ManagedBy)
+}
+
+// ReplacedView returns a view that found another server at this address; nil if there is none.
+func (s *Server) ReplacedView() *topology.View {
+	if s != nil {
+		if v, ok := xslices.Find(s.Views, func(v topology.View) bool { return v.Reach == topology.Replaced }); ok {
+			return &v
+		}
+	}
+	return nil
+}
+
+// HasEnded says that the host of the server refuses connections, so that its process has ended.
+func (s *Server) HasEnded() bool {
+	return slices.ContainsFunc(s.Views, func(v topology.View) bool { return v.Reach == topology.Refused })
+}
+
+// Lists says that a program is connected to the server as a replica under an address.
+func (s *Server) Lists(a topology.Addr) bool {
+	return s.WasRead() && slices.Contains(s.state.Replicas, a)
+}
+
+// SharesID says that a source cannot tell two replicas apart.
+func (s *Server) SharesID(o *Server) bool { return s.state.ID() != "" && s.state.ID() == o.state.ID() }
+
+// Runs says that both threads are running.
+func (x *Channel) Runs() bool { return x.IO == topology.ThreadYes && x.SQL == topology.ThreadYes }
+
+// IsStopped says that at least one thread is stopped.
+func (x *Channel) IsStopped() bool { return x.IO == topology.ThreadNo || x.SQL == topology.ThreadNo }
+
+// IsIdle says that the IO thread is stopped, and that neither thread has an error.
+func (x *Channel) IsIdle() bool {
+	return x.IO == topology.ThreadNo && x.IOError == "" && x.SQLError == ""
+}
+
+// IsStoppedManually says that a thread stopped without an error. An error of one thread does not
+// stop the other one.
+func (x *Channel) IsStoppedManually() bool {
+	return x.SQL == topology.ThreadNo && x.SQLErrno == 0 && x.SQLError == "" ||
+		x.IO == topology.ThreadNo && x.IOErrno == 0 && x.IOError == ""
+}
+
+// ID is what a source knows the server by: its server_uuid on MySQL, otherwise its server_id.
+func (s *Server) ID() string {
+	if !s.WasRead() {
+		return s.Identity.ID()
+	}
+	return s.state.ID()
+}
+
+// HasIDOfPrimary says that another server has the server_id of the primary.
+func (s *Server) HasIDOfPrimary() bool { return s != nil && s.cluster.hasIDOfPrimary(s) }

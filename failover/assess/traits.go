@@ -1,0 +1,33 @@
+package assess
+
+// Traits are the differences between MariaDB and MySQL that decisions and advice depend on.
+type Traits struct {
+	// Client is the command-line client, and StartReplica the statement that starts replication.
+	Client, StartReplica string
+	// CanClone says that the server can copy another one without an external command.
+	CanClone bool
+	// CanInject says that an empty transaction can take any GTID.
+	CanInject bool
+	// HasWaitCount says that commits can wait for more than one acknowledgement.
+	HasWaitCount bool
+	// ConfirmsOnShutdown says that a shutdown reports waiting commits as successful.
+	ConfirmsOnShutdown bool
+	// KillEndsWaits says that KILL of one session can end the semi-sync wait of others.
+	KillEndsWaits bool
+	// DumpThreadsHang says that a semi-sync primary can hang when a replica reconnects.
+	DumpThreadsHang bool
+	// DropsRelayLog says that the relay log is deleted if both threads were stopped. A drain
+	// therefore disables GTID positioning for a while.
+	DropsRelayLog bool
+	// ReportsHeartbeat says that a heartbeat period of 0 means "disabled", and not "unknown".
+	ReportsHeartbeat bool
+}
+
+func traitsOf(flavor string) Traits {
+	if flavor == "mariadb" {
+		return Traits{Client: "mariadb", StartReplica: "START SLAVE", KillEndsWaits: true, DumpThreadsHang: true,
+			DropsRelayLog: true, ReportsHeartbeat: true}
+	}
+	return Traits{Client: "mysql", StartReplica: "START REPLICA", CanClone: true, CanInject: true, HasWaitCount: true,
+		ConfirmsOnShutdown: true}
+}

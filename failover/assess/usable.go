@@ -1,0 +1,96 @@
+package assess
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// testedFor is how long the result of a test is valid.
+const testedFor = time.Minute
+
+// RefusesWrites says why applications cannot write to an instance that is not read-only, or could
+// not if it were the primary.
+func (c *Cluster) RefusesWrites(i *Server) string {
+	if !i.Fresh() {
+		return ""
+	}
+	if why := i.state.Obstacle(); why != "" {
+		return why
+	}
+	t := c.Tested(i.Addr)
+	// its promotion removed earlier causes
+	if t == nil || i.Addr == c.PrimaryAddr && t.At.Before(c.Snapshot.Route.Began()) {
+		return ""
+	}
+	return t.Write
+}
+
+// FailedPromotion is the last attempt of the open intent to promote an instance, if it failed;
+// otherwise nil.
+func (c *Cluster) FailedPromotion(a topology.Addr) *failover.RepairAttempt {
+	if t := c.LastTry(failover.Step{Act: failover.Promote, Target: a}); t.Failed() && c.Intent != nil &&
+		t.Last.After(c.Intent.At) {
+		return t
+	}
+	return nil
+}
+
+// ReplicationAccount checks, before a switchover, the account with which replicas connect to their
+// new source.
+func (c *Cluster) ReplicationAccount() []Precondition {
+	const name = "replication account"
+	t := c.Tested(c.PrimaryAddr)
+	switch {
+	case t == nil || t.Login != "":
+		return []Precondition{MetCheck(name, "the replication account was not tested")}
+	case t.Untested != "":
+		return []Precondition{MetCheck(name, "the replication account cannot be tested from the leader: %s", t.Untested)}
+	case t.Replication == "":
+		return []Precondition{MetCheck(name, "primary %s accepts the replication account", c.PrimaryAddr)}
+	}
+	return []Precondition{FailedCheck(name, failover.Refusal{
+		Rule: "replication_account", Subject: c.PrimaryAddr, Overridable: true,
+		Message: fmt.Sprintf("primary %s rejects the replication account, so replicas probably could not log in to a "+
+			"new primary either: %s",
+			c.PrimaryAddr, t.Replication),
+		Remedy: "fix the account on the primary, or correct mysql.replication_user and mysql.replication_password on " +
+			"the sidecars",
+	})}
+}
+
+// ForeignSources checks that a switchover does not end replication from a server outside of the
+// cluster. The new primary does not know that source.
+func (c *Cluster) ForeignSources() []Precondition {
+	foreign := c.OutsideSources()
+	if !c.Primary.Fresh() || len(foreign) == 0 {
+		return nil
+	}
+	return []Precondition{FailedCheck("sources of the primary", failover.Refusal{
+		Rule: "sources", Subject: c.PrimaryAddr, Overridable: true,
+		Message: fmt.Sprintf("primary %s replicates from %s, outside cluster %s. A switchover would stop that "+
+			"replication",
+			c.PrimaryAddr, topology.JoinAddrs(foreign), c.Snapshot.Cluster),
+		Remedy: "remove the external replication from the primary first. Alternatively, use --force, and then set up " +
+			"that replication on the new primary",
+	})}
+}
+
+// Tested is the last test of an instance; nil without a recent one.
+func (c *Cluster) Tested(a topology.Addr) *failover.ServerTest {
+	if t := c.LastTest(a); t != nil && c.Snapshot.TakenAt.Sub(t.At) < testedFor {
+		return t
+	}
+	return nil
+}
+
+// LastTest is the last test of an instance, however old it is; nil without one.
+func (c *Cluster) LastTest(a topology.Addr) *failover.ServerTest {
+	if n := slices.IndexFunc(c.ServerTests, func(t failover.ServerTest) bool { return t.Instance == a }); n >= 0 {
+		return &c.ServerTests[n]
+	}
+	return nil
+}

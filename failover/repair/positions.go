@@ -1,0 +1,70 @@
+package repair
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+)
+
+// Without GTID, Remora cannot compare, revert or clone. It moves a replica only at the anchor of
+// the last recovery.
+
+func repointByPosition(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
+	wanted := c.Policy.Rejoin != policy.RejoinManual
+	if i.IsReplica() {
+		wanted = c.Policy.Repair.WrongSource
+	}
+	if !wanted || !c.Primary.Fresh() || c.Downtime(i.Addr) != nil {
+		return failover.Step{}, false
+	}
+	step, _ := c.JoinAtAnchor(i)
+	return step, step.Act != ""
+}
+
+// WrongSourceReason completes a finding with the reason why Remora does not move a replica.
+func WrongSourceReason(c *assess.Cluster, i *assess.Server) string {
+	if c.Primary.Fresh() && i.Below(c.Primary).RefusesRows() {
+		return fmt.Sprintf(". Remora cannot repoint the replica, because it uses `binlog_format=STATEMENT` "+
+			"and cannot apply row events from primary %s. Set `binlog_format=ROW` on the replica", c.PrimaryAddr)
+	}
+	if c.HasLastCopyInRelayLog(i) {
+		return ". Remora will not repoint the replica, because its relay log may contain transactions that the primary " +
+			"does not have. " + phrase.Capitalize(KeepRelayLog(c, i))
+	}
+	if c.Primary.Fresh() && i.Below(c.Primary).MustApplyFirst() {
+		return ". Remora will repoint the replica when it has applied its relay log, which has transactions that are " +
+			"not in the binary logs of the primary"
+	}
+	if c.UsesGTID {
+		return ""
+	}
+	_, why := c.JoinAtAnchor(i)
+	return phrase.When(why != "", ". Remora cannot repoint the replica: %s", why)
+}
+
+// Only an instance at the anchor of the last recovery can return, because other positions of two
+// binary logs cannot be compared.
+func rejoinByPosition(c *assess.Cluster, i *assess.Server, r failover.RejoinRequest) ([]failover.Step,
+	*failover.Refusal) {
+	const change = "restore a backup of the primary manually, and start replication at the position recorded in the backup"
+	if r.Discard || r.Clone {
+		return nil, &failover.Refusal{Rule: "position", Subject: i.Addr, Remedy: change, Message: fmt.Sprintf(
+			"%s does not use GTID positioning, so Remora cannot compare it with primary %s. Remora also cannot tell where to start replication after a clone",
+			i.Addr, c.PrimaryAddr)}
+	}
+	step, why := c.JoinAtAnchor(i)
+	switch {
+	case why != "":
+		return nil, &failover.Refusal{Rule: "position", Subject: i.Addr,
+			Message: fmt.Sprintf("%s cannot replicate from primary %s: %s", i.Addr, c.PrimaryAddr, why),
+			Remedy:  change}
+	case step.Act == "":
+		step = failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: i.Channel().Addr,
+			SemiSync: c.ReplicaSemiSync(i), Reason: fmt.Sprintf("%s can resume replication where it stopped", i.Addr)}
+	}
+	step.Optional = false
+	return []failover.Step{step}, nil
+}
