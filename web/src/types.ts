@@ -2189,6 +2189,18 @@ export interface components {
              */
             at: string;
         };
+        /** @description Acks records the semi-sync acknowledgements of one server. */
+        Acks: {
+            /**
+             * @description May says that the server may acknowledge commits, or may have done so. Remora sets it before it
+             *     lets the server acknowledge, and clears it when other servers have all these commits.
+             */
+            may?: boolean;
+            /** @description Until is set when the server has stopped. It has acknowledged at most these transactions. */
+            until?: components["schemas"]["Bound"];
+            /** @description Discarded is what a restart may have removed from its relay log. */
+            discarded?: components["schemas"]["Bound"];
+        };
         /** @description ActiveFinding is since when a finding has existed without interruption, as far as this leader knows. */
         ActiveFinding: {
             /** @description Code is the code of the finding. */
@@ -2257,6 +2269,13 @@ export interface components {
             /** @description Warnings are those of [Verdict], also if clients can write. */
             warnings?: string[];
         };
+        /** @description Bound is an upper limit for the transactions that a server has acknowledged. */
+        Bound: {
+            /** @description Set contains the GTIDs of the transactions. */
+            set: string;
+            /** @description InFlight is how many further commits may have had a part of their acknowledgements. */
+            in_flight?: number;
+        };
         /** @description Candidate says whether an instance can become the primary. */
         Candidate: {
             /** @description Addr is the address of the server, as host:port. */
@@ -2312,10 +2331,10 @@ export interface components {
             rescued?: components["schemas"]["Rescued"][];
             /** @description Rejoins are the rejoins that are running or have failed. */
             rejoins?: components["schemas"]["Rejoining"][];
-            /** @description Clonings are the clones that have not ended, also those that an earlier leader started. */
-            clonings?: components["schemas"]["Cloning"][];
-            /** @description Incomplete are the instances that may lack rows of a primary. */
-            incomplete?: components["schemas"]["Incomplete"][];
+            /** @description Records are the records of the servers in the ledger. */
+            records?: components["schemas"]["Records"];
+            /** @description Claims are the transactions of replicas that the leader has not found on the primary yet. */
+            claims?: components["schemas"]["Claim"][];
             /** @description See the description of FirstSeen. */
             first_seen?: components["schemas"]["FirstSeen"];
             /** @description ServerTests are the results of the leader's last tests on the instances. */
@@ -2333,12 +2352,10 @@ export interface components {
             foreign?: string[];
             /** @description Promotable are the instances that every route lists which a proxy may still hold. */
             promotable?: string[];
-            /** @description OldPassword are the instances that may still use an earlier replication password. */
-            old_password?: string[];
-            /** @description Moves is an operator's last request to change replicas, and Manual is what such moves have left. */
+            /** @description Untrusted are the instances that get no password, because their certificates are not trusted. */
+            untrusted?: string[];
+            /** @description Moves is an operator's last request to change replicas. */
             moves?: components["schemas"]["MoveList"];
-            /** @description Manual lists the moves of operators that repairs must keep. */
-            manual?: components["schemas"]["ManualState"][];
             /** @description Properties are the tags and the other stored properties. Policy.Servers already includes them. */
             properties?: components["schemas"]["PolicyProperties"][];
             /** @description FailedQueries are the queries of the policy that have failed. */
@@ -2346,7 +2363,7 @@ export interface components {
             /** @description LeaseTime is the longest lease.ttl plus the longest lease.fence_time of the fleet. */
             lease_time?: string;
             /**
-             * @description PendingStatements are the servers on which a statement from before the open intent may still be
+             * @description PendingStatements are the servers on which a statement that starts replication may still be
              *     running.
              */
             pending_statements?: components["schemas"]["PendingStatement"][];
@@ -2360,10 +2377,24 @@ export interface components {
             /** @description Message describes the result. */
             message: string;
         };
-        /** @description Cloning says that Remora is replacing the data of an instance. */
-        Cloning: {
+        /** @description Claim is a set of transactions that a replica has executed and that claim to be from the primary. */
+        Claim: {
             /** @description Instance is the address of the server, as host:port. */
             instance: string;
+            /** @description Set contains the GTIDs of the transactions. */
+            set: string;
+            /**
+             * Format: date-time
+             * @description Since is the time of the replica's reading.
+             */
+            since: string;
+            /** @description Run is the run of the primary at that time. */
+            run?: string;
+            /** @description Uptime is the uptime of the primary at that time. */
+            uptime: string;
+        };
+        /** @description Cloning says that Remora is replacing the data of an instance. */
+        Cloning: {
             /** @description Donor is the server from which the data is copied. */
             donor: string;
             /**
@@ -2607,6 +2638,35 @@ export interface components {
             /** @description Value is the new value. */
             value?: string;
         };
+        /** @description Doubt says that an instance may lack rows of a primary, which its GTIDs do not show. */
+        Doubt: {
+            /** @description Instance is the address of the server, as host:port. */
+            instance: string;
+            /**
+             * @description Primary is the server whose rows may be missing. It is empty once that server has been cloned
+             *     or forgotten.
+             */
+            primary?: string;
+            /** @description FoundOn is the server that Reason describes, if Instance and Primary no longer name it. */
+            found_on?: string;
+            /**
+             * Format: date-time
+             * @description Since is when Remora recorded this.
+             */
+            since: string;
+            /** @description Reason says how Remora found it. */
+            reason: string;
+            /**
+             * @description Lost makes the doubt a suspicion: the primary has forgotten these GTIDs without a restart, so it
+             *     still has their rows. Heartbeats show whether the instance skips transactions because of that.
+             */
+            lost?: string;
+            /**
+             * @description IsEnded says that the data have been replaced, or were found to be complete. The entry stays as
+             *     long as the cause is visible.
+             */
+            is_ended?: boolean;
+        };
         /** @description Downtime is a period in which an instance causes no automatic failover. */
         Downtime: {
             /** @description Instance is the address of the server, as host:port. */
@@ -2667,6 +2727,11 @@ export interface components {
         Finding: {
             /** @description Code is the kind of problem. `remora explain` describes each code. */
             code: string;
+            /**
+             * @description Situation is set if Code is one of orchestrator's variants of a problem. It is the code of that
+             *     problem, and stays the same while the variant changes.
+             */
+            situation?: string;
             /** @description Instance is the address of the server, as host:port. */
             instance?: string;
             /** @description Node is set instead of Instance for a sidecar or its proxy. */
@@ -2783,6 +2848,39 @@ export interface components {
             agents?: components["schemas"]["AgentSummary"];
             clusters: components["schemas"]["ClusterRow"][] | null;
         };
+        /** @description Handover is what a recovery has left for the servers that took part in it. */
+        Handover: {
+            /** @description Recovery is the ID of the recovery. */
+            recovery: string;
+            /** @description Kind is the kind of recovery, such as "failover" or "switchover". */
+            kind: string;
+            /** @description Code is the finding that caused the recovery. */
+            code?: string;
+            /** @description Epoch is the epoch from which proxies send no writes to From. */
+            epoch: number;
+            /** @description From is the old primary. */
+            from: string;
+            /** @description To is the server that was to be promoted. */
+            to: string;
+            /**
+             * Format: date-time
+             * @description EndedAt is when the recovery ended.
+             */
+            ended_at?: string;
+            /** @description Forced says that an operator overrode refusals. */
+            forced?: boolean;
+            /** @description TargetDied says that To died before the replicas had been moved to it. */
+            target_died?: boolean;
+            /** @description Positions says that the replicas used file and offset instead of GTID. */
+            positions?: boolean;
+            /** @description Anchor is the position at which replicas without GTID can change between From and To. */
+            anchor?: components["schemas"]["Anchor"];
+            /**
+             * @description AwaitsComparison says that this server is From, and that Remora has not yet compared it with the
+             *     primary to correct the recorded loss.
+             */
+            awaits_comparison?: boolean;
+        };
         /** @description Heartbeats is what the leader has measured with the heartbeat table. */
         Heartbeats: {
             /** @description Primary is the server on which the heartbeats are written. */
@@ -2827,30 +2925,6 @@ export interface components {
             output?: string;
             /** @description Error is empty if the hook succeeded. */
             error?: string;
-        };
-        /** @description Incomplete says that an instance may lack rows of a primary, which its GTIDs do not show. */
-        Incomplete: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
-            /**
-             * @description Primary is the server whose rows may be missing. It is empty once that server has been cloned
-             *     or forgotten.
-             */
-            primary?: string;
-            /** @description FoundOn is the server that Reason describes, if Instance and Primary no longer name it. */
-            found_on?: string;
-            /**
-             * Format: date-time
-             * @description Since is when Remora recorded this.
-             */
-            since: string;
-            /** @description Reason says how Remora found it. */
-            reason: string;
-            /**
-             * @description Cloned says that the data have been replaced since. The entry stays as long as the cause is
-             *     visible.
-             */
-            cloned?: boolean;
         };
         /** @description InstanceStatus is a summary of one instance. */
         InstanceStatus: {
@@ -2935,6 +3009,8 @@ export interface components {
             by_hand?: boolean;
             /** @description Replicas are the replicas of From at the time of the decision. */
             replicas?: string[];
+            /** @description Stopped are those of Replicas that were stopped or unreadable before the recovery. */
+            stopped?: string[];
             /** @description OutsideSources are the sources of From that are not part of the cluster. To does not get them. */
             outside_sources?: string[];
             /**
@@ -3045,21 +3121,24 @@ export interface components {
             summary: string;
             /** @description HasLoss says that acknowledged transactions are lost, or may be. */
             has_loss?: boolean;
-            /** @description Details name the transactions. Estimates are missing when the final number is known. */
+            /** @description Details name the transactions. */
             details?: string[];
         };
         /** @description LostPart is one fact about the transactions that a recovery has lost. */
         LostPart: {
             /** @description Message describes the fact. */
             message: string;
-            /** @description IsEstimate says that the fact comes from the last readings of the old primary. */
-            is_estimate?: boolean;
+            /**
+             * @description Instance is the server whose readings the part is based on. It is omitted if no later reading
+             *     can correct the part.
+             */
+            instance?: string;
+            /** @description Set contains the GTIDs of the transactions, as far as they are known. */
+            set?: string;
+            /** @description Certainty says how well Set describes the transactions. */
+            certainty: string;
             /** @description IsUnacknowledged says that no client knows these transactions to be committed. */
             is_unacknowledged?: boolean;
-            /** @description IsUncounted says that the GTID sets do not show this loss, so its size stays unknown. */
-            is_uncounted?: boolean;
-            /** @description Saved is set when Remora has saved transactions of the old primary as SQL. */
-            saved?: components["schemas"]["SavedPart"];
         };
         /** @description ManageChange is one change in a proxy or on an instance. */
         ManageChange: {
@@ -3083,8 +3162,6 @@ export interface components {
         };
         /** @description ManualState is the result of a move that repairs must keep. */
         ManualState: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
             /** @description Action is what the operator did. */
             action: string;
             /** @description Source is the source after relocate, or the one before detach. */
@@ -3219,8 +3296,6 @@ export interface components {
              * @description Open is when the writer was last seen writable.
              */
             open?: string;
-            /** @description Boot identifies the run of the server at that time, see [topology.State]. */
-            boot?: string;
             /** @description See the description of Stopped. */
             writes?: components["schemas"]["Stopped"];
         };
@@ -3618,6 +3693,48 @@ export interface components {
             /** @description Total is the number of proxies. */
             total: number;
         };
+        /** @description Record is what the ledger knows about one server. */
+        Record: {
+            /** @description Addr is the address that Remora uses for the server. */
+            addr: string;
+            /** @description Names are other known addresses of the same server, sorted. */
+            names?: string[];
+            /** @description Identity is that of the server that answered at these addresses. It is omitted if none has. */
+            identity?: components["schemas"]["TopologyIdentity"];
+            /** @description Version counts the changes of the record. */
+            version?: number;
+            /**
+             * @description Run is the run of the server that Remora knows. Another run means a restart. For the primary it
+             *     is the last run in which the server accepted writes.
+             */
+            run?: string;
+            /** @description RestartedAsPrimary says that the primary has restarted since it got this role. */
+            restarted_as_primary?: boolean;
+            /** @description Acks says whether the server may have the only other copy of acknowledged commits. */
+            acks?: components["schemas"]["Acks"];
+            /** @description Handover is the last recovery in which the server took part. */
+            handover?: components["schemas"]["Handover"];
+            /** @description Source is the source that the server should have, because a recovery could not move it there. */
+            source?: string;
+            /** @description StoppedBy is the recovery that may have left replication stopped. */
+            stopped_by?: string;
+            /** @description ClosedBy is the rolled back recovery whose delayed statement may set the primary read-only. */
+            closed_by?: string;
+            /** @description Manual is what an operator's last move has left. */
+            manual?: components["schemas"]["ManualState"];
+            /** @description HasOldPassword says that the server may still use an earlier replication password. */
+            has_old_password?: boolean;
+            /** @description Cloning is a clone to the server that has not ended. */
+            cloning?: components["schemas"]["Cloning"];
+            /** @description Doubts are the reasons why its rows may differ from what its GTID set claims. */
+            doubts?: components["schemas"]["Doubt"][];
+            /** @description Errant are transactions that claim to be from the primary, and that the primary did not write. */
+            errant?: string;
+            /** @description WasUnsynced says that the server failed as a primary that did not sync its commits to disk. */
+            was_unsynced?: boolean;
+        };
+        /** @description Records are the records of a cluster, sorted by address. */
+        Records: components["schemas"]["Record"][];
         /** @description Recovery is one failover or switchover with its outcome, kept as history. */
         Recovery: {
             /** @description See the description of Intent. */
@@ -3652,8 +3769,8 @@ export interface components {
             error?: string;
             /** @description Lost describes the known lost transactions, and the replicas that could not follow. */
             lost?: components["schemas"]["LostPart"][];
-            /** @description LostCount is the number of transactions that are known to be lost, see [LostCount]. */
-            lost_count?: number;
+            /** @description IsCompared says that the old primary has returned, and that Lost has all that only it had. */
+            is_compared?: boolean;
             /**
              * @description MissingReplicas are those of the intent's Replicas that did not replicate from the primary when
              *     the recovery ended.
@@ -3703,8 +3820,8 @@ export interface components {
             error?: string;
             /** @description Lost describes the known lost transactions, and the replicas that could not follow. */
             lost?: components["schemas"]["LostPart"][];
-            /** @description LostCount is the number of transactions that are known to be lost, see [LostCount]. */
-            lost_count?: number;
+            /** @description IsCompared says that the old primary has returned, and that Lost has all that only it had. */
+            is_compared?: boolean;
             /**
              * @description MissingReplicas are those of the intent's Replicas that did not replicate from the primary when
              *     the recovery ended.
@@ -3808,8 +3925,8 @@ export interface components {
              */
             allow_data_loss?: boolean;
             /**
-             * @description Restored confirms that the data are complete although a clone was interrupted: the operator has
-             *     restored them.
+             * @description Restored confirms that the data are complete, because the operator has restored or checked
+             *     them. It ends all doubts about the instance, and accepts its present identity.
              */
             restored?: boolean;
             /** @description By names the person or program that made the request. */
@@ -3907,13 +4024,12 @@ export interface components {
             /** @description Error is the error of the last attempt. */
             error?: string;
             /**
-             * @description Solution is what an operator must do before the step can succeed. Why was the reason of the
-             *     step at that time. Remora repeats the step only if it has another reason. Empty Solution: the
-             *     next attempt may succeed.
+             * @description Solution is what an operator must do before the step can succeed. It is empty if the next
+             *     attempt may succeed.
              */
             solution?: string;
-            /** @description Reason says why the repair was needed. */
-            reason?: string;
+            /** @description Until contains the transactions of the step that failed with a Solution. */
+            until?: string;
         };
         /** @description ReplicaCount says how many replicas of a cluster replicate. */
         ReplicaCount: {
@@ -3931,6 +4047,13 @@ export interface components {
              * @description At is the time of the measurement.
              */
             at: string;
+            /** @description Run is the run of the replica at that time. */
+            run?: string;
+            /**
+             * Format: date-time
+             * @description Written is when the leader began to write the heartbeat that the replica was compared with.
+             */
+            written?: string;
             /** @description Lag is the measured lag. */
             lag: string;
             /** @description Missing counts the heartbeats that the replica lacks although its GTID set contains them. */
@@ -3981,6 +4104,10 @@ export interface components {
             heartbeats?: number;
             /** @description Idle is the number of further transactions that change no data, such as FLUSH. */
             idle?: number;
+            /** @description Data contains the GTIDs of the transactions that change data. It is omitted if it is very large. */
+            data?: string;
+            /** @description IsCopy says that an earlier file has the same transactions. */
+            is_copy?: boolean;
             /** @description Obsolete says that the instance no longer has these transactions. It may use their GTIDs again. */
             obsolete?: boolean;
         };
@@ -4016,6 +4143,10 @@ export interface components {
             heartbeats?: number;
             /** @description Idle is the number of further transactions that change no data, such as FLUSH. */
             idle?: number;
+            /** @description Data contains the GTIDs of the transactions that change data. It is omitted if it is very large. */
+            data?: string;
+            /** @description IsCopy says that an earlier file has the same transactions. */
+            is_copy?: boolean;
             /** @description Obsolete says that the instance no longer has these transactions. It may use their GTIDs again. */
             obsolete?: boolean;
         };
@@ -4023,13 +4154,6 @@ export interface components {
         ResumeRequest: {
             /** @description By names the person or program that made the request. */
             by?: string;
-        };
-        /** @description SavedPart counts transactions that were saved as SQL. */
-        SavedPart: {
-            /** @description Transactions is the number of saved transactions. */
-            transactions: number;
-            /** @description IsComplete says that the old primary had no others. */
-            is_complete?: boolean;
         };
         /** @description SemiSyncPlan contains the semi-sync settings for an instance. */
         SemiSyncPlan: {
@@ -4171,7 +4295,7 @@ export interface components {
             source?: string;
             /**
              * @description Until is what Target must have executed for CatchUp. For SaveErrant, Discard and Inject it
-             *     contains the transactions concerned.
+             *     contains the transactions concerned, and for ReleaseCommits those that the replicas have.
              */
             until?: string;
             /**
@@ -4876,7 +5000,7 @@ export interface components {
              *     server.
              */
             machine?: string;
-            /** @description Boot changes with each start of the server. */
+            /** @description Boot changes with each start of the server, and when its clock is set back. */
             boot?: string;
             /**
              * @description ReportedAs is the address that the instance reports to its source (report_host, report_port).
@@ -4981,8 +5105,10 @@ export interface components {
              *     that reading and this one.
              */
             restart_gap?: string;
-            /** @description UptimeBeforeRestart is the Uptime at that last reading. It is set together with RestartGap. */
-            uptime_before_restart?: string;
+            /** @description FormerRun is the run of the server at that last reading. It is set together with RestartGap. */
+            former_run?: string;
+            /** @description LostInRestart says that a restart has removed a part of Lost. So its rows may be gone too. */
+            lost_in_restart?: boolean;
             /**
              * @description ObservedUptime is the time between the first reading after the start of the server and this
              *     one. It is more exact than Uptime, which is in whole seconds. 0: unknown.
@@ -5007,6 +5133,8 @@ export interface components {
             persisted_writable?: string[];
             /** @description Events describes the scheduled events. Nil: not read. */
             events?: components["schemas"]["TopologyEvents"];
+            /** @description Unread says which optional parts of this reading are missing, with the errors of the server. */
+            unread?: string;
             /**
              * @description ManagedBy is the cluster technology that manages the server: "group_replication" or "galera".
              *     Empty: normal replication.
@@ -5103,13 +5231,16 @@ export interface components {
 }
 export type AcknowledgeRequest = components['schemas']['AcknowledgeRequest'];
 export type Acknowledgement = components['schemas']['Acknowledgement'];
+export type Acks = components['schemas']['Acks'];
 export type ActiveFinding = components['schemas']['ActiveFinding'];
 export type AgentSummary = components['schemas']['AgentSummary'];
 export type Anchor = components['schemas']['Anchor'];
 export type Availability = components['schemas']['Availability'];
+export type Bound = components['schemas']['Bound'];
 export type Candidate = components['schemas']['Candidate'];
 export type Case = components['schemas']['Case'];
 export type Check = components['schemas']['Check'];
+export type Claim = components['schemas']['Claim'];
 export type Cloning = components['schemas']['Cloning'];
 export type ClusterRow = components['schemas']['ClusterRow'];
 export type ClusterStatus = components['schemas']['ClusterStatus'];
@@ -5123,6 +5254,7 @@ export type DoctorFix = components['schemas']['DoctorFix'];
 export type DoctorPinnedSessions = components['schemas']['DoctorPinnedSessions'];
 export type DoctorReport = components['schemas']['DoctorReport'];
 export type DoctorSetting = components['schemas']['DoctorSetting'];
+export type Doubt = components['schemas']['Doubt'];
 export type Downtime = components['schemas']['Downtime'];
 export type DowntimeRequest = components['schemas']['DowntimeRequest'];
 export type DrainRequest = components['schemas']['DrainRequest'];
@@ -5137,9 +5269,9 @@ export type FixRequest = components['schemas']['FixRequest'];
 export type FixResult = components['schemas']['FixResult'];
 export type Fleet = components['schemas']['Fleet'];
 export type FleetChange = components['schemas']['FleetChange'];
+export type Handover = components['schemas']['Handover'];
 export type Heartbeats = components['schemas']['Heartbeats'];
 export type HookResult = components['schemas']['HookResult'];
-export type Incomplete = components['schemas']['Incomplete'];
 export type InstanceStatus = components['schemas']['InstanceStatus'];
 export type Intent = components['schemas']['Intent'];
 export type Interruption = components['schemas']['Interruption'];
@@ -5186,6 +5318,8 @@ export type PolicySwitchover = components['schemas']['PolicySwitchover'];
 export type PrivilegedSession = components['schemas']['PrivilegedSession'];
 export type PropertiesRequest = components['schemas']['PropertiesRequest'];
 export type ProxyCount = components['schemas']['ProxyCount'];
+export type Record = components['schemas']['Record'];
+export type Records = components['schemas']['Records'];
 export type Recovery = components['schemas']['Recovery'];
 export type RecoveryRecord = components['schemas']['RecoveryRecord'];
 export type RecoveryReply = components['schemas']['RecoveryReply'];
@@ -5204,7 +5338,6 @@ export type Request = components['schemas']['Request'];
 export type Rescued = components['schemas']['Rescued'];
 export type RescuedFile = components['schemas']['RescuedFile'];
 export type ResumeRequest = components['schemas']['ResumeRequest'];
-export type SavedPart = components['schemas']['SavedPart'];
 export type SemiSyncPlan = components['schemas']['SemiSyncPlan'];
 export type ServerTest = components['schemas']['ServerTest'];
 export type Session = components['schemas']['Session'];
