@@ -4,10 +4,11 @@
 //
 // Each package below answers one question, and imports only those above it in this list:
 //
-//   - facts: what does the case say about the servers?
+//   - assess: what is true of each server, and of each pair of replica and source?
 //   - promotion: which replica is promoted?
 //   - routing: which servers get writes and reads?
 //   - repair: what can be repaired without a recovery?
+//   - moves: how does an operator's request change replicas?
 //   - plan: which steps of the open recovery remain?
 //   - diagnosis: what is wrong, and can clients write?
 //   - decision: what starts now, or why does nothing start?

@@ -65,6 +65,9 @@ func reflector(comments map[string]string) *jsonschema.Reflector {
 				return ""
 			}
 			name := prefix + strings.TrimPrefix(t.Name(), prefix)
+			if name == "Record" { // TypeScript has a type with this name
+				name = "ServerRecord"
+			}
 			if other, ok := named[name]; ok && other != t {
 				panic(fmt.Sprintf("%v and %v have the same name in the schema", t, other))
 			}

@@ -3693,48 +3693,8 @@ export interface components {
             /** @description Total is the number of proxies. */
             total: number;
         };
-        /** @description Record is what the ledger knows about one server. */
-        Record: {
-            /** @description Addr is the address that Remora uses for the server. */
-            addr: string;
-            /** @description Names are other known addresses of the same server, sorted. */
-            names?: string[];
-            /** @description Identity is that of the server that answered at these addresses. It is omitted if none has. */
-            identity?: components["schemas"]["TopologyIdentity"];
-            /** @description Version counts the changes of the record. */
-            version?: number;
-            /**
-             * @description Run is the run of the server that Remora knows. Another run means a restart. For the primary it
-             *     is the last run in which the server accepted writes.
-             */
-            run?: string;
-            /** @description RestartedAsPrimary says that the primary has restarted since it got this role. */
-            restarted_as_primary?: boolean;
-            /** @description Acks says whether the server may have the only other copy of acknowledged commits. */
-            acks?: components["schemas"]["Acks"];
-            /** @description Handover is the last recovery in which the server took part. */
-            handover?: components["schemas"]["Handover"];
-            /** @description Source is the source that the server should have, because a recovery could not move it there. */
-            source?: string;
-            /** @description StoppedBy is the recovery that may have left replication stopped. */
-            stopped_by?: string;
-            /** @description ClosedBy is the rolled back recovery whose delayed statement may set the primary read-only. */
-            closed_by?: string;
-            /** @description Manual is what an operator's last move has left. */
-            manual?: components["schemas"]["ManualState"];
-            /** @description HasOldPassword says that the server may still use an earlier replication password. */
-            has_old_password?: boolean;
-            /** @description Cloning is a clone to the server that has not ended. */
-            cloning?: components["schemas"]["Cloning"];
-            /** @description Doubts are the reasons why its rows may differ from what its GTID set claims. */
-            doubts?: components["schemas"]["Doubt"][];
-            /** @description Errant are transactions that claim to be from the primary, and that the primary did not write. */
-            errant?: string;
-            /** @description WasUnsynced says that the server failed as a primary that did not sync its commits to disk. */
-            was_unsynced?: boolean;
-        };
         /** @description Records are the records of a cluster, sorted by address. */
-        Records: components["schemas"]["Record"][];
+        Records: components["schemas"]["ServerRecord"][];
         /** @description Recovery is one failover or switchover with its outcome, kept as history. */
         Recovery: {
             /** @description See the description of Intent. */
@@ -4168,6 +4128,46 @@ export interface components {
              *     sessions see them, and while too few replicas are attached. Otherwise it would be useless.
              */
             timeout?: string;
+        };
+        /** @description Record is what the ledger knows about one server. */
+        ServerRecord: {
+            /** @description Addr is the address that Remora uses for the server. */
+            addr: string;
+            /** @description Names are other known addresses of the same server, sorted. */
+            names?: string[];
+            /** @description Identity is that of the server that answered at these addresses. It is omitted if none has. */
+            identity?: components["schemas"]["TopologyIdentity"];
+            /** @description Version counts the changes of the record. */
+            version?: number;
+            /**
+             * @description Run is the run of the server that Remora knows. Another run means a restart. For the primary it
+             *     is the last run in which the server accepted writes.
+             */
+            run?: string;
+            /** @description RestartedAsPrimary says that the primary has restarted since it got this role. */
+            restarted_as_primary?: boolean;
+            /** @description Acks says whether the server may have the only other copy of acknowledged commits. */
+            acks?: components["schemas"]["Acks"];
+            /** @description Handover is the last recovery in which the server took part. */
+            handover?: components["schemas"]["Handover"];
+            /** @description Source is the source that the server should have, because a recovery could not move it there. */
+            source?: string;
+            /** @description StoppedBy is the recovery that may have left replication stopped. */
+            stopped_by?: string;
+            /** @description ClosedBy is the rolled back recovery whose delayed statement may set the primary read-only. */
+            closed_by?: string;
+            /** @description Manual is what an operator's last move has left. */
+            manual?: components["schemas"]["ManualState"];
+            /** @description HasOldPassword says that the server may still use an earlier replication password. */
+            has_old_password?: boolean;
+            /** @description Cloning is a clone to the server that has not ended. */
+            cloning?: components["schemas"]["Cloning"];
+            /** @description Doubts are the reasons why its rows may differ from what its GTID set claims. */
+            doubts?: components["schemas"]["Doubt"][];
+            /** @description Errant are transactions that claim to be from the primary, and that the primary did not write. */
+            errant?: string;
+            /** @description WasUnsynced says that the server failed as a primary that did not sync its commits to disk. */
+            was_unsynced?: boolean;
         };
         /** @description ServerTest is the result of the leader's tests with new sessions of what a recovery needs. */
         ServerTest: {
@@ -5318,7 +5318,6 @@ export type PolicySwitchover = components['schemas']['PolicySwitchover'];
 export type PrivilegedSession = components['schemas']['PrivilegedSession'];
 export type PropertiesRequest = components['schemas']['PropertiesRequest'];
 export type ProxyCount = components['schemas']['ProxyCount'];
-export type Record = components['schemas']['Record'];
 export type Records = components['schemas']['Records'];
 export type Recovery = components['schemas']['Recovery'];
 export type RecoveryRecord = components['schemas']['RecoveryRecord'];
@@ -5339,6 +5338,7 @@ export type Rescued = components['schemas']['Rescued'];
 export type RescuedFile = components['schemas']['RescuedFile'];
 export type ResumeRequest = components['schemas']['ResumeRequest'];
 export type SemiSyncPlan = components['schemas']['SemiSyncPlan'];
+export type ServerRecord = components['schemas']['ServerRecord'];
 export type ServerTest = components['schemas']['ServerTest'];
 export type Session = components['schemas']['Session'];
 export type SessionRequest = components['schemas']['SessionRequest'];
