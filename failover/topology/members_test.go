@@ -121,6 +121,7 @@ func TestAnotherServerAtTheAddressOfAnInstance(t *testing.T) {
 		{"a power failure removed all that it wrote as the primary", promoted, []View{primary, seen(b, 2, "m2", "y", "0-1-1000")}, b, Up},
 		{"another machine with a similar position", promoted, []View{primary, seen(b, 2, "m9", "y", "0-1-1000")}, b, Down},
 		{"the same machine with a longer history of another origin", promoted, []View{primary, seen(b, 2, "m2", "y", "0-9-5000")}, b, Down},
+		{"a backup of the new primary", promoted, []View{seen(a, 1, "m1", "x", "0-2-1005,0-1-1100"), seen(b, 2, "m2", "y", "0-1-1050", func(st *State) { st.ReadOnly = true })}, b, Up},
 		{"an empty server on the same machine", maria, []View{primary, seen(b, 2, "m2", "y", "")}, b, Up},
 		{"the same server_id with another history", maria, []View{primary, seen(b, 2, "m2", "y", "0-1-3")}, b, Down},
 		{"another history, but it replicates from the primary", maria, []View{primary, seen(b, 2, "m2", "y", "0-1-3", follows(a, "1"))}, b, Up},

@@ -237,7 +237,15 @@ func TestCommitsThatReplicasHaveAreReleased(t *testing.T) {
 	})
 	must(t, s.Do(testContext(t), failover.Step{Act: failover.SetSemiSync, Target: addr(replica),
 		SemiSync: &failover.SemiSyncPlan{Replica: true}}))
-	must(t, s.Do(testContext(t), failover.Step{Act: failover.ReleaseCommits, Target: addr(primary)}))
+	release := failover.Step{Act: failover.ReleaseCommits, Target: addr(primary)}
+	if look(t, primary).Flavor == "mariadb" { // a KILL would also confirm commits that nobody has checked
+		must(t, s.Do(testContext(t), release))
+		if look(t, primary).SemiSync.Waiting == 0 {
+			t.Fatal("a commit was released that the step does not name")
+		}
+	}
+	release.Until = look(t, primary).Executed
+	must(t, s.Do(testContext(t), release))
 	failed := 0
 	for range clients {
 		if err := <-told; err != nil {

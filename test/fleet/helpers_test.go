@@ -68,7 +68,7 @@ func found(t *testing.T, ctx context.Context, f *fleet.Fleet, code failover.Code
 			return false, err.Error()
 		}
 		i := slices.IndexFunc(c.Findings, func(f failover.Finding) bool {
-			return f.Code == code && (instance == "" || string(f.Instance) == instance)
+			return (f.Code == code || f.Situation == code) && (instance == "" || string(f.Instance) == instance)
 		})
 		if i < 0 {
 			return false, fmt.Sprintf("%s; findings: %v", c.Message, c.Findings)
