@@ -226,8 +226,8 @@ func (c *Cluster) describeStrangers(spare int) string {
 		"the only copy of some acknowledged transactions from primary %s", strings.Join(list, ", "), c.PrimaryAddr)
 }
 
-// MayHaveDiscarded says that a replica may have lost acknowledged commits that no other one has.
-func (c *Cluster) MayHaveDiscarded(i *Server) bool {
+// mayHaveDiscarded says that a replica may have lost acknowledged commits that no other one has.
+func (c *Cluster) mayHaveDiscarded(i *Server) bool {
 	r := i.Record
 	return !i.state.Lost.Empty() || i.state.Run() != r.Run || r.Acks.Discarded != nil
 }

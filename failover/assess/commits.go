@@ -71,7 +71,7 @@ func (c *Cluster) Unacknowledged() []topology.Addr {
 func (c *Cluster) hasWaiting(r *Server) bool {
 	prim := c.Primary.state
 	ahead := !prim.Executed.Contains(r.state.Received())
-	return c.Primary.Below(r).Extra().Empty() && c.AheadOfPrimary(r).Empty() &&
+	return c.Primary.Below(r).Extra().Empty() && c.aheadOfPrimary(r).Empty() &&
 		(ahead || prim.Flavor != "mysql" || prim.SemiSync.WaitPoint != failover.AfterSync)
 }
 

@@ -49,14 +49,14 @@ func (c *Cluster) lacksHeartbeats(i *Server) bool {
 func (c *Cluster) hasAllHeartbeats(x *failover.Doubt) bool {
 	h := c.heartbeatOf(x.Instance)
 	return h != nil && h.Missing == 0 && h.Lag == 0 && c.Policy.Heartbeat.LagQuery == "" &&
-		c.LacksRowsOf(c.PrimaryAddr, x.Instance) == nil && !x.Affects(c.doubts, c.PrimaryAddr)
+		c.lacksRowsOf(c.PrimaryAddr, x.Instance) == nil && !x.Affects(c.doubts, c.PrimaryAddr)
 }
 
 // whyHasOwnRows returns the reason why an instance may have rows that the primary lacks; empty if
 // there is none.
 func (c *Cluster) whyHasOwnRows(i *Server) failover.DoubtReason {
 	switch {
-	case i.Fresh() && c.HasUnloggedRows(i.state):
+	case i.Fresh() && c.hasUnloggedRows(i.state):
 		return failover.LogWasTruncated
 	case i.Fresh() && hasReusedGTIDs(i.state), c.whyIncomplete() != "" && c.HasLostTransactions(i):
 		return failover.HistoryShortened
@@ -64,10 +64,10 @@ func (c *Cluster) whyHasOwnRows(i *Server) failover.DoubtReason {
 	return ""
 }
 
-// HasUnloggedRows says that a crash may have left rows on a server that its binary log does not
+// hasUnloggedRows says that a crash may have left rows on a server that its binary log does not
 // show. If the primary has the same transactions, the server can replicate them again and
 // acknowledge commits. A conflict then stops its SQL thread.
-func (c *Cluster) HasUnloggedRows(st *topology.State) bool {
+func (c *Cluster) hasUnloggedRows(st *topology.State) bool {
 	return st.LogTruncated || !c.Primary.state.Executed.Contains(st.LostTail)
 }
 
@@ -86,7 +86,7 @@ func (c *Cluster) whySkips(i *Server) failover.DoubtReason {
 		skipsOwnTransactions(c.Primary.state, i.state) {
 		return failover.OwnTransactionsSkipped
 	}
-	if i.Fresh() && c.HasUnloggedRows(i.state) {
+	if i.Fresh() && c.hasUnloggedRows(i.state) {
 		return failover.LogWasTruncated
 	}
 	if i.Fresh() && c.isBelowFilter(i) {
@@ -145,22 +145,22 @@ func (c *Cluster) HasLostTransactions(i *Server) bool { return !c.lostOn(i).Empt
 // RowsMayDiffer says that one of two instances may lack rows of the other, though their GTIDs do
 // not show it; nil if nothing suggests that.
 func (c *Cluster) RowsMayDiffer(a, b topology.Addr) *failover.Doubt {
-	return cmp.Or(c.LacksRowsOf(a, b), c.LacksRowsOf(b, a))
+	return cmp.Or(c.lacksRowsOf(a, b), c.lacksRowsOf(b, a))
 }
 
-// LacksRowsOf returns a record by which instance `a` may lack rows that `b` has; nil if there is
+// lacksRowsOf returns a record by which instance `a` may lack rows that `b` has; nil if there is
 // none.
-func (c *Cluster) LacksRowsOf(a, b topology.Addr) *failover.Doubt {
+func (c *Cluster) lacksRowsOf(a, b topology.Addr) *failover.Doubt {
 	if list := failover.RowsLacking(c.doubts, a, b); len(list) > 0 {
 		return &list[0]
 	}
 	return nil
 }
 
-// MayLackRowsOf says why the promotion of an instance may lose rows of the primary that its GTIDs
+// mayLackRowsOf says why the promotion of an instance may lose rows of the primary that its GTIDs
 // do not show; nil if nothing suggests that. A clone does not help while the primary continues to
 // write rows that it does not log.
-func (c *Cluster) MayLackRowsOf(a, primary topology.Addr) *failover.Doubt {
+func (c *Cluster) mayLackRowsOf(a, primary topology.Addr) *failover.Doubt {
 	for n, x := range c.doubts {
 		if x.Instance == a && x.Primary == primary &&
 			(x.Reason == failover.LogWasFiltered || x.Reason == failover.LogWasClosed ||
@@ -168,7 +168,7 @@ func (c *Cluster) MayLackRowsOf(a, primary topology.Addr) *failover.Doubt {
 			return &c.doubts[n]
 		}
 	}
-	return c.LacksRowsOf(a, primary)
+	return c.lacksRowsOf(a, primary)
 }
 
 // KeepsFilteringLog says that the primary still has the binary log filters because of which an

@@ -19,12 +19,12 @@ func (c *Cluster) WhyLastCopy(i *Server) string {
 			return x.Instance == i.Addr && x.Reason == reason && !x.IsEnded && !x.Affects(c.doubts, c.PrimaryAddr)
 		})
 	}
-	switch lacking := c.LacksRowsOf(c.PrimaryAddr, i.Addr); {
+	switch lacking := c.lacksRowsOf(c.PrimaryAddr, i.Addr); {
 	case c.HasLostTransactions(i) || c.mayHoldLostHistory(i):
 		return "the primary lost transactions, or a GTID history was reset"
 	case hasReusedGTIDs(i.state):
 		return "it lost transactions and then reused their GTIDs for new transactions"
-	case c.HasUnloggedRows(i.state) || isRecorded(failover.LogWasTruncated):
+	case c.hasUnloggedRows(i.state) || isRecorded(failover.LogWasTruncated):
 		return failover.LogWasTruncated.String()
 	case lacking != nil:
 		return fmt.Sprintf("primary %s may lack them. On %s, %s", c.PrimaryAddr, lacking.Origin(), lacking.Reason)
@@ -32,7 +32,7 @@ func (c *Cluster) WhyLastCopy(i *Server) string {
 		(isRecorded(failover.OwnTransactionsSkipped) || skipsOwnTransactions(c.Primary.state, i.state)):
 		return "its GTID history lacks transactions that it wrote, for example after `RESET MASTER` or a crash, so " +
 			"the history does not show which rows it has"
-	case c.wasUnsynced(i) && c.WasPrimary(i):
+	case c.wasUnsynced(i) && c.wasPrimary(i):
 		return "it is a former primary that did not flush every commit to disk, so a crash may have left rows that " +
 			"its GTID position does not show (see sync_binlog)"
 	case c.wasAheadOfSource(i):
@@ -55,7 +55,7 @@ func (c *Cluster) wasUnsynced(i *Server) bool {
 func (c *Cluster) hasUnexplainedRows(i *Server) bool {
 	const duplicateKey, outOfOrder = 1062, topology.OutOfOrderGTID
 	src := i.state.Source()
-	return src != nil && (src.SQLErrno == duplicateKey || src.SQLErrno == outOfOrder) && c.WasPrimary(i) &&
+	return src != nil && (src.SQLErrno == duplicateKey || src.SQLErrno == outOfOrder) && c.wasPrimary(i) &&
 		c.ExtraOf(i).Empty()
 }
 
@@ -95,7 +95,7 @@ func (c *Cluster) StartMayDeleteLastCopy(i *Server) bool {
 // neither there nor saved. Remora can save only transactions that were applied.
 func (c *Cluster) HasLastCopyInRelayLog(i *Server) bool {
 	return c.UsesGTID && c.Primary.Fresh() && i.IsReplica() && i.Channel().Source != c.PrimaryAddr &&
-		!c.IsSaved(i.Addr, i.Below(c.Primary).Discards())
+		!c.IsSaved(i.Addr, i.Below(c.Primary).discards())
 }
 
 // ForgottenToRestore returns the GTIDs that a replica has applied and forgotten, if they would give

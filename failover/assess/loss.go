@@ -123,7 +123,7 @@ func (c *Cluster) unknownLoss(in *failover.Intent) failover.LostPart {
 
 // lossByRestart says that the old primary may have lost commits; empty if it has not.
 func (c *Cluster) lossByRestart(from *Server, in *failover.Intent) failover.LostPart {
-	if c.HasFailedAndReturned(from) && (in.WasUnsynced || from.state.MayLoseCommits) || !from.state.Lost.Empty() {
+	if c.hasFailedAndReturned(from) && (in.WasUnsynced || from.state.MayLoseCommits) || !from.state.Lost.Empty() {
 		return failover.LostPart{Certainty: failover.LossPossible, Message: fmt.Sprintf(
 			"%s restarted and may have lost acknowledged transactions that were not flushed to disk", in.From)}
 	}
@@ -136,7 +136,7 @@ func (c *Cluster) lossByRestart(from *Server, in *failover.Intent) failover.Lost
 func (c *Cluster) handedOver(to *Server) bool {
 	from := c.Server(c.Intent.From)
 	if from.Fresh() {
-		return !c.HasFailedAndReturned(from)
+		return !c.hasFailedAndReturned(from)
 	}
 	return from != nil && from.IsFullyReadOnly() && to.state.Executed.Contains(from.state.Executed)
 }
@@ -243,13 +243,13 @@ func (c *Cluster) lacksOnlyUnacknowledged(final History) bool {
 	st := c.Primary.state
 	return st.GuardedFor > 0 && final.Contains(c.history(st, st.Unguarded)) == Yes && st.SemiSync.Waiting > 0 &&
 		st.SemiSync.WaitPoint == failover.AfterSync &&
-		!slices.ContainsFunc(c.DirectReplicas, func(r *Server) bool { return !r.Fresh() || c.MayHaveDiscarded(r) })
+		!slices.ContainsFunc(c.DirectReplicas, func(r *Server) bool { return !r.Fresh() || c.mayHaveDiscarded(r) })
 }
 
 // DescribeMissingRows says why the promotion of a server may lose rows of a primary that its GTIDs
 // do not show; empty if nothing suggests that.
 func (c *Cluster) DescribeMissingRows(a, primary topology.Addr) string {
-	if x := c.MayLackRowsOf(a, primary); x != nil {
+	if x := c.mayLackRowsOf(a, primary); x != nil {
 		return fmt.Sprintf("%s may be missing more rows than the GTID sets show: %s", x.Instance, x.Reason)
 	}
 	return ""

@@ -135,9 +135,9 @@ func (p Pair) Extra() gtid.Set {
 	return p.source.Received.Missing(exact(p.replica.state, p.replica.Executed.set)).set
 }
 
-// Discards returns what a move would delete: the transactions that are only in the relay log of the
+// discards returns what a move would delete: the transactions that are only in the relay log of the
 // replica. Those of a living primary do not count, because the replica may have been read later.
-func (p Pair) Discards() gtid.Set {
+func (p Pair) discards() gtid.Set {
 	only := p.source.Received.With(p.replica.Executed).Missing(p.replica.Received).set
 	if primary := p.replica.cluster.Primary; primary.Fresh() {
 		return dropOrigin(only, primary.state)

@@ -51,15 +51,15 @@ func (c *Cluster) heldLog(i *Server) topology.Coordinates {
 	if isTarget && i.state != nil && !i.IsReplica() {
 		return in.Anchor.Source
 	}
-	if src := c.channelByPosition(i, c.PrimaryAddr); src != nil && c.SameSource(src, c.PrimaryAddr) {
+	if src := c.channelByPosition(i, c.PrimaryAddr); src != nil && c.sameSource(src, c.PrimaryAddr) {
 		return src.ReceivedPosition()
 	}
 	return topology.Coordinates{}
 }
 
-// SameSource says that a replica has received from this server, as far as is known. Another server
+// sameSource says that a replica has received from this server, as far as is known. Another server
 // may have taken over the address.
-func (c *Cluster) SameSource(src *topology.Source, source topology.Addr) bool {
+func (c *Cluster) sameSource(src *topology.Source, source topology.Addr) bool {
 	st := c.stateOf(source)
 	return src.SourceID == "" || st == nil || src.SourceID == st.ID()
 }
@@ -196,7 +196,7 @@ type Position struct {
 // from there by position.
 func (s *Server) PositionIn(source topology.Addr) *Position {
 	if x := s.ChannelTo(source); x != nil && !x.GTID && !x.LacksGTID {
-		return &Position{x.raw.ReceivedPosition(), x.raw.AppliedTo, s.cluster.SameSource(x.raw, source)}
+		return &Position{x.raw.ReceivedPosition(), x.raw.AppliedTo, s.cluster.sameSource(x.raw, source)}
 	}
 	return nil
 }

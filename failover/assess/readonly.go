@@ -31,9 +31,9 @@ func (c *Cluster) SetReadOnlyManually() string {
 	return ""
 }
 
-// HasFailedAndReturned says that the old primary of the open recovery has restarted since it was
+// hasFailedAndReturned says that the old primary of the open recovery has restarted since it was
 // last known to accept writes, or that its lost transactions caused the recovery.
-func (c *Cluster) HasFailedAndReturned(from *Server) bool {
+func (c *Cluster) hasFailedAndReturned(from *Server) bool {
 	return from.Restarted || c.Intent.Code == CodePrimaryLostTransactions
 }
 
@@ -160,7 +160,7 @@ func (c *Cluster) HolderOfLost() *Server {
 }
 
 // HasReturned says that the old primary of the open recovery is readable and has restarted.
-func (c *Cluster) HasReturned() bool { return c.Primary.Fresh() && c.HasFailedAndReturned(c.Primary) }
+func (c *Cluster) HasReturned() bool { return c.Primary.Fresh() && c.hasFailedAndReturned(c.Primary) }
 
 // Shortened returns the transactions that a server had at an earlier reading and does not have now.
 func (s *Server) Shortened() gtid.Set { return s.state.Lost }

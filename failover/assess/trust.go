@@ -162,11 +162,11 @@ func (c *Cluster) LostByPrimary() (*Server, gtid.Set) {
 	return nil, gtid.Set{}
 }
 
-// AheadOfPrimary returns the transactions of the primary that a direct replica has and that the
+// aheadOfPrimary returns the transactions of the primary that a direct replica has and that the
 // primary's last reading lacks. The replica may just have been read later. MySQL sends a
 // transaction before it counts it as executed, so there the result is empty unless it exceeds the
 // number of sessions.
-func (c *Cluster) AheadOfPrimary(r *Server) gtid.Set {
+func (c *Cluster) aheadOfPrimary(r *Server) gtid.Set {
 	st := c.Primary.state
 	if st.Flavor == "mariadb" { // it may remember a deleted domain, or have once used the primary's ID
 		return keepOrigin(r.ChannelTo(c.PrimaryAddr).raw.Received.NewerThan(st.Executed), st)
@@ -207,10 +207,10 @@ func (c *Cluster) LostUnobserved() (lost gtid.Set) {
 			continue
 		}
 		since := r.ReadAt.Add(-r.state.UnchangedFor.D())
-		if r.state.UnchangedFor == 0 || c.Primary.ReadAt.Sub(since) < longestReading || c.AheadOfPrimary(r).Empty() {
+		if r.state.UnchangedFor == 0 || c.Primary.ReadAt.Sub(since) < longestReading || c.aheadOfPrimary(r).Empty() {
 			return gtid.Set{}
 		}
-		lost = lost.Union(c.AheadOfPrimary(r))
+		lost = lost.Union(c.aheadOfPrimary(r))
 	}
 	return lost
 }
@@ -232,8 +232,8 @@ func (c *Cluster) RefuseUnread() (list []failover.Refusal) {
 	return list
 }
 
-// WasPrimary says that an instance has written a part of the history of the cluster.
-func (c *Cluster) WasPrimary(i *Server) bool {
+// wasPrimary says that an instance has written a part of the history of the cluster.
+func (c *Cluster) wasPrimary(i *Server) bool {
 	h := i.Record.Handover
 	return h != nil && h.From == i.Addr || !keepOrigin(c.Primary.state.Executed, i.state).Empty()
 }

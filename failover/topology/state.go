@@ -320,25 +320,9 @@ func (s *State) Received() gtid.Set {
 	return set
 }
 
-// Covers says whether s has received everything that `other` has executed. In strict mode, the last
-// position includes everything before it. So s can lack old entries, for example because it was
-// restored from a backup.
-func (s *State) Covers(other *State) bool {
-	return s.Received().Contains(other.position(other.Executed))
-}
-
 // HasApplied says whether s has executed all transactions of a set that s or another replica has
 // received.
 func (s *State) HasApplied(set gtid.Set) bool { return s.Executed.Contains(set.Heads()) }
-
-// Extra returns the transactions that `other` has executed and s has never received. If s is the
-// primary, these are the errant transactions of `other`.
-func (s *State) Extra(other *State) gtid.Set {
-	if s.Covers(other) {
-		return gtid.Set{}
-	}
-	return other.MissingFrom(other.Executed, s.Received())
-}
 
 // MissingFrom returns the transactions of a set that are not in `known`. The set must be from s,
 // because the comparison depends on its strict mode.
@@ -349,13 +333,7 @@ func (s *State) MissingFrom(set, known gtid.Set) gtid.Set {
 	return set.SubtractCertain(known)
 }
 
-// CompareReceived says which of two instances has received more transactions.
-func CompareReceived(a, b *State) gtid.Order {
-	more := a.Received().Contains(b.position(b.Received()))
-	less := b.Received().Contains(a.position(a.Received()))
-	return gtid.OrderOf(more, less)
-}
-
+// position is the part of a set that implies the rest.
 func (s *State) position(set gtid.Set) gtid.Set {
 	if s.GTIDStrict {
 		return set.Heads()

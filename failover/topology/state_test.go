@@ -18,60 +18,6 @@ func mariadb(executed, received string) *State {
 	return st
 }
 
-func loose(st *State) *State { st.GTIDStrict = false; return st }
-
-func TestCovers(t *testing.T) {
-	const u = "00000000-0000-0000-0000-000000000001"
-	tests := []struct {
-		name  string
-		s, o  *State
-		want  bool
-		extra string
-	}{
-		{"equal", mariadb("0-1-100", ""), mariadb("0-1-100", ""), true, ""},
-		{"ahead", mariadb("0-1-101", ""), mariadb("0-1-100", ""), true, ""},
-		{"received transactions count", mariadb("0-1-90", "0-1-100"), mariadb("0-1-100", ""), true, ""},
-		{"behind", mariadb("0-1-90", "0-1-95"), mariadb("0-1-100", ""), false, "0-1-(96..100)"},
-		{"a promoted server with new transactions", mariadb("0-1-100,0-2-105", ""), mariadb("0-1-100", ""), true, ""},
-		{"the old primary has new transactions too", mariadb("0-1-100,0-2-105", ""), mariadb("0-1-103", ""), false, "0-1-(101..103)"},
-		{"strict mode: the last position includes old entries", mariadb("0-1-100", ""), mariadb("0-1-100,0-9-50", ""), true, ""},
-		{"without strict mode it does not", mariadb("0-1-100", ""), loose(mariadb("0-1-100,0-9-50", "")), false, "0-9-(50)"},
-		{"MySQL", mariadb(u+":1-100", ""), mariadb(u+":1-99", ""), true, ""},
-		{"MySQL, a gap", mariadb(u+":1-50:52-100", ""), mariadb(u+":1-100", ""), false, u + ":51"},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			if got := tt.s.Covers(tt.o); got != tt.want {
-				t.Errorf("covers: %v, want %v", got, tt.want)
-			}
-			if got := tt.s.Extra(tt.o).String(); got != tt.extra {
-				t.Errorf("extra: %q, want %q", got, tt.extra)
-			}
-		})
-	}
-}
-
-func TestCompareReceived(t *testing.T) {
-	tests := []struct {
-		name string
-		a, b *State
-		want gtid.Order
-	}{
-		{"equal, applied or not", mariadb("0-1-90", "0-1-100"), mariadb("0-1-100", "0-1-100"), gtid.Equal},
-		{"ahead", mariadb("0-1-90", "0-1-101"), mariadb("0-1-100", "0-1-100"), gtid.Ahead},
-		{"behind", mariadb("0-1-90", "0-1-99"), mariadb("0-1-100", "0-1-100"), gtid.Behind},
-		{"divergent", mariadb("0-1-101", ""), mariadb("0-1-100,0-2-101", ""), gtid.Divergent},
-		{"divergent domains", mariadb("0-1-101,1-1-5", ""), mariadb("0-1-100,1-1-6", ""), gtid.Divergent},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			if got := CompareReceived(tt.a, tt.b); got != tt.want {
-				t.Errorf("%s, want %s", got, tt.want)
-			}
-		})
-	}
-}
-
 func TestHasApplied(t *testing.T) {
 	st := mariadb("0-1-100", "0-1-105")
 	if !st.HasApplied(gtid.MustParse("0-1-100,0-9-50")) || st.HasApplied(st.Received()) {

@@ -178,7 +178,7 @@ func TestADivergedMySQLServerIsCloned(t *testing.T) {
 	must(t, sv.Do(ctx, step))
 	must(t, <-back)
 	st := look(t, target)
-	if !st.SuperReadOnly || !look(t, donor).Covers(st) {
+	if !st.SuperReadOnly || !covers(look(t, donor), st) {
 		t.Errorf("cloned: closed %v, it stands at %s, its donor at %s", st.SuperReadOnly, st.Executed,
 			look(t, donor).Executed)
 	}

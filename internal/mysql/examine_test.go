@@ -91,7 +91,7 @@ func (w ward) follow(t *testing.T, a diagnostics.Advice) {
 	primary := look(t, w.top.Primary())
 	for _, s := range w.top.Replicas() {
 		must(t, s.Replicating(testContext(t)))
-		if extra := primary.Extra(look(t, s)); !extra.Empty() {
+		if extra := look(t, s).Executed.Subtract(primary.Received()); !extra.Empty() {
 			t.Fatalf("after %s on %s, %s has transactions of its own: %s", a, a.Target, s.Name, extra)
 		}
 	}

@@ -191,3 +191,6 @@ func eventually(t *testing.T, what string, fn func() (bool, string)) {
 	t.Helper()
 	must(t, lab.Eventually(testContext(t), what, 5*time.Millisecond, fn))
 }
+
+// covers says that a server has received everything that another one has executed.
+func covers(s, other *topology.State) bool { return s.Received().Contains(other.Executed.Heads()) }

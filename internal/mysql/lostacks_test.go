@@ -45,7 +45,7 @@ func TestWhatAReplicaHasAlreadyIsNotAcknowledged(t *testing.T) {
 	st := look(t, primary)
 	for _, r := range []*lab.Server{middle, last} {
 		have := look(t, r)
-		if ahead := !st.Executed.Contains(have.Received()); !have.Covers(st) || ahead != (r.Flavor() == lab.MySQL) {
+		if ahead := !st.Executed.Contains(have.Received()); !covers(have, st) || ahead != (r.Flavor() == lab.MySQL) {
 			t.Errorf("%s has received %s, and the primary executed %s", r.Name, have.Received(), st.Executed)
 		}
 	}

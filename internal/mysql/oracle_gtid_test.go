@@ -57,14 +57,14 @@ func TestGTIDsWithTags(t *testing.T) {
 	must(t, s.Do(testContext(t), failover.Step{Act: failover.Repoint, Target: addr(third), Source: addr(next)}))
 	tagged(next, "billing", 6)
 	hasWritten(t, third, 6)
-	if st := look(t, third); !st.Executed.Contains(late) || !look(t, next).Covers(st) {
+	if st := look(t, third); !st.Executed.Contains(late) || !covers(look(t, next), st) {
 		t.Errorf("the third has %s", st.Executed)
 	}
 
 	must(t, old.Start(testContext(t)))
 	st := look(t, old)
 	extra := st.Executed.Subtract(look(t, next).Executed)
-	if want := gtid.MustParse(uuid + ":billing:3"); !extra.Equal(want) || look(t, next).Covers(st) {
+	if want := gtid.MustParse(uuid + ":billing:3"); !extra.Equal(want) || covers(look(t, next), st) {
 		t.Fatalf("what the old primary alone has: %s, want %s", extra, want)
 	}
 	var saved strings.Builder

@@ -138,7 +138,7 @@ func TestAnOldPrimaryFollowsTheNewOne(t *testing.T) {
 	must(t, s.Do(testContext(t), failover.Step{Act: failover.Promote, Target: addr(next)}))
 	write(t, next, 2)
 	must(t, old.Start(testContext(t)))
-	if !look(t, next).Covers(look(t, old)) {
+	if !covers(look(t, next), look(t, old)) {
 		t.Fatal("the old primary has more than the new one")
 	}
 	twice(t, s, failover.Step{Act: failover.Repoint, Target: addr(old), Source: addr(next)})
