@@ -78,7 +78,7 @@ type MoveList struct {
 
 // Current returns the move that is running; nil if there is none.
 func (l *MoveList) Current() *Move {
-	if l == nil || l.Error != "" || l.Done >= len(l.Moves) {
+	if l == nil || l.Error != "" || l.Done < 0 || l.Done >= len(l.Moves) {
 		return nil
 	}
 	return &l.Moves[l.Done]

@@ -154,7 +154,10 @@ func (l Records) WithAll(change func(*Record)) Records {
 // Doubts lists the doubts about all servers.
 func (l Records) Doubts() (list []Doubt) {
 	for n := range l {
-		list = append(list, l[n].Doubts...)
+		for _, x := range l[n].Doubts {
+			x.Instance = l[n].Addr // the server may have another address by now
+			list = append(list, x)
+		}
 	}
 	return list
 }

@@ -48,7 +48,7 @@ func (c *Cluster) isAbsent(i *Server) bool {
 // MySQL does not count a commit as executed while it still waits for a second acknowledgement.
 func (c *Cluster) primaryBound() *failover.Bound {
 	ref := c.reference()
-	b := &failover.Bound{Set: c.Primary.Received.decides}
+	b := &failover.Bound{Set: c.boundOf(ref, ref.Received())}
 	if s := ref.SemiSync; s.WaitCount > 1 && s.Waiting > 0 {
 		b.InFlight = max(ref.Connections, s.Waiting)
 	}
@@ -71,7 +71,7 @@ func (c *Cluster) updateAcks(i *Server, r *failover.Record) {
 	case i.Fresh() && r.Cloning == nil && i.Acknowledges(c.PrimaryAddr).Answer != No:
 		a.May, a.Until = true, nil
 	case isCurrent:
-		until = &failover.Bound{Set: c.history(i.state, i.Received.set.Union(i.state.Lost)).decides}
+		until = &failover.Bound{Set: c.boundOf(i.state, i.Received.set.Union(i.state.Lost))}
 	case isPrimaryLater && c.isAbsent(i) && c.canBound(i):
 		until = c.primaryBound()
 	case isPrimaryLater && c.isListed(i) && (i.state == nil || i.state.UsesSemiSync()),
@@ -91,13 +91,15 @@ func (c *Cluster) updateAcks(i *Server, r *failover.Record) {
 // false while nothing limits that: the primary has not been read since the restart.
 func (c *Cluster) acceptRun(i *Server, r *failover.Record) bool {
 	st, a, ref := i.state, &r.Acks, c.reference()
+	isIndirect := i.IsReplica() && i.ChannelTo(c.PrimaryAddr) == nil && c.Server(i.Channel().Source) != nil
 	switch {
-	case c.Policy.Server(c.PrimaryAddr).Ignore, !a.May && (c.isAbsent(i) || c.Policy.Durability != policy.SemiSync):
+	case c.Policy.Server(c.PrimaryAddr).Ignore:
+	case !a.May && (c.isAbsent(i) || isIndirect || c.Policy.Durability != policy.SemiSync):
 	case ref != nil && st.RestartGap > 0 && st.FormerRun == r.Run &&
 		i.ReadAt.Add(-st.RestartGap.D()).After(c.Primary.ReadAt): // it was read while idle, so Lost is complete
 	case ref != nil && c.Primary.ReadAt.After(i.ReadAt.Add(-st.ObservedUptime.D())):
 		a.May, a.Discarded = true, c.primaryBound()
-	case c.isAbsent(i) && c.canBound(i):
+	case a.Until != nil && c.isAbsent(i) && c.canBound(i): // without Until, it may have connected later
 		a.Discarded = c.primaryBound()
 	default:
 		return false
@@ -126,7 +128,7 @@ func (c *Cluster) clearAcks() {
 		return b != nil && c.requiredAcknowledgements() <= len(xslices.Filter(c.Servers, func(o *Server) bool {
 			r := o.Record
 			return o.Fresh() && r.Acks.May && r.Acks.Until == nil && r.Run == o.state.Run() && r.Cloning == nil &&
-				b.IsIn(o.state.Received())
+				c.hasReached(o, b)
 		}))
 	}
 	for _, i := range c.Servers {
@@ -138,6 +140,14 @@ func (c *Cluster) clearAcks() {
 			*a = failover.Acks{}
 		}
 	}
+}
+
+// hasReached says that a replica has everything within a bound. Without GTID, a bound names no
+// transactions, so the replica must have caught up with a living primary.
+func (c *Cluster) hasReached(s *Server, b *failover.Bound) bool {
+	lag, isKnown := s.Lag()
+	return b.IsIn(s.state.Received()) && (c.UsesGTID || c.Primary.Fresh() && s.Receives(c.PrimaryAddr) && isKnown &&
+		lag == 0)
 }
 
 // hasUnnamedRelayLog says that a replica has received transactions that no GTID set names. MariaDB
@@ -178,14 +188,15 @@ func (c *Cluster) QuorumFor(promoted, donor *Server) (q AckQuorum) {
 			has = has.Union(i.state.Received())
 		}
 	}
+	isIn := func(b *failover.Bound) bool { return c.UsesGTID && b.IsIn(has) }
 	for _, i := range c.Servers {
 		r, list := i.Record, &q.Unread
 		switch {
 		case !r.Acks.May:
 			continue
-		case i.state != nil && i.state.Run() != r.Run, r.Acks.Discarded != nil && !r.Acks.Discarded.IsIn(has):
+		case i.state != nil && i.state.Run() != r.Run, r.Acks.Discarded != nil && !isIn(r.Acks.Discarded):
 			list = &q.Restarted
-		case r.Acks.Until.IsIn(has):
+		case isIn(r.Acks.Until):
 			list = &q.Known
 		case r.Cloning != nil: // what it acknowledged is gone with its data
 		case i != promoted && c.hasUnnamedRelayLog(i):
@@ -216,6 +227,9 @@ func (c *Cluster) describeStrangers(spare int) string {
 	}
 	known := xslices.Filter(c.Servers, func(i *Server) bool {
 		a := i.Record.Acks
+		if !c.Primary.Fresh() && i.Fresh() && !a.May { // it may have stopped after the last reading of the primary
+			a = c.Records.Of(i.Addr).Acks
+		}
 		return a.May && (a.Until == nil || c.isListed(i))
 	})
 	n := min(len(list), max(0, ref.SemiSync.Clients-len(known)))

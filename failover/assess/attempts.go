@@ -10,8 +10,8 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// IsUnsettled says that the last reading of an instance proves nothing about its replication for
-// that reason.
+// IsUnsettled says that the last reading of an instance proves nothing about its replication,
+// because a pending statement may still start that.
 func (c *Cluster) IsUnsettled(i *Server) bool { return !c.isSettledAt(i.Addr, i.ReadAt) }
 
 // LocalTime is a time from the clock of an earlier leader. A time in the future comes from a wrong

@@ -19,8 +19,8 @@ func (c *Cluster) SourceSemiSync(n int) *failover.SemiSyncPlan {
 	return plan
 }
 
-// ReplicaSemiSync is the semi-sync setting of a replica. A replica that cannot acknowledge, or has
-// no complete data, does not. With durability: async, only a setting is changed that could stop
+// ReplicaSemiSync is the semi-sync setting of a replica. It acknowledges if
+// [Server.CanAcknowledge]. With durability: async, only a setting is changed that could stop
 // replication: a replica must not wait for acknowledgements itself.
 func (c *Cluster) ReplicaSemiSync(i *Server) *failover.SemiSyncPlan {
 	if c.needsOwnTransactions(i) {
@@ -190,9 +190,9 @@ func (c *Cluster) Acknowledgers(source topology.Addr) []*Server {
 	return xslices.Filter(c.Servers, func(s *Server) bool { return s.Acknowledges(source).Answer == Yes })
 }
 
-// CanAcknowledge says that Remora may let a replica acknowledge. It needs the plugin and complete
-// data. A delayed replica does not count, because others could not get its transactions before the
-// delay is over.
+// CanAcknowledge says that Remora may let a replica acknowledge. It needs the plugin, and must have
+// no unfinished clone. A delayed replica does not count, because others could not get its
+// transactions before the delay is over.
 func (s *Server) CanAcknowledge() bool {
 	return s.WasRead() && !s.IsDelayed() && !s.LacksReplicaPlugin() && s.Record.Cloning == nil
 }

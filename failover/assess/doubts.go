@@ -44,7 +44,7 @@ func (c *Cluster) lacksHeartbeats(i *Server) bool {
 		c.ReplicatesFrom(i.Addr, c.PrimaryAddr)
 }
 
-// hasAllHeartbeats says that a measurement ends a record: the replica has caught up with a complete
+// hasAllHeartbeats says that a measurement ends a doubt: the replica has caught up with a complete
 // primary, and lacks nothing.
 func (c *Cluster) hasAllHeartbeats(x *failover.Doubt) bool {
 	h := c.heartbeatOf(x.Instance)
@@ -148,7 +148,7 @@ func (c *Cluster) RowsMayDiffer(a, b topology.Addr) *failover.Doubt {
 	return cmp.Or(c.lacksRowsOf(a, b), c.lacksRowsOf(b, a))
 }
 
-// lacksRowsOf returns a record by which instance `a` may lack rows that `b` has; nil if there is
+// lacksRowsOf returns a doubt by which instance `a` may lack rows that `b` has; nil if there is
 // none.
 func (c *Cluster) lacksRowsOf(a, b topology.Addr) *failover.Doubt {
 	if list := failover.RowsLacking(c.doubts, a, b); len(list) > 0 {

@@ -94,7 +94,8 @@ func (c *Cluster) ownTransactions(i *Server) gtid.Set {
 // report makes a reading seem newer than it is.
 const claimSettles = 3 * time.Second
 
-// Claims returns what the leader has to remember until the next cycle to find errant transactions.
+// NextClaims returns what the leader has to remember until the next cycle to find errant
+// transactions.
 func (c *Cluster) NextClaims() (list []failover.Claim) {
 	for _, i := range c.Under(c.PrimaryAddr) {
 		if x := c.claimOf(i); !x.Set.Empty() {
@@ -135,22 +136,19 @@ func (c *Cluster) updateErrant(i *Server, r *failover.Record) {
 	if x.Set.Empty() || c.Primary.ReadAt.Sub(x.Since) < claimSettles || (ref.Uptime-x.Uptime).D() < claimSettles {
 		return
 	}
-	// What all replicas have, the primary has lost. MySQL also sends a commit before it counts it.
-	var received gtid.Set
-	if src := i.state.Source(); src != nil {
-		received = src.Received
+	if ref.Flavor == "mysql" && (ref.SemiSync.Stalled > 0 || c.Primary.HasWaitingCommits()) {
+		return // MySQL sends a commit before it counts it
 	}
-	shared := x.Set
+	// What an independent replica has too, the primary has sent and lost.
 	others := xslices.Filter(c.Under(c.PrimaryAddr), func(o *Server) bool {
 		return o != i && o.Fresh() && !o.IsDelayed() && !c.ReplicatesFrom(o.Addr, i.Addr)
 	})
+	own := x.Set
 	for _, o := range others {
-		shared = shared.Intersect(o.state.Received())
+		own = own.Subtract(o.state.Received())
 	}
-	if len(others) == 0 {
-		shared = received
-	} else if ref.Flavor == "mysql" && x.Set.Count() <= uint64(ref.Connections) {
-		shared = shared.Union(received)
+	if i.IsReplica() && (len(others) == 0 || ref.Flavor == "mysql" && x.Set.Count() <= uint64(ref.Connections)) {
+		own = own.Subtract(i.Channel().Received.set)
 	}
-	r.Errant = r.Errant.Union(x.Set.Subtract(shared))
+	r.Errant = r.Errant.Union(own)
 }

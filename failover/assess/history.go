@@ -104,14 +104,26 @@ func exact(st *topology.State, set gtid.Set) History {
 // newest transaction of each domain decides, on MySQL the last one that the primary wrote.
 func (c *Cluster) history(st *topology.State, set gtid.Set) History {
 	h := exact(st, set)
-	switch {
-	case c.Policy.GTID != policy.GTIDLastExecuted:
-	case st.Flavor == "mysql" && c.Primary.WasRead() && c.Primary.ServerUUID != "":
-		h.decides = keepOrigin(set, c.Primary.state).Last()
-	default:
-		h.decides = set.Last()
+	if c.Policy.GTID == policy.GTIDLastExecuted {
+		h.decides = c.lastOf(st, set)
 	}
 	return h
+}
+
+func (c *Cluster) lastOf(st *topology.State, set gtid.Set) gtid.Set {
+	if st.Flavor == "mysql" && c.Primary.WasRead() && c.Primary.ServerUUID != "" {
+		set = keepOrigin(set, c.Primary.state)
+	}
+	return set.Last()
+}
+
+// boundOf returns the part of a set that another server must have for a [failover.Bound]. With
+// gtid: declarative, servers may lack old transactions forever.
+func (c *Cluster) boundOf(st *topology.State, set gtid.Set) gtid.Set {
+	if !c.TrustsHistories() {
+		return c.lastOf(st, set)
+	}
+	return c.history(st, set).decides
 }
 
 // TrustsHistories says that histories may refuse a promotion or a move. With gtid: declarative they

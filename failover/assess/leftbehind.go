@@ -80,8 +80,8 @@ func ServedWords(nodes []string) string {
 	return fmt.Sprintf("the proxies on %s may still send writes to the old primary", phrase.List(nodes))
 }
 
-// CloseProxiesAdvice returns what an operator can do so that these proxies no longer send writes to
-// it.
+// CloseProxiesAdvice returns what an operator can do so that the proxies of these nodes no longer
+// send writes to the old primary.
 func CloseProxiesAdvice(nodes []string) string {
 	words := "wait until each proxy has switched to the new primary or its sidecar's lease has expired. Stop any " +
 		"proxy that is not responding. If you stop a proxy whose sidecar is not reporting, also run"

@@ -40,13 +40,23 @@ func (s *Server) Below(source *Server) Pair { return Pair{s, source} }
 // Follows says whether the replica could replicate from the source, once that has its transactions.
 // It is unknown for an older release series: that often works, so Remora tries it, but does not
 // rely on it.
-func (p Pair) Follows() Verdict {
+func (p Pair) Follows() Verdict { return p.follows(p.canFetch()) }
+
+// FollowsAfterApplying is [Pair.Follows] for a replica that applies its relay log first.
+func (p Pair) FollowsAfterApplying() Verdict {
+	if p.Unavailable().Empty() {
+		return p.follows(yes)
+	}
+	return p.Follows()
+}
+
+func (p Pair) follows(fetch Verdict) Verdict {
 	c, r, from := p.replica.cluster, p.replica, p.source
 	incompatible := func(a Answer, why Reason) Verdict {
 		return verdict(a, why, "%s (%s, binlog_format %s) cannot replicate from %s (%s, binlog_format %s)", r.Addr,
 			r.Version, r.BinlogFormat, from.Addr, from.Version, from.BinlogFormat)
 	}
-	switch fetch := p.canFetch(); {
+	switch {
 	case r.Product != from.Product:
 		return incompatible(No, OtherProduct)
 	case p.RefusesRows():

@@ -11,7 +11,7 @@ import (
 )
 
 // Decisions use the records as they are after the current readings. The leader commits the
-// difference, see [ChangedRecords], so that the next leader knows it too.
+// difference, see [Cluster.ChangedRecords], so that the next leader knows it too.
 
 // Record returns the current record of a server, which may be ignored or unknown.
 func (c *Cluster) Record(a topology.Addr) *failover.Record {
@@ -76,12 +76,22 @@ func (c *Cluster) endOf(h *failover.Handover) time.Time {
 	return c.LocalTime(h.EndedAt)
 }
 
-// ChangedRecords returns the records that differ from those in the ledger. There are none during a
-// recovery or without a reading of the primary, because a failover needs the earlier records. The
-// readings of the `unsettled` instances may show the middle of a step, and so raise no doubt.
+// ChangedRecords returns the records that differ from those in the ledger. A failover needs the
+// records from before the failure. So there are none during a recovery, and only new acknowledgers
+// without a reading of the primary. The readings of the `unsettled` instances may show the middle
+// of a step, and so raise no doubt.
 func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []failover.Record) {
-	if c.Intent != nil || !c.Primary.Fresh() {
+	if c.Intent != nil {
 		return nil
+	}
+	if !c.Primary.Fresh() {
+		for _, i := range c.Acknowledgers(c.PrimaryAddr) {
+			if r := c.Records.Of(i.Addr); !r.Acks.May || r.Acks.Until != nil {
+				r.Acks.May, r.Acks.Until = true, nil
+				changed = append(changed, r)
+			}
+		}
+		return changed
 	}
 	doubts := c.Records.WithDoubts(c.updatedDoubts(unsettled))
 	for _, i := range c.Servers {

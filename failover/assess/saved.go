@@ -10,9 +10,9 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// ExtraOf are those that a read-only instance has and the primary will never get: the
-// errant ones of a replica, or everything beyond the primary for an instance that does not follow
-// it. Empty if unknown.
+// ExtraOf returns the transactions that a read-only instance has and the primary will never get:
+// the errant ones of a replica, or everything beyond the primary for an instance that does not
+// follow it. Empty if unknown.
 func (c *Cluster) ExtraOf(i *Server) gtid.Set {
 	switch {
 	case !c.Primary.Fresh() || !i.Fresh() || i.Addr == c.PrimaryAddr || i.Writable() || i.state.ManagedBy != "":

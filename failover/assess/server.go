@@ -15,7 +15,7 @@ import (
 )
 
 // Server is the assessment of one instance. The values of a server that is not [Server.Fresh] are
-// from its last reading. Methods that return a bool accept nil.
+// from its last reading. Check [Server.Fresh] or [Server.WasRead] first; both accept nil.
 type Server struct {
 	Addr     topology.Addr
 	Identity topology.Identity
@@ -33,8 +33,8 @@ type Server struct {
 	// Restarted says that the server is in another run than the ledger knows. For the primary, that is
 	// the last run in which it accepted writes. No record changes during a recovery.
 	Restarted bool
-	// Trust says whether the server has the rows that its history claims. It is no after a proof, and
-	// unknown after a suspicion.
+	// Trust says whether the server has the rows that its history claims. It is no if rows are
+	// certainly missing, and unknown if they may be.
 	Trust Verdict
 	// Executed and Received are its transactions, without and with those in its relay logs.
 	Executed, Received History

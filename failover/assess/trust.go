@@ -69,7 +69,7 @@ func (c *Cluster) MissingDatabase(a, model topology.Addr) string {
 }
 
 // DescribeMissingDatabases says which databases of the primary an instance lacks, by the rule of
-// [MissingDatabase]; empty if it lacks none.
+// [Cluster.MissingDatabase]; empty if it lacks none.
 func (c *Cluster) DescribeMissingDatabases(a topology.Addr) string {
 	const most = 5
 	names, holders := c.missingDatabases(a, c.PrimaryAddr)
@@ -80,7 +80,8 @@ func (c *Cluster) DescribeMissingDatabases(a topology.Addr) string {
 	return phrase.When(len(names) > 0, "%s lacks %s of the databases on %s", a, phrase.List(shown), phrase.List(holders))
 }
 
-// missingDatabases returns all names for [MissingDatabase], and the instances that have some.
+// missingDatabases returns all names for [Cluster.MissingDatabase], and the instances that have
+// some.
 func (c *Cluster) missingDatabases(a, model topology.Addr) (names []string, holders []topology.Addr) {
 	here, models := c.LastTest(a), c.ServerTests
 	if here == nil || len(here.Databases) == 0 {
@@ -181,8 +182,8 @@ func (c *Cluster) aheadOfPrimary(r *Server) gtid.Set {
 // CodePrimaryHistoryShortened is the finding about a primary that lacks GTIDs which it had.
 const CodePrimaryHistoryShortened failover.Code = "PrimaryHistoryShortened"
 
-// confirmedLoss is [LostUnobserved] after later readings have confirmed it. One reading is not
-// enough, because a delayed report makes it seem newer than it is.
+// confirmedLoss is [Cluster.LostUnobserved] after later readings have confirmed it. One reading is
+// not enough, because a delayed report makes it seem newer than it is.
 func (c *Cluster) confirmedLoss() gtid.Set {
 	const confirmation = 2 * time.Second
 	for _, x := range c.ActiveFindings {

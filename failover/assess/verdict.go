@@ -27,7 +27,7 @@ func answer(isYes bool) Answer {
 // Verdict is an answer with its reason. Decisions depend on Answer and Reason, never on Message.
 type Verdict struct {
 	Answer  Answer
-	Reason  Reason // empty if nothing speaks against yes
+	Reason  Reason // empty if the answer needs none
 	Message string // a part of a sentence for operators; it may be empty
 }
 
@@ -42,7 +42,7 @@ func (v Verdict) Why(reasons ...Reason) string {
 	return phrase.When(slices.Contains(reasons, v.Reason), "%s", v.Message)
 }
 
-// Reason says why an answer is not yes.
+// Reason says why a verdict has its answer.
 type Reason string
 
 // The reasons.

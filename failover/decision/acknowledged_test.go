@@ -65,7 +65,9 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 			change("a", func(st *topology.State) {
 				st.Executed, st.Recent = gtid.MustParse("0-1-101"), gtid.MustParse("0-1-101")
 			}), "restarted, which can discard"},
-		{"one restarted that was not attached", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).change("a", attachedTo("b")), ""},
+		{"one restarted that was not attached", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).change("a", attachedTo("b")).
+			ledger(at("c"), func(r *failover.Record) { r.Acks = failover.Acks{} }), ""},
+		{"one restarted that had connected after the last reading of the primary", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).change("a", attachedTo("b")), "restarted, which can discard"},
 		{"the only one restarted that was attached", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).change("a", attachedTo("c")), "restarted, which can discard"},
 		{"one restarted that had left before, and the newest transactions are nowhere", three().readAgo("a", minute).restart(10*time.Second, "c").semi("a", func(s *topology.SemiSync) { s.Clients = 1 }).
 			change("a", attachedTo("b")).change("a", func(st *topology.State) {

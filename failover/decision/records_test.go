@@ -167,3 +167,72 @@ func TestAFinalErrorEndsTheAttemptsToClone(t *testing.T) {
 		t.Errorf("after %q failed, the repairs are %v", step, again)
 	}
 }
+
+// A doubt belongs to the record that has it, also after the server has got another address.
+func TestADoubtFollowsItsServer(t *testing.T) {
+	b := three().ledger(at("b"), func(r *failover.Record) {
+		r.Doubts = []failover.Doubt{{Instance: at("c"), Primary: at("a"), Reason: failover.LogWasClosed, Since: noon}}
+	})
+	if c := b.assessed(); !c.Server(at("b")).IsDoubted() || c.Server(at("c")).IsDoubted() {
+		t.Errorf("doubts: %+v", b.c.Records.Doubts())
+	}
+	b.c.Records = recordsAfter(&b.c)
+	if changed := b.assessed().ChangedRecords(); len(changed) > 0 {
+		t.Errorf("the records change again: %+v", changed)
+	}
+}
+
+const firstUUID = "aaaaaaaa-0000-0000-0000-000000000001"
+
+// withUUIDs turns the cluster into one of MySQL servers that have 100 transactions of the primary.
+func (b *build) withUUIDs() *build {
+	for n, i := range b.onMySQL().c.Snapshot.Instances {
+		executed(firstUUID + ":1-100")(i.State)
+		i.State.Connections, i.State.ServerUUID = 20, fmt.Sprintf("aaaaaaaa-0000-0000-0000-%012d", n+1)
+	}
+	return b
+}
+
+func TestOrdinaryEventsLeaveAFailoverPossible(t *testing.T) {
+	semi := func() *build { return three().semiSync(1) }
+	reboot := func(st *topology.State) { st.Boot, st.ObservedUptime = "2", topology.Duration(5*time.Second) }
+	anonymous := func(st *topology.State) { st.Replicas = []topology.Addr{"", ""} }
+	oldDomain := has("0-1-100,5-1-9", "0-1-100,5-1-9")
+	for name, b := range map[string]*build{
+		"a receiver stops after the primary, which had a consumer": semi().change("a", attachedTo("b", "c", "x")).
+			recorded().kill("a").change("c", func(st *topology.State) {
+			st.Sources[0].IO, st.Sources[0].IOError, st.SemiSync.ReplicaActive = topology.ThreadNo, "", false
+		}),
+		"a replica of a replica restarts": semi().replica("d", under("c")).change("a", anonymous).recorded().kill("a").
+			change("d", reboot),
+		"gtid: declarative, and a replica has restarted": three().withUUIDs().semiSync(1).lists("b", "c").
+			policy(func(p *policy.Policy) { p.GTID = policy.GTIDDeclarative }).
+			change("a", executed(firstUUID+":1-100,bbbbbbbb-0000-0000-0000-000000000001:1-5")).change("b", reboot).
+			recorded().pass(time.Hour).recorded().kill("a"),
+		"only a new replica lacks a domain that the primary has deleted": primary("a").replica("b", oldDomain).
+			replica("c", oldDomain).replica("d").semiSync(1).lists("b", "c", "d").recorded().pass(5 * time.Second).
+			recorded().kill("a"),
+	} {
+		if d := Examine(b.assessed()).Decision; d.Intent == nil {
+			t.Errorf("%s: %s", name, d.Message)
+		}
+	}
+}
+
+func TestACommitThatWaitsIsNotErrant(t *testing.T) {
+	b := three().withUUIDs().semiSync(2).lists("b").semi("a", func(s *topology.SemiSync) { s.Waiting = 1 }).kill("c").
+		change("b", func(st *topology.State) {
+			st.Executed, st.Sources[0].Received = gtid.MustParse(firstUUID+":1-101"), gtid.Set{}
+		})
+	if errant := b.recorded().pass(5 * time.Second).recorded().c.Records.Of(at("b")).Errant; !errant.Empty() {
+		t.Errorf("%s is errant", errant)
+	}
+}
+
+func TestAnAcknowledgerIsRecordedWhileThePrimaryCannotBeRead(t *testing.T) {
+	b := three().semiSync(1).lists("c").ledger(at("b"), func(r *failover.Record) { r.Acks = failover.Acks{} })
+	b.inst("a").Reach = topology.Stuck
+	if !b.recorded().c.Records.Of(at("b")).Acks.May {
+		t.Error("b acknowledges, but is not recorded")
+	}
+}

@@ -25,8 +25,8 @@ var primaryProblems = []Problem{
 		Variants: []failover.Code{"DeadMasterAndSomeReplicas", "DeadMasterAndReplicas", "DeadMasterWithoutReplicas",
 			"DeadCoMaster", "DeadCoMasterAndSomeReplicas"},
 		Title: "Primary SUBJECT is down",
-		Meaning: "A majority of the sidecars cannot reach the primary, and no replica is receiving events from it. If no " +
-			"replica is reachable either, no instance can be promoted.",
+		Meaning: "A majority of the sidecars cannot reach the primary, and no replica is receiving events from it. A " +
+			"failover needs at least one reachable replica.",
 		Remedy: "Remora normally fails over automatically. If it does not, run `remora status` to see what to do.",
 		match:  deadPrimary,
 	},

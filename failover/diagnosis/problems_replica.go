@@ -135,7 +135,8 @@ var replicaProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				src, source := i.Channel(), c.Server(c.SourceOf(i.Addr))
-				if !i.Fresh() || !source.Fresh() || source.Addr == c.PrimaryAddr || src.IO != topology.ThreadConnecting {
+				if !i.Fresh() || src == nil || !source.Fresh() || source.Addr == c.PrimaryAddr ||
+					src.IO != topology.ThreadConnecting {
 					return "", false
 				}
 				return fmt.Sprintf("replica %s cannot connect to its source %s, although the sidecars can reach "+

@@ -153,7 +153,7 @@ var structureProblems = []Problem{
 	{
 		Code: "RingOfPrimaries", Priority: Advice, Repaired: true, Title: "Primary SUBJECT replicates from its own replica",
 		Meaning: "The primary replicates from one of its own replicas. Accidental writes on that replica would reach the " +
-			"primary. Remora does not maintain a ring: a recovery ends it.",
+			"primary. Remora does not support such a ring.",
 		Remedy: "Run `STOP REPLICA; RESET REPLICA ALL` on the primary, or set " +
 			"`repair.ring: break`.",
 		match: func(c *assess.Cluster) []hit {

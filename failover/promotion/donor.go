@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/gtid"
 )
 
@@ -82,10 +83,8 @@ func (s *selection) PickDonor(x *Candidate, sources []*Candidate) *Candidate {
 // sends what it has applied, so it must be able to apply the rest. The donor's own positioning does
 // not matter if its log has GTIDs.
 func (s *selection) serves(donor *Candidate, x *Candidate) bool {
-	p := x.Below(donor.Server)
 	logs := donor.LogsReplicated && (donor.GTIDMode == "ON" || !donor.Refused("gtid"))
 	return logs && !s.IsBelowRecordedFilter(donor.Server) &&
 		!donor.Refused("sql_error") && !donor.Refused("filters") && !donor.Refused("binlog_filters") &&
-		!donor.IsDelayed() && donor.Errant.Empty() && p.IsCompatible() &&
-		p.Unavailable().Empty() // x applies its relay log first
+		!donor.IsDelayed() && donor.Errant.Empty() && x.Below(donor.Server).FollowsAfterApplying().Answer == assess.Yes
 }

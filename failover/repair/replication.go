@@ -111,6 +111,8 @@ func whyNotFollow(c *assess.Cluster, i, source *assess.Server) string {
 		return fmt.Sprintf("its source %s is unavailable", i.Channel().Addr)
 	case !i.Below(source).Ahead().Empty():
 		return fmt.Sprintf("the replica received transactions that its source %s does not have", source.Addr)
+	case i.Below(source).Follows().Answer == assess.No:
+		return i.Below(source).Follows().Message
 	case i.Channel().IO == topology.ThreadNo:
 		return c.WouldDisconnect(i, source.Addr)
 	}

@@ -205,7 +205,7 @@ func (a *actor) writeHeartbeat(ctx context.Context, cluster string, epoch, last 
 	}
 	switch n, err := a.session.ExecRows(ctx, heartbeatMark+insert.SQL); {
 	case err != nil:
-		return rows, a.fail(sqltext.Plain("INSERT INTO %s", heartbeatTable), err)
+		return rows, a.fail(sqltext.Plain("REPLACE INTO %s", heartbeatTable), err)
 	case n == 0:
 		return rows, ErrReadOnly
 	case rows.Newest <= keptHeartbeats || rows.Newest%prunedHeartbeats != 0:
@@ -331,9 +331,11 @@ func (s *Servers) ReadHeartbeats(ctx context.Context, addr topology.Addr, cluste
 }
 
 func (a *actor) readHeartbeats(ctx context.Context, cluster string, last uint64) (failover.HeartbeatRows, error) {
-	res, err := a.session.QueryOne(ctx, fmt.Sprintf("%sSELECT MAX(sequence) AS newest,"+
-		" MAX(sequence) - MIN(sequence) + 1 - COUNT(DISTINCT sequence) AS gaps FROM %s WHERE cluster = %s AND sequence <= %d",
-		heartbeatMark, heartbeatTable, sqltext.Quote(cluster), last))
+	// A row before those that Remora keeps is from somebody else, and leaves no gap.
+	kept := fmt.Sprintf("IF(sequence > %d, sequence, NULL)", last-min(last, keptHeartbeats))
+	res, err := a.session.QueryOne(ctx, fmt.Sprintf("%sSELECT MAX(sequence) AS newest, MAX(%s) - MIN(%[2]s) + 1 -"+
+		" COUNT(DISTINCT %[2]s) AS gaps FROM %s WHERE cluster = %s AND sequence <= %d",
+		heartbeatMark, kept, heartbeatTable, sqltext.Quote(cluster), last))
 	newest, _ := strconv.ParseUint(res.First()["newest"], 10, 64) // NULL without rows
 	gaps, _ := strconv.ParseUint(res.First()["gaps"], 10, 64)
 	return failover.HeartbeatRows{Newest: newest, Gaps: gaps}, a.fail(sqltext.Plain("read %s", heartbeatTable), err)

@@ -89,7 +89,7 @@ func TestALockExplainsAStallAndHeartbeatsDoNotPileUp(t *testing.T) {
 	most := "0"
 	eventually(t, "the later heartbeat to give up", func() (bool, string) {
 		row, err := p.Row(testContext(t), "SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST"+
-			" WHERE INFO LIKE '/* remora heartbeat */ INSERT%'")
+			" WHERE INFO LIKE '/* remora heartbeat */ REPLACE%'")
 		most = max(most, row["n"])
 		return later.Err() != nil, fmt.Sprint(err)
 	})

@@ -26,7 +26,8 @@ var ignoredFields = map[string]string{
 	"State.LogEmpty":            "matters only for Lost, which is sent",
 	"State.Recent":              "changes with every transaction",
 	"State.ObservedUptime":      "grows with time; a restart is sent",
-	"State.UptimeBeforeRestart": "changes with a restart, which is sent",
+	"State.FormerRun":           "changes with a restart, which is sent",
+	"State.LostInRestart":       "changes with Lost or with a restart, which are sent",
 	"State.RestartGap":          "changes with a restart, which is sent",
 	"State.Unguarded":           "changes only with semi-sync, which is sent; an older value refuses more",
 	"State.UnchangedFor":        "grows with time; it is compared with the time of its own reading",
@@ -122,7 +123,7 @@ func TestSmallChangesAreNotSent(t *testing.T) {
 		{"transactions", at(0, func(s *topology.State, _ *topology.Source) {
 			s.Executed = gtid.MustParse("8c2c7a2e-3e1c-11ef-9d3b-0242ac120002:1-1000009")
 		}), false},
-		{"a restart", at(time.Minute, func(s *topology.State, _ *topology.Source) { s.Uptime = 0 }), true},
+		{"a restart", at(time.Minute, func(s *topology.State, _ *topology.Source) { s.Boot += "1" }), true},
 		{"a lag of one second", at(0, func(_ *topology.State, s *topology.Source) { s.Lag = dur(time.Second) }), false},
 		{"more lag", at(0, func(_ *topology.State, s *topology.Source) { s.Lag = dur(2 * time.Second) }), true},
 		{"an unknown lag", at(0, func(_ *topology.State, s *topology.Source) { s.Lag = nil }), true},

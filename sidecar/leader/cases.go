@@ -87,6 +87,9 @@ func notRead(a topology.Addr) failover.Refusal {
 // cancelled statement. Call it after the views of the servers were collected. Otherwise a step
 // could end between the two, and nobody would notice its effect.
 func (ctl *Controller) unsettled(c *failover.Case) (list []failover.PendingStatement) {
+	if ctl.adapters.Servers == nil { // this leader sends no statements
+		return nil
+	}
 	primary := c.Snapshot.Route.Writer
 	if c.Intent != nil {
 		primary = c.Intent.From

@@ -44,15 +44,15 @@ func TestCancelledRepairsAreUnsettled(t *testing.T) {
 					close(wait)
 				}()
 				fake.AdvanceTime(time.Second)
-				if list := told(); len(list) > 0 {
-					t.Errorf("without a recovery: %+v", list)
-				}
-				s.begin(t, failover.KindFailover)
-				d.repairs.cancelAll()
 				want := []failover.PendingStatement{{Instance: fake.C}}
 				if !tt.told {
 					want = nil
 				}
+				if list := told(); !slices.Equal(list, want) {
+					t.Errorf("without a recovery: %+v", list)
+				}
+				s.begin(t, failover.KindFailover)
+				d.repairs.cancelAll()
 				if list := told(); !slices.Equal(list, want) {
 					t.Errorf("while it goes on: %+v", list)
 				}

@@ -181,7 +181,7 @@ func (h *heartbeats) readReplica(ctx context.Context, i *assess.Server, query st
 		}
 		return r, false
 	}
-	if h.rows.Newest == 0 || h.now.Unavailable != "" {
+	if h.rows.Newest == 0 || h.now.Unavailable != "" && h.failures == 0 {
 		return nil, false
 	}
 	rows, err := h.servers.ReadHeartbeats(ctx, i.Addr, h.cluster, h.rows.Newest)
@@ -232,7 +232,7 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 			case useTable && err == nil:
 				h.rows, h.beganAt, h.wroteAt, h.now.Unavailable, h.failures = rows, began, time.Now(), "", 0
 			case useTable && errors.Is(err, mysql.ErrNoHeartbeatTable):
-				h.now.Unavailable, h.retryAt = err.Error(), time.Now().Add(tableRetry)
+				h.now.Unavailable, h.retryAt, h.failures = err.Error(), time.Now().Add(tableRetry), 0
 			case useTable && ctx.Err() == nil && errors.Is(err, mysql.ErrHeartbeatRefused):
 				if h.failures++; h.failures >= reportedFailures {
 					h.now.Unavailable = err.Error()

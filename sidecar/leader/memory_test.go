@@ -70,9 +70,12 @@ func TestMemoryOfTheWriter(t *testing.T) {
 func TestAPrimaryIsOpenedOnceAfterARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, policy.Hooks{})
-		fake.AdvanceTime(time.Minute)
-		s.born, s.open[fake.A] = time.Now(), false
+		s.born = time.Now()
 		d, _ := s.lead(1)
+		fake.AdvanceTime(time.Minute)
+		s.mu.Lock()
+		s.born, s.open[fake.A] = time.Now(), false
+		s.mu.Unlock()
 		fake.AdvanceTime(5 * time.Second)
 		s.want("acts", s.done(), "set a:3306 writable")
 		s.mu.Lock()
@@ -81,7 +84,7 @@ func TestAPrimaryIsOpenedOnceAfterARestart(t *testing.T) {
 		fake.AdvanceTime(time.Minute)
 		s.want("acts", s.done(), "set a:3306 writable")
 		if f := d.LastVerdict().Findings; !slices.ContainsFunc(f, func(f failover.Finding) bool {
-			return f.Code == "NoWriteableMaster" && strings.Contains(f.Message, "and was writable after that")
+			return f.Code == "NoWriteableMaster" && strings.Contains(f.Message, "has not restarted since it was last writable")
 		}) {
 			t.Errorf("found %v", f)
 		}

@@ -54,7 +54,7 @@ func TestTheMetricsShowEveryLossThatTheHistoryShows(t *testing.T) {
 	}{
 		"found when the old primary returned": {policy.Async, saved, 1, 50},
 		"of unknown size":                     {policy.Async, failover.LostPart{Certainty: failover.LossPossible}, 1, 0},
-		"never acknowledged to a client":      {policy.SemiSync, saved, 0, 0},
+		"never acknowledged to a client":      {policy.SemiSync, failover.LostPart{Set: saved.Set, IsUnacknowledged: true}, 0, 0},
 	} {
 		got := map[*metric.Metric]float64{}
 		sendRecoveries(func(m *metric.Metric, v float64, _ ...string) { got[m] = v }, "main",

@@ -135,7 +135,7 @@ func TestALaterOutageDoesNotHideAPossibleLoss(t *testing.T) {
 				s := newStage(t, policy.Hooks{})
 				c := s.cfg.Clusters["main"]
 				c.Policy.Repair.ReadOnlyPrimary = policy.ReadOnlyNever
-				s.cfg.Clusters["main"], s.unsynced = c, true
+				s.cfg.Clusters["main"], s.unsynced, s.born = c, true, time.Now()
 				withoutFailovers(s)
 				s.lead(1)
 				for _, change := range []func(){

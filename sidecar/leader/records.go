@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"slices"
@@ -12,11 +13,18 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
+// largestRecord limits an encoded record, in bytes. A replica can report huge GTID sets, which must
+// not keep the records of the others out of the ledger.
+const largestRecord = 64 << 10
+
 // updateRecords commits the records of the servers that the readings have changed. It returns
 // whether the cycle must start again, because its decisions did not know a doubt.
 func (ctl *Controller) updateRecords(ctx context.Context, c *assess.Cluster) bool {
 	changed := xslices.Filter(c.ChangedRecords(ctl.executor.unsettled(&c.Snapshot)...),
-		func(r failover.Record) bool { return slices.Contains(c.Snapshot.Route.Instances, r.Addr) })
+		func(r failover.Record) bool {
+			encoded, _ := json.Marshal(r)
+			return slices.Contains(c.Snapshot.Route.Instances, r.Addr) && len(encoded) <= largestRecord
+		})
 	return len(changed) > 0 && ctl.commit(ctx, "server records not updated",
 		ledger.Command{UpdateRecords: &ledger.UpdateRecords{Cluster: ctl.cluster, Records: changed}}) &&
 		slices.ContainsFunc(changed, func(r failover.Record) bool {

@@ -39,7 +39,7 @@ type stage struct {
 	open     map[topology.Addr]bool                          // writable servers
 	lag      topology.Duration                               // of all replicas
 	has      map[topology.Addr]string                        // GTID set of servers that differ from the others
-	born     time.Time                                       // when all servers started; zero: just now
+	born     time.Time                                       // when all servers started; zero: unknown
 	unsynced bool                                            // the servers do not sync their commits
 	mysql    bool                                            // MySQL, which has a clone function, instead of MariaDB
 	purged   bool                                            // binary logs with extra transactions were purged
@@ -100,6 +100,7 @@ func (s *stage) probe(a topology.Addr) topology.View {
 	st.MayLoseCommits = s.unsynced
 	if !s.born.IsZero() {
 		st.Uptime = topology.Duration(time.Since(s.born))
+		st.Boot = fmt.Sprint(s.born.Unix())
 	}
 	if s.mysql {
 		st.Flavor, st.Version, st.SuperReadOnly = "mysql", "8.4.5", st.ReadOnly
