@@ -56,7 +56,7 @@ var (
 var sabotages = []sabotage{
 	// The wait for a proxy that may confirm its route also outlasts a lease from the leader. The
 	// second edit limits that wait to silent proxies.
-	{"skip the wait for leases", twoWriters, 266, []edit{
+	{"skip the wait for leases", twoWriters, 271, []edit{
 		{"sidecar/heartbeat/evidence.go", "n.Name, left <= 0 && (", "n.Name, SABOTAGED || left <= 0 && ("},
 		{"failover/assess/silent.go", "p.Silent || p.Satisfies(epoch)", "p.Silent || !SABOTAGED && p.Satisfies(epoch)"},
 	}},
@@ -64,11 +64,11 @@ var sabotages = []sabotage{
 		prefix("sidecar/heartbeat/receiver.go", "if SABOTAGED {\nverify = context.Context.Err\n}\n",
 			"if err := verify(ctx); err != nil {"),
 	}},
-	{"acknowledge before fencing", twoWriters, 9, []edit{
+	{"acknowledge before fencing", twoWriters, 59, []edit{
 		prefix("sidecar/proxy/reconciler.go", "if SABOTAGED && k.Acknowledged.wait(ctx, k.cluster, want.Epoch) == nil {\n"+
 			"k.report(topology.Proxy{Epoch: want.Epoch, Mode: want.Mode})\n}\n", "p, err := k.Admin.Apply(ctx, want, hg)"),
 	}},
-	{"ignore what the ledger must have reached", twoWriters + "|invariant 2|invariant 10", 41, []edit{
+	{"ignore what the ledger must have reached", twoWriters + "|invariant 2|invariant 10", 48, []edit{
 		{"sidecar/lease/holder.go", "(newest, enough bool) {\n", "(newest, enough bool) {\nif SABOTAGED {\nhas = 1 << 62\n}\n"},
 	}},
 	{"route before there is a lease", "invariant 1|invariant 2|invariant 7", 30, []edit{
@@ -109,13 +109,15 @@ var sabotages = []sabotage{
 		trustLastReading,
 		skip("failover/topology/history.go", "lost = had.SubtractCertain(now)"),
 	}},
-	{"count replicas instead of naming them", "invariant 4", 1, []edit{
+	{"count replicas instead of naming them", "invariant 4", 111, []edit{
 		prefix("failover/assess/acks.go", "if ref := c.reference(); SABOTAGED && ref != nil {\n"+
-			"q.All = min(q.All, ref.SemiSync.Clients)\n}\n", "q.Needed = q.All - "),
-		trustLastReading,
+			"q.All, q.Known = ref.SemiSync.Clients, Addrs(xslices.Filter(c.Servers, (*Server).Fresh))\n}\n",
+			"q.Needed = q.All - "),
 	}},
-	{"clear \"may acknowledge\" before others have the transactions", "invariant 4", 1, []edit{
-		{"failover/assess/acks.go", "a.Discarded == nil && isHeld(a.Until)", "a.Discarded == nil && (isHeld(a.Until) || SABOTAGED && a.Until != nil)"},
+	// The last readings of the primary and of the replica often prevent this loss too.
+	{"clear \"may acknowledge\" before others have the transactions", "invariant 4", 31, []edit{
+		{"failover/assess/acks.go", "&& isHeld(a.Until)", "&& (isHeld(a.Until) || SABOTAGED && a.Until != nil)"},
+		{"failover/promotion/acknowledged.go", "lost := ch.lost\n", "lost := ch.lost\nif SABOTAGED {\nlost = nil\n}\n"},
 		trustLastReading,
 	}},
 	{"promote without a test write", "promotion", 3669, []edit{
@@ -136,12 +138,12 @@ var sabotages = []sabotage{
 	{"without a leader, ignore the source of a replica", twoWriters, 10, []edit{
 		never("failover/topology/confirm.go", "source != l.Source"),
 	}},
-	{"without a leader, ignore a replica that cannot be read", twoWriters, 130, []edit{
+	{"without a leader, ignore a replica that cannot be read", twoWriters, 308, []edit{
 		prefix("failover/topology/confirm.go",
 			"if SABOTAGED && v.Reach != Answered && l.Addr != r.Writer {\nreturn \"\"\n}\n",
 			"if v.Reach != Answered || v.State == nil {"),
 	}},
-	{"without a leader, count the lease from the end of the reading", twoWriters + "|invariant 10", 416, []edit{
+	{"without a leader, count the lease from the end of the reading", twoWriters + "|invariant 10", 1665, []edit{
 		prefix("sidecar/lease/holder.go", "if SABOTAGED {\nasked.At = now\n}\n", "if asked.jumps == l.jumps {"),
 	}},
 	{"without a leader, let the watchdog keep any route", twoWriters, 10, []edit{
@@ -158,10 +160,10 @@ var sabotages = []sabotage{
 	{"with a silent proxy, do not wait for its last confirmation", twoWriters, 30, []edit{
 		always("failover/plan/failover.go", "p.Snapshot.TakenAt.Sub(since) >= p.LeaseTime.D()"),
 	}},
-	{"with a silent proxy, promote a replica that its route lacks", twoWriters, 111, []edit{
+	{"with a silent proxy, promote a replica that its route lacks", twoWriters, 1178, []edit{
 		always("failover/assess/silent.go", "slices.Contains(c.Promotable, a)"),
 	}},
-	{"with a silent proxy, consider only the newest route", twoWriters, 111, []edit{
+	{"with a silent proxy, consider only the newest route", twoWriters, 513, []edit{
 		{"internal/ledger/route.go", "if c.Observed { // no proxy", "if SABOTAGED || c.Observed { // no proxy"},
 	}},
 	{"members: start a fleet although a listed node is silent", "invariant 14", 231, []edit{
