@@ -51,6 +51,8 @@ type Settings struct {
 	ServerID                              uint32
 	ServerUUID                            string
 	BinlogFormat, BinlogFilters, GTIDMode string
+	LogBin, GTIDStrict, SuperReadOnly     bool
+	ReportedAs                            topology.Addr // report_host and report_port
 	// LogsReplicated says that other servers could replicate from it.
 	LogsReplicated, LogClosed, MayLoseCommits bool
 	PersistedWritable                         []string
@@ -97,6 +99,7 @@ func (c *Cluster) newServer(i *topology.Instance) *Server {
 	s.Restarted, s.Traits, s.Commits = s.RestartedSince(s.Record.Run), traitsOf(st.Flavor), commitsOf(st.SemiSync)
 	s.Settings = Settings{Product: st.Flavor, Version: st.Version, ServerID: st.ServerID, ServerUUID: st.ServerUUID,
 		BinlogFormat: st.BinlogFormat, BinlogFilters: st.BinlogFilters, GTIDMode: st.GTIDMode,
+		LogBin: st.LogBin, GTIDStrict: st.GTIDStrict, SuperReadOnly: st.SuperReadOnly, ReportedAs: st.ReportedAs,
 		LogsReplicated: st.LogBin && st.LogReplicaUpdates, LogClosed: st.LogClosed, MayLoseCommits: st.MayLoseCommits,
 		PersistedWritable: st.PersistedWritable, Events: st.Events, Connections: st.Connections,
 		MaxConnections: st.MaxConnections, Obstacle: st.Obstacle(), Unread: st.Unread}
@@ -275,3 +278,8 @@ func (s *Server) ID() string {
 
 // HasIDOfPrimary says that another server has the server_id of the primary.
 func (s *Server) HasIDOfPrimary() bool { return s != nil && s.cluster.hasIDOfPrimary(s) }
+
+// IsSameProcess says that two readings are from one running server.
+func (s *Server) IsSameProcess(o *Server) bool {
+	return s.state.Boot != "" && s.state.Boot == o.state.Boot && s.state.Machine == o.state.Machine
+}

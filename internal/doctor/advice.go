@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/api/diagnostics"
-	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/failover/assess"
 )
 
 // run adds statements to the advice of a hit.
@@ -16,8 +16,8 @@ func (h *hit) run(r diagnostics.Remedy, p diagnostics.Place, statements ...strin
 // WithoutBinlog executes statements that change tables on one server without writing them to its
 // binary log. Otherwise they would be errant transactions, which stop replication. At the end the
 // session logs again, because its next statements must reach the replicas.
-func WithoutBinlog(s *topology.State, statements ...string) []string {
-	if s != nil && s.SuperReadOnly {
+func WithoutBinlog(isSuperReadOnly bool, statements ...string) []string {
+	if isSuperReadOnly {
 		statements = slices.Concat([]string{"SET GLOBAL super_read_only = OFF"}, statements,
 			[]string{"SET GLOBAL super_read_only = ON"})
 	}
@@ -29,7 +29,7 @@ func WithoutBinlog(s *topology.State, statements ...string) []string {
 func (h *hit) replicated(c *Cluster, s *Server, r diagnostics.Remedy, same func(*Server) bool, statements ...string) {
 	w := c.writer()
 	if w == nil || !same(w) || !c.alike() || s != w && !s.receives() {
-		h.run(r, diagnostics.OnServer, WithoutBinlog(s.State, statements...)...)
+		h.run(r, diagnostics.OnServer, WithoutBinlog(s.is.SuperReadOnly, statements...)...)
 		return
 	}
 	h.run(r, diagnostics.OnPrimary, statements...)
@@ -42,14 +42,12 @@ func (h *hit) replicated(c *Cluster, s *Server, r diagnostics.Remedy, same func(
 func (c *Cluster) alike() bool {
 	w := c.writer()
 	return w != nil && !slices.ContainsFunc(c.Servers, func(s Server) bool {
-		return !s.read() || s.Account.Name != w.Account.Name || s.State.Flavor != w.State.Flavor ||
-			series(s.State.Version) != series(w.State.Version)
+		return !s.read() || s.Account.Name != w.Account.Name || s.is.Product != w.is.Product ||
+			s.is.Series != w.is.Series
 	})
 }
 
 // receives says that the server replicates now.
 func (s *Server) receives() bool {
-	return len(s.State.Sources) > 0 && !slices.ContainsFunc(s.State.Sources, func(x topology.Source) bool {
-		return x.IO != topology.ThreadYes || x.SQL != topology.ThreadYes
-	})
+	return s.is.IsReplica() && !slices.ContainsFunc(s.is.Channels, func(x *assess.Channel) bool { return !x.Runs() })
 }

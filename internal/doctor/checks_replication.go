@@ -44,7 +44,7 @@ var replicationChecks = []Check{
 			"keeps the old password, set the new password with " +
 			"`CHANGE REPLICATION SOURCE`, or with `CHANGE MASTER` on MariaDB.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
-			src := s.State.Source()
+			src := s.is.Channel()
 			switch {
 			case src == nil:
 			case src.IOErrno == topology.AccessDenied:
@@ -137,19 +137,19 @@ var replicationChecks = []Check{
 			want := strconv.FormatFloat(c.Policy.Detection.Heartbeat.D().Seconds(), 'f', -1, 64)
 			schema, known := s.Variables["performance_schema"]
 			blind := !s.mariadb() && (known && off(schema) || len(s.ReadErrors) > 0) // another check reports denied queries
-			if len(s.State.Sources) > 0 && !s.mariadb() && known && off(schema) {
+			if s.is.IsReplica() && !s.mariadb() && known && off(schema) {
 				add(diagnostics.Error, "Set `performance_schema = ON` in the option file and restart the server.",
 					"performance_schema is OFF, so Remora cannot see replication heartbeats")
 			}
-			for _, src := range s.State.Sources {
+			for _, src := range s.is.Channels {
 				switch timeout := time.Duration(limit) * time.Second; {
 				case src.Heartbeat == 0 && !blind:
-					add(diagnostics.Error, "", "%sreplication heartbeats are disabled", of(src.Channel)).
-						change(s, "HEARTBEAT_PERIOD", want, src.Channel)
+					add(diagnostics.Error, "", "%sreplication heartbeats are disabled", of(src.Name)).
+						change(s, "HEARTBEAT_PERIOD", want, src.Name)
 				case timeout > 0 && src.Heartbeat.D() >= timeout:
 					add(diagnostics.Error, "", "%sthe heartbeat period of %s is too long, because the replica drops "+
-						"its connection after %s without a heartbeat", of(src.Channel), src.Heartbeat, timeout).
-						change(s, "HEARTBEAT_PERIOD", want, src.Channel)
+						"its connection after %s without a heartbeat", of(src.Name), src.Heartbeat, timeout).
+						change(s, "HEARTBEAT_PERIOD", want, src.Name)
 				}
 			}
 		}),
@@ -202,7 +202,7 @@ var replicationChecks = []Check{
 				add(diagnostics.Warning, "Set `relay_log_recovery = OFF` in the server's option file. Remora repairs a "+
 					"damaged relay log automatically.",
 					"relay_log_recovery is ON, so a restart discards transactions that this replica has acknowledged but not applied")
-			case c.Policy.Durability != policy.SemiSync && s.State.IsReplica() && !s.State.Sources[0].GTID && off(recovers):
+			case c.Policy.Durability != policy.SemiSync && s.is.IsReplica() && !s.is.Channel().GTID && off(recovers):
 				h := add(diagnostics.Warning, "Set `relay_log_recovery = ON` in the server's option file.",
 					"relay_log_recovery is OFF, and this replica does not use GTIDs")
 				h.why = "Without GTIDs, a replica may apply transactions twice after a crash."

@@ -37,9 +37,9 @@ var serverChecks = []Check{
 			"log.",
 		Remedy: "Enable log_bin and log_replica_updates in the option file, and restart the server.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
-			if !s.State.LogBin {
+			if !s.is.LogBin {
 				add(diagnostics.Error, "Enable log_bin in the option file and restart the server.", "log_bin is off")
-			} else if !s.State.LogReplicaUpdates {
+			} else if !s.is.LogsReplicated {
 				add(diagnostics.Error, "Set `"+s.spelled("log_slave_updates", "log_replica_updates")+" = ON` in the "+
 					"option file and restart the server.", "this server does not write "+
 					"replicated transactions to its binary log")
@@ -52,7 +52,7 @@ var serverChecks = []Check{
 			"row events to revert the transactions of a diverged server.",
 		Remedy: "Set binlog_format = ROW and binlog_row_image = FULL.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
-			if f := s.State.BinlogFormat; s.State.LogBin && f != "" && f != "ROW" {
+			if f := s.is.BinlogFormat; s.is.LogBin && f != "" && f != "ROW" {
 				add(diagnostics.Warning, "The change affects only new sessions. Also set `binlog_format = ROW` in the "+
 					"server's option file.",
 					"binlog_format is %s", f).
@@ -100,7 +100,7 @@ var serverChecks = []Check{
 		Why:    "With read_only alone, accounts with SUPER or CONNECTION_ADMIN can write to a replica.",
 		Remedy: "Set super_read_only = ON.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
-			if st := s.State; !s.mariadb() && st.IsReplica() && !c.primary(s) && st.ReadOnly && !st.SuperReadOnly {
+			if s.is.IsReplica() && !c.primary(s) && !s.is.Writable() && !s.is.IsFullyReadOnly() {
 				add(diagnostics.Warning, "", "read_only is ON on this replica, but super_read_only is OFF").
 					onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Global, Name: "super_read_only", Value: "ON"})
 			}
@@ -120,7 +120,7 @@ var serverChecks = []Check{
 			"failover.",
 		Remedy: "Set the variable to ON. On MySQL, follow the procedure for enabling GTIDs in the MySQL manual.",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
-			switch st := s.State; {
+			switch st := s.is; {
 			case s.mariadb() && !st.GTIDStrict:
 				add(diagnostics.Warning, "Also set `gtid_strict_mode = ON` in the server's option file.",
 					"gtid_strict_mode is off, so a diverged replica may go unnoticed").
@@ -162,17 +162,17 @@ var serverChecks = []Check{
 				return
 			}
 			switch {
-			case w.State.Flavor != s.State.Flavor:
+			case w.is.Product != s.is.Product:
 				add(diagnostics.Error, "Replace this server, or remove it from the cluster. Do not mix MySQL and MariaDB "+
 					"in one cluster.",
-					"this server runs %s, but the primary runs %s", s.State.Flavor, w.State.Flavor)
-			case older(s.State.Version, w.State.Version):
+					"this server runs %s, but the primary runs %s", s.is.Product, w.is.Product)
+			case older(s.is.Version, w.is.Version):
 				severity := diagnostics.Hint // a release of the same series
-				if older(series(s.State.Version), series(w.State.Version)) {
+				if older(series(s.is.Version), series(w.is.Version)) {
 					severity = diagnostics.Warning
 				}
 				add(severity, "Upgrade this server. Always upgrade replicas before the primary.",
-					"this server runs version %s, but the primary runs the newer version %s", s.State.Version, w.State.Version)
+					"this server runs version %s, but the primary runs the newer version %s", s.is.Version, w.is.Version)
 			}
 		}),
 	},
@@ -247,7 +247,7 @@ func reportHost(f *Facts, found *hits) {
 		}
 	}
 	servers(func(_ *Cluster, s *Server, add adder) {
-		switch as := s.State.ReportedAs; {
+		switch as := s.is.ReportedAs; {
 		case as == "":
 			add(diagnostics.Warning, fmt.Sprintf("Set `report_host = %s` in the option file and restart the server.",
 				s.Addr.Host()), "report_host is not set")
@@ -299,17 +299,17 @@ func duplicates(f *Facts, found *hits) {
 		for n, s := range c.Servers {
 			// A program on the host of a server may register under another name of that server.
 			if !s.read() || slices.ContainsFunc(c.Servers[:n], func(o Server) bool {
-				return o.read() && s.State.Boot != "" && o.State.Boot == s.State.Boot && o.State.Machine == s.State.Machine
+				return o.read() && s.is.IsSameProcess(o.is)
 			}) {
 				continue
 			}
 			add := found.at(c.Name, string(s.Addr))
-			if first, twice := ids[s.State.ServerID]; twice {
+			if first, twice := ids[s.is.ServerID]; twice {
 				add(diagnostics.Error, "Set a unique server_id in the option file and restart the server.",
-					"this server has the same server_id as %s (server_id = %d)", first, s.State.ServerID)
+					"this server has the same server_id as %s (server_id = %d)", first, s.is.ServerID)
 			}
-			ids[s.State.ServerID] = s.Addr
-			if uuid := s.State.ServerUUID; uuid != "" {
+			ids[s.is.ServerID] = s.Addr
+			if uuid := s.is.ServerUUID; uuid != "" {
 				if first, twice := uuids[uuid]; twice {
 					add(diagnostics.Error, "Stop the server, delete auto.cnf in its data directory, and start the server again.",
 						"this server has the same server_uuid as %s", first)
@@ -336,7 +336,7 @@ func durability(c *Cluster, s *Server, add adder) {
 // replicas.
 func eventScheduler(c *Cluster, s *Server, add adder) {
 	on := func(s *Server) bool { return strings.EqualFold(s.Variables["event_scheduler"], "ON") }
-	replica := s.State.IsReplica() && !c.primary(s)
+	replica := s.is.IsReplica() && !c.primary(s)
 	if replica && on(s) && len(s.Events) > 0 {
 		add(diagnostics.Error, "", "the event scheduler is ON, and events are enabled on this replica "+
 			"(%d in total)", len(s.Events)).

@@ -10,6 +10,9 @@ import (
 // WhyNoClone returns the reason why MySQL cannot clone a donor to a target, with the solution. It
 // is empty if a clone is possible.
 func WhyNoClone(target, donor *Server) string {
+	c := Cluster{Servers: []Server{*target, *donor}}
+	c.assess()
+	target, donor = &c.Servers[0], &c.Servers[1]
 	for _, s := range []*Server{target, donor} {
 		missing := s.Account.Missing[UseClone]
 		switch {
@@ -18,7 +21,7 @@ func WhyNoClone(target, donor *Server) string {
 		case s.mariadb():
 			return "MariaDB has no CLONE statement; set clone.command in the policy"
 		case !s.since("8.0.17"):
-			return fmt.Sprintf("%s runs %s, but CLONE requires MySQL 8.0.17 or newer", s.Addr, s.State.Version)
+			return fmt.Sprintf("%s runs %s, but CLONE requires MySQL 8.0.17 or newer", s.Addr, s.is.Version)
 		case s.WithholdPasswords:
 			return fmt.Sprintf(
 				"Remora will not send the clone password to %s, because it has not verified that server's "+
@@ -30,11 +33,11 @@ func WhyNoClone(target, donor *Server) string {
 				strings.Join(s.Account.Grant[UseClone], "; "))
 		}
 	}
-	if series(target.State.Version) != series(donor.State.Version) {
+	if target.is.Series != donor.is.Series {
 		return fmt.Sprintf("this server runs version %s, but the donor %s runs version %s. Cloning requires the same "+
-			"release series on both servers", target.State.Version, donor.Addr, donor.State.Version)
+			"release series on both servers", target.is.Version, donor.Addr, donor.is.Version)
 	}
-	if !donor.Plugins["clone"] && !donor.State.Writable() {
+	if !donor.Plugins["clone"] && !donor.is.Writable() {
 		return fmt.Sprintf(
 			"the donor %s does not have the clone plugin, and Remora cannot install it on a read-only server. Set "+
 				"`plugin-load-add = mysql_clone.so` in the donor's option file and restart the donor",

@@ -6,6 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -55,9 +56,10 @@ type Want struct {
 // Server contains the settings of one database server.
 type Server struct {
 	Addr   topology.Addr
-	Error  string // why nothing is known of it
-	Denied bool   // the error is a refused login
-	State  *topology.State
+	Error  string          // why nothing is known of it
+	Denied bool            // the error is a refused login
+	State  *topology.State // only for the assessment
+	is     *assess.Server
 	// Variables are global variables by their names in lower case. A missing one does not exist on
 	// the server.
 	Variables map[string]string
@@ -260,9 +262,10 @@ func (c *Cluster) writer() *Server {
 }
 
 // read says whether the state of the server was read.
-func (s *Server) read() bool { return s.Error == "" && s.State != nil }
+func (s *Server) read() bool { return s.Error == "" && s.is.WasRead() }
 
-func (s *Server) mariadb() bool { return s.State.Flavor == "mariadb" }
+// mariadb selects the names of variables and the statements that the doctor prints.
+func (s *Server) mariadb() bool { return s.is.Product == "mariadb" }
 
 // either returns the first of the variables that exists on the server.
 func (s *Server) either(names ...string) (name, value string, ok bool) {
@@ -272,4 +275,18 @@ func (s *Server) either(names ...string) (name, value string, ok bool) {
 		}
 	}
 	return "", "", false
+}
+
+// assess sets the assessment of each server. The doctor also examines ignored servers.
+func (c *Cluster) assess() {
+	input := failover.Case{Policy: c.Policy, Snapshot: topology.Snapshot{Route: topology.Route{Writer: c.Writer}}}
+	input.Policy.Servers = nil
+	for _, s := range c.Servers {
+		input.Snapshot.Instances = append(input.Snapshot.Instances, topology.Instance{Addr: s.Addr, State: s.State,
+			Reach: topology.Up})
+	}
+	assessed := assess.Of(&input)
+	for n := range c.Servers {
+		c.Servers[n].is = assessed.Server(c.Servers[n].Addr)
+	}
 }

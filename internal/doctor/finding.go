@@ -60,6 +60,7 @@ func Examine(f *Facts) diagnostics.Report {
 	r := diagnostics.Report{Node: f.Node, Clusters: []string{}, Sidecars: len(f.Nodes),
 		Findings: []diagnostics.Finding{}, Ready: len(f.Clusters) > 0}
 	for _, c := range f.Clusters {
+		c.assess()
 		r.Ready = r.Ready && c.Promotable
 		r.Clusters = append(r.Clusters, c.Name)
 		r.Servers += len(c.Servers)

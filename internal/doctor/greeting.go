@@ -16,7 +16,7 @@ func HandshakeVersion(version string) string {
 }
 
 func (s *Server) greeting() string {
-	version := s.State.Version
+	version := s.is.Version
 	if s.mariadb() && !strings.Contains(version, "MariaDB") {
 		version += "-MariaDB"
 	}

@@ -12,7 +12,7 @@ import (
 // 8.0, and an unknown name in its option file prevents a start.
 
 // since says that a MySQL server has this release or a later one.
-func (s *Server) since(release string) bool { return !older(s.State.Version, release) }
+func (s *Server) since(release string) bool { return !older(s.is.Version, release) }
 
 // spelled returns the old name, which MariaDB still uses, or the new one of MySQL since 8.0.26.
 func (s *Server) spelled(old, renamed string) string {
@@ -30,7 +30,7 @@ func (s *Server) disableEvents() []string {
 		side = "SLAVE"
 	}
 	list := xslices.Map(s.Events, func(e string) string { return "ALTER " + e + " DISABLE ON " + side })
-	return WithoutBinlog(s.State, list...)
+	return WithoutBinlog(s.is.SuperReadOnly, list...)
 }
 
 // reloadTLS returns the statement with which the server reads its certificates again. Without
@@ -97,7 +97,7 @@ func (s *Server) change(option, value, channel string) []string {
 // restartApplier adds the statements that set a variable which the SQL thread reads at its start.
 // The relay log stays.
 func (h *hit) restartApplier(s *Server, name, value string) {
-	if !s.State.IsReplica() {
+	if !s.is.IsReplica() {
 		h.run(diagnostics.SetVariables, diagnostics.OnServer, s.setting(name, value).Statement())
 		return
 	}
@@ -118,5 +118,6 @@ func (s *Server) installSemiSync(side string) []string {
 	if !s.since("8.0.26") {
 		side = map[string]string{"source": "master", "replica": "slave"}[side]
 	}
-	return WithoutBinlog(s.State, fmt.Sprintf("INSTALL PLUGIN rpl_semi_sync_%[1]s SONAME 'semisync_%[1]s.so'", side))
+	return WithoutBinlog(s.is.SuperReadOnly, fmt.Sprintf("INSTALL PLUGIN rpl_semi_sync_%[1]s SONAME 'semisync_%[1]s.so'",
+		side))
 }

@@ -122,7 +122,7 @@ func (a *actor) grantHere(ctx context.Context, state *topology.State, privileges
 	}
 	grant := "GRANT " + privileges + " ON *.* TO " + accountOf(me.First()["me"])
 	return fmt.Sprintf("run the following directly on %s: %s", a.addr,
-		strings.Join(doctor.WithoutBinlog(state, grant), "; "))
+		strings.Join(doctor.WithoutBinlog(state != nil && state.SuperReadOnly, grant), "; "))
 }
 
 // accountOf writes an account, which the server names USER@HOST, for GRANT.

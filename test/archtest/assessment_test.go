@@ -68,3 +68,16 @@ func TestUsesOfReadingsAreFound(t *testing.T) {
 		}
 	}
 }
+
+// The doctor also reads variables, and writes statements for each flavor. Only facts.go has
+// readings.
+func TestTheDoctorUsesTheAssessment(t *testing.T) {
+	for _, name := range glob(t, "internal/doctor/*.go") {
+		isExempt := strings.HasSuffix(name, "_test.go") || strings.HasSuffix(name, "/facts.go")
+		if use := readingOfServer.FindString(read(t, name)); use != "" && !isExempt {
+			t.Errorf("%s uses %s; ask the assessment instead", name, use)
+		}
+	}
+}
+
+var readingOfServer = regexp.MustCompile(`\b(topology|[a-z]|donor|target)\.State\b`)

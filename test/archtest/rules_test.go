@@ -43,7 +43,7 @@ var rules = []rule{
 	{pkg: "api/diagnostics", pure: true, imports: "failover/topology"},
 	{pkg: "internal/ledger", pure: true, imports: model + "api/event"},
 	{pkg: "internal/membership", pure: true, imports: "failover/phrase"},
-	{pkg: "internal/doctor", pure: true, imports: model + "api/diagnostics"},
+	{pkg: "internal/doctor", pure: true, imports: model + "api/diagnostics failover/assess"},
 	{pkg: "internal/mysql/sqltext", pure: true, imports: "failover/topology"},
 	{
 		pkg:     "internal/mysql/dialect",
