@@ -47,9 +47,9 @@ func (r Instruction) Else(last Instruction) Instruction {
 
 // WithSQL adds the command that runs a statement on servers.
 func (r Instruction) WithSQL(c *Cluster, statement string, servers ...topology.Addr) Instruction {
-	r.Command = xslices.Join(servers, " && ", func(a topology.Addr) string {
+	r.Command = cmp.Or(xslices.Join(servers, " && ", func(a topology.Addr) string {
 		return fmt.Sprintf("%s -h %s -P %d -e '%s'", c.Traits.Client, a.Host(), a.Port(), statement)
-	})
+	}), r.Command)
 	return r
 }
 

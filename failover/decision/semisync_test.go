@@ -417,3 +417,13 @@ func TestARepairThatCommitsWaitForEndsLocksAndIsNotGivenUp(t *testing.T) {
 		}
 	}
 }
+
+func TestBlockedCommitsNameADowntimeThatPreventsTheRepair(t *testing.T) {
+	b := primary("a").replica("b").semiSync(1).downtime("b").
+		semi("a", func(s *topology.SemiSync) { s.Clients, s.Waiting = 0, 1 }).change("b", func(st *topology.State) {
+		st.Sources[0].IO, st.Sources[0].IOErrno, st.Sources[0].IOError = topology.ThreadNo, 2003, "cannot connect"
+	})
+	if w := diagnosis.ClientWrites(b.assessed()); w.Command != "remora downtime end main b:3306" {
+		t.Errorf("%+v", w)
+	}
+}

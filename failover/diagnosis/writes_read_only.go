@@ -27,7 +27,7 @@ func manualOpening(c *assess.Cluster) assess.Instruction {
 	case rules == policy.ReadOnlyNever, rules == policy.ReadOnlyRestarted && c.SetReadOnlyManually() != "":
 		return openingByHand(c)
 	case c.Downtime(c.PrimaryAddr) != nil:
-		return assess.InstructCommand(fmt.Sprintf("remora downtime end %s %s", c.Snapshot.Cluster, c.PrimaryAddr.ShellWord()),
+		return assess.InstructCommand(endDowntime(c, c.PrimaryAddr),
 			"End the downtime: COMMAND.")
 	case c.Snapshot.Route.Mode == topology.Open && c.Primary.IsReplica() && !c.Primary.MultiSource():
 		return assess.Instruct("If the primary should no longer replicate from %s, run `STOP REPLICA; RESET REPLICA "+
@@ -110,4 +110,8 @@ func warnOfReplicaAhead(c *assess.Cluster) string {
 			"primary wrote and no longer reports. If so, fail over instead. ", holder.Addr)
 	}
 	return ""
+}
+
+func endDowntime(c *assess.Cluster, a topology.Addr) string {
+	return fmt.Sprintf("remora downtime end %s %s", c.Snapshot.Cluster, a.ShellWord())
 }

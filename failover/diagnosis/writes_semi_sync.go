@@ -66,6 +66,9 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions assess.In
 			other = append(other, i.Addr) // starting replication from the old source would not help
 		case src != nil && len(stops) == 0:
 			stopped = append(stopped, i.Addr)
+		case src != nil && c.Downtime(i.Addr) != nil && !repair.NeedsRepairByHand(c, i, stops):
+			causes = append(causes, fmt.Sprintf("An error stopped replication on %s, which is in downtime.", i.Addr))
+			actions = actions.Then(assess.InstructCommand(endDowntime(c, i.Addr), "Run COMMAND, so that Remora repairs it."))
 		case src != nil:
 			broken = append(broken, i.Addr)
 		case !i.Receives(c.PrimaryAddr):
