@@ -280,7 +280,10 @@ func (w *Watchdog) confirm(ctx context.Context, due []*guarded, store Store, sto
 	var reading sync.WaitGroup
 	for _, g := range due {
 		reading.Go(func() {
-			if g.failure = cmp.Or(storeErr, w.confirmOne(ctx, g, store)); g.failure == nil {
+			if g.failure = storeErr; storeErr == nil {
+				g.failure = w.confirmOne(ctx, g, store)
+			}
+			if g.failure == nil {
 				g.until = began + min(w.ttl(), cmp.Or(store.Routes[g.name].LeaseTTL.D(), w.ttl()))
 			} else if w.Clock().Boot-began > limit+w.ttl()/4 {
 				g.failure = nil // this process was stopped, so the timeout says nothing about the servers

@@ -367,6 +367,17 @@ func TestWatchdogKeepsARouteWhileTheServersConfirmIt(t *testing.T) {
 	}
 }
 
+func TestWatchdogFencesIfItCannotReadTheStoredRoute(t *testing.T) {
+	testWatchdog(t, func(t *testing.T, g watchdogTest) {
+		g.readServers()
+		g.ReadStore = func() (Store, error) { return Store{}, context.DeadlineExceeded }
+		g.writeLease(t, 0)
+		if _, _ = g.runFor(t, g.TTL+g.Grace+watchdogInterval, WatchdogConfig{}); g.fences() != 1 {
+			t.Errorf("not fenced: %v", g.fake.Calls)
+		}
+	})
+}
+
 func TestWatchdogDoesNotFenceBecauseTheAdminInterfaceIsSlow(t *testing.T) {
 	testWatchdog(t, func(t *testing.T, g watchdogTest) {
 		g.readServers()
