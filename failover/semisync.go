@@ -53,7 +53,7 @@ func (p *SemiSyncPlan) Unmet(st *topology.State) string {
 	if have.ReplicaEnabled != p.Replica {
 		add("replica-side semi-sync is %s", onOff(have.ReplicaEnabled))
 	}
-	if !p.Source && !p.Replica && !have.ReplicaEnabled && st.UsesSemiSync() {
+	if p.IsOff() && !have.ReplicaEnabled && st.UsesSemiSync() {
 		add("it acknowledges until its IO thread restarts")
 	}
 	if !p.Source {
@@ -91,3 +91,6 @@ func orWord(text, otherwise string) string {
 	}
 	return text
 }
+
+// IsOff says that the plan disables semi-sync for both roles.
+func (p *SemiSyncPlan) IsOff() bool { return !p.Source && !p.Replica }

@@ -62,29 +62,40 @@ func (c *Cluster) updateAcks(i *Server, r *failover.Record) {
 		a.May, a.Until = true, nil
 		return
 	}
-	ref := c.reference()
-	isPrimaryLater := ref != nil &&
+	isPrimaryLater := c.reference() != nil &&
 		(c.Primary.ReadAt.After(i.ReadAt) || r.Cloning != nil && c.Primary.ReadAt.After(r.Cloning.Since))
-	isCurrent := c.hasLastWord(i) && r.Cloning == nil && !c.IsUnsettled(i) && !c.hasUnnamedRelayLog(i)
-	var until *failover.Bound
-	switch {
-	case i.Fresh() && r.Cloning == nil && i.Acknowledges(c.PrimaryAddr).Answer != No:
+	isAcknowledging := i.Fresh() && r.Cloning == nil && i.Acknowledges(c.PrimaryAddr).Answer != No
+	switch until := c.stoppedAt(i, isPrimaryLater); {
+	case isAcknowledging, until == nil && c.mayAcknowledgeUnread(i, isPrimaryLater, isNew):
 		a.May, a.Until = true, nil
-	case isCurrent:
-		until = &failover.Bound{Set: c.boundOf(i.state, i.Received.set.Union(i.state.Lost))}
-	case isPrimaryLater && c.isAbsent(i) && c.canBound(i):
-		until = c.primaryBound()
-	case isPrimaryLater && c.isListed(i) && (i.state == nil || i.state.UsesSemiSync()),
-		i.state == nil && (ref == nil || isNew),
-		i.Acknowledges(c.PrimaryAddr).Answer != No && (!isPrimaryLater || isNew):
-		a.May, a.Until = true, nil
-	}
-	if a.May && a.Until == nil {
+	case a.May && a.Until == nil:
 		a.Until = until
 	}
 	if a.Discarded = c.updatedBound(a.Discarded); isPrimaryLater {
 		a.Until = c.updatedBound(a.Until)
 	}
+}
+
+// stoppedAt returns the bound of a server that does not acknowledge, from its own reading or from a
+// later one of the primary; nil if neither shows it.
+func (c *Cluster) stoppedAt(i *Server, isPrimaryLater bool) *failover.Bound {
+	switch {
+	case c.hasLastWord(i) && i.Record.Cloning == nil && !c.IsUnsettled(i) && !c.hasUnnamedRelayLog(i):
+		return &failover.Bound{Set: c.boundOf(i.state, i.Received.set.Union(i.state.Lost))}
+	case isPrimaryLater && c.isAbsent(i) && c.canBound(i):
+		return c.primaryBound()
+	}
+	return nil
+}
+
+// mayAcknowledgeUnread judges a server without a current reading, by its last one or by the list of
+// the primary. isNew says that the ledger has not known the server yet.
+func (c *Cluster) mayAcknowledgeUnread(i *Server, isPrimaryLater, isNew bool) bool {
+	isListed := isPrimaryLater && c.isListed(i)
+	if i.state == nil {
+		return isListed || isNew || c.reference() == nil
+	}
+	return isListed && i.state.UsesSemiSync() || i.Acknowledges(c.PrimaryAddr).Answer != No && (!isPrimaryLater || isNew)
 }
 
 // acceptRun records a new run of a server, together with what its restart may have discarded. It is

@@ -179,10 +179,8 @@ func (c *Cluster) KeepsFilteringLog(a topology.Addr) bool {
 	})
 }
 
-// updatedDoubts returns the doubts after the current readings, which must include one of the
-// primary. The ledger has to store them, because the next leader cannot find them out from the
-// servers.
-func (c *Cluster) updatedDoubts(unsettled []topology.Addr) (list []failover.Doubt) {
+// remainingDoubts returns the recorded doubts after the current measurements.
+func (c *Cluster) remainingDoubts() (list []failover.Doubt) {
 	for _, x := range c.doubts {
 		i := c.Server(x.Instance)
 		switch {
@@ -194,6 +192,14 @@ func (c *Cluster) updatedDoubts(unsettled []topology.Addr) (list []failover.Doub
 			list = append(list, x)
 		}
 	}
+	return list
+}
+
+// updatedDoubts returns the doubts after the current readings, which must include one of the
+// primary. The ledger has to store them, because the next leader cannot find them out from the
+// servers.
+func (c *Cluster) updatedDoubts(unsettled []topology.Addr) (list []failover.Doubt) {
+	list = c.remainingDoubts()
 	for _, i := range c.Servers {
 		if i == c.Primary || i.state == nil || slices.Contains(unsettled, i.Addr) {
 			continue

@@ -139,7 +139,13 @@ func (c *Cluster) updateErrant(i *Server, r *failover.Record) {
 	if ref.Flavor == "mysql" && (ref.SemiSync.Stalled > 0 || c.Primary.HasWaitingCommits()) {
 		return // MySQL sends a commit before it counts it
 	}
-	// What an independent replica has too, the primary has sent and lost.
+	r.Errant = r.Errant.Union(c.neverSent(i, x))
+}
+
+// neverSent returns the part of a claim that cannot have come from the primary. What an independent
+// replica has too, the primary has sent and lost.
+func (c *Cluster) neverSent(i *Server, x failover.Claim) gtid.Set {
+	ref := c.reference()
 	others := xslices.Filter(c.Under(c.PrimaryAddr), func(o *Server) bool {
 		return o != i && o.Fresh() && !o.IsDelayed() && !c.ReplicatesFrom(o.Addr, i.Addr)
 	})
@@ -150,5 +156,5 @@ func (c *Cluster) updateErrant(i *Server, r *failover.Record) {
 	if i.IsReplica() && (len(others) == 0 || ref.Flavor == "mysql" && x.Set.Count() <= uint64(ref.Connections)) {
 		own = own.Subtract(i.Channel().Received.set)
 	}
-	r.Errant = r.Errant.Union(own)
+	return own
 }

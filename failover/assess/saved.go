@@ -121,6 +121,7 @@ func (c *Cluster) savedErrant(i *Server) gtid.Set {
 	return keepOrigin(saved, i.state).Subtract(c.stateOf(c.PrimaryAddr).Received())
 }
 
+// HasHeartbeats says that some of the transactions are Remora's own heartbeats.
 func (s Savings) HasHeartbeats() bool {
 	return slices.ContainsFunc(s.files, func(r *failover.Rescued) bool { return r.Heartbeats > 0 })
 }

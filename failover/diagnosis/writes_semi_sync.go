@@ -81,12 +81,8 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions assess.In
 				actions.Then(assess.Instruct(action, topology.JoinAddrs(list)))
 		}
 	}
-	start, remora := c.Traits.StartReplica, "."
-	if c.Policy.Repair.Stopped != policy.StoppedStart {
-		remora = fmt.Sprintf(". Remora will not start replication automatically, because the policy sets "+
-			"`repair.stopped: %s`.",
-			c.Policy.Repair.Stopped)
-	}
+	start, remora := c.Traits.StartReplica, "."+phrase.When(c.Policy.Repair.Stopped != policy.StoppedStart,
+		" Remora will not start replication automatically, because the policy sets `repair.stopped: %s`.", c.Policy.Repair.Stopped)
 	add(stopped, "Replication was stopped manually on %s.", "Run `"+start+"` on %s"+remora)
 	actions = actions.WithSQL(c, start, stopped...)
 	add(broken, "An error stopped replication on %s.", "Fix replication on %s. The ReplicationBroken finding shows the "+

@@ -31,16 +31,16 @@ func (p byGTID) goBack(i *assess.Server) (failover.Step, bool) {
 }
 
 // gather lets the target fetch and apply everything that any instance received.
-func (by byGTID) gather(ch *promotion.Choice) {
-	p, x := by.Planner, ch.Find(by.target)
-	donor := donorOf(p, ch, x)
+func (p byGTID) gather(ch *promotion.Choice) {
+	x := ch.Find(p.target)
+	donor := donorOf(p.Planner, ch, x)
 	if donor == nil {
-		if !isDrained(p, x) {
-			drainCandidate(p, x)
+		if !isDrained(p.Planner, x) {
+			drainCandidate(p.Planner, x)
 		}
 		return
 	}
-	wait := min(max(donorWait(p), policy.Duration(time.Second)), attemptWait)
+	wait := min(max(donorWait(p.Planner), policy.Duration(time.Second)), attemptWait)
 	var donorDrain []failover.Step // a donor sends only what it has applied
 	if !donor.HasAppliedAll() {
 		donorDrain = []failover.Step{{Act: failover.Drain, Target: donor.Addr, Wait: wait, BlocksWrites: true,
@@ -50,7 +50,7 @@ func (by byGTID) gather(ch *promotion.Choice) {
 	src := x.ChannelTo(donor.Addr)
 	if src == nil || src.IO == topology.ThreadNo || src.Delay > 0 { // no other step would start its IO thread
 		if !x.HasAppliedAll() {
-			drainCandidate(p, x) // a repoint may discard its relay log, and the donor may die
+			drainCandidate(p.Planner, x) // a repoint may discard its relay log, and the donor may die
 		}
 		// MariaDB stops a replica with error 1236 if its source has not logged its position yet.
 		if !donor.HasApplied(x.Received) {
@@ -66,7 +66,7 @@ func (by byGTID) gather(ch *promotion.Choice) {
 		Act: failover.CatchUp, Target: p.target, Until: donor.Received.Set(), Wait: wait, BlocksWrites: true,
 		Reason: fmt.Sprintf("%s must fetch the transactions that only %s has", p.target, donor.Addr),
 	})...)
-	drainCandidate(p, x)
+	drainCandidate(p.Planner, x)
 }
 
 func drainCandidate(p *Planner, x *promotion.Candidate) {
@@ -112,8 +112,8 @@ func isDrained(p *Planner, x *promotion.Candidate) bool {
 
 // handOver has a CatchUp without a GTID set in its forecast until the old primary is closed,
 // because only then is the last transaction known.
-func (by byGTID) handOver(from, to *assess.Server, left policy.Duration) {
-	p, until := by.Planner, gtid.Set{}
+func (p byGTID) handOver(from, to *assess.Server, left policy.Duration) {
+	until := gtid.Set{}
 	shut := from.Fresh() && from.IsFullyReadOnly()
 	if shut {
 		until = from.Executed.Set()
@@ -121,9 +121,9 @@ func (by byGTID) handOver(from, to *assess.Server, left policy.Duration) {
 			return
 		}
 	}
-	startReceiver(p, to, left)
+	startReceiver(p.Planner, to, left)
 	if !shut {
-		p.add(closePrimary(p, left))
+		p.add(closePrimary(p.Planner, left))
 	}
 	p.add(failover.Step{Act: failover.CatchUp, Target: p.In.To, Until: until, Wait: left,
 		Reason: fmt.Sprintf("%s must apply all transactions from %s", p.In.To, p.In.From)})

@@ -109,6 +109,12 @@ func (p byPosition) follow(i *assess.Server) (failover.Step, bool) {
 	case at.Applied == an.Source:
 		return p.RepointAt(i.Addr, p.target, an.At, an.Source), true
 	}
+	return p.awaitAnchor(i, at)
+}
+
+// awaitAnchor waits for a replica that is before the anchor; false if it cannot reach it.
+func (p byPosition) awaitAnchor(i *assess.Server, at *assess.Position) (failover.Step, bool) {
+	an := p.In.Anchor
 	receives := at.Received.Compare(an.Source) != gtid.Behind || i.ChannelTo(p.In.From).IO == topology.ThreadYes &&
 		!p.takeOver
 	comes := receives && at.Applied.Compare(an.Source) == gtid.Behind && !i.IsDelayed() &&

@@ -167,12 +167,12 @@ func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []failover.Step) {
 			Reason:   fmt.Sprintf("%s will replicate from %s and stop acknowledging writes from %s", a, p.In.To, p.In.From),
 		}}
 	}
-	return stop, levelReplicas(p, r, to), move
+	return stop, levelReplicas(r, to), move
 }
 
 // levelReplicas waits until a replica and its new source have executed everything that the replica
 // received.
-func levelReplicas(p *Planner, r, to *assess.Server) []failover.Step {
+func levelReplicas(r, to *assess.Server) []failover.Step {
 	all := r.Received
 	if r.Below(to).IsCovered() && to.HasApplied(all) && r.HasApplied(all) {
 		return nil

@@ -38,7 +38,7 @@ func heartbeatRepair(c *assess.Cluster) []failover.Step {
 func indirectPasswordRepair(c *assess.Cluster) []failover.Step {
 	for _, r := range c.Servers {
 		a, source := r.Addr, c.Server(c.SourceOf(r.Addr))
-		if !hasOldPassword(c, r) || !r.Fresh() || !source.Fresh() || source == c.Primary || r.MultiSource() ||
+		if !hasOldPassword(c, r) || !r.Fresh() || !source.Fresh() || source == c.Primary ||
 			hasOldPassword(c, source) {
 			continue
 		}
@@ -46,8 +46,8 @@ func indirectPasswordRepair(c *assess.Cluster) []failover.Step {
 		step := failover.Step{Act: failover.Repoint, Target: a, Source: src.Addr, NewPassword: true,
 			Reason: fmt.Sprintf("replica %s still has the old replication password", a)}
 		lag, known := r.Lag()
-		if known && lag <= keepsUp && src.GTID && src.Delay == 0 && src.SQL == topology.ThreadYes &&
-			r.Receives(source.Addr) && !r.IsLeftAlone() && c.Downtime(a) == nil && c.ActiveRejoin(a) == nil &&
+		if known && lag <= keepsUp && src.GTID && src.Delay == 0 && src.Runs() && r.Receives(source.Addr) &&
+			!r.IsLeftAlone() && c.Downtime(a) == nil && c.ActiveRejoin(a) == nil &&
 			allReceive(c) && !IsExhausted(c, step) {
 			return []failover.Step{step}
 		}

@@ -67,7 +67,7 @@ func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Add
 		switch {
 		case i.Addr == primary || i.Reach == topology.Down:
 		case !c.ReplicatesFrom(i.Addr, primary):
-			return refuse(i.Addr, adviseAttaching(c, c.Server(primary), i),
+			return refuse(i.Addr, adviseAttaching(c.Server(primary), i),
 				"%s is writable, but %s does not replicate from it", primary, i.Addr)
 		default:
 			testimony++
@@ -83,7 +83,7 @@ func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Add
 
 // adviseAttaching says what to do with an instance that does not replicate from the writable one.
 // Replication could overwrite rows that only that instance has, and would delete its relay log.
-func adviseAttaching(c *assess.Cluster, primary, i *assess.Server) string {
+func adviseAttaching(primary, i *assess.Server) string {
 	const exclude = "add a rule with `ignore: true` to policy.servers, and then run `remora config apply`"
 	unapplied := primary.Executed.With(i.Executed).Missing(i.Received).Set()
 	if extra := i.Below(primary).Extra().Union(unapplied); !extra.Empty() {

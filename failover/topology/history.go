@@ -71,18 +71,22 @@ func (h *History) Note(st *State, at time.Time) *State {
 	if len(h.changes) > 0 {
 		complete.Recent = now.SubtractCertain(h.changes[0])
 	}
-	switch since := Duration(at.Sub(h.at)); {
-	case restarted:
-		if !h.last.receives() {
-			complete.RestartGap, complete.FormerRun = since, h.last.Run()
-		}
-	case h.last.RestartGap > 0:
-		complete.RestartGap, complete.FormerRun = h.last.RestartGap+since, h.last.FormerRun
-	}
+	complete.RestartGap, complete.FormerRun = h.restartGap(restarted, at)
 	complete.LogTruncated, complete.LostTail = h.isTruncated(st), h.noteLostTail(st, at)
 	complete.noteGuarded(h.last, at.Sub(h.at))
 	h.last, h.at = &complete, at
 	return h.last
+}
+
+// restartGap computes [State.RestartGap] and [State.FormerRun].
+func (h *History) restartGap(restarted bool, at time.Time) (Duration, string) {
+	switch since := Duration(at.Sub(h.at)); {
+	case restarted && !h.last.receives():
+		return since, h.last.Run()
+	case !restarted && h.last.RestartGap > 0:
+		return h.last.RestartGap + since, h.last.FormerRun
+	}
+	return 0, ""
 }
 
 // unchangedFor computes [State.UnchangedFor].

@@ -63,15 +63,22 @@ func (m *Members) takesOver(s *Snapshot, v View) bool {
 	if known.Machine == v.State.Machine && known.hasMostDataIn(v.State) && m.sharesID(known) && !m.isAnother(v) {
 		return true
 	}
-	// A backup of the primary has replaced the data. Its GTID position names only the newest origin.
-	if w := s.State(m.Writer); known.Machine != "" && known.SameIDs(v.State.Identity()) && w != nil &&
-		!v.State.Writable() && !v.State.Executed.Empty() && w.Executed.Contains(v.State.Executed) {
-		return true
-	}
-	// A power failure soon after a promotion can remove all transactions of the newest origin. The
-	// sequence numbers of a domain continue across origins, so they still show how much is left.
-	left, had := v.State.Executed.Last().Count(), known.History.Count()
-	return known.Machine != "" && known.SameIDs(v.State.Identity()) && left < had && 2*left >= had
+	return known.Machine != "" && known.SameIDs(v.State.Identity()) &&
+		(isBackupOf(v.State, s.State(m.Writer)) || known.hasLostNewestOrigin(v.State))
+}
+
+// isBackupOf says that a backup of the primary has replaced the data of a server. Its GTID position
+// then names only the newest origin.
+func isBackupOf(st, primary *State) bool {
+	return primary != nil && !st.Writable() && !st.Executed.Empty() && primary.Executed.Contains(st.Executed)
+}
+
+// hasLostNewestOrigin recognizes a power failure soon after a promotion, which can remove all
+// transactions of the newest origin. The sequence numbers of a domain continue across origins, so
+// they still show how much is left.
+func (d Identity) hasLostNewestOrigin(st *State) bool {
+	left, had := st.Executed.Last().Count(), d.History.Count()
+	return left < had && 2*left >= had
 }
 
 // isAnother says that the server of a view is an instance that is known by another address.

@@ -112,10 +112,8 @@ func (a *actor) adjustSemiSync(ctx context.Context, step failover.Step) error {
 		return err
 	}
 	c := r.DefaultChannel()
-	have := r.State.SemiSync
-	isAcknowledging := have.ReplicaEnabled && have.ReplicaActive
 	restarts := c != nil && c.IO == topology.ThreadYes && c.SQL == topology.ThreadYes &&
-		(step.SemiSync.Replica && !isAcknowledging || !step.SemiSync.Replica && !step.SemiSync.Source && have.ReplicaActive)
+		mustReconnect(r.State.SemiSync, step.SemiSync)
 	if restarts && slices.ContainsFunc(list, stopsReplication) {
 		return a.failed("another session is stopping replication on this server")
 	}
@@ -150,3 +148,8 @@ var stopStatement = regexp.MustCompile(`(?i)\bSTOP\s+(ALL\s+)?(SLAVE|REPLICA)S?\
 
 // stopsReplication says that a row of the process list executes STOP REPLICA.
 func stopsReplication(line sqltext.Row) bool { return stopStatement.MatchString(line["Info"]) }
+
+// mustReconnect says that a running receiver does not acknowledge as a plan wants.
+func mustReconnect(have topology.SemiSync, plan *failover.SemiSyncPlan) bool {
+	return plan.Replica && !(have.ReplicaEnabled && have.ReplicaActive) || plan.IsOff() && have.ReplicaActive
+}

@@ -120,7 +120,7 @@ func instanceOf(f *assess.Cluster, i *topology.Instance) *Instance {
 		x.Replicas = append(x.Replicas, keyOf(r.Addr))
 	}
 	x.SlaveHosts = x.Replicas
-	if p, ok := xslices.Find(f.Case.Properties, func(p policy.Properties) bool { return p.Instance == i.Addr }); ok {
+	if p, ok := xslices.Find(f.Properties, func(p policy.Properties) bool { return p.Instance == i.Addr }); ok {
 		x.tags = p.Tags
 	}
 	if d := f.Downtime(i.Addr); d != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/internal/consensus"
@@ -103,10 +104,7 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 				phrase.Count(saved.Comments, "change"), saved.Why))
 		}
 		r.Transactions, r.Changes, r.Note = saved.Transactions, saved.Changes, strings.Join(notes, "; ")
-		r.Heartbeats, r.Idle = saved.Heartbeats, saved.Idle
-		if len(saved.Data.String()) <= largestSet {
-			r.Data = saved.Data
-		}
+		r.Heartbeats, r.Idle, r.Data = saved.Heartbeats, saved.Idle, unlessTooLarge(saved.Data)
 		_, err = fmt.Fprintf(w, "\n-- Total: %s, %s. %s\n", phrase.Count(r.Transactions, "transaction"),
 			phrase.Count(r.Changes, "change"), r.Note)
 		return err
@@ -196,4 +194,12 @@ func (e *extraTransactions) discard(ctx context.Context, step failover.Step) err
 	e.log.Warn("extra transactions reverted", "instance", step.Target,
 		"set", step.Until.String(), "transactions", done.Transactions, "rows", done.Rows)
 	return nil
+}
+
+// unlessTooLarge returns a set if it fits into the ledger, and otherwise the empty set.
+func unlessTooLarge(set gtid.Set) gtid.Set {
+	if len(set.String()) > largestSet {
+		return gtid.Set{}
+	}
+	return set
 }

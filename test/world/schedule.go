@@ -33,9 +33,7 @@ func NewSchedule(seed uint64, isMySQL bool) Schedule {
 	r := draws(seed, 0)
 	s := Schedule{Seed: seed, Servers: pick(r, 3, 3, 3, 4, 5), SemiSync: r.IntN(2) == 0, KillHungProxy: r.IntN(2) == 0}
 	r.IntN(6) // keeps the schedules of known seeds
-	if s.MySQL = isMySQL; isMySQL && s.Servers > 3 {
-		s.WaitCount = pick(draws(seed, 10), 1, 2)
-	}
+	s.setFlavor(isMySQL)
 	if share := draws(seed, 2).IntN(6); share <= len(nodeNames) {
 		s.Share = share
 	}
@@ -421,5 +419,12 @@ func (d *drawer) waitingCommits() []Fault {
 	return []Fault{
 		{At: at, For: healed - at, Kind: Partition, Who: []string{"a"}, OtherSide: d.replicas()},
 		{At: down, For: healed - down, Kind: ShutDown, Who: []string{"a"}},
+	}
+}
+
+// setFlavor also lets some larger MySQL clusters wait for two acknowledgements.
+func (s *Schedule) setFlavor(isMySQL bool) {
+	if s.MySQL = isMySQL; isMySQL && s.Servers > 3 {
+		s.WaitCount = pick(draws(s.Seed, 10), 1, 2)
 	}
 }
