@@ -71,9 +71,10 @@ func TestADivergedPrimaryIsSavedAndTakenBack(t *testing.T) {
 	if left, _ := filepath.Glob(filepath.Join(filepath.Dir(file), "*.part")); len(left) > 0 {
 		t.Errorf("parts are left over: %q", left)
 	}
-	if rec := newest(t, ctx, f); len(rec.Lost) == 0 || !strings.Contains(rec.Lost[len(rec.Lost)-1].Message, file) {
-		t.Errorf("the history does not name the file: %q", rec.Lost)
-	}
+	eventually(t, ctx, "the history to name the file", func() (bool, string) { // that is the next commit
+		lost := newest(t, ctx, f).Lost
+		return len(lost) > 0 && strings.Contains(lost[len(lost)-1].Message, file), fmt.Sprint(lost)
+	})
 	// A heartbeat may have been committed after the receivers had stopped. Its row is reverted too.
 	primary, err := f.Primary(ctx)
 	must(t, err)
