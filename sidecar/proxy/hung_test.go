@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/proxysql"
@@ -37,6 +38,20 @@ func TestAHungProxyStaysHungUntilItAnswersOrEnds(t *testing.T) {
 		x.do()
 		if got := k.States.All()["main"]; got.Hung != x.hung {
 			t.Errorf("step %d: %+v, want hung %t", i, got, x.hung)
+		}
+	}
+}
+
+func TestARevertedChangeIsReportedAfterTheNextCheck(t *testing.T) {
+	d := Dependencies{Config: &config.Config{}, States: NewStates(), Reached: &Reached{},
+		Acknowledged: NewAcknowledged(nil)}
+	k := &reconciler{Dependencies: d, cluster: "main", applied: true}
+	for age, want := range map[time.Duration]int{0: 1, CheckInterval: 1, driftShown: 0} {
+		k.report(topology.Proxy{Epoch: 5, Drift: []string{"db1 is absent"}})
+		k.revertedAt = k.revertedAt.Add(-age)
+		k.report(topology.Proxy{Epoch: 5})
+		if got := k.States.Of("main").Drift; len(got) != want {
+			t.Errorf("after %v: %q", age, got)
 		}
 	}
 }

@@ -134,7 +134,10 @@ func (d *Target) ApplyOverride(ctx context.Context, o *topology.Override, route 
 	}
 	route.Epoch = max(route.Epoch, p.NewestEpoch, 1)
 	if o.Mode != topology.Fenced {
-		return d.Admin.Apply(ctx, route, d.Hostgroups)
+		if p, err = d.Admin.Apply(ctx, route, d.Hostgroups); errors.Is(err, proxysql.ErrStaleEpoch) && ctx.Err() == nil {
+			return d.ApplyOverride(ctx, o, route) // the sidecar has applied a route since the proxy was read
+		}
+		return p, err
 	}
 	if p.Mode != topology.Fenced {
 		if err = d.Admin.Fence(ctx, route.Cluster, d.Hostgroups, true); err == nil {

@@ -27,6 +27,9 @@ const (
 	LedgerCheckInterval = 20 * time.Millisecond
 	// closedCheckDelay is the shortest time between pausing or fencing a writer and the next check.
 	closedCheckDelay = 250 * time.Millisecond
+	// driftShown is how long a reverted change is reported. It spans several heartbeats and cycles of
+	// the leader, so that the change always becomes a finding and an event.
+	driftShown = 5 * time.Second
 	// retryProxy is the delay before Remora repeats a failed request to ProxySQL.
 	retryProxy = 100 * time.Millisecond
 	// SaveDelay is how long a route must be unchanged before Remora saves it to ProxySQL's disk,
@@ -140,6 +143,8 @@ type reconciler struct {
 	since           time.Time // when route was applied
 	prepared        *bool     // whether ProxySQL is prepared for a switchover; nil: unknown
 	unsaved         string    // why the copy on disk could not be written; "": it could
+	reverted        []string  // the last change by another tool
+	revertedAt      time.Time
 	logged          string
 }
 
@@ -397,6 +402,11 @@ func (k *reconciler) look(ctx context.Context) time.Duration {
 func (k *reconciler) report(p topology.Proxy) {
 	k.Reached.Note()
 	k.hung = false
+	if len(p.Drift) > 0 && k.applied {
+		k.reverted, k.revertedAt = p.Drift, time.Now()
+	} else if k.applied && time.Since(k.revertedAt) < driftShown {
+		p.Drift = k.reverted
+	}
 	if p.Version != "" { // only a complete reading has it
 		k.rows, k.newestEpoch = p.Rows, p.NewestEpoch
 	}

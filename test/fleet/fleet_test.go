@@ -64,7 +64,7 @@ func nothingLost(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Lo
 	must(t, err)
 	v, err := load.Verify(ctx, p.DB())
 	must(t, err)
-	t.Log(v)
+	t.Log("lab:", v)
 	if len(v.Lost) > 0 || v.Doubled > 0 || v.Acked == 0 {
 		t.Errorf("acknowledged writes were lost or doubled: %s", v)
 	}
