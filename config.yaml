@@ -132,8 +132,8 @@ lease:
   # After its lease has expired, a sidecar may take this long to stop writes. The value is at most
   # 10m.
   fence_time: 500ms
-  # The sidecar writes its lease to this absolute path, such as /run/remora/lease. `remora watchdog`
-  # needs the file.
+  # The sidecar writes its lease to this absolute path, for `remora watchdog`. The default is
+  # $REMORA_LEASE_FILE, which the systemd units set to /run/remora/lease, or a file in data_dir.
   file: ""
 
 # These keys say how Remora logs in to the database servers. docs/reference/privileges.md has the
@@ -412,6 +412,8 @@ policy:
   # After a failover, Remora starts no other automatic failover for this long. `remora ack` and a
   # switchover end this time.
   anti_flap: 10m
+  # The leader rehearses a failover at this interval (at least 5s), and after each change.
+  rehearsal_interval: 1m
   # These rules give properties to single servers. `clusters.NAME.policy.servers` describes their
   # keys.
   servers: []

@@ -348,3 +348,9 @@ func (c *Client) readStream(ctx context.Context, path string, do func(event stri
 	}
 	return fmt.Errorf("%s: %w: %w", c.name, ErrConnectionClosed, cmp.Or(lines.Err(), io.EOF))
 }
+
+// TestHook runs a hook on the leader. The result says whether the hook has failed.
+func (c *Client) TestHook(ctx context.Context, cluster string, r HookTestRequest) (reply failover.HookResult,
+	err error) {
+	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "hook-test"), r, &reply)
+}

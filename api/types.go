@@ -113,6 +113,8 @@ type ClusterStatus struct {
 	Failover policy.FailoverMode `json:"failover"`
 	// Durability is the durability setting of the policy.
 	Durability policy.Durability `json:"durability"`
+	// Readiness is the result of the last rehearsal of a failover.
+	Readiness failover.Readiness `json:"readiness"`
 	// FailoverBlockers are the reasons that would prevent the next automatic failover.
 	FailoverBlockers []failover.Refusal `json:"failover_blockers"`
 	// Last is the last ended recovery, without its steps.
@@ -205,6 +207,8 @@ type RecoveryRequest struct {
 // RecoveryReply is the decision about a request. Recovery is the ID of the started recovery, or
 // empty.
 type RecoveryReply struct {
+	// Readiness says whether an automatic failover would work. Only a dry run returns it.
+	Readiness failover.Readiness `json:"readiness,omitzero"`
 	// Recovery is the ID of the recovery that has started.
 	Recovery string `json:"recovery,omitempty"`
 	// Decision contains the intent, or the reasons for a refusal.
@@ -296,8 +300,20 @@ type UpgradeReply struct {
 	To int `json:"to"`
 }
 
+// HookTestRequest runs one hook on the leader, as a test.
+type HookTestRequest struct {
+	// Hook is the point of the hook, such as "before_failover".
+	Hook policy.HookPoint `json:"hook"`
+	// Number is the position among the hooks of this point, counted from 1.
+	Number int    `json:"number"`
+	DryRun bool   `json:"dry_run,omitempty"`
+	By     string `json:"by,omitempty"`
+}
+
 // ManageRequest ends the observe mode of a cluster, or starts it with a release.
 type ManageRequest struct {
+	// Force manages a cluster although `remora doctor` reports an error.
+	Force  bool   `json:"force,omitempty"`
 	DryRun bool   `json:"dry_run,omitempty"`
 	By     string `json:"by,omitempty"`
 }

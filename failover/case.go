@@ -58,6 +58,8 @@ type Case struct {
 	// ServerTests are the results of the leader's last tests on the instances.
 	ServerTests []ServerTest `json:"server_tests,omitempty"`
 	Heartbeats  Heartbeats   `json:"heartbeats,omitzero"`
+	// BlockingHooks are the hooks that can stop a failover.
+	BlockingHooks []BlockingHook `json:"blocking_hooks,omitempty"`
 	// Consumers have registered as replicas, but never answered as servers. They are not in Snapshot.
 	Consumers []topology.Addr `json:"consumers,omitempty"`
 	// Losses are the recoveries that may have lost transactions and that nobody has acknowledged.
@@ -203,7 +205,8 @@ type Verdict struct {
 	State   State  `json:"state"`
 	Writes  Writes `json:"writes"`
 	// Blockers are what would prevent an automatic failover if the primary died now.
-	Blockers []Refusal `json:"blockers,omitempty"`
+	Blockers  []Refusal `json:"blockers,omitempty"`
+	Readiness Readiness `json:"readiness"`
 	// Warnings are what an operator must see at once, even if clients can write.
 	Warnings []string  `json:"warnings,omitempty"`
 	Findings []Finding `json:"findings"`

@@ -7,6 +7,7 @@
 //   - assess: what is true of each server, and of each pair of replica and source?
 //   - promotion: which replica is promoted?
 //   - routing: which servers get writes and reads?
+//   - guard: what does a step destroy or change, and may it run?
 //   - repair: what can be repaired without a recovery?
 //   - moves: how does an operator's request change replicas?
 //   - plan: which steps of the open recovery remain?

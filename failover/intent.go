@@ -58,6 +58,8 @@ type Intent struct {
 	Replicas []topology.Addr `json:"replicas,omitempty"`
 	// Stopped are those of Replicas that were stopped or unreadable before the recovery.
 	Stopped []topology.Addr `json:"stopped,omitempty"`
+	// Settings are those that a person had made. Remora restores the ones that the recovery changes.
+	Settings []ServerSettings `json:"settings,omitempty"`
 	// OutsideSources are the sources of From that are not part of the cluster. To does not get them.
 	OutsideSources []topology.Addr `json:"outside_sources,omitempty"`
 	// LackingErrant are the instances that may never receive the errant transactions of To. They

@@ -36,6 +36,13 @@ type Record struct {
 	Source topology.Addr `json:"source,omitempty"`
 	// StoppedBy is the recovery that may have left replication stopped.
 	StoppedBy string `json:"stopped_by,omitempty"`
+	// Held are the replication threads that a person has stopped. An applier with an UNTIL condition
+	// counts as stopped.
+	Held Threads `json:"held,omitzero"`
+	// StartedIdle says that the server has started without replication, so nobody has stopped it.
+	StartedIdle bool `json:"started_idle,omitempty"`
+	// Restore are the earlier values of settings that a recovery has changed for a while.
+	Restore ManualSettings `json:"restore,omitzero"`
 	// ClosedBy is the rolled back recovery whose delayed statement may set the primary read-only.
 	ClosedBy string `json:"closed_by,omitempty"`
 	// Manual is what an operator's last move has left.
@@ -204,7 +211,15 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 			}
 		})
 	}
-	l = l.With(rec.To, func(r *Record) { r.StoppedBy = "" })
+	for _, s := range in.Settings { // the next reading shows which of them have changed
+		l = l.With(s.Instance, func(r *Record) {
+			r.Held, r.Restore = s.Settings.Stopped, ManualSettings{Delay: s.Settings.Delay,
+				Stopped: Threads{Receiver: s.Settings.Stopped.Receiver && !slices.Contains(rec.MissingReplicas, s.Instance)}}
+		})
+	}
+	l = l.With(rec.To, func(r *Record) {
+		r.StoppedBy, r.Held, r.Restore = "", Threads{}, ManualSettings{SemiSync: in.SettingsOf(in.From).SemiSync}
+	})
 	return l.With(in.From, func(r *Record) {
 		own := h
 		own.AwaitsComparison = rec.Outcome == Succeeded && (in.Kind == KindFailover || len(rec.Lost) > 0)

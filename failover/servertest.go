@@ -18,12 +18,19 @@ type ServerTest struct {
 	// Login is the reason why the server refuses a login of Remora's account. Empty: it accepts the
 	// login.
 	Login string `json:"login,omitempty"`
+	// Failure is why a new session failed in any other way, such as an expired certificate. It never
+	// prevents a recovery.
+	Failure string `json:"failure,omitempty"`
+	// Rehearsed is the part of the test that runs at the interval of rehearsals.
+	Rehearsed Rehearsed `json:"rehearsed,omitzero"`
 	// Replication is the reason why it refuses a login of the replication account.
 	Replication string `json:"replication,omitempty"`
 	// Untested is the reason why the leader could not test the replication account.
 	Untested string `json:"untested,omitempty"`
 	// Write is the reason why writes would fail although the instance is not read-only: a lock.
 	Write string `json:"write,omitempty"`
+	// IsLocked says that the cause of Write is the lock of a session.
+	IsLocked bool `json:"is_locked,omitempty"`
 	// Accounts are the names of the users that can log in, sorted. Empty: they were not read.
 	Accounts []string `json:"accounts,omitempty"`
 	// HasOldAccounts says that this test could not read the accounts, so they are from an earlier one.
@@ -65,7 +72,30 @@ func (t *ServerTest) CompareDatabases(before *ServerTest, ended time.Time) {
 }
 
 // HasProblem says that a test has failed.
-func (t *ServerTest) HasProblem() bool { return t.Login+t.Replication+t.Untested+t.Write != "" }
+func (t *ServerTest) HasProblem() bool {
+	return t.Login+t.Failure+t.Replication+t.Untested+t.Write != "" || len(t.Rehearsed.Obstacles) > 0
+}
+
+// Rehearsed is what a rehearsal has found on one server.
+type Rehearsed struct {
+	// At is when it began.
+	At time.Time `json:"at"`
+	// Obstacles are the reasons why a step would fail on the server.
+	Obstacles []Refusal `json:"obstacles,omitempty"`
+	// Expiries are the certificates and passwords with a limited lifetime.
+	Expiries []Expiry `json:"expiries,omitempty"`
+	// Rights has a checksum of the hosts, the unsalted passwords and the write privileges of each
+	// user. It has 16 bits, so that it does not reveal a password.
+	Rights map[string]uint16 `json:"rights,omitempty"`
+}
+
+// Expiry is the end of a certificate or a password.
+type Expiry struct {
+	// Subject names it, as in "the password of repl".
+	Subject string `json:"subject"`
+	// At is when it expires.
+	At time.Time `json:"at"`
+}
 
 // PrivilegedSession stands for the sessions of one user from one host.
 type PrivilegedSession struct {

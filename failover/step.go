@@ -62,6 +62,12 @@ type Step struct {
 	// Undo is the source from which Target replicates without errors before a Repoint. If Target
 	// cannot replicate from Source, it returns there. The history does not contain this field.
 	Undo topology.Addr `json:"-"`
+	// Delay is a replication delay that Repoint sets again.
+	Delay policy.Duration `json:"delay,omitempty"`
+	// Effects are what the step destroys, and the settings of a person that it changes.
+	Effects []Effect `json:"effects,omitempty"`
+	// Limits are set by the guard. The history does not contain this field.
+	Limits Limits `json:"-"`
 	// Optional steps may fail: the recovery continues, and a repair does the rest later.
 	Optional bool `json:"optional,omitempty"`
 	// OnlyWaits says that the step waits for something that others must change. Its success does not

@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -22,6 +23,8 @@ type LoginCheck struct {
 	// restart of the server.
 	Refused string `json:"refused,omitempty"`
 	Error   string `json:"error,omitempty"` // why the check failed
+	// Unsupported says why Remora cannot manage the server.
+	Unsupported string `json:"unsupported,omitempty"`
 	// Denied says that the server refused the login. Then Error has its message.
 	Denied bool `json:"denied,omitempty"`
 }
@@ -85,7 +88,7 @@ func checkCluster(ctx context.Context, c *config.Config, name string, servers le
 		next = nil
 		for _, s := range found {
 			all = append(all, LoginCheck{Cluster: name, Server: s.Addr, Refused: s.SessionsRefused, Error: s.Error,
-				Denied: s.Denied})
+				Denied: s.Denied, Unsupported: whyUnsupported(s.State)})
 			for _, a := range reportedBy(s.State) {
 				if !known[a] && !slices.Contains(next, a) && c.Discovery.Allows(a) && !policy.Server(a).Ignore {
 					next = append(next, a)
@@ -94,6 +97,14 @@ func checkCluster(ctx context.Context, c *config.Config, name string, servers le
 		}
 	}
 	return all
+}
+
+func whyUnsupported(state *topology.State) string {
+	if state == nil || state.ManagedBy == "" {
+		return ""
+	}
+	return fmt.Sprintf("it uses %s, and Remora manages only asynchronous and semi-synchronous replication",
+		state.ManagedBy)
 }
 
 // reportedBy returns the sources and replicas that a server reports.

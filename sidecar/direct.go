@@ -205,6 +205,7 @@ func (d *Direct) Status(ctx context.Context, clusters []string) api.Status {
 			Name: s.Cluster, State: failover.StateUnknown, Epoch: s.Route.Epoch, Mode: s.Route.Mode, Proxies: s.Proxies,
 			Findings: []failover.Finding{}, FailoverBlockers: []failover.Refusal{}, Downtimes: []failover.Downtime{},
 			Failover: c.Policy.Failover, Durability: c.Policy.Durability,
+			Readiness: failover.NewReadiness(failover.ReadinessUnknown, "only the leader knows"),
 		}
 		cs.Primary, cs.Writes = diagnosis.DirectWrites(assess.Of(&c))
 		cs.Message, cs.Availability = s.Cluster+": "+cs.Writes.String(), failover.AvailabilityOf(s.Cluster, cs.Writes, "",

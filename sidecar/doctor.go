@@ -1,7 +1,6 @@
 package sidecar
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,9 +12,6 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/api/event"
-	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -66,8 +62,7 @@ type examiner struct {
 	specs       func() *ledger.Specs
 	nodes       func() []ledger.Node // without agents
 	nodeClient  func(name string) leader.NodeClient
-	leading     func() *leader.Term // returns nil on a follower
-	snapshot    func(cluster string) (failover.Case, error)
+	leading     func() *leader.Term                        // returns nil on a follower
 	examineNode func(context.Context) (doctor.Node, error) // examines this node
 	reports     chan struct{}                              // has a value for each examination of a user
 }
@@ -90,6 +85,13 @@ func (e *examiner) facts(ctx context.Context, cluster string) (*doctor.Facts, er
 	var asking sync.WaitGroup
 	for i, n := range nodes {
 		asking.Go(func() { f.Nodes[i] = e.askNode(ctx, n.Name) })
+	}
+	for i := range f.Clusters {
+		if c, ctl := &f.Clusters[i], controllerOf(e.leading(), f.Clusters[i].Name); ctl != nil {
+			if c.Readiness = ctl.LastVerdict().Readiness; len(f.Clusters) <= maxExaminations { // not thousands at once
+				asking.Go(func() { c.Readiness = ctl.Rehearse(ctx) })
+			}
+		}
 	}
 	e.askServers(ctx, f)
 	asking.Wait()
@@ -150,31 +152,8 @@ func (e *examiner) clusterFacts(name string) doctor.Cluster {
 	}
 	if ctl := controllerOf(e.leading(), name); ctl != nil {
 		c.NotAllowed = ctl.DisallowedServers()
-		c.Promotable, c.NoCandidateReason = e.promotable(name)
 	}
 	return c
-}
-
-// promotable says whether any replica could be promoted now, or returns the reason why not. During
-// a recovery it returns neither.
-func (e *examiner) promotable(cluster string) (ok bool, hindrance string) {
-	if e.ports.Consensus.State().Clusters[cluster].Intent != nil {
-		return false, ""
-	}
-	c, err := e.snapshot(cluster)
-	if err != nil {
-		return false, err.Error()
-	}
-	list := promotion.Candidates(assess.Of(&c))
-	for _, x := range list {
-		switch {
-		case x.Eligible:
-			return true, ""
-		case hindrance == "" && len(x.Refusals) > 0:
-			hindrance = x.Refusals[0].Message
-		}
-	}
-	return false, cmp.Or(hindrance, "the cluster has no replicas")
 }
 
 func (e *examiner) askServer(ctx context.Context, cluster string, addr topology.Addr,

@@ -295,3 +295,7 @@ func TestSettingsOfNodesAreCompared(t *testing.T) {
 func (proxyOf) PlanRelease(context.Context, string) ([]string, error) { return nil, nil }
 
 func (proxyOf) Definitions(context.Context) ([]string, error) { return nil, nil }
+
+func (p *problemFleet) ExamineDonor(ctx context.Context, a topology.Addr) doctor.Server {
+	return p.Examine(ctx, a)
+}

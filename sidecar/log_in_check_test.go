@@ -64,3 +64,7 @@ func TestLogInsAreCheckedBeyondTheSeeds(t *testing.T) {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 }
+
+func (s topologyOf) ExamineDonor(ctx context.Context, a topology.Addr) doctor.Server {
+	return s.Examine(ctx, a)
+}

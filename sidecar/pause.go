@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
@@ -81,7 +82,24 @@ func (s *Sidecar) Manage(ctx context.Context, cluster string, r api.ManageReques
 	if err != nil {
 		return api.ManageReply{}, err
 	}
-	return d.Manage(ctx, r)
+	var errs []failover.Refusal
+	if !r.Force && s.observes(cluster) {
+		report, err := s.Examine(ctx, cluster)
+		if err != nil {
+			return api.ManageReply{}, err
+		}
+		errs = doctor.Refusals(&report)
+	}
+	return d.Manage(ctx, r, errs)
+}
+
+// TestHook runs a hook inside the service of the leader.
+func (s *Sidecar) TestHook(ctx context.Context, cluster string, r api.HookTestRequest) (failover.HookResult, error) {
+	d, err := s.controller(cluster)
+	if err != nil {
+		return failover.HookResult{}, err
+	}
+	return d.TestHook(ctx, r)
 }
 
 // observes says that another tool controls a cluster.

@@ -48,6 +48,32 @@ func TestASidecarStartsFenced(t *testing.T) {
 	})
 }
 
+// Remora may never be able to manage a cluster. But a node without a ledger may have lost its disk.
+func TestAClusterThatWasNeverRoutedIsNotFenced(t *testing.T) {
+	for _, c := range []struct{ hasLedger, isManageable, isFenced bool }{
+		{true, true, false}, {true, false, false}, {false, false, false}, {false, true, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFollower()
+			f.peer.Set(false)
+			if !c.isManageable {
+				f.local.ReadsManageable = func(string) bool { return false }
+			}
+			after := f.start(t)
+			if !c.hasLedger {
+				f.raft.Mu.Lock()
+				f.raft.Copy = f.raft.Copy.Clone()
+				f.raft.Copy.Fleet = ""
+				f.raft.Mu.Unlock()
+			}
+			after(time.Minute)
+			if got := f.wrote(); (len(got) > 0) != c.isFenced {
+				t.Errorf("%+v: the calls are %v", c, got)
+			}
+		})
+	}
+}
+
 func TestALeaseOfANewerLedgerRoutesNothing(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f follower, after func(time.Duration)) {
 		f.behind(3)        // the leader has entries that this node does not have

@@ -258,7 +258,8 @@ func (r *router) newLeaseFile(save func(lease.Record) error, boot string) *lease
 	f := lease.NewFile(r.config, r.lease, r.proxied.Load, r.local.Servers, boot)
 	f.Save, f.Observes = save, func(cluster string) bool {
 		state, o := r.ledger.State(), r.local.Overrides.Of(cluster)
-		return r.local.IsObserved(state, cluster) || o.DisablesFencing() && !state.Clusters[cluster].HasRecorded(o)
+		return r.local.IsObserved(state, cluster) || r.local.States.IsUnrouted(cluster) ||
+			o.DisablesFencing() && !state.Clusters[cluster].HasRecorded(o)
 	}
 	return f
 }

@@ -98,8 +98,13 @@ func (s *Sidecar) build() {
 	s.greeter = &greeter{cfg: &s.cfg, raft: s.ports.Consensus, greet: s.ports.Greet, leading: s.leading, log: s.log,
 		isLed: func() bool { return s.lease.Left() > s.cfg.Lease.TTL.D()/2 }, changed: s.updateMembers, retire: s.close}
 	s.observer = monitor.New(&s.cfg, s.router, s.ports.Prober, s.ports.Disk, &s.agreed, s.log)
+	s.local.ReadsManageable = func(cluster string) bool {
+		return slices.ContainsFunc(s.observer.Views(s.observer.Instances(cluster)), func(v topology.View) bool {
+			return v.State != nil && v.State.ManagedBy == ""
+		})
+	}
 	s.examiner = &examiner{
-		cfg: &s.cfg, ports: &s.ports, observer: s.observer, leading: s.leading, snapshot: s.Snapshot,
+		cfg: &s.cfg, ports: &s.ports, observer: s.observer, leading: s.leading,
 		specs: s.Specs, nodes: s.voters, nodeClient: s.nodeClient,
 		examineNode: s.ExamineNode, reports: make(chan struct{}, maxReports),
 	}

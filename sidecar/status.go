@@ -153,7 +153,8 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	var warnings []string
 	c := failover.Case{Snapshot: topology.Snapshot{Route: cl.Route}}
 	if ctl := controllerOf(t, name); ctl == nil {
-		cs.State = failover.StateUnknown
+		cs.State, cs.Readiness = failover.StateUnknown, failover.NewReadiness(failover.ReadinessUnknown,
+			"only the leader knows")
 		if cs.Writes = s.writesWithoutLeader(name); t != nil {
 			cs.Writes = failover.Writes{Possible: failover.WritesUnknown, Cause: "The cluster was just added or removed."}
 		}
@@ -171,7 +172,7 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		cs.Message, cs.Refusals, cs.Activity = v.Decision.Message, v.Decision.Refusals, v.Decision.Activity
 		cs.Findings = append(cs.Findings, v.Findings...)
 		cs.State, cs.Writes, cs.FailoverBlockers = v.State, v.Writes, append(cs.FailoverBlockers, v.Blockers...)
-		cs.Downtimes, warnings = running(c.Downtime, now), v.Warnings
+		cs.Downtimes, cs.Readiness, warnings = running(c.Downtime, now), v.Readiness, v.Warnings
 		cs.Paused, cs.Suppressed = c.Paused.Current(now), v.Suppressed.Actions()
 	}
 	var open *failover.Intent

@@ -1,6 +1,10 @@
 package diagnostics
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+)
 
 // Severity says how serious a finding is.
 type Severity string
@@ -48,9 +52,10 @@ type Report struct {
 	Sidecars int `json:"sidecars"`
 	// Checks is the number of checks in the catalogue.
 	Checks int `json:"checks"`
-	// Ready says that each cluster has a replica that could be promoted now, as far as the leader
-	// knows.
+	// Ready says that the rehearsal of each cluster has found no obstacle. Only the leader knows that.
 	Ready bool `json:"ready"`
+	// Readiness contains the results of these rehearsals.
+	Readiness []ClusterReadiness `json:"readiness,omitempty"`
 	// Paused are the clusters in which Remora starts no failover, because somebody paused them.
 	Paused []string `json:"paused,omitempty"`
 	// Findings are the problems that the checks found.
@@ -76,4 +81,11 @@ func (r Report) Fixes() []Fix {
 		}
 	}
 	return list
+}
+
+// ClusterReadiness says whether a cluster is ready for a failover.
+type ClusterReadiness struct {
+	Cluster string `json:"cluster"`
+	// Readiness is the result of the rehearsal.
+	Readiness failover.Readiness `json:"readiness"`
 }

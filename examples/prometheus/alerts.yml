@@ -56,15 +56,25 @@ groups:
             `remora resume {{ $labels.cluster }}` ends the pause.
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/switchover.md#pause-remora
 
-      # The policy `failover: manual` and a pause are decisions, and the time after a failover passes.
-      - alert: RemoraFailoverBlocked
-        expr: max by (job, cluster, rule) (remora_cluster_failover_blocked{rule!~"manual|paused|observed|anti_flap"}) == 1
-        for: 10m
+      # The policy `failover: manual` and a pause have the level "off". After a failover, a cluster is not
+      # ready for the time of `anti_flap`, which is 10 minutes by default.
+      - alert: RemoraNotReady
+        expr: max by (job, cluster) (remora_cluster_readiness{level="not_ready"}) == 1
+        for: 15m
         labels: {severity: warning}
         annotations:
           summary: "Remora could not replace the primary of {{ $labels.cluster }} if it died now"
-          description: "`remora status {{ $labels.cluster }}` explains the rule {{ $labels.rule }} and how to change that."
-          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/incidents.md#refusals
+          description: "`remora status {{ $labels.cluster }}` shows the reasons, and how to change them."
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/readiness.md
+
+      - alert: RemoraReadinessWarning
+        expr: max by (job, cluster) (last_over_time(remora_cluster_readiness_warnings[5m])) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A failover of {{ $labels.cluster }} may soon be impossible"
+          description: "`remora status {{ $labels.cluster }}` shows the warnings of the rehearsal."
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/readiness.md#warnings
 
       # Priority 5 is advice, see `remora help findings`.
       - alert: RemoraFinding

@@ -135,18 +135,33 @@ tests:
   - name: a failover is not possible, but not because of the policy
     interval: 1m
     input_series:
-      - {series: 'remora_cluster_failover_blocked{job="remora", instance="n1", cluster="main", rule="no_candidate"}', values: 1x20}
-      - {series: 'remora_cluster_failover_blocked{job="remora", instance="n1", cluster="other", rule="manual"}', values: 1x20}
+      - {series: 'remora_cluster_readiness{job="remora", instance="n1", cluster="main", level="not_ready"}', values: 1x20}
+      - {series: 'remora_cluster_readiness{job="remora", instance="n1", cluster="other", level="off"}', values: 1x20}
     alert_rule_test:
-      - {eval_time: 9m, alertname: RemoraFailoverBlocked}
-      - eval_time: 11m
-        alertname: RemoraFailoverBlocked
+      - {eval_time: 14m, alertname: RemoraNotReady}
+      - eval_time: 16m
+        alertname: RemoraNotReady
         exp_alerts:
-          - exp_labels: {severity: warning, job: remora, cluster: main, rule: no_candidate}
+          - exp_labels: {severity: warning, job: remora, cluster: main}
             exp_annotations:
               summary: Remora could not replace the primary of main if it died now
-              description: "`remora status main` explains the rule no_candidate and how to change that."
-              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/incidents.md#refusals
+              description: "`remora status main` shows the reasons, and how to change them."
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/readiness.md
+
+  - name: a certificate expires soon
+    interval: 1m
+    input_series:
+      - {series: 'remora_cluster_readiness_warnings{job="remora", instance="n1", cluster="main"}', values: 1x70}
+    alert_rule_test:
+      - {eval_time: 59m, alertname: RemoraReadinessWarning}
+      - eval_time: 61m
+        alertname: RemoraReadinessWarning
+        exp_alerts:
+          - exp_labels: {severity: warning, job: remora, cluster: main}
+            exp_annotations:
+              summary: A failover of main may soon be impossible
+              description: "`remora status main` shows the warnings of the rehearsal."
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/readiness.md#warnings
 
   - name: a finding that is more than advice
     interval: 1m

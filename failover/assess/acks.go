@@ -275,6 +275,16 @@ func (c *Cluster) hasLastWord(i *Server) bool {
 // WhyMayCommit says why the old primary of the open recovery might still report commits to clients;
 // empty if the durability fence holds.
 func (c *Cluster) WhyMayCommit() string {
+	return c.whyMayCommit(c.Intent.From, c.HasLeft)
+}
+
+// WhyNoDurabilityFence is [Cluster.WhyMayCommit] for a failover that would begin now, after it has
+// stopped the receivers that it can stop.
+func (c *Cluster) WhyNoDurabilityFence() string {
+	return c.whyMayCommit(c.PrimaryAddr, func(s *Server) bool { return !s.IsReplica() || s.Channel().SQLError == "" })
+}
+
+func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) string {
 	if c.Policy.Durability != policy.SemiSync {
 		return "the policy does not require semi-sync"
 	}
@@ -296,7 +306,7 @@ func (c *Cluster) WhyMayCommit() string {
 	}
 	// A restart can enable semi-sync, so every server counts that has not certainly left.
 	might := Addrs(xslices.Filter(c.Servers, func(s *Server) bool {
-		return s.Addr != c.Intent.From && (!s.Fresh() || !c.HasLeft(s))
+		return s.Addr != from && (!s.Fresh() || !hasLeft(s))
 	}))
 	unknown := len(xslices.Filter(ref.Replicas, func(a topology.Addr) bool { return c.Server(c.Resolve(a)) == nil }))
 	unknown = max(unknown+ref.SemiSync.Unlisted, ref.SemiSync.Clients-(len(c.Servers)-1))

@@ -94,8 +94,7 @@ func (c *Cluster) StartMayDeleteLastCopy(i *Server) bool {
 // HasLastCopyInRelayLog says that a repoint to the primary would delete transactions that are
 // neither there nor saved. Remora can save only transactions that were applied.
 func (c *Cluster) HasLastCopyInRelayLog(i *Server) bool {
-	return c.UsesGTID && c.Primary.Fresh() && i.IsReplica() && i.Channel().Source != c.PrimaryAddr &&
-		!c.IsSaved(i.Addr, i.Below(c.Primary).discards())
+	return c.Primary.Fresh() && c.SourceOf(i.Addr) != c.PrimaryAddr && !i.OnlyInRelayLog(c.Primary).Empty()
 }
 
 // ForgottenToRestore returns the GTIDs that a replica has applied and forgotten, if they would give

@@ -145,12 +145,28 @@ func (p Pair) Extra() gtid.Set {
 	return p.source.Received.Missing(exact(p.replica.state, p.replica.Executed.set)).set
 }
 
-// discards returns what a move would delete: the transactions that are only in the relay log of the
-// replica. Those of a living primary do not count, because the replica may have been read later.
-func (p Pair) discards() gtid.Set {
-	only := p.source.Received.With(p.replica.Executed).Missing(p.replica.Received).set
-	if primary := p.replica.cluster.Primary; primary.Fresh() {
-		return dropOrigin(only, primary.state)
+// OnlyInRelayLog returns the transactions that would be lost with the relay log of a replica,
+// because it has not applied them, Remora has not saved them, and `keeper` does not have them.
+// `keeper` may be nil. A living primary has all that it wrote: the replica may have been read
+// later.
+func (s *Server) OnlyInRelayLog(keeper *Server) gtid.Set {
+	c, kept := s.cluster, s.Executed
+	if !c.UsesGTID || !s.IsReplica() || s.HasAppliedAll() {
+		return gtid.Set{}
+	}
+	if keeper.WasRead() {
+		kept = keeper.Received.With(kept)
+	}
+	only := kept.Missing(s.Received).set
+	switch {
+	case !c.Primary.Fresh():
+	case c.Primary.Writable():
+		only = dropOrigin(only, c.Primary.state)
+	default:
+		only = dropOrigin(only, c.Primary.state).Union(only.Intersect(s.Below(c.Primary).Lost()))
+	}
+	if c.IsSaved(s.Addr, only) {
+		return gtid.Set{}
 	}
 	return only
 }
@@ -172,8 +188,8 @@ func (p Pair) Lost() gtid.Set {
 		from).Subtract(p.replica.Record.Errant)
 }
 
-// wouldDropRelayLog says that starting a thread deletes the relay log.
-func (s *Server) wouldDropRelayLog() bool {
+// StartDeletesRelayLog says that starting a thread deletes the relay log.
+func (s *Server) StartDeletesRelayLog() bool {
 	x := s.Channel()
 	return s.Traits.DropsRelayLog && x.IO == topology.ThreadNo && x.SQL != topology.ThreadYes
 }
@@ -189,7 +205,7 @@ func (p Pair) canFetch() Verdict {
 	switch r, from := p.replica, p.source; {
 	case p.lacksAfterMove().Empty():
 		return yes
-	case p.Unavailable().Empty() && r.IsReplica() && !r.wouldDropRelayLog():
+	case p.Unavailable().Empty() && r.IsReplica() && !r.StartDeletesRelayLog():
 		return verdict(No, MustApplyFirst, "%s must first apply its relay log, because %s has some of these "+
 			"transactions only in its tables, not in its binary logs", r.Addr, from.Addr)
 	}

@@ -27,11 +27,14 @@ func (c *Cluster) updateRecords() {
 		r := s.Record
 		if s == c.Primary {
 			c.updatePrimary(r)
+			c.updateRestore(s, r)
 			continue
 		}
 		r.RestartedAsPrimary, r.ClosedBy = false, ""
 		c.updateAcks(s, r)
 		c.updateReplication(s, r)
+		c.updateHeld(s, r)
+		c.updateRestore(s, r)
 		c.updateErrant(s, r)
 	}
 	c.clearAcks()
@@ -42,7 +45,7 @@ func (c *Cluster) updateRecords() {
 const lateFor = time.Minute
 
 func (c *Cluster) updatePrimary(r *failover.Record) {
-	r.Acks, r.Source, r.StoppedBy = failover.Acks{}, "", ""
+	r.Acks, r.Source, r.StoppedBy, r.Held, r.StartedIdle = failover.Acks{}, "", "", failover.Threads{}, false
 	r.RestartedAsPrimary = r.RestartedAsPrimary || c.Primary.Restarted
 	if c.Primary.Fresh() && c.Primary.Writable() {
 		r.Run = c.Primary.state.Run()

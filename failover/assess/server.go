@@ -76,7 +76,9 @@ type Channel struct {
 	Stops []Stop
 	// LacksGTID says that the channel does not use GTID positioning although the cluster does.
 	GTID, LacksGTID, NeverConnected bool
-	Delay, Heartbeat                topology.Duration
+	// HasUntil says that a person has told the applier where to stop.
+	HasUntil         bool
+	Delay, Heartbeat topology.Duration
 	// Silence is the time since the last event; nil: unknown. The source counts as silent after
 	// SilenceLimit. That is 0 without heartbeats, because an idle source is silent too.
 	Silence      *topology.Duration
@@ -111,7 +113,8 @@ func (c *Cluster) newServer(i *topology.Instance) *Server {
 		s.Channels = append(s.Channels, &Channel{Name: src.Channel, Addr: src.Addr, Source: c.snapshot.SourceOfChannel(src),
 			IO: src.IO, SQL: src.SQL, IOError: src.IOError, SQLError: src.SQLError, Filters: src.Filters, IOErrno: src.IOErrno,
 			SQLErrno: src.SQLErrno, Stops: stoppedBy(src), GTID: src.GTID, NeverConnected: src.NeverConnected, Delay: src.Delay,
-			Heartbeat: src.Heartbeat, Silence: src.Silence, SilenceLimit: c.silenceLimit(src), Applied: src.AppliedTo, raw: src})
+			Heartbeat: src.Heartbeat, Silence: src.Silence, SilenceLimit: c.silenceLimit(src), Applied: src.AppliedTo,
+			HasUntil: src.HasUntil, raw: src})
 	}
 	return s
 }

@@ -22,8 +22,9 @@ func (c *Cluster) RefusesWrites(i *Server) string {
 		return why
 	}
 	t := c.Tested(i.Addr)
-	// its promotion removed earlier causes
-	if t == nil || i.Addr == c.PrimaryAddr && t.At.Before(c.Snapshot.Route.Began()) {
+	// Its promotion removed earlier causes, and a switchover that was rolled back was one itself.
+	if t == nil || i.Addr == c.PrimaryAddr && (t.At.Before(c.Snapshot.Route.Began()) ||
+		c.Last != nil && t.At.Before(c.Last.EndedAt)) {
 		return ""
 	}
 	return t.Write
@@ -37,6 +38,27 @@ func (c *Cluster) FailedPromotion(a topology.Addr) *failover.RepairAttempt {
 		return t
 	}
 	return nil
+}
+
+// WhyStepsFail returns what the last rehearsal has found on a server that Remora can read through
+// its old connection.
+func (c *Cluster) WhyStepsFail(i *Server) []failover.Refusal {
+	t := c.LastTest(i.Addr)
+	if t == nil || !i.Fresh() {
+		return nil
+	}
+	refusal := failover.Refusal{Rule: "rehearsal", Subject: i.Addr}
+	switch {
+	case t.Login != "":
+		refusal.Message = fmt.Sprintf("Remora can no longer log in to %s: %s", i.Addr, t.Login)
+		refusal.Remedy = "fix Remora's account on that server, or correct mysql.user and mysql.password on the sidecars"
+	case t.Failure != "":
+		refusal.Message = fmt.Sprintf("Remora cannot open a new connection to %s: %s", i.Addr, t.Failure)
+		refusal.Remedy = "fix the cause, for example renew the certificates. Then run `remora doctor`, which tries again"
+	default:
+		return t.Rehearsed.Obstacles
+	}
+	return []failover.Refusal{refusal}
 }
 
 // ReplicationAccount checks, before a switchover, the account with which replicas connect to their

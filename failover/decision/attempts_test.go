@@ -59,7 +59,7 @@ func TestNoStepBlocksTheNextOne(t *testing.T) {
 		for n := range b.c.Snapshot.Instances {
 			stopBoth(b.c.Snapshot.Instances[n].State, failover.Step{})
 		}
-		return b
+		return b.policy(func(p *policy.Policy) { p.Repair.Stopped = policy.StoppedStart })
 	}
 	planned := failover.Request{ID: "r", Kind: failover.KindSwitchover, To: at("b")}
 	cases := map[string]func() *build{

@@ -16,7 +16,7 @@ func decideOperatorsChoice(c *assess.Cluster, o *topology.Override) failover.Dec
 		ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: failover.KindFailover, From: c.PrimaryAddr, To: o.Primary,
 		Reason: o.String() + " while there was no leader", Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr),
 		At: c.Snapshot.TakenAt, Positions: !c.UsesGTID, Forced: true, Chosen: true, ByHand: true, By: o.By,
-		Durability: c.Policy.Durability,
+		Durability: c.Policy.Durability, Settings: c.ManualSettings(),
 	}
 	return failover.Decision{Intent: in, Message: fmt.Sprintf("%s: %s; completing that failover", in.Cluster, in.Reason)}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Examine returns all results for a case: findings, decision, the steps of the open or proposed
@@ -16,6 +17,8 @@ func Examine(c *assess.Cluster) failover.Verdict {
 		Repairs: repair.Repairs(c)}
 	v.Writes, v.Blockers = diagnosis.ClientWrites(c), diagnosis.HeldBack(c)
 	v.State = diagnosis.StateOf(c, v.Findings, v.Writes.Possible)
+	v.Readiness = rehearse(c, v.Blockers)
+	v.Blockers = append(xslices.Filter(v.Blockers, isIntended), v.Readiness.Obstacles...)
 	v.Warnings = diagnosis.Warnings(c, &v)
 	v.Decision = Decide(c, v.Findings)
 	promotion.CompleteRefusals(v.Cluster, v.Decision.Refusals)
@@ -27,15 +30,18 @@ func Examine(c *assess.Cluster) failover.Verdict {
 		v.Plan = plan.Remaining(c)
 		return v
 	}
-	// This is a forecast: it assumes that the intent is committed now, with an epoch that no proxy
-	// has applied yet.
-	in := *v.Decision.Intent
+	v.Plan = forecast(c, *v.Decision.Intent)
+	return v
+}
+
+// forecast returns the plan of an intent as if it were committed now, with an epoch that no proxy
+// has applied yet.
+func forecast(c *assess.Cluster, in failover.Intent) []failover.Stage {
 	if c.Intent == nil {
 		in.Epoch = c.Snapshot.Route.Epoch + 1
 		for _, p := range c.Snapshot.Proxies {
 			in.Epoch = max(in.Epoch, p.Epoch+1)
 		}
 	}
-	v.Plan = plan.Remaining(c.With(func(x *failover.Case) { x.Intent, x.Request = &in, nil }))
-	return v
+	return plan.Remaining(c.With(func(x *failover.Case) { x.Intent, x.Request = &in, nil }))
 }

@@ -15,7 +15,7 @@ import (
 // In these situations other tools promoted the wrong replica, waited, or lost transactions. Each
 // case contains the correct new primary and its donor.
 func TestWhichInstanceIsPromoted(t *testing.T) {
-	stopped := threads(topology.ThreadNo, topology.ThreadNo)
+	stopped := threads(topology.ThreadNo, topology.ThreadYes)
 	behind := func(b *build, i *topology.Instance) {
 		for _, option := range []option{has("0-1-99", "0-1-99"), lastLag(0, 2*time.Second), stopped} {
 			option(b, i)

@@ -54,6 +54,10 @@ func primaryChecks(c *assess.Cluster) []assess.Precondition {
 	default:
 		checks = append(checks, assess.MetCheck("primary reachable", "primary %s was last seen %s", c.PrimaryAddr,
 			c.Ago(c.Primary.ReadAt)))
+		for _, r := range c.WhyStepsFail(c.Primary) {
+			r.Overridable = true
+			checks = append(checks, assess.FailedCheck("primary accepts new sessions", r))
+		}
 		if c.Primary.Writable() {
 			checks = append(checks, assess.MetCheck("primary writable", "primary %s accepts writes", c.PrimaryAddr))
 		} else {

@@ -79,7 +79,7 @@ func TestWrites(t *testing.T) {
 			"on s2, start it. Otherwise, correct proxysql.admin"},
 		"one sidecar is gone":          {three().proxy("s3", func(p *topology.Proxy) { p.LeaseExpired = true }), failover.WritesUnknown, "The sidecar on s3 is not reporting. Clients can write through ProxySQL on the other 2 nodes.", "Start the sidecar on s3"},
 		"a proxy refuses the login":    {three().proxy("s1", func(p *topology.Proxy) { p.Mode, p.LoginRefused = "", true }), failover.WritesPartly, "rejects", "proxysql.password in the sidecar configuration on s1"},
-		"locked out in a failover":     {three().kill("a").begin().test("b", failover.ServerTest{Login: "Access denied"}), failover.WritesImpossible, "in progress", "cannot log in to b:3306. Fix Remora's account"},
+		"locked out in a failover":     {three().kill("a").begin().test("b", failover.ServerTest{Login: "Access denied"}), failover.WritesImpossible, "in progress", "log in to b:3306: Access denied. Fix Remora's account"},
 		"Remora is locked out":         {denied("a")(three()), failover.WritesUnknown, "Access denied", "Fix Remora's account on a:3306"},
 		"locked out of every database": {denied("a")(denied("b")(denied("c")(three()))), failover.WritesUnknown, "Access denied", "Fix Remora's account on a:3306"},
 		"locked out, and writes fail": {closed3(denied("a")(three()), func(p *topology.Proxy) {

@@ -106,6 +106,18 @@ func ExampleHookContext(c *assess.Cluster, p policy.HookPoint, node string) Hook
 	return o
 }
 
+// TestHookContext is [ExampleHookContext] for a hook that really runs. The failed server does not
+// exist, and its successor is the present primary. So a hook that ignores the test fences no
+// server, and sends no client elsewhere.
+func TestHookContext(c *assess.Cluster, p policy.HookPoint, node string) HookContext {
+	o := ExampleHookContext(c, p, node)
+	o.Recovery.Intent.From, o.Recovery.Intent.To, o.Recovery.Intent.Replicas = "test.invalid:3306", c.PrimaryAddr, nil
+	if o.Alias = ""; o.Recovery.To != "" {
+		o.Recovery.To = c.PrimaryAddr
+	}
+	return o
+}
+
 // ReplicaAddrs returns the addresses of the replicas of a, by their last readings.
 func ReplicaAddrs(c *assess.Cluster, a topology.Addr) []topology.Addr {
 	return xslices.Map(c.ReplicasOf(a), func(r *assess.Server) topology.Addr { return r.Addr })

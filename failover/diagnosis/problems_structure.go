@@ -95,6 +95,18 @@ var structureProblems = []Problem{
 		},
 	},
 	{
+		Code: "SettingNotRestored", Priority: weak, Repaired: true, Title: "Remora has changed a setting on SUBJECT",
+		Meaning: "A recovery had to change a setting that a person had made, because writes depended on it. Remora " +
+			"restores the setting as soon as commits can continue with it.",
+		Remedy: "Start a replica that acknowledges commits. Semi-sync must be enabled on that replica.",
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				words := i.DescribeChangedSettings()
+				return words, words != "" && c.Intent == nil
+			})
+		},
+	},
+	{
 		Code: "ReplicaFiltered", Priority: Advice, Title: "SUBJECT {has|have} replication filters",
 		Meaning: "A replica's filters exclude data that other replicas have. Remora does not route reads to this " +
 			"replica, and promotes it only in a forced failover. If this replica is the only one that received a " +

@@ -9,7 +9,6 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/policy"
 )
 
 // StateOf computes the state of a cluster from its findings and whether clients can write.
@@ -94,16 +93,22 @@ func Warnings(c *assess.Cluster, v *failover.Verdict) (list []string) {
 			list = append(list, fmt.Sprintf("%s of %s is dead.", x.Instance, c.Snapshot.Cluster))
 		}
 	}
-	isIntended := c.Policy.Failover != policy.Automatic || c.RefuseInactive() != nil
-	if len(v.Blockers) > 0 && !isIntended && !NeedsFailover(c) {
-		why := MainReason(v.Blockers).Message
-		if MainReason(v.Blockers).Rule == "anti_flap" { // this follows every failover; the refusal has the details
-			why = "the last failover was too recent"
-		}
+	if r := v.Readiness; r.Level == failover.NotReady && !NeedsFailover(c) {
 		list = append(list, fmt.Sprintf("%s cannot fail over right now: %s.", c.Snapshot.Cluster,
-			why))
+			MainObstacle(r.Obstacles)))
+	}
+	for _, warning := range v.Readiness.Warnings {
+		list = append(list, fmt.Sprintf("%s: %s.", c.Snapshot.Cluster, warning))
 	}
 	return list
+}
+
+// MainObstacle describes the most useful of the reasons against a failover.
+func MainObstacle(list []failover.Refusal) string {
+	if MainReason(list).Rule == "anti_flap" { // this follows every failover; the refusal has the details
+		return "the last failover was too recent"
+	}
+	return MainReason(list).Message
 }
 
 // withRemedy returns the answer with an instruction.

@@ -86,12 +86,13 @@ func forcedFailoverAdvice(c *assess.Cluster, condition string) assess.Instructio
 // correctLogIn is the action if the next primary refuses the leader's login, and no other sidecar
 // could take over.
 func correctLogIn(c *assess.Cluster, to topology.Addr) assess.Instruction {
-	if t := c.Tested(to); t == nil || t.Login == "" || leaderIsWrong(c, ofServers) {
+	if c.Server(to) == nil || leaderIsWrong(c, ofServers) {
 		return assess.Instruction{}
 	}
-	return assess.Instruct(
-		"Remora cannot log in to %s. Fix Remora's account on that server, or correct mysql.user and mysql.password on the "+
-			"sidecars.", to)
+	for _, r := range c.WhyStepsFail(c.Server(to)) {
+		return assess.Instruct("%s %s", phrase.Sentence(r.Message), phrase.Sentence(r.Remedy))
+	}
+	return assess.Instruction{}
 }
 
 // withoutCandidateAction is the action if the primary hangs or has lost transactions, and not even

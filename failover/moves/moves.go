@@ -12,6 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -57,6 +58,14 @@ func sourceOf(c *assess.Cluster, m failover.Move) topology.Addr {
 // Remaining returns the steps that remain of a move, or why it is not possible. Only the first step
 // is certain. There are none if the move is done.
 func Remaining(c *assess.Cluster, m failover.Move) ([]failover.Step, *failover.Refusal) {
+	steps, refusal := stepsOf(c, m)
+	if refusal != nil {
+		return nil, refusal
+	}
+	return guard.CheckAll(c, steps, guard.Consent{Settings: true})
+}
+
+func stepsOf(c *assess.Cluster, m failover.Move) ([]failover.Step, *failover.Refusal) {
 	if refusal := refuseReplica(c, m); refusal != nil {
 		return nil, refusal
 	}

@@ -50,7 +50,7 @@ func Remaining(c *assess.Cluster) []failover.Stage {
 	default:
 		p.switchover()
 	}
-	return p.stages
+	return p.guarded()
 }
 
 // Planner builds the stages of one intent.
@@ -59,9 +59,10 @@ type Planner struct {
 	In     *failover.Intent
 	target topology.Addr // the new primary: in.To, or its replacement
 	// takeOver says that From is dead or given up. So To cannot receive more transactions from it.
-	takeOver bool
-	stages   []failover.Stage
-	by       positioning
+	takeOver      bool
+	isRollingBack bool
+	stages        []failover.Stage
+	by            positioning
 }
 
 // NewPlanner returns a planner without stages for the open intent.
@@ -182,7 +183,7 @@ func (p *Planner) followBeside(to *assess.Server) []failover.Step {
 func (p *Planner) primarySemiSync(to *assess.Server) *failover.SemiSyncPlan {
 	others := 0
 	for _, i := range p.Servers {
-		if p.willFollow(i, to) && i.CanAcknowledge() &&
+		if p.willFollow(i, to) && i.CanAcknowledge() && !p.staysStopped(i) &&
 			(p.Policy.Durability == policy.SemiSync || i.IsSemiSyncReplica()) {
 			others++
 		}
@@ -350,17 +351,13 @@ func (p *Planner) wasAheadOfTarget(i *assess.Server, src *assess.Channel) bool {
 		to.HasApplied(i.Received) && i.Below(to).Follows().Answer == assess.Yes
 }
 
-// staysStopped says that an operator has stopped a replica, and that the target can commit without
-// it.
+// staysStopped says that the guard lets the recovery neither move nor start a replica.
 func (p *Planner) staysStopped(i *assess.Server) bool {
-	if !i.Record.Manual.IsHold() {
+	if !i.Record.Held.Any() {
 		return false
 	}
-	to := p.Server(p.target)
-	others := xslices.Filter(p.Servers, func(o *assess.Server) bool {
-		return !o.Record.Manual.IsHold() && (o.Addr != p.In.From || !p.takeOver) && p.willFollow(o, to) && o.CanAcknowledge()
-	})
-	return p.Policy.Durability != policy.SemiSync || i.IsDelayed() || len(others) >= p.WaitCount(to)
+	_, no := p.check(p.repoint(i.Addr, p.target))
+	return no != nil && no.Rule == "stopped_manually"
 }
 
 // wasDetached says that an instance has lost its source since the recovery began.
@@ -408,5 +405,5 @@ func eventsOf(p *Planner, a topology.Addr) *topology.Events {
 func (p *Planner) mayFollow(i *assess.Server) bool {
 	pair, isSwitchover := i.Below(p.Server(p.target)), !p.takeOver && !p.Routed() && !p.Passed()
 	return pair.Follows().Answer != assess.No && (isSwitchover || p.planned(failover.CatchUp, p.target) ||
-		pair.IsCovered())
+		pair.IsCovered() && i.OnlyInRelayLog(p.Server(p.target)).Empty())
 }

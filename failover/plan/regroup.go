@@ -59,7 +59,7 @@ func boundAcknowledgements(c *assess.Cluster) int {
 func movable(c *assess.Cluster, r, to *assess.Server) bool {
 	lag, known := r.Lag()
 	return r.Replicates() && !r.IsLeftAlone() && known && lag <= c.Policy.Lag.Max.D() && c.Downtime(r.Addr) == nil &&
-		r.Errant.Empty() && r.Below(to).WouldAcknowledge()
+		r.Errant.Empty() && !r.Record.Held.Any() && r.Below(to).WouldAcknowledge()
 }
 
 // mayAcknowledge counts the replicas that may acknowledge writes of the primary, including those

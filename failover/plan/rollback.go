@@ -60,7 +60,7 @@ func ReceiveAgain(p *Planner) []failover.Step {
 	from := p.Server(p.In.From)
 	for _, i := range xslices.Filter(p.Servers, (*assess.Server).Fresh) {
 		src := i.ChannelTo(p.In.From)
-		stopped := src != nil && src.IO == topology.ThreadNo && src.SQLError == "" && !i.Record.Manual.IsHold()
+		stopped := src != nil && src.IO == topology.ThreadNo && src.SQLError == "" && !i.Record.Held.Receiver
 		moved := i.Addr != p.In.To && (p.movedTo(i) != "" || p.wasDetached(i))
 		if i.Addr == p.In.From || !stopped && !moved {
 			continue
@@ -115,6 +115,7 @@ func isPatient(p *Planner) bool { return p.Snapshot.TakenAt.Before(p.RecoverySta
 // semi-sync, so that is restored before writes return. If that fails, an open primary is not kept
 // from its clients for long.
 func (p *Planner) rollBack(why string) {
+	p.isRollingBack = true
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.Writable()) {
 		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.In.To,

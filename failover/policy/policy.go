@@ -33,6 +33,8 @@ type Policy struct {
 	Switchover Switchover     `yaml:"switchover" json:"switchover"`
 	Readers    Readers        `yaml:"readers" json:"readers"`
 	Hooks      Hooks          `yaml:"hooks" json:"hooks"`
+	// RehearsalInterval is the time between two rehearsals of a failover.
+	RehearsalInterval Duration `yaml:"rehearsal_interval" json:"rehearsal_interval"`
 }
 
 // Duration has the text format of [topology.Duration], such as "250ms".
@@ -254,7 +256,9 @@ func Default() Policy {
 			Interval: d(250 * time.Millisecond), Timeout: d(500 * time.Millisecond), FailureThreshold: 2,
 			MaxAge: d(time.Second), Heartbeat: d(500 * time.Millisecond), MissedHeartbeats: 2,
 		}, Heartbeat: Heartbeat{Interval: d(time.Second), FailoverAfter: d(30 * time.Second)},
-		Failover: Automatic, AntiFlap: d(10 * time.Minute), DataCenter: DataCenter{Cross: LastResort, CrossRegion: Forbid},
+		RehearsalInterval: d(time.Minute),
+		Failover:          Automatic, AntiFlap: d(10 * time.Minute), DataCenter: DataCenter{Cross: LastResort,
+			CrossRegion: Forbid},
 		Lag:        Lag{Max: d(10 * time.Second), IfAllLagging: WhenAllWait, Wait: d(time.Minute)},
 		Durability: Async, WaitCount: 1,
 		SemiSync: SemiSyncPolicy{Manage: true, Timeout: Infinite, Blocked: BlockedWait, DegradeAfter: d(10 * time.Second)},

@@ -22,22 +22,7 @@ func (p *Policy) Validate() error {
 			bad(key, d, "more than 0s")
 		}
 	}
-	det := p.Detection
-	positive("detection.interval", det.Interval)
-	positive("detection.timeout", det.Timeout)
-	positive("detection.heartbeat", det.Heartbeat)
-	if det.FailureThreshold < 1 {
-		bad("detection.failure_threshold", det.FailureThreshold, "at least 1")
-	}
-	if det.MissedHeartbeats < 1 {
-		bad("detection.missed_heartbeats", det.MissedHeartbeats, "at least 1, because an idle replica receives nothing "+
-			"between two replication heartbeats")
-	}
-	if least := det.Interval + det.Timeout; det.MaxAge < least {
-		bad("detection.max_age", det.MaxAge,
-			fmt.Sprintf("at least detection.interval + detection.timeout (%s); otherwise slow responses would always be "+
-				"discarded as too old", least))
-	}
+	p.Detection.validate(bad, positive)
 	oneOf(bad, "failover", p.Failover, Automatic, Manual)
 	oneOf(bad, "data_center.cross", p.DataCenter.Cross, Allow, LastResort, Forbid)
 	oneOf(bad, "data_center.cross_region", p.DataCenter.CrossRegion, Allow, LastResort, Forbid)
@@ -49,6 +34,9 @@ func (p *Policy) Validate() error {
 	oneOf(bad, "gtid", p.GTID, GTIDStrict, GTIDLastExecuted, GTIDDeclarative)
 	oneOf(bad, "errant", p.Errant, ErrantRefuse, ErrantTolerate, ErrantInject)
 	oneOf(bad, "rejoin", p.Rejoin, RejoinAuto, RejoinManual, RejoinClone)
+	if p.RehearsalInterval.D() < 5*time.Second {
+		bad("rehearsal_interval", p.RehearsalInterval, "at least 5s")
+	}
 	p.Heartbeat.validate(bad)
 	p.validateStatements(bad)
 	p.Clone.validate(bad)
@@ -78,6 +66,24 @@ func (p *Policy) Validate() error {
 	}
 	p.Hooks.validate(bad)
 	return errors.Join(errs...)
+}
+
+func (d *Detection) validate(bad func(key string, value any, allowed string), positive func(string, Duration)) {
+	positive("detection.interval", d.Interval)
+	positive("detection.timeout", d.Timeout)
+	positive("detection.heartbeat", d.Heartbeat)
+	if d.FailureThreshold < 1 {
+		bad("detection.failure_threshold", d.FailureThreshold, "at least 1")
+	}
+	if d.MissedHeartbeats < 1 {
+		bad("detection.missed_heartbeats", d.MissedHeartbeats, "at least 1, because an idle replica receives nothing "+
+			"between two replication heartbeats")
+	}
+	if least := d.Interval + d.Timeout; d.MaxAge < least {
+		bad("detection.max_age", d.MaxAge,
+			fmt.Sprintf("at least detection.interval + detection.timeout (%s); otherwise slow responses would always be "+
+				"discarded as too old", least))
+	}
 }
 
 func (h *Heartbeat) validate(bad func(key string, value any, allowed string)) {

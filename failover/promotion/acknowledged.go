@@ -63,8 +63,15 @@ func (ch *Choice) refuseLoss() {
 	if ch.Unread == ch.PrimaryAddr { // a relay log is lost, and only the primary has it all
 		change = start
 	}
+	command := ""
+	if ch.held != "" && ch.Unread == "" {
+		command = fmt.Sprintf("remora failover %s --to %s", ch.Snapshot.Cluster, ch.held.ShellWord())
+		change = fmt.Sprintf("the SQL thread on %s was stopped manually. If you need its present data, copy them first. "+
+			"Then run `%s`, which applies its relay log", ch.held, command)
+	}
 	for _, sentence := range lost {
 		refuse("acknowledged transactions may be lost: "+sentence, change)
+		ch.Refusals[len(ch.Refusals)-1].Command = command
 	}
 	if words := ch.DescribeLacking(ch.Best.Server, ch.final()); words != "" && !ch.Request.Open {
 		refuse("acknowledged transactions may be lost: "+words, start)

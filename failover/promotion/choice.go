@@ -20,6 +20,7 @@ type Choice struct {
 	Donor    *Candidate         // has received more than best, but is not fit itself; nil if there is none
 	lost     []string           // what would be lost, in sentences
 	Missing  gtid.Set           // the same as a set
+	held     topology.Addr      // an instance that has them, and whose applier a person has stopped
 	Unread   topology.Addr      // the instance that must be readable to know or fetch them; empty: none
 	Refusals []failover.Refusal // why best is not promoted
 	Wait     bool               // this can change without an operator
@@ -229,7 +230,7 @@ func (s *selection) judgeUsability() {
 	unusable := map[*Candidate][]failover.Refusal{}
 	alternative := false
 	for _, x := range s.All {
-		unusable[x] = s.refusalsOf(x, usability)
+		unusable[x] = s.Unusable(x)
 		alternative = alternative || len(unusable[x]) == 0 && s.Eligible(x)
 	}
 	for _, x := range s.All {
@@ -239,6 +240,9 @@ func (s *selection) judgeUsability() {
 	}
 }
 
+// Unusable returns what would hinder the use of a candidate as the primary.
+func (s *selection) Unusable(x *Candidate) []failover.Refusal { return s.refusalsOf(x, usability) }
+
 // ranking compares two candidates; negative puts a first. Candidates that could take over at once
 // and without a loss come first, then those that the policy prefers.
 func (s *selection) ranking() func(a, b *Candidate) int {
@@ -247,8 +251,10 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 	format := s.MostCommon(func(x *assess.Server) string { return x.BinlogFormat })
 	return func(a, b *Candidate) int {
 		return cmp.Or(assess.FalseFirst(!a.Fits(s.Request.Forced), !b.Fits(s.Request.Forced)),
+			assess.FalseFirst(a.Record.Held.Applier, b.Record.Held.Applier),
 			assess.FalseFirst(a.Record.Manual.IsHold(), b.Record.Manual.IsHold()),
 			assess.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.level, b.level),
+			assess.FalseFirst(len(s.WhyStepsFail(a.Server)) > 0, len(s.WhyStepsFail(b.Server)) > 0),
 			cmp.Compare(a.slow, b.slow),
 			cmp.Compare(promotionOrder[a.rule.Promotion], promotionOrder[b.rule.Promotion]),
 			assess.FalseFirst(Crosses(home, a.rule.DataCenter), Crosses(home, b.rule.DataCenter)),

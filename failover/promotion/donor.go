@@ -84,7 +84,7 @@ func (s *selection) PickDonor(x *Candidate, sources []*Candidate) *Candidate {
 // not matter if its log has GTIDs.
 func (s *selection) serves(donor *Candidate, x *Candidate) bool {
 	logs := donor.LogsReplicated && (donor.GTIDMode == "ON" || !donor.Refused("gtid"))
-	return logs && !s.IsBelowRecordedFilter(donor.Server) &&
+	return logs && !s.IsBelowRecordedFilter(donor.Server) && (!donor.Record.Held.Applier || donor.HasAppliedAll()) &&
 		!donor.Refused("sql_error") && !donor.Refused("filters") && !donor.Refused("binlog_filters") &&
 		!donor.IsDelayed() && donor.Errant.Empty() && x.Below(donor.Server).FollowsAfterApplying().Answer == assess.Yes
 }

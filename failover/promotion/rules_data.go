@@ -2,10 +2,12 @@ package promotion
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 )
 
@@ -43,6 +45,14 @@ func cannotApply(_ *selection, x *Candidate) string {
 		return ""
 	}
 	return fmt.Sprintf("%s cannot apply its relay log%s", x.Addr, phrase.Colon(x.Channel().SQLError))
+}
+
+// applierHeld refuses a promotion that would apply transactions although a person has stopped that.
+func applierHeld(s *selection, x *Candidate) string {
+	isComplete := x.WasRead() && s.Primary.WasRead() && x.HasAppliedAll() && x.HasApplied(s.Primary.Executed) &&
+		!slices.ContainsFunc(s.All, func(o *Candidate) bool { return o.Counted.Compare(x.Counted) == gtid.Ahead })
+	return phrase.When(x.Record.Held.Applier && !isComplete && s.Request.Target != x.Addr && !s.Promoting(x.Addr),
+		"the SQL thread on %s was stopped manually", x.Addr)
 }
 
 func filtered(_ *selection, x *Candidate) string {

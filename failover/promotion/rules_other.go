@@ -170,6 +170,17 @@ var otherRules = []Rule{
 		Remedy:  "set the instance read-only first",
 	},
 	{
+		Name: "rehearsal", Title: "A step of a failover would fail",
+		Meaning: "Remora has tried what a failover needs, such as a new connection, and it has failed. Remora still " +
+			"attempts a real failover.",
+		Remedy: "fix the cause, and then run `remora doctor`, which tries again",
+	},
+	{
+		Name: "doctor", Overridable: true, Title: "The doctor reports an error",
+		Meaning: "Remora does not take over a cluster whose failover may fail or lose transactions.",
+		Remedy:  "follow the advice of `remora doctor`, or use --force",
+	},
+	{
 		Name: "last_copy", Title: "SUBJECT may have the only copy of some rows",
 		Meaning: "The instance may have the only copy of some rows, and --clone or --discard would delete those rows.",
 		Remedy: "if the primary has lost transactions, promote this instance. Otherwise back up the instance, and rejoin " +

@@ -90,6 +90,15 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
+			Name: "stopped_manually", Overridable: true, Title: "The SQL thread on SUBJECT was stopped manually",
+			Meaning: "A person has stopped the SQL thread, or has told it where to stop. The replica may have data that " +
+				"the next transaction deletes, so Remora does not start the thread.",
+			Remedy: "start the SQL thread, or choose the instance with --to",
+		},
+		Check: "candidate replicates directly", find: applierHeld,
+	},
+	{
+		Rule: Rule{
 			Name: "must_not", Overridable: true, Title: "The policy forbids promoting SUBJECT",
 			Meaning: "A rule in policy.servers forbids the promotion.",
 			Remedy:  "change the server's promotion rule in `policy.servers`",
@@ -299,7 +308,7 @@ var PromotionRules = []promotionRule{
 			Remedy: "if the credentials on the sidecars are wrong, correct mysql.user and mysql.password. Otherwise, " +
 				"fix the account on the server",
 		},
-		Check: "writes", phase: usability, find: refusesLogIn,
+		Check: "writes", phase: usability, find: refusesLogIn, remedy: fixLogIn,
 	},
 	{
 		Rule: Rule{

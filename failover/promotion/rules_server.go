@@ -107,13 +107,17 @@ func withoutPlugin(s *selection, x *Candidate) string {
 		"%s does not have the rpl_semi_sync_source plugin, but the policy requires semi-sync", x.Addr)
 }
 
+// refusesLogIn refuses a switchover for every failure of the rehearsal. In a failover, a failure
+// other than a refused login only lowers the rank, because the candidate may have the most data.
 func refusesLogIn(s *selection, x *Candidate) string {
-	t := s.Tested(x.Addr)
-	if t == nil || t.Login == "" {
-		return ""
+	t, list := s.Tested(x.Addr), s.WhyStepsFail(x.Server)
+	if len(list) > 0 && t != nil && (t.Login != "" || s.Request.Kind == failover.KindSwitchover) {
+		return list[0].Message
 	}
-	return fmt.Sprintf("Remora can no longer log in to %s: %s", x.Addr, t.Login)
+	return ""
 }
+
+func fixLogIn(s *selection, x *Candidate) string { return s.WhyStepsFail(x.Server)[0].Remedy }
 
 func promotionFailed(s *selection, x *Candidate) string {
 	t := s.FailedPromotion(x.Addr)

@@ -94,7 +94,8 @@ func canBeRepointed(c *assess.Cluster, r *assess.Server) bool {
 	src := r.ChannelTo(c.PrimaryAddr)
 	lag, known := r.Lag()
 	needed := c.Policy.Durability == policy.SemiSync && len(c.Acknowledgers(c.PrimaryAddr)) <= c.WaitCount(c.Primary)
-	return !r.IsLeftAlone() && src.GTID && mayReconnect(c, r) && known && lag-src.Delay.D() <= keepsUp &&
+	return !r.IsLeftAlone() && !r.Record.Held.Any() && src.GTID && mayReconnect(c, r) && known &&
+		lag-src.Delay.D() <= keepsUp &&
 		c.ActiveRejoin(r.Addr) == nil && !needed && !(r.IsDelayed() && r.Traits.DropsRelayLog)
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 )
@@ -32,7 +33,11 @@ func WrongSourceReason(c *assess.Cluster, i *assess.Server) string {
 	}
 	if c.HasLastCopyInRelayLog(i) {
 		return ". Remora will not repoint the replica, because its relay log may contain transactions that the primary " +
-			"does not have. " + phrase.Capitalize(KeepRelayLog(c, i))
+			"does not have. " + phrase.Capitalize(guard.KeepRelayLog(c, i))
+	}
+	move := failover.Step{Act: failover.Repoint, Target: i.Addr, Source: c.PrimaryAddr}
+	if _, no := guard.Check(c, move, guard.Consent{}); no != nil && no.Rule == "stopped_manually" {
+		return ". Replication was stopped manually, so Remora will repoint the replica only after you have started it"
 	}
 	if c.Primary.Fresh() && i.Below(c.Primary).MustApplyFirst() {
 		return ". Remora will repoint the replica when it has applied its relay log, which has transactions that are " +

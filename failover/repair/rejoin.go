@@ -6,7 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -42,8 +42,13 @@ func PlanRejoin(c *assess.Cluster, r failover.RejoinRequest) ([]failover.Step, *
 	if no := refuseCloneFromPrimary(c, i); no != nil && r.Clone {
 		return nil, no
 	}
-	if no := refuseLastCopy(c, i, r); no != nil && (r.Clone || r.Discard) {
-		return nil, no
+	consent := guard.Consent{Settings: true, Loss: r.AllowDataLoss}
+	for act, asked := range map[failover.Act]bool{failover.Clone: r.Clone, failover.Discard: r.Discard} {
+		// The last copy of data matters more than the obstacles below.
+		if _, no := guard.Check(c, failover.Step{Act: act, Target: i.Addr, Source: c.PrimaryAddr}, consent); asked &&
+			no != nil {
+			return nil, no
+		}
 	}
 	if i.IsDoubted() && !r.Clone {
 		return nil, &failover.Refusal{
@@ -51,10 +56,15 @@ func PlanRejoin(c *assess.Cluster, r failover.RejoinRequest) ([]failover.Step, *
 			Remedy: "rebuild the instance with --clone. If you know that no data is missing, use --restored",
 		}
 	}
-	if !c.UsesGTID {
-		return rejoinByPosition(c, i, r)
+	rejoin := rejoinByPosition
+	if c.UsesGTID {
+		rejoin = rejoinByGTID
 	}
-	return rejoinByGTID(c, i, r)
+	steps, no := rejoin(c, i, r)
+	if no != nil {
+		return nil, no
+	}
+	return guard.CheckAll(c, steps, consent)
 }
 
 // refuseCloneFromPrimary refuses a clone that cannot succeed in the current state of the primary.
@@ -117,9 +127,9 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r failover.RejoinRequest)
 			"Remora cannot revert or save the errant transactions %s, because %s has purged them from its binary logs",
 			assess.ClipSet(gone), i.Addr)
 	}
-	if c.HasLastCopyInRelayLog(i) && !r.AllowDataLoss {
-		return refuse("last_copy", KeepRelayLog(c, i), "the relay log on %s may contain transactions that primary %s "+
-			"does not have, and a rejoin would delete it", i.Addr, c.PrimaryAddr)
+	if _, no := guard.Check(c, repoint, guard.Consent{Settings: true, Loss: r.AllowDataLoss}); no != nil &&
+		no.Rule == "last_copy" {
+		return nil, no // before Remora changes any data
 	}
 	var steps []failover.Step
 	if !extra.Empty() { // also if a file has these GTIDs: only a new one is certain to have this content
@@ -330,16 +340,9 @@ func autoClone(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 			IsExhausted(c, failover.Step{Act: failover.Discard, Target: i.Addr}))
 	leaves := i.IsReplica() && c.Server(c.SourceOf(i.Addr)) == nil
 	wanted := c.Policy.Rejoin == policy.RejoinClone && needed && !leaves &&
-		i.IsFullyReadOnly() && c.Downtime(i.Addr) == nil && len(c.ReplicasOf(i.Addr)) == 0 &&
-		mayDeleteData(c, i, extra)
+		i.IsFullyReadOnly() && c.Downtime(i.Addr) == nil && len(c.ReplicasOf(i.Addr)) == 0
 	if !wanted || !c.Primary.Fresh() || refuseCloneFromPrimary(c, i) != nil {
 		return failover.Step{}, false
 	}
 	return cloneStep(c, i), true
-}
-
-// mayDeleteData says that Remora has found nothing that exists only on an instance.
-func mayDeleteData(c *assess.Cluster, i *assess.Server, extra gtid.Set) bool {
-	return c.IsSaved(i.Addr, extra) && (i.Record.Cloning != nil ||
-		refuseLastCopy(c, i, failover.RejoinRequest{Clone: true}) == nil && !c.HasLastCopyInRelayLog(i))
 }

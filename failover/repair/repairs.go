@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
@@ -72,7 +73,17 @@ func WantedRepairs(c *assess.Cluster) []failover.Step {
 	if len(settings) == 0 {
 		settings = heartbeatRepair(c)
 	}
-	return slices.DeleteFunc(append(steps, settings...), func(s failover.Step) bool { return undoesMove(c, s) })
+	return allowed(c, slices.Concat(steps, settings, restoreSettings(c)))
+}
+
+// allowed returns the steps that the guard allows, and that do not undo an operator's move.
+func allowed(c *assess.Cluster, steps []failover.Step) (list []failover.Step) {
+	for _, step := range steps {
+		if step, no := guard.Check(c, step, guard.Consent{}); no == nil && !undoesMove(c, step) {
+			list = append(list, step)
+		}
+	}
+	return list
 }
 
 // commitsWaitFor says that commits are blocked, and that a repair connects a replica that could
@@ -232,7 +243,7 @@ func couldReleaseCommits(c *assess.Cluster, i *assess.Server) bool {
 // canFollowPrimary says that an instance can replicate from the primary: it has no errant
 // transactions and can apply what the primary writes.
 func canFollowPrimary(c *assess.Cluster, i *assess.Server) bool {
-	return i.Below(c.Primary).CanMove() && !c.HasLastCopyInRelayLog(i) &&
+	return i.Below(c.Primary).CanMove() &&
 		(c.RowsMayDiffer(i.Addr, c.PrimaryAddr) == nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr))
 }
 

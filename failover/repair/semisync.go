@@ -3,6 +3,7 @@ package repair
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
@@ -26,6 +27,9 @@ func semiSyncRepairs(c *assess.Cluster) []failover.Step {
 		c.Primary.ManagedBy() != "" {
 		return nil
 	}
+	if !c.Primary.Commits.IsEnabled && hasLostConnection(c) {
+		return nil // the same could happen to the next replica
+	}
 	for _, r := range c.DirectReplicas {
 		if why := WhyNoAcknowledgements(c, r); why != "" && (mayReconnect(c, r) || waitsAsSource(c, r)) && !isNeeded(c, r) &&
 			len(c.ProxiesStillWritingTo(r)) == 0 {
@@ -41,6 +45,14 @@ func semiSyncRepairs(c *assess.Cluster) []failover.Step {
 		return nil
 	}
 	return []failover.Step{{Act: failover.SetSemiSync, Target: c.PrimaryAddr, SemiSync: plan, Reason: why}}
+}
+
+// hasLostConnection says that a replica did not connect again after a change of semi-sync.
+func hasLostConnection(c *assess.Cluster) bool {
+	return slices.ContainsFunc(c.DirectReplicas, func(r *assess.Server) bool {
+		return r.Fresh() && !r.Receives(c.PrimaryAddr) && c.LastTry(failover.Step{Act: failover.SetSemiSync, Target: r.Addr,
+			SemiSync: c.ReplicaSemiSync(r)}).Failed()
+	})
 }
 
 // unblockAppliers disables the wait for acknowledgements on replicas, because it can block their

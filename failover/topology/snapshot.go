@@ -154,6 +154,9 @@ type Proxy struct {
 	// time. So it has fenced its proxy, unless the servers confirm its route. If the proxy hung at the
 	// last report, LeaseExpired stays false until an operator confirms that the proxy is fenced.
 	LeaseExpired bool `json:"lease_expired,omitempty"`
+	// OutlastsLease says that the end of the lease would not fence the proxy, because its sidecar
+	// cannot reach it or would leave it alone.
+	OutlastsLease bool `json:"outlasts_lease,omitempty"`
 	// Absent says that the node was a voter before the fleet was recovered, and has not joined since.
 	Absent bool `json:"absent,omitempty"`
 	// CanConfirm says that the node can keep a route without the leader while the servers confirm it.

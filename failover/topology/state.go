@@ -142,6 +142,8 @@ type Events struct {
 	Idle []string `json:"idle,omitempty"`
 	// Enabled says that the server has enabled events.
 	Enabled bool `json:"enabled,omitempty"`
+	// AlteredAt is the Unix time of the last change of any event; 0 if none is enabled.
+	AlteredAt int64 `json:"altered_at,omitempty"`
 }
 
 // AccessDenied is the [Source.IOErrno] after a wrong password.
@@ -167,6 +169,8 @@ type Source struct {
 	// SQLErrno is the number of that error.
 	SQLErrno int `json:"sql_errno,omitempty"`
 
+	// HasUntil says that replication was started with an UNTIL condition.
+	HasUntil bool `json:"has_until,omitempty"`
 	// NeverConnected says that the replica has not connected since its source was changed. So
 	// replication was not started after the change.
 	NeverConnected bool `json:"never_connected,omitempty"`

@@ -15,6 +15,7 @@ const (
 	exitRolledBack = 4
 	exitUnknown    = 5
 	exitUnchecked  = 6
+	exitNotReady   = 7
 )
 
 const exitHelp = `All commands use these exit codes:
@@ -37,7 +38,8 @@ const exitHelp = `All commands use these exit codes:
   4  The switchover or failover was rolled back. The primary has not changed.
   5  The result is unknown. The operation may still be running. After a switchover or
      failover, run ` + "`remora recoveries`" + `. After other commands, run ` + "`remora status`" + `.
-  6  Some doctor checks could not run. The other checks found no problems.`
+  6  Some doctor checks could not run. The other checks found no problems.
+  7  For ` + "`remora status`" + `: clients can write, but a cluster is not ready for a failover.`
 
 func exitCodesTopic() *cobra.Command {
 	return &cobra.Command{Use: "exit-codes", Short: "Exit codes", Long: exitHelp}

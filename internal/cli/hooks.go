@@ -3,12 +3,14 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
@@ -17,8 +19,8 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// rehearsal is a hook with the values that it would get if a recovery started now.
-type rehearsal struct {
+// hookPreview is a hook with the values that it would get if a recovery started now.
+type hookPreview struct {
 	Hook        policy.HookPoint  `json:"hook"`
 	Number      int               `json:"number"`
 	Command     string            `json:"command"`
@@ -34,19 +36,11 @@ func (a *app) hooksCommand() *cobra.Command {
 		Long: `Shows the commands that Remora would run in a failover or switchover, with the current values
 filled in. It does not run them.
 
-To test a hook, run its command yourself with the variables that --env shows. A hook succeeds
-if it exits with code 0 before its timeout.`, Example: `  remora hooks main
+To run them, use ` + "`remora hooks test`" + `. A hook succeeds if it exits with code 0 before its timeout.
+For a cluster with the name test, write ` + "`remora hooks -- test`.", Example: `  remora hooks main
   remora hooks main after_failover --env`, Args: takes("CLUSTER", "[HOOK]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			points := policy.HookPoints
-			if len(args) > 1 {
-				points = []policy.HookPoint{policy.HookPoint(args[1])}
-				if !slices.Contains(policy.HookPoints, points[0]) {
-					return fmt.Errorf("unknown hook %q; valid hooks are %s", args[1],
-						phrase.List(policy.HookPoints))
-				}
-			}
-			cs, err := f.ask("hooks of "+args[0]).Snapshot(ctx, args[0])
+			cs, points, err := readHooks(ctx, f, args)
 			if err != nil {
 				return err
 			}
@@ -55,21 +49,104 @@ if it exits with code 0 before its timeout.`, Example: `  remora hooks main
 				return cmp.Or(own.Commands[name],
 					"commands."+name)
 			})
-			list := rehearse(assess.Of(&cs), points)
-			return a.give(list, func(p *page) { viewRehearsals(p, args[0], list, env) })
+			list := previewHooks(assess.Of(&cs), points)
+			return a.give(list, func(p *page) { viewHookPreviews(p, args[0], list, env) })
 		}),
 	}
 	c.Flags().BoolVar(&env, "env", false, "show the environment variables")
+	c.AddCommand(a.hooksTestCommand())
 	return c
 }
 
-func rehearse(c *assess.Cluster, points []policy.HookPoint) []rehearsal {
-	list := []rehearsal{}
+// readHooks returns the case of the cluster in the arguments, and the hook points that they select.
+func readHooks(ctx context.Context, f *fleet, args []string) (failover.Case, []policy.HookPoint, error) {
+	points := policy.HookPoints
+	if len(args) > 1 {
+		if points = []policy.HookPoint{policy.HookPoint(args[1])}; !slices.Contains(policy.HookPoints, points[0]) {
+			return failover.Case{}, nil, fmt.Errorf("unknown hook %q; valid hooks are %s", args[1],
+				phrase.List(policy.HookPoints))
+		}
+	}
+	cs, err := f.ask("hooks of "+args[0]).Snapshot(ctx, args[0])
+	return cs, points, err
+}
+
+func (a *app) hooksTestCommand() *cobra.Command {
+	var yes bool
+	c := &cobra.Command{
+		Use: "test CLUSTER [HOOK]", Short: "Run a cluster's hooks inside the service of the leader",
+		Long: `Shows each hook, asks whether to run it, and runs it on the leader with the permissions of the
+service. The variable REMORA_TEST=1 marks the test. The failed server is test.invalid, and its
+successor is the current primary.
+
+The exit code is 2 if a hook has failed, and 3 if you have confirmed none.`,
+		Example: `  remora hooks test main
+  remora hooks test main before_failover --yes`, Args: takes("CLUSTER", "[HOOK]"),
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			cs, points, err := readHooks(ctx, f, args)
+			if err != nil {
+				return err
+			}
+			results, declined := []failover.HookResult{}, error(nil)
+			for _, point := range points {
+				for n, hook := range cs.Policy.Hooks.At(point) {
+					f.timeout = max(f.timeout, cs.Policy.Hooks.TimeoutOf(hook)+doctorTimeout)
+					switch result, err := a.testHook(ctx, f, args[0], api.HookTestRequest{Hook: point, Number: n + 1}, yes); {
+					case err == nil:
+						results = append(results, result)
+					case codeOf(err) == exitRefused && a.interactive && isRefusal(err) == nil:
+						declined = err
+					default:
+						return err
+					}
+				}
+			}
+			return a.reportHookTests(args[0], results, declined)
+		}),
+	}
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	return c
+}
+
+// testHook shows a hook, asks for confirmation, and runs it.
+func (a *app) testHook(ctx context.Context, f *fleet, cluster string, r api.HookTestRequest,
+	yes bool) (failover.HookResult, error) {
+	r.By, r.DryRun = a.user(), true
+	hook, err := f.ask("test a hook of "+cluster).TestHook(ctx, cluster, r)
+	if err != nil {
+		return hook, err
+	}
+	a.showOnStderr(func(p *page) {
+		p.say(0, bold, "%s %d on %s:", hook.Hook, hook.Number, hook.Node)
+		p.say(2, plain, "%s", hook.Command)
+	})
+	if !yes {
+		if err := a.confirm("test of "+hook.String(), "Run this hook? [y/N] ", "y", "yes"); err != nil {
+			return hook, err
+		}
+	}
+	r.DryRun = false
+	return f.askOnce("test "+hook.String(), "see the log of the leader").TestHook(ctx, cluster, r)
+}
+
+func (a *app) reportHookTests(cluster string, results []failover.HookResult, declined error) error {
+	if len(results) == 0 && declined != nil {
+		return declined
+	}
+	return errors.Join(a.give(results, func(p *page) {
+		if viewHookResults(p, &failover.Recovery{Hooks: results}); len(results) == 0 {
+			viewHookPreviews(p, cluster, nil, false)
+		}
+	}), exitIf(slices.ContainsFunc(results, func(r failover.HookResult) bool { return r.Error != "" }), exitUnhealthy))
+}
+
+func previewHooks(c *assess.Cluster, points []policy.HookPoint) []hookPreview {
+	list := []hookPreview{}
 	h := &c.Policy.Hooks
 	for _, p := range points {
 		o := diagnosis.ExampleHookContext(c, p, "the leader")
 		for i, hook := range h.At(p) {
-			list = append(list, rehearsal{
+			list = append(list, hookPreview{
 				Hook: p, Number: i + 1, Command: o.Expand(hook.Command), Timeout: topology.Duration(h.TimeoutOf(hook)),
 				MayFail: hook.MayFail, Environment: o.Environment(),
 			})
@@ -78,7 +155,7 @@ func rehearse(c *assess.Cluster, points []policy.HookPoint) []rehearsal {
 	return list
 }
 
-func viewRehearsals(p *page, cluster string, list []rehearsal, env bool) {
+func viewHookPreviews(p *page, cluster string, list []hookPreview, env bool) {
 	if len(list) == 0 {
 		p.say(0, plain, "The policy for cluster %s has no matching hooks.", cluster)
 		return

@@ -9,20 +9,31 @@ import (
 
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/internal/importer"
+	"github.com/remora-ha/remora/internal/setup"
 )
 
 func (a *app) importCommand() *cobra.Command {
 	var output string
+	var isOffline, trustServers bool
 	o := importer.Options{ReadFile: readSmallFile}
 	c := &cobra.Command{
 		Use: "import ORCHESTRATOR.CONF.JSON", Short: "Convert an orchestrator configuration file",
 		Long: `Writes a Remora configuration file, and lists each orchestrator setting as converted, unnecessary
 or unsupported. All clusters start in observe mode, so Remora can run alongside orchestrator.
+The command logs in to each cluster with orchestrator's account, as ` + "`remora init`" + ` does, to find
+its servers and its durability. It changes nothing there.
+
 The output shows where to put the passwords. It also lists the hooks that will not run. See
 docs/how-to/from-orchestrator.md.`,
 		Example: "  remora import /etc/orchestrator.conf.json --seed main=db1:3306 --hostgroups main=10/20",
 		Args:    takes("ORCHESTRATOR.CONF.JSON"),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(c *cobra.Command, args []string) error {
+			if !isOffline {
+				o.Discover = func(s setup.Source) (*setup.Cluster, error) {
+					s.Trust = a.trust(c.Context(), trustServers)
+					return setup.Discover(c.Context(), s)
+				}
+			}
 			raw, err := readSmallFile(args[0])
 			if err != nil {
 				return err
@@ -39,6 +50,8 @@ docs/how-to/from-orchestrator.md.`,
 	}
 	c.Flags().StringVarP(&output, "output", "o", "remora.yaml", "write the new configuration to `FILE`, which must "+
 		"not already exist")
+	c.Flags().BoolVar(&isOffline, "offline", false, "do not log in to any server")
+	c.Flags().BoolVar(&trustServers, "trust-servers", false, "accept the certificates of the servers without asking")
 	c.Flags().StringArrayVar(&o.Seeds, "seed", nil, "address of a database server, as `[CLUSTER=]HOST:PORT`; repeat "+
 		"the flag for more servers and clusters (default cluster: main)")
 	c.Flags().StringArrayVar(&o.Hostgroups, "hostgroups", nil, "the ProxySQL hostgroups, as "+

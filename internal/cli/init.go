@@ -203,16 +203,7 @@ func (a *app) askForSource(ctx context.Context, o *initOptions, given func(strin
 		return s, err
 	}
 	s.Proxy, s.ProxyLogin, s.Login.User, s.CA = o.Proxy, o.ProxyLogin, o.user, o.ca
-	s.Trust = func(server topology.Addr, fingerprint string) error {
-		if o.trustServers || a.agrees(ctx, fmt.Sprintf("%s presented a certificate with the SHA-256 fingerprint\n  %s\n"+
-			"To verify the fingerprint, run this command in that server's data directory:\n"+
-			"  openssl x509 -noout -fingerprint -sha256 -in server-cert.pem\n"+
-			"Send passwords to this server?", server, fingerprint)) {
-			return nil
-		}
-		return fmt.Errorf("its SHA-256 fingerprint is %s\n"+
-			"use --ca to verify the certificate, or --trust-servers to accept it without verification", fingerprint)
-	}
+	s.Trust = a.trust(ctx, o.trustServers)
 	if s.Server, err = topology.ParseAddr(o.server); err != nil {
 		return s, fmt.Errorf("--server: %w", err)
 	}
@@ -300,5 +291,19 @@ func viewNextSteps(p *page, steps []initStep) {
 		for _, command := range step.Commands {
 			p.say(9, bold, "%s", command)
 		}
+	}
+}
+
+// trust returns the function that asks whether a server may receive passwords.
+func (a *app) trust(ctx context.Context, always bool) func(server topology.Addr, fingerprint string) error {
+	return func(server topology.Addr, fingerprint string) error {
+		if always || a.agrees(ctx, fmt.Sprintf("%s presented a certificate with the SHA-256 fingerprint\n  %s\n"+
+			"To verify the fingerprint, run this command in that server's data directory:\n"+
+			"  openssl x509 -noout -fingerprint -sha256 -in server-cert.pem\n"+
+			"Send passwords to this server?", server, fingerprint)) {
+			return nil
+		}
+		return fmt.Errorf("its SHA-256 fingerprint is %s\n"+
+			"use --ca to verify the certificate, or --trust-servers to accept it without verification", fingerprint)
 	}
 }

@@ -17,7 +17,7 @@ func (a *app) manageCommand() *cobra.Command {
 		Use: "manage CLUSTER", Short: "Let Remora manage a cluster that is in observe mode",
 		Long: `Switches a cluster from observe mode to manage mode, in which Remora handles routing and failover.
 Before you run this command, stop the tool that currently manages the cluster. Remora takes over
-only if every proxy already sends writes to the primary.
+only if every proxy already sends writes to the primary, and if the doctor reports no error.
 
 With --dry-run, the command shows what Remora would change in each proxy and on each instance.`,
 		Example: `  remora manage main --dry-run
@@ -33,6 +33,7 @@ With --dry-run, the command shows what Remora would change in each proxy and on 
 				exitIf(len(reply.Refusals) > 0, exitRefused))
 		}),
 	}
+	c.Flags().BoolVar(&r.Force, "force", false, "continue although the doctor reports an error")
 	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "show what would change, without changing anything")
 	return c
 }

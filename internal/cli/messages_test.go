@@ -54,7 +54,7 @@ func wrongCommand(root *cobra.Command, words []string) string {
 	switch {
 	case err != nil:
 		return err.Error()
-	case c.HasSubCommands() && len(args) > 0 && args[0] != "[flags]":
+	case c.HasSubCommands() && !strings.Contains(c.Use, " ") && len(args) > 0 && args[0] != "[flags]":
 		return "there is no command " + args[0]
 	}
 	for _, w := range words[first:] {

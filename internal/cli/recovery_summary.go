@@ -90,6 +90,9 @@ func writesWords(p *page, r *failover.Recovery) string {
 			to.Format("15:04:05.0 MST"))
 	case r.Outcome == failover.InProgress:
 		return "not possible until the new primary is writable"
+	case r.Outcome == failover.Aborted && r.Intent.Kind == failover.KindFailover && !r.Intent.LastWritable.IsZero():
+		return fmt.Sprintf("impossible since %s; this failover did not restore them",
+			r.Intent.LastWritable.In(p.zone).Format("15:04:05.0 MST"))
 	case r.Outcome == failover.Aborted && r.Intent.Kind != failover.KindSuppressed:
 		return "not interrupted"
 	default:

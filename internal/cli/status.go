@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
 )
 
 func (a *app) statusCommand() *cobra.Command {
@@ -21,7 +22,7 @@ func (a *app) statusCommand() *cobra.Command {
 sidecars, instances, failover blockers, last recovery, downtimes and findings.
 
 The exit code is 2 if some clients cannot write, if Remora cannot determine whether they can
-write, or if a failover is needed.
+write, or if a failover is needed. It is 7 if clients can write, but a failover would not work.
 With --watch, the exit code is always 0.`, Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			get := func(ctx context.Context) (api.Status, error) { return clusterStatus(ctx, f, args...) }
@@ -32,7 +33,7 @@ With --watch, the exit code is always 0.`, Args: takes("[CLUSTER]"),
 			if err != nil {
 				return err
 			}
-			return errors.Join(a.give(s, func(p *page) { viewStatus(p, &s, d) }), exitIf(unhealthy(&s), exitUnhealthy))
+			return errors.Join(a.give(s, func(p *page) { viewStatus(p, &s, d) }), statusCode(&s))
 		}),
 	}
 	c.Flags().BoolVar(&watching, "watch", false, "update every second until Ctrl-C")
@@ -40,6 +41,16 @@ With --watch, the exit code is always 0.`, Args: takes("[CLUSTER]"),
 	c.Flags().BoolVar(&d.watchers, "observers", false, "show which sidecars monitor each instance")
 	c.Flags().BoolVarP(&d.evidence, "verbose", "v", false, "show the evidence for each finding")
 	return c
+}
+
+// statusCode returns the exit code of a status.
+func statusCode(s *api.Status) error {
+	if unhealthy(s) {
+		return exit(exitUnhealthy)
+	}
+	return exitIf(slices.ContainsFunc(s.Clusters, func(c api.ClusterStatus) bool {
+		return c.Readiness.Level == failover.NotReady
+	}), exitNotReady)
 }
 
 // clusterStatus returns the status of the fleet. If a cluster is named, it omits the others.

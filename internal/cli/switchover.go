@@ -69,7 +69,7 @@ For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora
 
 func (a *app) failoverCommand() *cobra.Command {
 	var o recoveryOptions
-	var yes, verbose bool
+	var yes, verbose, isDryRun bool
 	c := &cobra.Command{
 		Use: "failover CLUSTER", Short: "Force a failover, which can lose transactions",
 		Long: `Fences the primary and promotes another instance, even if the primary is still running. If the
@@ -91,6 +91,10 @@ For the exit codes, see ` + "`remora help exit-codes`" + `.`, Args: takes("CLUST
 			if err != nil {
 				return err
 			}
+			if isDryRun {
+				return errors.Join(a.give(reply, func(p *page) { viewDryRun(p, cluster, &reply, &r, verbose) }),
+					exitIf(reply.Decision.Intent == nil, exitRefused))
+			}
 			if err := a.confirmForced(cluster, &reply, &r, yes, verbose); err != nil {
 				return err
 			}
@@ -99,6 +103,7 @@ For the exit codes, see ` + "`remora help exit-codes`" + `.`, Args: takes("CLUST
 	}
 	o.flags(c)
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	c.Flags().BoolVar(&isDryRun, "dry-run", false, "show what would happen, without changing anything")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "show all candidates and steps")
 	return c
 }

@@ -35,7 +35,7 @@ func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxy
 
 // isRefused says that Remora cannot log in to an instance, or will not be able to after
 // that instance restarts.
-func isRefused(l sidecar.LoginCheck) bool { return l.Refused != "" || l.Denied }
+func isRefused(l sidecar.LoginCheck) bool { return l.Refused+l.Unsupported != "" || l.Denied }
 
 // viewConfig summarizes a valid configuration.
 func viewConfig(p *page, c *config.Config) {
@@ -124,6 +124,8 @@ func viewLogIns(p *page, logIns []sidecar.LoginCheck) {
 			state = cell{"refused: " + l.Refused, bad}
 		case l.Denied:
 			state = cell{"refused: " + l.Error, bad}
+		case l.Unsupported != "":
+			state = cell{"not supported: " + l.Unsupported, bad}
 		case l.Error != "":
 			state = cell{"failed: " + l.Error, warn}
 		}

@@ -21,6 +21,11 @@ var (
 // viewReport shows each problem once, with the places where it exists.
 func viewReport(p *page, r diagnostics.Report) {
 	p.say(0, bold, "%s", summary(r))
+	for _, c := range r.Readiness {
+		if len(r.Readiness) == 1 || !c.Readiness.IsReady() {
+			p.say(0, plain, "Failover of %s: %s.", c.Cluster, c.Readiness.Message)
+		}
+	}
 	for _, same := range problems(r) {
 		first := same[0]
 		p.row(0, cell{severityLabels[first.Severity], severityTones[first.Severity]}, phrase.Capitalize(first.Message),

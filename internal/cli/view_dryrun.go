@@ -40,6 +40,8 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 			}
 		}
 		p.label("Steps", plain, planWords(d.Intent, r.Plan))
+		viewEffects(p, slices.Concat(r.Plan...))
+		viewStopped(p, d.Intent)
 		if d.Intent.Kind == failover.KindSwitchover {
 			p.say(2, plain, "If a step fails before the promotion, writes continue on %s.", d.Intent.From)
 		}
@@ -48,6 +50,7 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 			viewReasons(p, d.Refusals)
 		}
 	}
+	viewReadiness(p, r.Readiness)
 	viewLoss(p, d.Loss)
 	if verbose {
 		viewChecks(p, d.Checks)
@@ -57,6 +60,29 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 	if d.Intent != nil && d.Intent.Kind == failover.KindSwitchover && (q.DryRun || !q.Force) {
 		force := map[bool]string{true: " --force"}[q.Force]
 		p.say(0, plain, "To start the switchover, run `remora switchover %s --to %s%s`.", cluster, d.Intent.To, force)
+	}
+}
+
+// viewEffects lists what steps destroy, and which settings they change.
+func viewEffects(p *page, steps []failover.Step) {
+	var seen []failover.Effect
+	for _, step := range steps {
+		for _, e := range step.Effects {
+			if !slices.Contains(seen, e) {
+				p.label(phrase.When(seen == nil, "Effects"), plain, "Remora "+e.Message+".")
+				seen = append(seen, e)
+			}
+		}
+	}
+}
+
+// viewStopped names the replicas that a person has stopped.
+func viewStopped(p *page, in *failover.Intent) {
+	for _, s := range in.Settings {
+		if s.Settings.Stopped.Any() && s.Instance != in.To {
+			p.say(2, warn, "Replication on %s was stopped manually. It stays stopped, and may keep %s as its source.",
+				s.Instance, in.From)
+		}
 	}
 }
 
@@ -79,7 +105,7 @@ func viewClients(p *page, r *api.RecoveryReply) {
 		p.say(2, warn, "%s will be disconnected: %s.", phrase.Count(n, "session"), strings.Join(names, ", "))
 	}
 	if len(r.DirectUsers) > 0 {
-		p.say(2, plain, "Remora will disconnect these users, who are connected directly to the current primary: %s.",
+		p.say(2, plain, "These users are connected directly to the current primary, where they can no longer write: %s.",
 			phrase.List(r.DirectUsers))
 	}
 	if len(r.Transactions) > 0 {
@@ -125,8 +151,8 @@ func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
 	}
 	for _, step := range slices.Concat(plan...) {
 		if step.Drain > 0 {
-			return words + fmt.Sprintf(". Remora kills transactions that are still open after %s. It also kills sessions that "+
-				"are connected directly to %s.", phrase.Duration(step.Drain.D()), in.From)
+			return words + fmt.Sprintf(". Remora ends the transactions that have written and are still open after %s. If "+
+				"a write that it cannot undo takes too long, the switchover is rolled back.", phrase.Duration(step.Drain.D()))
 		}
 	}
 	return words + "."

@@ -194,6 +194,9 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 			p.ago(r.Intent.At, s.TakenAt), r.Intent.ID))
 	}
 	viewPause(p, c, s.TakenAt)
+	if c.Recovery == nil && s.Leader != "" && c.Writes.Possible != failover.WritesImpossible {
+		viewReadiness(p, c.Readiness)
+	}
 	p.label("Remora", plain, c.Activity)
 	viewHeld(p, c)
 	if r := c.Last; r != nil {
@@ -209,6 +212,15 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 		p.gap()
 		viewFindings(p, 2, list, c.Downtimes, d.evidence)
 	}
+}
+
+// viewReadiness shows whether a failover would work.
+func viewReadiness(p *page, r failover.Readiness) {
+	look := warn
+	if r.IsReady() {
+		look = plain
+	}
+	p.label("Failover", look, r.Message)
 }
 
 // viewPause shows who has paused the cluster, and what Remora would do without the pause.

@@ -114,4 +114,7 @@ func viewStep(p *page, in int, mark string, s failover.Step) {
 	if s.Reason != "" {
 		p.say(in+4, dim, "%s", s.Reason)
 	}
+	for _, e := range s.Effects {
+		p.say(in+4, dim, "It %s.", e.Message)
+	}
 }

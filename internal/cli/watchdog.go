@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"cmp"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -29,9 +31,7 @@ func completeWatchdog(cfg *proxy.WatchdogConfig, c *config.Config, given func(op
 	if _, err := cfg.Password.Read(); !given("password-file") || err != nil && c.ProxySQL.Password != (config.Secret{}) {
 		cfg.Password = c.ProxySQL.Password
 	}
-	if !given("lease-file") {
-		cfg.LeaseFile = c.Lease.File
-	}
+	cfg.LeaseFile, cfg.OtherLeaseFile = cmp.Or(c.Lease.File, cfg.LeaseFile), cfg.LeaseFile
 	if !given("hostgroup") {
 		for name, cluster := range c.Clusters {
 			if cluster.UsesProxy() {
@@ -49,7 +49,9 @@ func (a *app) configureWatchdog(cfg *proxy.WatchdogConfig, given func(option str
 		return err
 	}
 	if err == nil {
-		completeWatchdog(cfg, &file, given)
+		if completeWatchdog(cfg, &file, given); file.Lease.File == "" {
+			return errors.New("the sidecar writes no lease file, so the watchdog would block writes; set lease.file")
+		}
 		cfg.Confirmer, err = sidecar.NewConfirmer(&file)
 	}
 	if err != nil {
@@ -97,7 +99,8 @@ if fencing failed.`,
 		},
 	}
 	fl := c.Flags()
-	fl.StringVar(&cfg.LeaseFile, "lease-file", "", "read the sidecar's lease from `FILE`")
+	fl.StringVar(&cfg.LeaseFile, "lease-file", "", "read the sidecar's lease from `FILE`, unless the file in "+
+		"--config exists")
 	fl.StringVar(&cfg.Admin, "admin", "127.0.0.1:6032", "connect to the ProxySQL admin interface at `HOST:PORT`")
 	fl.StringVar(&cfg.User, "user", "admin", "log in to the ProxySQL admin interface as `NAME`")
 	fl.StringVar(&cfg.Password.File, "password-file", "", "read the ProxySQL admin password from `FILE`")

@@ -42,7 +42,7 @@ clusters:
 	for given, want := range map[string]string{
 		"":                         "10.0.0.11:7032 remora /etc/remora/admin /run/other/lease [10 30]",
 		"admin user":               "127.0.0.1:6032 admin /etc/remora/admin /run/other/lease [10 30]",
-		"password-file lease-file": "10.0.0.11:7032 remora password lease [10 30]",
+		"password-file lease-file": "10.0.0.11:7032 remora password /run/other/lease [10 30]",
 		"hostgroup":                "10.0.0.11:7032 remora /etc/remora/admin /run/other/lease [7]",
 	} {
 		cfg := proxy.WatchdogConfig{Admin: "127.0.0.1:6032", User: "admin", Password: config.Secret{File: "password"},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -28,14 +29,62 @@ var replicationChecks = []Check{
 		Remedy: "Run `remora status` to see the reasons.",
 		look: func(f *Facts, found *hits) {
 			for _, c := range f.Clusters {
-				if !c.Promotable && c.NoCandidateReason != "" && c.Epoch > 0 {
+				if list := c.Readiness.Obstacles; c.Readiness.Target == "" && c.Epoch > 0 &&
+					slices.ContainsFunc(list, func(r failover.Refusal) bool { return r.Rule == "no_candidate" }) {
+					n := slices.IndexFunc(list, func(r failover.Refusal) bool { return r.Rule == "no_candidate" })
 					found.at(c.Name, "cluster "+c.Name)(diagnostics.Error,
 						"Run `remora status`. For details on each replica, run `remora snapshot "+c.Name+" | remora "+
 							"analyze -`.",
-						"no replica can be promoted: %s", c.NoCandidateReason)
+						"no replica can be promoted: %s", list[min(n+1, len(list)-1)].Message)
 				}
 			}
 		},
+	},
+	{
+		Name: "rehearsal", Meaning: "A step of a failover would fail, or may fail soon.",
+		Why:    "A failover depends on new connections, on hooks and on every proxy. The probes test none of them.",
+		Remedy: "Follow the advice of the finding.",
+		look: func(f *Facts, found *hits) {
+			for _, c := range f.Clusters {
+				add := found.at(c.Name, "cluster "+c.Name)
+				for _, r := range c.Readiness.Obstacles {
+					// The check for a candidate reports the others, and anti_flap follows every failover.
+					if r.Rule == "rehearsal" || c.Readiness.Target != "" && r.Rule != "anti_flap" {
+						add(diagnostics.Error, phrase.Sentence(r.Remedy), "%s", r.Message)
+					}
+				}
+				for _, warning := range c.Readiness.Warnings {
+					add(diagnostics.Warning, "Do this before the next failover.", "%s", warning)
+				}
+			}
+		},
+	},
+	{
+		Name: "own_semi_sync", Meaning: "The primary uses semi-sync, but the policy sets `durability: async`.",
+		Why: "With async, a failover does not check that it keeps every acknowledged transaction, and the new " +
+			"primary may commit without semi-sync for a while.",
+		Remedy: "Set `durability: semi_sync` in the policy. This needs two replicas.",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			if c.primary(s) && s.is.Commits.IsEnabled && c.Policy.Durability != policy.SemiSync {
+				add(diagnostics.Warning, "Set `durability: semi_sync` in the policy. This needs two replicas.",
+					"the primary uses semi-sync, but the policy sets `durability: async`")
+			}
+		}),
+	},
+	{
+		Name: "unstored_account", Meaning: "A replica has not stored its replication account.",
+		Why:    "The replica forgets the account when its IO thread stops, and then cannot connect.",
+		Remedy: "Store the account with CHANGE REPLICATION SOURCE, or set mysql.replication_user.",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			severity := diagnostics.Warning
+			if c.Want.ReplicationUser == "" || s.WithholdPasswords {
+				severity = diagnostics.Error // Remora cannot supply it either
+			}
+			if slices.ContainsFunc(s.Channels, func(x Channel) bool { return x.IsUnstored }) {
+				add(severity, "Store the account with CHANGE REPLICATION SOURCE, or set mysql.replication_user.",
+					"the replication account was given to START REPLICA only, and is not stored")
+			}
+		}),
 	},
 	{
 		Name: "channel_password", Meaning: "A replica still uses an old replication password.",

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // WhyNoClone returns the reason why MySQL cannot clone a donor to a target, with the solution. It
@@ -37,6 +38,9 @@ func WhyNoClone(target, donor *Server) string {
 		return fmt.Sprintf("this server runs version %s, but the donor %s runs version %s. Cloning requires the same "+
 			"release series on both servers", target.is.Version, donor.Addr, donor.is.Version)
 	}
+	if why := WhyIncompleteClone(donor.Addr, donor.OtherEngines); why != "" {
+		return why + ". Convert these tables to InnoDB, or set clone.command in the policy"
+	}
 	if !donor.Plugins["clone"] && !donor.is.Writable() {
 		return fmt.Sprintf(
 			"the donor %s does not have the clone plugin, and Remora cannot install it on a read-only server. Set "+
@@ -44,4 +48,14 @@ func WhyNoClone(target, donor *Server) string {
 			donor.Addr)
 	}
 	return ""
+}
+
+// WhyIncompleteClone says that CLONE would leave tables empty. `tables` are those of the donor with
+// another engine than InnoDB; nil if they are unknown.
+func WhyIncompleteClone(donor topology.Addr, tables []string) string {
+	if tables == nil {
+		return fmt.Sprintf("CLONE copies only InnoDB tables, and Remora cannot list the tables of %s", donor)
+	}
+	return phrase.When(len(tables) > 0, "CLONE copies only InnoDB tables, so these tables of %s would be empty: %s",
+		donor, strings.Join(tables, ", "))
 }

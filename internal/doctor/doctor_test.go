@@ -96,7 +96,19 @@ var sicknesses = []sick{
 	{"appliers", diagnostics.Error, "y:3306", "the 4 applier threads", "", shop(1, variable("replica_preserve_commit_order", "OFF"))},
 	{"relay_log", diagnostics.Warning, "y:3306", "relay_log_recovery is ON", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }), shop(1, variable("relay_log_recovery", "ON")))},
 	{"relay_log", diagnostics.Warning, "y:3306", "relay_log_recovery is OFF, and this replica does not use GTIDs", "", shop(1, func(s *Server) { s.State.Sources[0].GTID = false })},
-	{"candidate", diagnostics.Error, "cluster main", "no replica can be promoted: b lags", "", func(f *Facts) { f.Clusters[0].Promotable, f.Clusters[0].NoCandidateReason = false, "b lags" }},
+	{"candidate", diagnostics.Error, "cluster main", "no replica can be promoted: b lags", "", func(f *Facts) {
+		f.Clusters[0].Readiness.Obstacles = []failover.Refusal{{Rule: "no_candidate"}, {Rule: "lag", Message: "b lags"}}
+	}},
+	{"rehearsal", diagnostics.Error, "cluster main", "cannot open a new connection", "", func(f *Facts) {
+		f.Clusters[0].Readiness.Obstacles = []failover.Refusal{{Rule: "rehearsal", Remedy: "renew the certificate",
+			Message: "Remora cannot open a new connection to b"}}
+	}},
+	{"own_semi_sync", diagnostics.Warning, "x:3306", "the policy sets `durability: async`", "", func(f *Facts) {
+		f.Clusters[1].Policy.Durability, f.Clusters[1].Servers[0].State.SemiSync.SourceEnabled = policy.Async, true
+	}},
+	{"unstored_account", diagnostics.Warning, "y:3306", "is not stored", "", func(f *Facts) {
+		f.Clusters[1].Servers[1].Channels[0].IsUnstored = true
+	}},
 	{"paused", diagnostics.Warning, "cluster main", "paused by ann: new disks", "", func(f *Facts) { f.Clusters[0].Paused = &failover.Paused{By: "ann", Reason: "new disks"} }},
 	{"skipped_errors", diagnostics.Error, "y:3306", "replica_skip_errors is 1062", "", shop(1, variable("replica_skip_errors", "1062"))},
 	{"skipped_errors", diagnostics.Warning, "b:3306", "IDEMPOTENT", "", main(1, variable("slave_exec_mode", "IDEMPOTENT"))},

@@ -24,21 +24,20 @@ type Facts struct {
 
 // Cluster contains the servers of a cluster and the expected settings.
 type Cluster struct {
-	Name              string
-	Writer            topology.Addr // of the route; empty before the first route
-	Epoch             uint64
-	Observed          bool // another tool controls the cluster
-	WriterGroup       int
-	ReaderGroup       int
-	Policy            policy.Policy
-	Want              Want
-	Servers           []Server
-	Promotable        bool             // the leader knows a replica that could be promoted now
-	NoCandidateReason string           // why there is none; empty if this node is not the leader
-	Paused            *failover.Paused // nil: Remora acts on its own
-	OldPassword       []topology.Addr  // instances that may use an earlier replication password
-	Untrusted         []topology.Addr  // those of OldPassword to which Remora sends no password
-	NotAllowed        []topology.Addr  // found through other servers, but excluded by discovery.allow
+	Name        string
+	Writer      topology.Addr // of the route; empty before the first route
+	Epoch       uint64
+	Observed    bool // another tool controls the cluster
+	WriterGroup int
+	ReaderGroup int
+	Policy      policy.Policy
+	Want        Want
+	Servers     []Server
+	Readiness   failover.Readiness // zero if this node is not the leader
+	Paused      *failover.Paused   // nil: Remora acts on its own
+	OldPassword []topology.Addr    // instances that may use an earlier replication password
+	Untrusted   []topology.Addr    // those of OldPassword to which Remora sends no password
+	NotAllowed  []topology.Addr    // found through other servers, but excluded by discovery.allow
 }
 
 // Want contains the settings that Remora's configuration requires on every server of a cluster.
@@ -70,6 +69,9 @@ type Server struct {
 	Channels  []Channel
 	Plugins   map[string]bool // MySQL: active, by name
 	Account   Account         // the account of Remora
+	// OtherEngines are some tables whose engine is not InnoDB. They are read only where the clone
+	// plugin is used; otherwise the list is nil.
+	OtherEngines []string
 	// SessionsRefused is why Remora does not send its password to the server. Logins succeed only
 	// until the server asks for it, as it does after a restart.
 	SessionsRefused string
@@ -101,6 +103,7 @@ type Channel struct {
 	Files        ChannelFiles
 	Verifies     bool     // it verifies the certificate of the source
 	OtherTLS     []string // columns of further TLS options that are set
+	IsUnstored   bool     // the server forgets the account when the receiver stops
 	AutoFailover bool     // MySQL changes the source automatically if it is unreachable
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -61,7 +62,10 @@ func Examine(f *Facts) diagnostics.Report {
 		Findings: []diagnostics.Finding{}, Ready: len(f.Clusters) > 0}
 	for _, c := range f.Clusters {
 		c.assess()
-		r.Ready = r.Ready && c.Promotable
+		if r.Ready = r.Ready && !c.Readiness.RehearsedAt.IsZero() &&
+			len(c.Readiness.Obstacles) == 0; c.Readiness.Level != "" {
+			r.Readiness = append(r.Readiness, diagnostics.ClusterReadiness{Cluster: c.Name, Readiness: c.Readiness})
+		}
 		r.Clusters = append(r.Clusters, c.Name)
 		r.Servers += len(c.Servers)
 		if c.Paused != nil {
@@ -137,4 +141,16 @@ func (h *hit) onServer(a topology.Addr, s ...diagnostics.Setting) {
 func (h *hit) onProxy(node string, s ...diagnostics.Setting) {
 	h.fix = &diagnostics.Fix{Proxy: node, Settings: s}
 	h.run(diagnostics.SetProxy, diagnostics.OnProxy, h.fix.Statements()...)
+}
+
+// Refusals returns the errors of a report as reasons against `remora manage`.
+func Refusals(r *diagnostics.Report) (list []failover.Refusal) {
+	for _, f := range r.Findings {
+		if f.Severity == diagnostics.Error {
+			list = append(list, failover.Refusal{Rule: "doctor", Overridable: true, Title: "The doctor reports an error",
+				Message: fmt.Sprintf("%s (%s)", f.Message, f.Location),
+				Remedy:  "follow the advice of `remora doctor`, or run `remora manage` with --force"})
+		}
+	}
+	return list
 }

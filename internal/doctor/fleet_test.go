@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -41,7 +42,9 @@ func well() *Facts {
 		f.Nodes = append(f.Nodes, n)
 	}
 	want := Want{ConnectRetry: second, ReplicationUser: "repl", TLS: "off", Sidecars: 3}
-	main := Cluster{Name: "main", Promotable: true, Writer: "a:3306", Epoch: 7, WriterGroup: 10, ReaderGroup: 20,
+	main := Cluster{Name: "main", Readiness: failover.Readiness{Level: failover.ReadyWithoutLoss,
+		RehearsedAt: time.Unix(1, 0)}, Writer: "a:3306",
+		Epoch: 7, WriterGroup: 10, ReaderGroup: 20,
 		Policy: policy.Default(), Want: want}
 	main.Policy.Durability = policy.SemiSync
 	for i, addr := range []topology.Addr{"a:3306", "b:3306", "c:3306"} {
@@ -57,7 +60,9 @@ func well() *Facts {
 		}
 		main.Servers = append(main.Servers, s)
 	}
-	shop := Cluster{Name: "shop", Promotable: true, Writer: "x:3306", Epoch: 8, WriterGroup: 30, ReaderGroup: 40,
+	shop := Cluster{Name: "shop", Readiness: failover.Readiness{Level: failover.ReadyWithoutLoss,
+		RehearsedAt: time.Unix(1, 0)}, Writer: "x:3306",
+		Epoch: 8, WriterGroup: 30, ReaderGroup: 40,
 		Policy: policy.Default(), Want: want}
 	for i, addr := range []topology.Addr{"x:3306", "y:3306"} {
 		s := server(addr, uint32(i+1), "mysql", "8.4.3", map[string]string{"replica_net_timeout": "60",

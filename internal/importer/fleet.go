@@ -12,7 +12,9 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/setup"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/sidecar/config"
 )
 
 const (
@@ -108,10 +110,6 @@ func withPort(addr string, port int) string {
 }
 
 func (c *conversion) nodes() {
-	type node struct {
-		Name, Raft, API string
-		Witness         bool `yaml:",omitempty"`
-	}
 	peers, keys := c.list("RaftNodes"), []string{"RaftEnabled", "RaftNodes", "RaftBind", "RaftAdvertise"}
 	if !c.flag("RaftEnabled") || len(peers) == 0 {
 		peers, keys = []string{"127.0.0.1"}, nil
@@ -120,7 +118,7 @@ func (c *conversion) nodes() {
 		c.warn("The fleet has only %s, so it cannot tolerate a node failure. List at least three nodes in "+
 			"`nodes`.", phrase.Count(len(peers), "node"))
 	}
-	var list []node
+	var list []config.Node
 	own, onHost := 0, map[string]int{}
 	raftPort := cmp.Or(c.number("DefaultRaftPort"), 10008)
 	for n, peer := range peers {
@@ -133,10 +131,11 @@ func (c *conversion) nodes() {
 		}
 		port := apiPort + 2*onHost[host]
 		onHost[host]++
-		list = append(list, node{fmt.Sprintf("node%d", n+1), withPort(host, port+1), withPort(host, port), !c.usesProxy()})
+		list = append(list, config.Node{Name: fmt.Sprintf("node%d", n+1), Raft: withPort(host, port+1),
+			API: withPort(host, port), Witness: !c.usesProxy()})
 	}
-	c.set("node", list[own].Name)
-	c.set("nodes", list, keys...)
+	c.file.SetNodes(list, own)
+	c.note(Converted, "nodes", keys...)
 	c.set("data_dir", "/var/lib/remora")
 	c.set("secret.file", secretFile)
 }
@@ -169,14 +168,21 @@ func (c *conversion) api() {
 	}
 }
 
+// passwordOption finds the password in the section [client] of an option file.
+var passwordOption = regexp.MustCompile(`(?m)^\s*\[client\][^\[]*?^\s*password\s*=\s*["']?(.*?)["']?\s*$`)
+
 // userOption finds the user in the section [client] of an option file.
 var userOption = regexp.MustCompile(`(?m)^\s*\[client\][^\[]*?^\s*user\s*=\s*["']?([\w.@-]+)`)
 
 func (c *conversion) mysql() {
 	const fileKey, passwordKey = "MySQLTopologyCredentialsConfigFile", "MySQLTopologyPassword" //nolint:gosec // names
 	user, variable := c.text("MySQLTopologyUser"), "REMORA_MYSQL_PASSWORD"
+	password := c.text(passwordKey)
 	if file := c.text(fileKey); file != "" {
 		raw, _ := c.options.ReadFile(file) // reported below
+		if found := passwordOption.FindSubmatch(raw); found != nil {
+			password = string(found[1])
+		}
 		if found := userOption.FindSubmatch(raw); found != nil {
 			user = string(found[1])
 			c.note(Converted, "mysql.user; copy the password from the credentials file to "+variable, fileKey)
@@ -185,6 +191,7 @@ func (c *conversion) mysql() {
 				"mysql.user", fileKey)
 		}
 	}
+	c.login.Login = setup.Account{User: user, Password: password}
 	c.set("mysql.user", cmp.Or(user, "remora"), "MySQLTopologyUser")
 	c.set("mysql.password", c.secret(variable), passwordKey)
 	c.Steps = append(c.Steps,
@@ -194,6 +201,9 @@ func (c *conversion) mysql() {
 	if c.flag("MySQLTopologyUseMutualTLS") {
 		c.set("mysql.tls.mode", map[bool]string{true: "required", false: "verify"}[c.flag("MySQLTopologySSLSkipVerify")],
 			"MySQLTopologyUseMutualTLS", "MySQLTopologySSLSkipVerify")
+		if !c.flag("MySQLTopologySSLSkipVerify") {
+			c.login.CA = c.text("MySQLTopologySSLCAFile")
+		}
 		for _, pair := range [][2]string{{"ca", "CAFile"}, {"cert", "CertFile"}, {"key", "PrivateKeyFile"}} {
 			if key := "MySQLTopologySSL" + pair[1]; c.text(key) != "" {
 				c.set("mysql.tls."+pair[0], c.text(key), key)
@@ -208,8 +218,12 @@ func (c *conversion) proxy() {
 	if !c.usesProxy() {
 		return
 	}
-	c.set("proxysql.admin", withPort(cmp.Or(c.text("ProxySQLAdminAddress"), "127.0.0.1"),
-		cmp.Or(c.number("ProxySQLAdminPort"), 6032)), "ProxySQLAdminAddress", "ProxySQLAdminPort")
+	admin := withPort(cmp.Or(c.text("ProxySQLAdminAddress"), "127.0.0.1"), cmp.Or(c.number("ProxySQLAdminPort"), 6032))
+	if password := c.text("ProxySQLAdminPassword"); password != "" && !c.flag("ProxySQLAdminUseTLS") {
+		c.login.Proxy, c.login.ProxyLogin = admin, setup.Account{User: cmp.Or(c.text("ProxySQLAdminUser"), "admin"),
+			Password: password}
+	}
+	c.set("proxysql.admin", admin, "ProxySQLAdminAddress", "ProxySQLAdminPort")
 	c.set("proxysql.user", cmp.Or(c.text("ProxySQLAdminUser"), "admin"), "ProxySQLAdminUser")
 	c.set("proxysql.password", c.secret("REMORA_PROXYSQL_PASSWORD"), "ProxySQLAdminPassword")
 	if c.flag("ProxySQLAdminUseTLS") {
@@ -245,15 +259,14 @@ func (c *conversion) stores() {
 }
 
 func (c *conversion) writeClusters() {
-	c.set("mode", policy.Observe)
+	c.file.Observe(xslices.Map(c.clusters, func(x cluster) setup.NewCluster {
+		return setup.NewCluster{Name: x.name, Seeds: x.seeds, Hostgroups: x.groups, Found: c.discover(x)}
+	})...)
 	if len(c.clusters) == 0 {
 		c.Steps = append(c.Steps, "List your clusters in `clusters`, or run the import again with --seed.")
 	}
 	for _, x := range c.clusters {
 		at := "clusters." + x.name
-		if c.set(at+".seeds", x.seeds); x.groups.Writer > 0 {
-			c.set(at+".hostgroups", map[string]int{"writer": x.groups.Writer, "reader": x.groups.Reader})
-		}
 		if !c.matchesAll(primaryFilters) && c.matches(primaryFilters, x) {
 			c.set(at+".policy.failover", policy.Automatic)
 		}
@@ -265,4 +278,25 @@ func (c *conversion) writeClusters() {
 				"cluster.", x.name, primaryFilters)
 		}
 	}
+}
+
+// discover reads a cluster as `remora init` does. The result is nil if that is not possible.
+func (c *conversion) discover(x cluster) *setup.Cluster {
+	if c.options.Discover == nil || c.err != nil {
+		return nil
+	}
+	from := c.login
+	from.Server = x.seeds[0]
+	found, err := c.options.Discover(from)
+	if err != nil {
+		first, _, _ := strings.Cut(err.Error(), "\n")
+		c.warn("Remora could not read cluster %s (%s). If it uses semi-sync, set `durability: semi_sync` in its policy.",
+			x.name, first)
+		return nil
+	}
+	found.Close()
+	for _, warning := range found.Warnings {
+		c.warn("Cluster %s: %s.", x.name, warning)
+	}
+	return found
 }

@@ -3,13 +3,11 @@
 package importer
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"strings"
 
-	"gopkg.in/yaml.v3"
-
+	"github.com/remora-ha/remora/internal/setup"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -19,6 +17,8 @@ type Options struct {
 	Hostgroups []string // [CLUSTER=]WRITER/READER
 	// ReadFile reads the files that the configuration names: credentials, and scripts of hooks.
 	ReadFile func(name string) ([]byte, error)
+	// Discover finds a cluster with the accounts of orchestrator; nil: no server is contacted.
+	Discover func(setup.Source) (*setup.Cluster, error)
 }
 
 // Kind says what has become of a setting.
@@ -51,7 +51,8 @@ type conversion struct {
 	*source
 	Result
 	options   Options
-	root      yaml.Node
+	file      setup.Document
+	login     setup.Source       // how orchestrator logs in
 	notes     map[string]Setting // by key in lower case
 	clusters  []cluster
 	variables []string // the environment variables with secrets
@@ -60,7 +61,8 @@ type conversion struct {
 // Convert converts the content of a file. An error in it has the form FILE:LINE:COLUMN: TEXT.
 func Convert(file string, raw []byte, o Options) (Result, error) {
 	c := &conversion{source: parse(file, raw), options: o, notes: map[string]Setting{},
-		Result: Result{Warnings: []string{}}}
+		Result: Result{Warnings: []string{}},
+		file:   setup.NewDocument("Converted from an orchestrator configuration file. See docs/how-to/from-orchestrator.md.")}
 	if err := cmp.Or(c.err, c.readClusters()); err != nil {
 		return Result{}, err
 	}
@@ -82,30 +84,14 @@ func Convert(file string, raw []byte, o Options) (Result, error) {
 			"string.",
 		"Run `remora secret new "+secretFile+"`, and copy the secret file to each node. On each node, set `node` "+
 			"to that node's name.")
-	text := bytes.NewBufferString("# Converted from an orchestrator configuration file. See " +
-		"docs/how-to/from-orchestrator.md.\n")
-	e := yaml.NewEncoder(text)
-	e.SetIndent(2)
-	err := cmp.Or(e.Encode(&c.root), e.Close())
-	c.YAML = text.Bytes()
+	var err error
+	c.YAML, err = c.file.Encode()
 	return c.Result, err
 }
 
 // set sets a key of the new file, such as "policy.lag.max". It converts the keys in `from`.
 func (c *conversion) set(path string, value any, from ...string) {
-	node := &c.root
-	for name := range strings.SplitSeq(path, ".") {
-		node.Kind = yaml.MappingNode
-		n := 0
-		for n < len(node.Content) && node.Content[n].Value != name {
-			n += 2
-		}
-		if n == len(node.Content) {
-			node.Content = append(node.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: name}, &yaml.Node{})
-		}
-		node = node.Content[n+1]
-	}
-	c.err = cmp.Or(c.err, node.Encode(value))
+	c.file.Set(path, value)
 	c.note(Converted, path, from...)
 }
 

@@ -3,12 +3,14 @@ package importer
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/remora-ha/remora/internal/setup"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -33,7 +35,7 @@ func TestEachSettingIsConvertedOrExplained(t *testing.T) {
 		{`"MySQLTopologyPassword": "hunter2"`, Converted, "password: env: REMORA_MYSQL_PASSWORD"},
 		{`"RaftAdvertise": "b", "RaftEnabled": true, "RaftNodes": ["a", "b:10008", "b:1"]`, Converted, "node: node2"},
 		{`"RecoverMasterClusterFilters": ["*"]`, Converted, "policy: failover: automatic"},
-		{`"RecoverMasterClusterFilters": ["alias=shop"]`, Converted, "db1:3306 shop: seeds: - db7:3306 policy: failover: automatic"},
+		{`"RecoverMasterClusterFilters": ["alias=shop"]`, Converted, "shop: seeds: ['db7:3306'] policy: failover: automatic"},
 		{`"RecoverMasterClusterFilters": ["_none_"]`, Converted, "policy: failover: manual"},
 		{`"RecoveryPeriodBlockSeconds": 5`, Converted, "anti_flap: 5s"},
 		{`"PromotionIgnoreHostnameFilters": ["^backup.*\\.org$"]`, Converted, "match: backup*.org promotion: must_not"},
@@ -100,5 +102,23 @@ func TestErrorsHaveAPositionAndNoValue(t *testing.T) {
 			strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: %v, want %s", text, err, want)
 		}
+	}
+}
+
+func TestTheImportDiscoversTheClustersWithTheAccountOfOrchestrator(t *testing.T) {
+	o := files
+	o.Discover = func(from setup.Source) (*setup.Cluster, error) {
+		if from.Server != "db1:3306" || from.Login != (setup.Account{User: "orc", Password: "hunter2"}) {
+			return nil, errors.New("access denied")
+		}
+		return &setup.Cluster{Servers: []*setup.Server{{Addr: "db1:3306"}, {Addr: "db2:3306"}}, UsesSemiSync: true}, nil
+	}
+	res, err := Convert("o.json", []byte(`{"MySQLTopologyUser": "orc", "MySQLTopologyPassword": "hunter2"}`), o)
+	if text := string(res.YAML); err != nil || strings.Count(text, "durability: semi_sync") != 1 ||
+		!strings.Contains(text, "db2:3306") || strings.Contains(text, "hunter2") {
+		t.Errorf("%s\n%v", text, err)
+	}
+	if !strings.Contains(strings.Join(res.Warnings, "\n"), "could not read cluster shop (access denied)") {
+		t.Errorf("the warnings are %q", res.Warnings)
 	}
 }

@@ -151,6 +151,10 @@ func (c *conversion) hooks() {
 			"kills a hook after 10 s unless you change policy.hooks.timeout. API users can read the hook commands, so "+
 			"move any passwords from the commands into files. See docs/how-to/hooks.md.")
 	}
+	for _, hook := range lists[policy.BeforeFailover] {
+		c.warn("Hook %s stops every failover if it fails, and the service cannot write to directories such as "+
+			"/var/log. Test the hook with `remora hooks test`, or set `may_fail: true` for it.", hook.Command)
+	}
 }
 
 var (

@@ -49,7 +49,7 @@ func (c *Cluster) sameAs(o *Cluster) bool {
 	return sameRoute(&c.Route, &o.Route) && c.Intent == o.Intent && c.Recovery == o.Recovery &&
 		sameList(c.Instances, o.Instances) && sameList(c.Recoveries, o.Recoveries) && sameList(c.Downtimes, o.Downtimes) &&
 		sameList(c.Rescued, o.Rescued) && sameList(c.Records, o.Records) && c.Paused == o.Paused &&
-		c.Observed == o.Observed &&
+		c.Observed == o.Observed && sameList(c.HookRuns, o.HookRuns) &&
 		sameList(c.Promotable, o.Promotable) && sameList(c.Overrides, o.Overrides) &&
 		c.Moves == o.Moves && sameList(c.Properties, o.Properties)
 }

@@ -50,6 +50,7 @@ type Command struct {
 	Rescue         *Rescue         `json:"rescue,omitempty" action:"record saved transactions"`
 	ExpireRescues  *ExpireRescues  `json:"expire_rescues,omitempty" action:"expire saved transactions"`
 	RecordHook     *RecordHook     `json:"record_hook,omitempty" action:"record the hook"`
+	NoteHookRun    *NoteHookRun    `json:"note_hook_run,omitempty" action:"record the run of the hook"`
 	AddToken       *AddToken       `json:"add_token,omitempty" action:"create the token"`
 	RevokeToken    *RevokeToken    `json:"revoke_token,omitempty" action:"revoke the token"`
 	Identify       *Identify       `json:"identify,omitempty" action:"record the server IDs"`

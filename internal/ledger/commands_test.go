@@ -21,7 +21,8 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 	}
 	at := epochZero.Add(time.Duration(rapid.IntRange(-30, 120).Draw(p.t, "clock")) * time.Second)
 	ops := []func() any{
-		p.setRoute, p.begin, p.begin, p.decline, p.recordHook, p.retarget, p.anchor, p.pause, p.abort, p.commitRoute,
+		p.setRoute, p.begin, p.begin, p.decline, p.recordHook, p.noteHookRun, p.retarget, p.anchor, p.pause, p.abort,
+		p.commitRoute,
 		p.commitRoute, p.conclude, p.conclude, p.acknowledge,
 		func() any { return &Discover{Cluster: p.cluster(), Addrs: []topology.Addr{p.addr(), p.addr()}} },
 		func() any {
@@ -193,6 +194,11 @@ func (p *randomLog) recordHook() any {
 	cluster := p.cluster()
 	h := p.hook()
 	return &RecordHook{Cluster: cluster, RecoveryID: p.intentID(cluster), Result: &h, Done: rapid.Bool().Draw(p.t, "done")}
+}
+
+func (p *randomLog) noteHookRun() any {
+	return &NoteHookRun{Cluster: p.cluster(), Run: HookRun{Node: p.pick("n1", "n2"), Digest: "1f",
+		Error: p.pick("", "failed")}}
 }
 
 func (p *randomLog) hook() failover.HookResult {

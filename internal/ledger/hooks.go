@@ -108,3 +108,29 @@ func keepHooks(list []failover.HookResult, more ...failover.HookResult) []failov
 	}
 	return list
 }
+
+// HookRun is the result of the last run of a command on a node.
+type HookRun struct {
+	Node string `json:"node"`
+	// Digest identifies the text of the command.
+	Digest string `json:"digest"`
+	Error  string `json:"error,omitempty"`
+}
+
+// NoteHookRun replaces the result of a command on a node.
+type NoteHookRun struct {
+	Cluster string  `json:"cluster"`
+	Run     HookRun `json:"run"`
+}
+
+func (n *NoteHookRun) cluster() string { return n.Cluster }
+
+func (n *NoteHookRun) change(_ *State, c *Cluster, _ entry) Result {
+	const kept = 128
+	run := n.Run
+	run.Error = phrase.Clip(run.Error, keptCommand)
+	c.HookRuns = keepNewest(kept, filtered(c.HookRuns, func(r HookRun) bool {
+		return r.Node == run.Node && r.Digest == run.Digest
+	}), run)
+	return Result{}
+}

@@ -147,6 +147,8 @@ func command(id string, at time.Time, op any) Command {
 		cmd.Identify = op
 	case *RecordEvents:
 		cmd.RecordEvents = op
+	case *NoteHookRun:
+		cmd.NoteHookRun = op
 	case *Expire:
 		cmd.Expire = op
 	default:

@@ -12,7 +12,7 @@ import (
 
 func (r *SetRoute) cluster() string { return r.Cluster }
 
-func (r *SetRoute) change(s *State, c *Cluster, e entry) Result {
+func (r *SetRoute) change(_ *State, c *Cluster, e entry) Result {
 	switch {
 	case c.Intent != nil:
 		return c.refuseRunning()
@@ -25,11 +25,8 @@ func (r *SetRoute) change(s *State, c *Cluster, e entry) Result {
 	if refusal.Refused != "" {
 		return refusal
 	}
-	isFirst := c.Route.Epoch == 0
+	// After the first route nothing is promotable: a proxy that has never had one is not fenced.
 	c.setRoute(r.Writer, readers, r.Replication, e)
-	if isFirst && s.Base == 0 { // no proxy holds an older route, not even one of an earlier fleet
-		c.Promotable = c.Route.Listed()
-	}
 	if r.Rows != nil {
 		c.Route.Rows = append([]topology.Row(nil), r.Rows...)
 	}

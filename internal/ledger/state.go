@@ -54,6 +54,8 @@ type Cluster struct {
 	Instances []topology.Addr `json:"instances"` // every instance, sorted
 	// Route is the committed route; epoch 0: none. Proxies do not apply it, but [Cluster.Desired].
 	Route topology.Route `json:"route"`
+	// HookRuns are the last runs of the hooks that can stop a failover, the newest last.
+	HookRuns []HookRun `json:"hook_runs,omitempty"`
 	// Promotable are the instances that every route lists which a proxy may still hold, sorted. Each
 	// new route can only shorten the list, until [Settle].
 	Promotable []topology.Addr `json:"promotable,omitempty"`

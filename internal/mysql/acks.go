@@ -71,7 +71,7 @@ func (a *actor) resumeSemiSync(ctx context.Context) {
 func (a *actor) withNewConnection(ctx context.Context, do func(context.Context, *actor) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawLimit)
 	defer cancel()
-	other := &actor{op: a.op, addr: a.addr, cfg: a.cfg, confirm: a.confirm, lost: a.lost, log: a.log}
+	other := &actor{op: a.op, addr: a.addr, cfg: a.cfg, confirm: a.confirm, lost: a.lost, limits: a.limits, log: a.log}
 	if err := other.connect(ctx); err != nil {
 		return err
 	}

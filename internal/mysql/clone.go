@@ -5,14 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 const (
@@ -142,6 +145,9 @@ func (a *actor) readyDonor(ctx context.Context, donor topology.Addr) (gtid.Set, 
 	if err != nil {
 		return gtid.Set{}, err
 	}
+	if why := doctor.WhyIncompleteClone(donor, d.tablesWithoutInnoDB(ctx)); why != "" {
+		return gtid.Set{}, a.finalError("convert these tables, or set clone.command in the policy", "%s", why)
+	}
 	if err := d.installClone(ctx); err != nil {
 		return gtid.Set{}, fmt.Errorf("cannot install or use the clone plugin on the donor: "+
 			"%w; if the donor is read-only, add `plugin-load-add=mysql_clone.so` to its option file and restart "+
@@ -221,4 +227,21 @@ func (a *actor) awaitClone(ctx context.Context, want gtid.Set) error {
 		}
 		return a.makeReadOnly(ctx)
 	}
+}
+
+// tablesWithoutInnoDB names some of the tables of applications whose rows CLONE does not copy
+// (MySQL manual, "Clone Plugin Limitations"). It is nil if Remora may not see all tables.
+func (a *actor) tablesWithoutInnoDB(ctx context.Context) []string {
+	const query = "SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME, ' (', ENGINE, ')') AS name" +
+		" FROM information_schema.TABLES WHERE ENGINE NOT IN ('InnoDB', 'MEMORY', 'BLACKHOLE', 'FEDERATED')" +
+		" AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema') ORDER BY 1 LIMIT 10"
+	grants, err := a.session.QueryOne(ctx, "SHOW GRANTS")
+	if g := parseGrants(grants); err != nil || !g.has("SELECT") && !g.has("INSERT") {
+		return nil
+	}
+	rows, err := a.session.QueryOne(ctx, query)
+	if err != nil {
+		return nil
+	}
+	return append([]string{}, xslices.Map(rows, func(row sqltext.Row) string { return strings.Clone(row["name"]) })...)
 }

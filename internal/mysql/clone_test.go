@@ -210,3 +210,14 @@ func TestADonorThatDiesDuringThePluginInstallation(t *testing.T) {
 		t.Errorf("%+v", src)
 	}
 }
+
+func TestACloneThatWouldEmptyATableIsRefused(t *testing.T) {
+	only(t, lab.MySQL, "MariaDB has no CLONE")
+	donor, target := cloneable(t)
+	unlogged(t, donor, "CREATE TABLE lab.plain (id INT) ENGINE=MyISAM")
+	err := servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Clone, Target: addr(target),
+		Source: addr(donor)})
+	if err == nil || errors.Is(err, failover.ErrDataGone) || !strings.Contains(err.Error(), "lab.plain (MyISAM)") {
+		t.Errorf("%v", err)
+	}
+}

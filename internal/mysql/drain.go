@@ -254,7 +254,7 @@ func (a *actor) startAppliers(ctx context.Context, r *dialect.Reading) error {
 		switch {
 		case a.op == string(failover.CatchUp) && c.IO == topology.ThreadNo && c.IOErrno != 0:
 			return a.failed("its IO thread stopped with error %d: %s", c.IOErrno, c.IOError)
-		case c.SQL == topology.ThreadYes, a.op == string(failover.Drain) && r.IsFailedSecondary(&c):
+		case c.SQL == topology.ThreadYes, a.limits.KeepsApplier, a.op == string(failover.Drain) && r.IsFailedSecondary(&c):
 			continue
 		case c.SQLErrno != 0 && !r.State.IsPastStrictError(&c.Source):
 			return a.stoppedAtError(c)

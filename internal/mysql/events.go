@@ -88,6 +88,11 @@ func (a *actor) startEvents(ctx context.Context, r *dialect.Reading, old *topolo
 		return
 	}
 	a.alterEvents(ctx, r, query, "event enabled", func(e sqltext.Row) (sqltext.Statement, bool) {
+		if old != nil && old.AlteredAt > 0 && int64(e.Integer("altered")) > old.AlteredAt {
+			a.log.Warn("scheduled event left disabled", "event", dialect.EventName(e), "reason", "it was changed after "+
+				"Remora last read the events of the old primary; enable it manually if it must run")
+			return sqltext.Statement{}, false
+		}
 		return alterEvent(e, "ENABLE"), old == nil || !slices.Contains(old.Idle, dialect.EventName(e))
 	})
 }
@@ -136,8 +141,10 @@ func (a *actor) alterEvents(ctx context.Context, r *dialect.Reading, query, done
 	}
 }
 
-// disabledEvents lists the events that are disabled because the server was a replica.
-const disabledEvents = "SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name, DEFINER AS definer" +
+// disabledEvents lists the events that are disabled because the server was a replica. `altered` is
+// the Unix time of a replicated ALTER EVENT, which may have disabled the event; otherwise 0.
+const disabledEvents = "SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name, DEFINER AS definer," +
+	" IF(LAST_ALTERED > CREATED AND ORIGINATOR <> @@GLOBAL.server_id, FLOOR(UNIX_TIMESTAMP(LAST_ALTERED)), 0) AS altered" +
 	" FROM information_schema.EVENTS WHERE STATUS IN ('REPLICA_SIDE_DISABLED','SLAVESIDE_DISABLED')"
 
 // alterEvent changes the state of an event.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,8 +37,20 @@ const opExamine = "examine"
 // Examine reads the settings of a server. It changes nothing. The result says what could not be
 // read, also if the server did not answer.
 func (s *Servers) Examine(ctx context.Context, addr topology.Addr) doctor.Server {
+	return s.examine(ctx, addr, false)
+}
+
+// ExamineDonor is Examine with the engines of the tables, which can take long to read.
+func (s *Servers) ExamineDonor(ctx context.Context, addr topology.Addr) doctor.Server {
+	return s.examine(ctx, addr, true)
+}
+
+func (s *Servers) examine(ctx context.Context, addr topology.Addr, withTables bool) doctor.Server {
 	found, began := doctor.Server{Addr: addr}, time.Now()
 	err := s.as(ctx, opExamine, addr, func(ctx context.Context, a *actor) error {
+		if withTables {
+			found.OtherEngines = a.tablesWithoutInnoDB(ctx)
+		}
 		e := &examiner{actor: a, found: &found}
 		return e.examine(ctx)
 	})
@@ -94,12 +107,13 @@ func (e *examiner) examine(ctx context.Context) error {
 		return err
 	}
 	e.found.State = r.State
+	unstored := e.unstoredAccounts(ctx, r)
 	for _, c := range r.Channels {
 		e.found.Channels = append(e.found.Channels, doctor.Channel{
 			Name: c.Channel, User: c.User,
 			ConnectRetry: topology.Duration(time.Duration(c.ConnectRetry) * time.Second), Retries: c.Retries,
-			AutoFailover: c.AutoFailover,
-			TLS:          c.TLS.On, Files: doctor.ChannelFiles{CA: c.TLS.CA, Cert: c.TLS.Cert, Key: c.TLS.Key},
+			AutoFailover: c.AutoFailover, IsUnstored: slices.Contains(unstored, c.Channel),
+			TLS: c.TLS.On, Files: doctor.ChannelFiles{CA: c.TLS.CA, Cert: c.TLS.Cert, Key: c.TLS.Key},
 			Verifies: c.TLS.Verify,
 			OtherTLS: c.OtherTLS,
 		})
@@ -199,7 +213,7 @@ func (e *examiner) replicationAccount(ctx context.Context, _ *dialect.Reading) e
 		return nil
 	}
 	if st := e.found.State; st.Writable() && !st.IsReplica() { // accounts are replicated, so one server is sufficient
-		e.found.ReplicationRefused, _ = e.replicationLogIn(ctx)
+		e.found.ReplicationRefused, _ = e.testReplicationAccount(ctx, e.passwords(ctx), true)
 	}
 	query := "SELECT Host AS host, Repl_slave_priv AS may FROM mysql.user WHERE User = " +
 		sqltext.Quote(e.cfg.ReplicationUser)
@@ -256,11 +270,7 @@ func (e *examiner) events(ctx context.Context, _ *dialect.Reading) error {
 func (e *examiner) encryption(ctx context.Context, _ *dialect.Reading) error {
 	res, _, err := e.query(ctx, "state of encryption", "USAGE",
 		"SHOW SESSION STATUS WHERE Variable_name IN ('Ssl_cipher','Ssl_server_not_after')")
-	status := res.Pairs()
-	e.found.Cipher = status["ssl_cipher"]
-	if end, parsed := time.Parse("Jan _2 15:04:05 2006 MST", status["ssl_server_not_after"]); parsed == nil {
-		e.found.CertificateUntil = end
-	}
+	e.found.Cipher, e.found.CertificateUntil = res.Pairs()["ssl_cipher"], certificateEnd(res)
 	return err
 }
 

@@ -3,6 +3,7 @@ package mysql
 import (
 	"cmp"
 	"context"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,7 +25,8 @@ func (a *actor) setReadOnly(ctx context.Context, step failover.Step) error {
 	return a.makeReadOnly(ctx)
 }
 
-// makeReadOnly sets the server read-only, then ends the sessions of applications.
+// makeReadOnly sets the server read-only, then ends the sessions of applications, as far as the
+// limits of the step allow that.
 //
 // The server executes SET read_only when the running statements have ended, and blocks new ones
 // meanwhile. makeReadOnly ends sessions that delay this for longer than KillAfter. Afterwards it
@@ -76,12 +78,15 @@ func (a *actor) endAll(ctx context.Context, set sqltext.Statement) error {
 		return a.failed("the server is not read-only, although %q succeeded; someone else must have made it "+
 			"writable again", set.Redacted)
 	}
-	limit := answersMost
+	spared, limit := a.sparedSessions(ctx), answersMost
+	if spared == nil {
+		return nil
+	}
 	if a.planned {
 		limit = plannedAnswersMost
 	}
 	for closed := time.Now(); time.Since(closed) < limit; {
-		awaited, err := a.endUnanswered(ctx, time.Since(closed))
+		awaited, err := a.endUnanswered(ctx, time.Since(closed), spared)
 		if err != nil || awaited == 0 {
 			return err
 		}
@@ -91,7 +96,7 @@ func (a *actor) endAll(ctx context.Context, set sqltext.Statement) error {
 	}
 	// Twice: new sessions may have connected meanwhile.
 	for range 2 {
-		if n, err := a.endSessionsExcept(ctx, a.session, a.mayFinish); err != nil || n == 0 {
+		if n, err := a.endSessionsExcept(ctx, a.session, spared); err != nil || n == 0 {
 			return err
 		}
 	}
@@ -108,7 +113,8 @@ const (
 
 // endUnanswered ends the sessions of applications, except for those whose statement started before
 // the server became read-only, and returns how many of these are left. Later statements fail.
-func (a *actor) endUnanswered(ctx context.Context, readOnlyFor time.Duration) (awaited int, err error) {
+func (a *actor) endUnanswered(ctx context.Context, readOnlyFor time.Duration, spared func(process) bool) (awaited int,
+	err error) {
 	list, err := a.sessions(ctx)
 	if err != nil {
 		return 0, err
@@ -116,7 +122,7 @@ func (a *actor) endUnanswered(ctx context.Context, readOnlyFor time.Duration) (a
 	var due []process
 	for _, p := range list {
 		switch {
-		case a.mayFinish(p):
+		case spared(p):
 		case p.command != "Sleep" && !p.waits && p.since+time.Millisecond >= readOnlyFor:
 			awaited++
 		default:
@@ -125,12 +131,6 @@ func (a *actor) endUnanswered(ctx context.Context, readOnlyFor time.Duration) (a
 	}
 	_, err = a.end(ctx, a.session, due)
 	return awaited, err
-}
-
-// mayFinish says whether a session may finish its statement: only reads, in a planned change.
-// ProxySQL sends no further statements.
-func (a *actor) mayFinish(p process) bool {
-	return a.planned && p.command != "Sleep" && p.statement == "SELECT"
 }
 
 // awaitReadOnly waits for the statement and ends the sessions that delay it.
@@ -152,23 +152,25 @@ func (a *actor) awaitReadOnly(ctx context.Context, done <-chan error) error {
 				return <-done
 			}
 		}
-		ended, err := a.endSessionsExcept(ctx, helper, func(p process) bool {
-			return a.planned && p.commits && looks < commitLooks
-		})
-		// Ignore clients that have connected again: while read_only waits, nobody starts a commit.
-		if err == nil && (ended == 0 || looks > 0) {
-			err = a.endAckWait(ctx, helper)
-		}
-		if err != nil {
+		if err := a.endBlockingWrites(ctx, helper, looks); err != nil {
 			a.log.Warn("cannot kill sessions blocking read_only", "error", err)
 			return <-done
 		}
 	}
 }
 
-// commitLooks is how often awaitReadOnly spares a commit in a planned change: the client of a
-// killed session would not know that the commit succeeded.
-const commitLooks = 10
+// endBlockingWrites is one attempt to end what delays read_only. `looks` counts the earlier ones.
+func (a *actor) endBlockingWrites(ctx context.Context, helper *session, looks int) error {
+	if a.limits.NeedsEvidence {
+		return a.interruptWrites(ctx, helper)
+	}
+	ended, err := a.endSessions(ctx, helper)
+	// Ignore clients that have connected again: while read_only waits, nobody starts a commit.
+	if err == nil && (ended == 0 || looks > 0) {
+		return a.endAckWait(ctx, helper)
+	}
+	return err
+}
 
 // endSessions ends all sessions of applications and returns their number.
 func (a *actor) endSessions(ctx context.Context, s *session) (int, error) {
@@ -237,9 +239,12 @@ type process struct {
 	statement           string        // the first word of its statement, such as ALTER; empty without one
 	open                bool          // it has an open transaction, if that was read
 	waits               bool          // it waits, for example for a lock
+	waitsForTable       bool          // its statement has not begun to change a table
 	since               time.Duration // since its last statement ended or this one started, if that was read
 	commits             bool          // it commits, or waits for a commit
 }
+
+var commitState = regexp.MustCompile(`(?i)commit|query end|binlog`)
 
 // applicationSessions returns the sessions of applications: not those of the server, of
 // replication, of users to keep, and not those that are logging in or ending.
@@ -264,8 +269,9 @@ func applicationSessions(list sqltext.Result, keep []string) []process {
 		sessions = append(sessions, process{
 			id: uint64(line.Integer("Id")), user: user, host: line["Host"], command: command, age: age.D(),
 			since: elapsed(line["Since"]), database: line["db"],
-			waitsForAck: forAll, commits: forAll || strings.Contains(strings.ToLower(line["State"]), "commit"),
-			waits: strings.HasPrefix(line["State"], "Waiting for"), statement: statementKind(line["Info"]),
+			waitsForAck: forAll, commits: forAll || commitState.MatchString(line["State"]),
+			waitsForTable: strings.HasPrefix(line["State"], "Waiting for table"),
+			waits:         strings.HasPrefix(line["State"], "Waiting for"), statement: statementKind(line["Info"]),
 		})
 	}
 	slices.SortStableFunc(sessions, func(a, b process) int { return falseFirst(a.waitsForAck, b.waitsForAck) })

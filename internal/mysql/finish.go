@@ -27,7 +27,7 @@ const (
 // planned change sets it read-only. The proxies send no new ones. Unless they are drained, it also
 // waits for sessions that keep their connection to become idle.
 func (a *actor) finish(ctx context.Context, patience time.Duration, isDrained bool) error {
-	if isDrained && a.isIdle(ctx) { // the usual case, which needs no second session
+	if a.isIdle = isDrained && a.hasNoWork(ctx); a.isIdle { // the usual case, which needs no second session
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
@@ -66,8 +66,8 @@ func (a *actor) finish(ctx context.Context, patience time.Duration, isDrained bo
 	}
 }
 
-// isIdle says that no session of an application works. It is false after an error.
-func (a *actor) isIdle(ctx context.Context) bool {
+// hasNoWork says that no session of an application works. It is false after an error.
+func (a *actor) hasNoWork(ctx context.Context) bool {
 	sessions, err := a.working(ctx)
 	return err == nil && !slices.ContainsFunc(sessions, process.isWorking)
 }

@@ -70,23 +70,28 @@ func (g granted) lacking(privileges []string) []string {
 	})
 }
 
+// basicPrivileges are the global privileges that a recovery needs on a server.
+func basicPrivileges(r *dialect.Reading) []string {
+	if r.IsMariaDB() {
+		return mariadbPrivileges
+	}
+	return xslices.Filter(mysqlPrivileges, func(p string) bool { return p != "SYSTEM_USER" || r.Release() >= 80016 })
+}
+
 // account returns which privileges Remora's account lacks for each purpose, and the statements that
 // grant them.
 func (g granted) account(me string, r *dialect.Reading) doctor.Account {
 	a := doctor.Account{Name: accountOf(me), Missing: map[doctor.Use][]string{}, Grant: map[doctor.Use][]string{}}
 	need := map[doctor.Use][]string{
-		doctor.UseAlways: mariadbPrivileges, doctor.UseRescue: mariadbRescue, doctor.UseEvents: mariadbEvents,
+		doctor.UseAlways: basicPrivileges(r), doctor.UseRescue: mariadbRescue, doctor.UseEvents: mariadbEvents,
 		doctor.UseDiscard: append([]string{"SELECT"}, discardPrivileges...),
 	}
 	if !r.IsMariaDB() {
-		always, events := mysqlPrivileges, mysqlEvents
-		if r.Release() < 80016 {
-			always = slices.DeleteFunc(slices.Clone(always), func(p string) bool { return p == "SYSTEM_USER" })
-		}
+		events := mysqlEvents
 		if r.Release() < 80200 {
 			events = mysqlEventsBefore82
 		}
-		need[doctor.UseAlways], need[doctor.UseEvents] = always, events
+		need[doctor.UseEvents] = events
 		need[doctor.UseRescue], need[doctor.UseClone] = mysqlRescue, mysqlClone
 		if r.Release() >= 80300 {
 			need[doctor.UseDiscard] = append(need[doctor.UseDiscard], mysqlTag)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
@@ -33,8 +34,7 @@ func (a *actor) unlockTables(ctx context.Context) error {
 	}
 	test := slices.Clone(testSession)
 	for _, table := range used[:min(len(used), tablesTested)] {
-		name := sqltext.QuoteName(table["Database"]) + "." + sqltext.QuoteName(table["Table"])
-		test = append(test, "DELETE FROM "+name+" WHERE FALSE")
+		test = append(test, "DELETE FROM "+tableName(table)+" WHERE FALSE")
 	}
 	return a.withNewConnection(ctx, func(ctx context.Context, other *actor) error {
 		err := other.commitRow(ctx, strings.Join(test, "; "))
@@ -44,4 +44,30 @@ func (a *actor) unlockTables(ctx context.Context) error {
 		}
 		return err
 	})
+}
+
+// hasLockedTable says that a lock on a table makes writes wait. It writes nothing, and gives up
+// after a moment.
+func (a *actor) hasLockedTable(ctx context.Context) bool {
+	used, err := a.session.QueryOne(ctx, tablesInUse)
+	if err != nil || len(used) == 0 {
+		return false
+	}
+	test := []string{"SET SESSION lock_wait_timeout=1"}
+	for _, table := range used[:min(len(used), tablesTested)] {
+		test = append(test, "SELECT 1 FROM "+tableName(table)+" WHERE FALSE FOR UPDATE")
+	}
+	other, err := dial(ctx, a.addr, a.cfg)
+	if err != nil {
+		return false
+	}
+	defer other.Close()
+	bounded, cancel := context.WithTimeout(ctx, min(timeLeft(ctx)/3, time.Second/2))
+	defer cancel()
+	_, err = other.Query(bounded, strings.Join(test, "; "))
+	return client.ErrorNumber(err) == 0 && err != nil && isWaiting(ctx, a.session, other.ID)
+}
+
+func tableName(table sqltext.Row) string {
+	return sqltext.QuoteName(table["Database"]) + "." + sqltext.QuoteName(table["Table"])
 }

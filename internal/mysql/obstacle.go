@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -145,6 +146,10 @@ func (s *Servers) LongTransactions(ctx context.Context, addr topology.Addr) (lis
 				list = append(list, p.String())
 			}
 		}
+		if a.hasLockedTable(ctx) {
+			list = append(list, "a session that has locked a table or writes to one without transactions "+
+				"(Remora waits for it)")
+		}
 		return nil
 	})
 	return list, err
@@ -220,13 +225,14 @@ func (p process) String() string {
 	return fmt.Sprintf("session %d from %s@%s (%s for %s)", p.id, p.user, p.host, doing, p.age)
 }
 
-// statementKind returns the first word of a statement.
+var firstWord = regexp.MustCompile(`^(?s:[\s(]|/\*[^!].*?\*/)*([A-Za-z]+)(?:[\s(]|$)`)
+
+// statementKind returns the first word of a statement, after its comments.
 func statementKind(text string) string {
-	word, _, _ := strings.Cut(strings.TrimLeft(text, " (\t\r\n"), " ")
-	if strings.ContainsFunc(word, func(c rune) bool { return c < 'A' || c > 'z' || c > 'Z' && c < 'a' }) {
-		return ""
+	if m := firstWord.FindStringSubmatch(text); m != nil {
+		return strings.ToUpper(m[1])
 	}
-	return strings.ToUpper(word)
+	return ""
 }
 
 // endLockHolders ends sessions while replication or the act waits for a lock, such as that of a

@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -62,9 +63,9 @@ func (a *actor) killReceiver(ctx context.Context, r *dialect.Reading, c dialect.
 // acknowledges nothing to that source, and receives nothing from it. The plan relies on that only
 // after the next reading of the server.
 //
-// It first starts the SQL thread if that is stopped; [dialect.Dialect.KeepRelayLog] describes what
-// happens if both are stopped. If the SQL thread stopped with an error, stopReceiving changes
-// nothing, so that the relay log is not lost.
+// It first starts a stopped SQL thread, unless a person has stopped it;
+// [dialect.Dialect.KeepRelayLog] describes what happens if both are stopped. If the SQL thread
+// stopped with an error, stopReceiving changes nothing, so that the relay log is not lost.
 func (a *actor) stopReceiving(ctx context.Context, step failover.Step) error {
 	r, err := a.read(ctx)
 	if err != nil {
@@ -74,7 +75,7 @@ func (a *actor) stopReceiving(ctx context.Context, step failover.Step) error {
 		if c.Addr != step.Source || c.IO == topology.ThreadNo {
 			continue
 		}
-		if c.SQL != topology.ThreadYes {
+		if c.SQL != topology.ThreadYes && !a.limits.KeepsApplier {
 			if c.SQLErrno != 0 {
 				return a.stoppedAtError(c)
 			}
@@ -87,4 +88,49 @@ func (a *actor) stopReceiving(ctx context.Context, step failover.Step) error {
 		}
 	}
 	return nil
+}
+
+// startStatement returns the statement that starts a channel. Call it before the receiver stops: it
+// fails if the receiver could not log in again. An account that the server does not store stays so.
+func (a *actor) startStatement(ctx context.Context, r *dialect.Reading, channel string) (sqltext.Statement, error) {
+	start := a.startThreads(channel)
+	if !slices.Contains(a.unstoredAccounts(ctx, r), channel) {
+		return start, nil
+	}
+	if a.cfg.ReplicationUser == "" || !a.mayReceivePasswords() {
+		if slices.ContainsFunc(r.Channels, func(c dialect.Channel) bool {
+			return c.Channel == channel && c.IO == topology.ThreadNo
+		}) {
+			return start, nil // an attempt cannot end a working connection
+		}
+		return start, a.finalError(storeAccount, "the replica has not stored its replication account, so it could not "+
+			"connect again")
+	}
+	return dialect.WithAccount(start, channel, a.cfg.ReplicationUser, a.cfg.ReplicationPassword), nil
+}
+
+const storeAccount = "store the account with CHANGE REPLICATION SOURCE, or set mysql.replication_user and add the " +
+	"server to the cluster's `seeds`"
+
+// startThreads starts the threads of a channel that the step may start.
+func (a *actor) startThreads(channel string) sqltext.Statement {
+	switch d, limits := a.session.dialect, a.limits; {
+	case limits.KeepsApplier && limits.KeepsReceiver:
+		return sqltext.Plain("DO 0")
+	case limits.KeepsApplier:
+		return d.StartReceiver(channel)
+	case limits.KeepsReceiver:
+		return d.StartApplier(channel)
+	default:
+		return d.Start(channel)
+	}
+}
+
+// unstoredAccounts names the channels whose account the server forgets when their receiver stops.
+func (a *actor) unstoredAccounts(ctx context.Context, r *dialect.Reading) []string {
+	if r.IsMariaDB() || len(r.Channels) == 0 {
+		return nil
+	}
+	const mostChannels = 256
+	return a.names(ctx, dialect.UnstoredAccounts, mostChannels)
 }

@@ -103,19 +103,22 @@ func (a *actor) follow(ctx context.Context, step failover.Step) error {
 	if _, err := a.semiSync(r, step.SemiSync); err != nil {
 		return err
 	}
-	c := r.DefaultChannel()
-	byPosition := !step.Position.IsZero()
-	if c != nil && c.Addr == step.Source && (c.GTID || byPosition) && !c.AutoFailover && !a.removesDelay(c) &&
-		max(c.IOErrno, c.SQLErrno) == 0 && !step.NewPassword {
+	if c := r.DefaultChannel(); a.isConfigured(c, step) {
 		return a.resume(ctx, r, c, step)
 	}
-	if byPosition {
+	if !step.Position.IsZero() {
 		return a.repointByPosition(ctx, r, step)
 	}
 	if err := a.setSource(ctx, r, step); err != nil {
 		return err
 	}
 	return a.receives(ctx, step)
+}
+
+// isConfigured says that a channel has the source and the options of a step, and no error.
+func (a *actor) isConfigured(c *dialect.Channel, step failover.Step) bool {
+	return c != nil && c.Addr == step.Source && (c.GTID || !step.Position.IsZero()) && !c.AutoFailover &&
+		!a.removesDelay(c) && max(c.IOErrno, c.SQLErrno) == 0 && !step.NewPassword && step.Delay == 0
 }
 
 // mayRepoint returns an error if Remora must not change the source of the server.
@@ -163,13 +166,15 @@ func (a *actor) resume(ctx context.Context, r *dialect.Reading, c *dialect.Chann
 	if step.Reconnect && c.SQL != topology.ThreadYes { // it was running when the step was planned
 		return a.failed("the SQL thread has stopped, so a restart of the IO thread could discard the relay log")
 	}
-	semiSync, untuned := a.checkSemiSync(r, step.SemiSync) != nil, a.hasOtherTimes(r, c)
+	semiSync, untuned := a.checkSemiSync(r, step.SemiSync) != nil, a.hasOtherTimes(r, c) && !a.limits.KeepsApplier
 	reconnect := semiSync || untuned || step.Reconnect
-	running := c.IO != topology.ThreadNo && c.SQL != topology.ThreadNo
-	if running && !reconnect {
+	if a.isRunning(c) && !reconnect {
 		return a.receives(ctx, step)
 	}
-	start := a.session.dialect.Start(c.Channel)
+	start, err := a.startStatement(ctx, r, c.Channel)
+	if err != nil {
+		return err
+	}
 	if reconnect && c.IO != topology.ThreadNo {
 		if c.SQL == topology.ThreadYes { // otherwise MariaDB would delete its relay log at the start
 			a.restart = start
@@ -185,11 +190,7 @@ func (a *actor) resume(ctx context.Context, r *dialect.Reading, c *dialect.Chann
 		}
 	}
 	if untuned {
-		if err := a.setTimes(ctx, c.Channel); err != nil {
-			// It can replicate without these settings, and has to be started again.
-			a.log.Warn("cannot change heartbeat and retry settings", "channel", c.Channel, "error", err, "solution",
-				"`remora doctor` shows the statements that change these settings")
-		}
+		a.trySetTimes(ctx, c.Channel)
 	}
 	if err := a.do(ctx, start); err != nil {
 		return err
@@ -198,12 +199,28 @@ func (a *actor) resume(ctx context.Context, r *dialect.Reading, c *dialect.Chann
 	return a.receives(ctx, step)
 }
 
+// isRunning says that all threads run which the act may start.
+func (a *actor) isRunning(c *dialect.Channel) bool {
+	return (c.IO != topology.ThreadNo || a.limits.KeepsReceiver) && (c.SQL != topology.ThreadNo || a.limits.KeepsApplier)
+}
+
+// trySetTimes only logs a failure, because the server can replicate without these settings.
+func (a *actor) trySetTimes(ctx context.Context, channel string) {
+	if err := a.setTimes(ctx, channel); err != nil {
+		a.log.Warn("cannot change heartbeat and retry settings", "channel", channel, "error", err, "solution",
+			"`remora doctor` shows the statements that change these settings")
+	}
+}
+
 // setSource stops the necessary threads, sets the source to step.Source and starts replication.
 func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover.Step) error {
 	d := a.session.dialect
 	c := r.DefaultChannel()
 	p := dialect.SourceOptions{Source: step.Source, At: step.Position, Heartbeat: a.cfg.Heartbeat.D(),
-		Retry: a.cfg.ConnectRetry.D(), NoDelay: a.removesDelay(c)}
+		Retry: a.cfg.ConnectRetry.D()}
+	if a.removesDelay(c) || step.Delay > 0 {
+		p.Delay = new(step.Delay.D())
+	}
 	var err error
 	if p.User, p.Password, err = a.sourceAccount(c); err != nil {
 		return err
@@ -224,7 +241,7 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover
 		}
 	case c.IO != topology.ThreadNo || c.SQL != topology.ThreadNo:
 		p.Channel, p.RequestKey = c.Channel, !c.TLS.On && c.PublicKeyFile == ""
-		if p.Running, err = a.stopForNewSource(ctx, r, *c, p.At); err != nil {
+		if p.Running, err = a.stopForNewSource(ctx, r, *c, p); err != nil {
 			return err
 		}
 	default:
@@ -236,7 +253,7 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover
 	if err := a.setSemiSync(ctx, r, step.SemiSync); err != nil {
 		return err
 	}
-	return a.do(ctx, d.SetSource(p), d.Start(p.Channel))
+	return a.do(ctx, d.SetSource(p), a.startThreads(p.Channel))
 }
 
 // checksOf reads which checks the applier of another replica makes. If that fails, the server
@@ -284,8 +301,8 @@ func (a *actor) sourceAccount(c *dialect.Channel) (user, password string, err er
 // If the old source was available until now, stopForNewSource waits shortly for the last
 // transactions, because stopping many parallel workers takes longer.
 func (a *actor) stopForNewSource(ctx context.Context, r *dialect.Reading, c dialect.Channel,
-	at topology.Coordinates) (running bool, err error) {
-	if !a.applierCanContinue(&c, at) {
+	p dialect.SourceOptions) (running bool, err error) {
+	if !a.applierCanContinue(&c, p) {
 		return false, a.stopBoth(ctx, r, c)
 	}
 	d := a.session.dialect
@@ -311,9 +328,9 @@ func (a *actor) stopForNewSource(ctx context.Context, r *dialect.Reading, c dial
 }
 
 // applierCanContinue says whether the SQL thread can run while its source is changed.
-func (a *actor) applierCanContinue(c *dialect.Channel, at topology.Coordinates) bool {
-	return a.session.dialect.Texts().ChangesRunning && c.GTID && !c.AutoFailover && !a.removesDelay(c) && at.IsZero() &&
-		c.SQL == topology.ThreadYes
+func (a *actor) applierCanContinue(c *dialect.Channel, p dialect.SourceOptions) bool {
+	return a.session.dialect.Texts().ChangesRunning && c.GTID && !c.AutoFailover && p.Delay == nil && p.At.IsZero() &&
+		c.SQL == topology.ThreadYes && !a.limits.KeepsApplier
 }
 
 // receives waits until the server has received something from the source. If the IO thread is still
@@ -328,15 +345,18 @@ func (a *actor) receives(ctx context.Context, step failover.Step) error {
 			return err
 		}
 		c := r.ChannelFrom(step.Source)
+		applies := c != nil && (c.SQL == topology.ThreadYes || a.limits.KeepsApplier)
 		switch {
 		case c == nil:
 			return a.failed("the replica's source is no longer %s; someone else may be repointing the "+
 				"replica", step.Source)
 		case c.SQLErrno != 0:
 			return a.stoppedAtError(*c)
+		case a.limits.KeepsReceiver:
+			return nil
 		case c.IO == topology.ThreadNo && c.IOErrno != 0:
 			return a.failed("its IO thread stopped with error %d: %s", c.IOErrno, c.IOError)
-		case c.IO == topology.ThreadYes && c.SQL == topology.ThreadYes && c.SourceLog != "":
+		case c.IO == topology.ThreadYes && applies && c.SourceLog != "":
 			return a.checkSemiSync(r, step.SemiSync)
 		}
 		if async.Sleep(bounded, delay) {
@@ -344,7 +364,7 @@ func (a *actor) receives(ctx context.Context, step failover.Step) error {
 			continue
 		}
 		switch {
-		case c.IO == topology.ThreadNo || c.SQL == topology.ThreadNo:
+		case c.IO == topology.ThreadNo || !applies:
 			return a.failed("a replication thread is stopped (IO: %s, SQL: %s)", c.IO, c.SQL)
 		case c.IOErrno != 0:
 			return a.failed("its IO thread cannot connect (error %d): %s", c.IOErrno, c.IOError)

@@ -118,7 +118,11 @@ func (a *actor) adjustSemiSync(ctx context.Context, step failover.Step) error {
 		return a.failed("another session is stopping replication on this server")
 	}
 	if restarts {
-		a.restart = a.session.dialect.Start(c.Channel)
+		start, err := a.startStatement(ctx, r, c.Channel)
+		if err != nil {
+			return err
+		}
+		a.restart = start
 		if err := a.stop(ctx, r, *c, a.session.dialect.StopReceiver(c.Channel)); err != nil {
 			return err
 		}

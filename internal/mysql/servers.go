@@ -41,6 +41,7 @@ type Servers struct {
 	cancel   context.CancelFunc
 	acts     sync.WaitGroup
 	lost     lostStatements
+	refusals sync.Map // by address: the last [accountRefusal]
 	settings settings
 	kept     keptSessions // for heartbeats
 	spare    keptSessions // for the next act; see keepsSession
@@ -121,8 +122,8 @@ func (s *Servers) forStep(ctx context.Context, step failover.Step,
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
 	a := &actor{op: op, addr: addr, cfg: s.cfg.current(), confirm: s.Confirm, getsPasswords: s.MayReceivePasswords,
-		lost: &s.lost, blocksWrites: step.BlocksWrites,
-		settings: &s.settings, log: s.log.With("act", op, "instance", string(addr))}
+		lost: &s.lost, blocksWrites: step.BlocksWrites, limits: step.Limits,
+		settings: &s.settings, refusals: &s.refusals, log: s.log.With("act", op, "instance", string(addr))}
 	if a.session = s.spare.take(addr); a.session == nil {
 		if err := a.connect(ctx); err != nil {
 			return a.fail(sqltext.Statement{}, err)
@@ -191,8 +192,11 @@ type actor struct {
 	isStep        bool // the act is a step of a plan
 	hasLost       bool // a statement was not answered
 	settings      *settings
-	blocksWrites  bool              // writes wait for the server, so it may end sessions
-	planned       bool              // the act is part of a planned change, so commits may finish
+	refusals      *sync.Map
+	blocksWrites  bool // writes wait for the server, so it may end sessions
+	planned       bool // the act is part of a planned change, so commits may finish
+	limits        failover.Limits
+	isIdle        bool              // no transaction was open when the proxies had paused
 	enableAcks    sqltext.Statement // has to be executed if the server does not become read-only
 	restart       sqltext.Statement // starts the replication that the act has stopped for a setting
 }

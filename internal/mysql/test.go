@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/login"
@@ -20,8 +22,9 @@ const lockTest = "SELECT n_rows FROM " + testTable +
 	" WHERE database_name = 'remora' AND table_name = 'lock_test' FOR UPDATE"
 
 // Test checks on a server what a recovery needs, with new sessions: the login, whether a lock
-// prevents writes, the accounts and sessions of applications, and optionally the replication
-// account. It writes nothing.
+// prevents writes, and the accounts and sessions of applications. With `replication` it is a
+// rehearsal, which also checks the replication account, privileges and lifetimes. It writes
+// nothing.
 func (s *Servers) Test(ctx context.Context, addr topology.Addr, replication bool) failover.ServerTest {
 	return s.test(ctx, addr, replication, true)
 }
@@ -36,24 +39,28 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 	found := failover.ServerTest{Instance: addr, At: time.Now()}
 	err := s.as(ctx, "test", addr, func(ctx context.Context, a *actor) error {
 		if replication {
-			found.Replication, found.Untested = a.replicationLogIn(ctx)
+			passwords := a.passwords(ctx)
+			found.Replication, found.Untested = a.testReplicationAccount(ctx, passwords, writes)
+			found.Rehearsed = a.rehearse(ctx, found.At, passwords)
 		}
 		found.Accounts = a.usableAccounts(ctx)
 		if writes {
 			found.Privileged = a.privilegedSessions(ctx)
-			found.Databases, found.Write = a.databases(ctx), a.writesFail(ctx)
+			found.Databases = a.databases(ctx)
+			found.Write, found.IsLocked = a.writesFail(ctx)
 			found.Purged, found.HasReadLogs = a.purged(ctx)
 		}
 		return nil
 	})
 	if err != nil {
-		found.Login = refusedLogIn(err)
+		if found.Login = refusedLogIn(err); found.Login == "" {
+			found.Failure = topology.ErrorText(cause(err))
+		}
 	}
 	return found
 }
 
-// refusedLogIn returns why a server refuses an account; empty for other errors, which the views
-// contain.
+// refusedLogIn returns why a server refuses an account; empty for other errors.
 func refusedLogIn(err error) string {
 	var unknown *login.Refusal
 	switch client.ErrorNumber(err) {
@@ -68,29 +75,34 @@ func refusedLogIn(err error) string {
 			return ""
 		}
 	}
-	var act *Error
-	if errors.As(err, &act) {
-		err = act.Err
+	return cause(err).Error()
+}
+
+// cause removes the act and the address from an error.
+func cause(err error) error {
+	if act, ok := errors.AsType[*Error](err); ok {
+		return act.Err
 	}
-	return err.Error()
+	return err
 }
 
 // writesFail returns what prevents writes on a server; empty if nothing does.
-func (a *actor) writesFail(ctx context.Context) string {
+func (a *actor) writesFail(ctx context.Context) (why string, isLocked bool) {
 	bounded, cancel := context.WithTimeout(ctx, timeLeft(ctx)/2) // the rest is for the next query
 	defer cancel()
 	_, err := a.session.Query(bounded, "SET SESSION lock_wait_timeout=1; "+lockTest)
 	switch n := client.ErrorNumber(err); {
 	case err == nil:
-		return a.tableLocksStopWrites(ctx)
+		why = cmp.Or(a.tableLocksStopWrites(ctx), a.tableLocksStopPromotion(ctx))
+		return why, why != ""
 	case client.LacksPrivilege(err), n == client.ServerReadOnly:
-		return ""
+		return "", false
 	case n == client.LockWaitTimeout, n == 0 && bounded.Err() != nil && a.isLocked(ctx):
-		return "a global read lock (for example, from a backup) is blocking writes"
+		return "a global read lock (for example, from a backup) is blocking writes", true
 	case n == 0:
-		return "" // a broken connection or a busy machine: nothing is known
+		return "", false // a broken connection or a busy machine: nothing is known
 	}
-	return fmt.Sprintf("a test write failed: %v", err)
+	return fmt.Sprintf("a test write failed: %v", err), false
 }
 
 // lockedWrites counts the writes of applications that have waited for a table for 3 s.
@@ -115,6 +127,13 @@ func (a *actor) tableLocksStopWrites(ctx context.Context) string {
 	return "writes are waiting for a session that has locked tables"
 }
 
+// tableLocksStopPromotion says that a table of a read-only server is locked; empty if none is.
+func (a *actor) tableLocksStopPromotion(ctx context.Context) string {
+	state, err := a.session.QueryOne(ctx, a.session.dialect.Texts().ReadOnly)
+	return phrase.When(err == nil && state.First().On("closed") && a.hasLockedTable(ctx),
+		"a session has locked a table (for example, for a dump)")
+}
+
 // isLocked says whether the statement of this session waits for a lock.
 func (a *actor) isLocked(ctx context.Context) bool {
 	other, err := dial(ctx, a.addr, a.cfg)
@@ -122,17 +141,22 @@ func (a *actor) isLocked(ctx context.Context) bool {
 		return false
 	}
 	defer other.Close()
-	list, err := other.QueryOne(ctx, fmt.Sprintf("SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = %d"+
-		" AND COMMAND = 'Query' AND STATE LIKE 'Waiting%%'", a.session.ID))
+	return isWaiting(ctx, other, a.session.ID)
+}
+
+// isWaiting asks a server whether the statement of another session waits.
+func isWaiting(ctx context.Context, s *session, id uint32) bool {
+	list, err := s.QueryOne(ctx, fmt.Sprintf("SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = %d"+
+		" AND COMMAND = 'Query' AND STATE LIKE 'Waiting%%'", id))
 	return err == nil && len(list) > 0
 }
 
 // replicationLogIn returns why the server refuses the replication account, or why this cannot be
 // tested from here: the account may be limited to the database servers, or need a certificate that
 // only they have.
-func (a *actor) replicationLogIn(ctx context.Context) (refused, untested string) {
+func (a *actor) replicationLogIn(ctx context.Context) (refused, untested string, isWrongPassword bool) {
 	if a.cfg.ReplicationUser == "" {
-		return "", "mysql.replication_user is not configured"
+		return "", "mysql.replication_user is not configured", false
 	}
 	cfg := *a.cfg
 	cfg.User, cfg.Password = cfg.ReplicationUser, cfg.ReplicationPassword
@@ -141,18 +165,22 @@ func (a *actor) replicationLogIn(ctx context.Context) (refused, untested string)
 	}
 	s, err := dial(ctx, a.addr, &cfg)
 	if err == nil {
-		s.Close()
-		return "", ""
+		defer s.Close()
+		grants, err := s.QueryOne(ctx, "SHOW GRANTS")
+		isComplete := err != nil || slices.ContainsFunc([]string{"REPLICATION SLAVE", "REPLICATION REPLICA"},
+			parseGrants(grants).has)
+		return phrase.When(!isComplete, "the account lacks the privilege REPLICATION SLAVE"), "", false
 	}
-	switch client.ErrorNumber(err) {
-	case client.PasswordExpired, client.PasswordExpiredLogin, client.AccountLocked, client.TooManyWrongPasswords:
-		return err.Error(), ""
-	case client.AccessDenied, client.AccessDeniedNoPassword:
+	switch n := client.ErrorNumber(err); {
+	case n == client.AccessDenied || n == client.AccessDeniedNoPassword:
 		if a.admits(ctx, &cfg) {
-			return err.Error(), ""
+			return err.Error(), "", true
 		}
+		return "", err.Error(), true
+	case n == 0 || client.DependsOnClient(err):
+		return "", err.Error(), false
 	}
-	return "", err.Error()
+	return err.Error(), "", false // also an unknown error of the server
 }
 
 // admits says whether an account certainly allows this host to log in with only a password, or does

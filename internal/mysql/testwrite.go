@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -96,7 +97,7 @@ func (a *actor) removeObstacles(ctx context.Context, r *dialect.Reading) error {
 		}
 		a.log.Info("transaction_read_only disabled")
 	}
-	if r.State.HasTooManyConnections() {
+	if r.State.HasTooManyConnections() && !a.limits.NeedsEvidence {
 		ended, err := a.endSessions(ctx, a.session)
 		if err != nil {
 			return err
@@ -125,7 +126,8 @@ func (a *actor) commitRow(ctx context.Context, text string) error {
 	return a.fail(st, err)
 }
 
-// awaitCommit waits for the test write. It ends sessions that may delay it until it is done.
+// awaitCommit waits for the test write. While that waits for a lock, it ends the sessions that hold
+// the lock. If the server does not name them and writes are down, it ends those that may hold it.
 func (a *actor) awaitCommit(ctx context.Context, done <-chan error) error {
 	waited := func(d time.Duration) (err error, over bool) {
 		timer := time.NewTimer(d)
@@ -151,7 +153,7 @@ func (a *actor) awaitCommit(ctx context.Context, done <-chan error) error {
 		if err != nil {
 			return <-done
 		}
-		for _, group := range lockSuspects(applicationSessions(list, a.keep())) {
+		for _, group := range a.lockHoldersOf(ctx, helper, list) {
 			if _, err := a.end(ctx, helper, group); err != nil {
 				a.log.Warn("cannot kill sessions blocking writes", "error", err)
 				return <-done
@@ -164,6 +166,20 @@ func (a *actor) awaitCommit(ctx context.Context, done <-chan error) error {
 			return err
 		}
 	}
+}
+
+// lockHoldersOf returns the groups of sessions to end, one after the other, while the statement of
+// the act waits for a lock.
+func (a *actor) lockHoldersOf(ctx context.Context, helper *session, list sqltext.Result) [][]process {
+	own := strconv.FormatUint(uint64(a.session.ID), 10)
+	if !slices.ContainsFunc(list, func(line sqltext.Row) bool { return line["Id"] == own && waitsForLock(line) }) {
+		return nil
+	}
+	sessions := applicationSessions(list, a.keep())
+	if known := a.blockers(ctx, helper, sessions); len(known) > 0 || a.limits.NeedsEvidence {
+		return [][]process{known}
+	}
+	return lockSuspects(sessions)
 }
 
 // lockSuspects returns the sessions that may hold a lock on the whole server, in the order in which

@@ -398,3 +398,7 @@ func (n *fakeNode) RouteOf(topology.Addr) (topology.Route, error) {
 }
 
 func (n *fakeNode) LastKnownEvents() *ledger.Events { log, _ := n.Events(); return log }
+
+func (n *fakeNode) TestHook(context.Context, string, api.HookTestRequest) (failover.HookResult, error) {
+	return failover.HookResult{}, nil
+}

@@ -252,6 +252,7 @@ func (s *server) clusterRoutes() []route {
 		{"POST /v1/clusters/{cluster}/pause", access.Operate, onCluster(s, node.Pause)},
 		{"POST /v1/clusters/{cluster}/resume", access.Operate, s.resume()},
 		{"POST /v1/clusters/{cluster}/manage", access.Operate, onCluster(s, node.Manage)},
+		{"POST /v1/clusters/{cluster}/hook-test", access.Admin, onCluster(s, node.TestHook)},
 		{"POST /v1/clusters/{cluster}/release", access.Operate, onCluster(s, node.Release)},
 		{"POST /v1/clusters/{cluster}/rejoin", access.Operate,
 			onLeader(s, func(r *http.Request, q api.RejoinRequest) (any, error) {

@@ -186,6 +186,7 @@ type Operations interface {
 	Pause(ctx context.Context, cluster string, r api.PauseRequest) (api.PauseReply, error)
 	Resume(ctx context.Context, cluster string, r api.ResumeRequest) error
 	Manage(ctx context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error)
+	TestHook(ctx context.Context, cluster string, r api.HookTestRequest) (failover.HookResult, error)
 	Release(ctx context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error)
 	Upgrade(ctx context.Context, r api.UpgradeRequest) (api.UpgradeReply, error)
 	Acknowledge(ctx context.Context, cluster string, r api.AcknowledgeRequest) error

@@ -28,7 +28,7 @@ type Account struct{ User, Password string }
 
 // Source says where the discovery starts.
 type Source struct {
-	Proxy      string // host:port of ProxySQL's admin interface
+	Proxy      string // host:port of ProxySQL's admin interface; empty: only the sources of Server are found
 	ProxyLogin Account
 	Server     topology.Addr // any server of the cluster
 	Login      Account       // needs the privileges to read the state of replication
@@ -56,6 +56,8 @@ type Cluster struct {
 	Servers  []*Server       `json:"servers"` // the primary is the first
 	Proxy    proxysql.Layout `json:"-"`
 	Warnings []string        `json:"warnings,omitempty"`
+	// UsesSemiSync says that commits wait for a replica, and that a failover would leave another one.
+	UsesSemiSync bool `json:"-"`
 
 	source    Source
 	config    mysql.Config
@@ -69,9 +71,11 @@ type Cluster struct {
 // password can register as a replica. So Discover logs in only to the given server, to its sources,
 // and to servers that ProxySQL lists. Call Close on the result.
 func Discover(ctx context.Context, s Source) (c *Cluster, err error) {
-	layout, err := ReadProxy(ctx, s.Proxy, s.ProxyLogin)
-	if err != nil {
-		return nil, err
+	var layout proxysql.Layout
+	if s.Proxy != "" {
+		if layout, err = ReadProxy(ctx, s.Proxy, s.ProxyLogin); err != nil {
+			return nil, err
+		}
 	}
 	keys, err := os.CreateTemp("", "remora-keys")
 	if err != nil {
@@ -87,6 +91,8 @@ func Discover(ctx context.Context, s Source) (c *Cluster, err error) {
 		c.Close()
 		return nil, err
 	}
+	semi := c.Servers[0].state.SemiSync
+	c.UsesSemiSync = semi.SourceEnabled && max(len(c.Servers)-1, semi.Clients) >= 2
 	return c, nil
 }
 
@@ -121,7 +127,7 @@ func (c *Cluster) discover(ctx context.Context) error {
 		return fmt.Errorf("%s uses %s; Remora manages only asynchronous and semi-synchronous replication", chain[0].Addr,
 			manager)
 	}
-	if c.noteHostgroups(ctx); len(chain) > 1 && len(chain[0].Hostgroups) == 0 {
+	if c.noteHostgroups(ctx); len(chain) > 1 && len(chain[0].Hostgroups) == 0 && c.source.Proxy != "" {
 		return fmt.Errorf("cannot identify the primary: %s replicates from %s, which is not in any ProxySQL "+
 			"hostgroup\n%s", chain[1].Addr, chain[0].Addr, oldSource)
 	}

@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/rand"
 	"encoding/pem"
@@ -70,7 +69,7 @@ func (c *Cluster) Accounts(name, host string) mysql.NewAccounts {
 // Durability is semi_sync if the cluster uses semi-sync, and has enough replicas to keep using it
 // after a failover.
 func (c *Cluster) Durability() string {
-	if c.Servers[0].state.SemiSync.SourceEnabled && len(c.Servers) > 2 {
+	if c.UsesSemiSync {
 		return "semi_sync"
 	}
 	return "async"
@@ -85,10 +84,9 @@ func NewFleet(c *Cluster, f Fleet, p Place) (Files, error) {
 			strings.Join(f.Accounts.Statements(), ";\n")),
 	}}
 	secret := func(name string) *yaml.Node { return inline(map[string]string{"file": filepath.Join(p.Dir, name)}) }
-	doc := &yaml.Node{Kind: yaml.MappingNode, HeadComment: "Written by `remora init`. For all settings, see " +
-		"docs/reference/configuration.md."}
-	set(doc, "node", f.Nodes[0].Name)
-	set(doc, "nodes", xslices.Map(f.Nodes, nodeEntry))
+	file := NewDocument("Written by `remora init`. For all settings, see docs/reference/configuration.md.")
+	doc := file.root
+	file.SetNodes(f.Nodes, 0)
 	set(doc, "secret", secret("secret"))
 	set(doc, "mysql.user", f.Accounts.User)
 	set(doc, "mysql.password", secret("mysql"))
@@ -106,14 +104,7 @@ func NewFleet(c *Cluster, f Fleet, p Place) (Files, error) {
 		set(doc, "mysql.replication_tls", "on")
 	}
 	files.place(doc, p)
-	set(doc, "mode", "observe")
-	cluster := &yaml.Node{Kind: yaml.MappingNode}
-	set(cluster, "seeds", inline(xslices.Map(c.Servers, func(s *Server) string { return string(s.Addr) })))
-	set(cluster, "hostgroups.writer", f.Hostgroups.Writer)
-	set(cluster, "hostgroups.reader", f.Hostgroups.Reader)
-	set(cluster, "hostgroups.remove_conflicts", true) // also in a proxy that joins after `remora manage`
-	set(cluster, "policy.durability", c.Durability())
-	set(doc, "clusters", map[string]*yaml.Node{f.Cluster: cluster})
+	file.Observe(NewCluster{Name: f.Cluster, Hostgroups: f.Hostgroups, Found: c})
 	return files, files.encode(doc)
 }
 
@@ -211,11 +202,8 @@ func (f Files) place(doc *yaml.Node, p Place) {
 }
 
 func (f Files) encode(doc *yaml.Node) error {
-	var text bytes.Buffer
-	enc := yaml.NewEncoder(&text)
-	enc.SetIndent(2)
-	err := errors.Join(enc.Encode(doc), enc.Close())
-	f.Contents[ConfigFile] = text.String()
+	text, err := Document{doc}.Encode()
+	f.Contents[ConfigFile] = string(text)
 	return err
 }
 

@@ -41,7 +41,7 @@ type Table struct {
 // All are the tables.
 var All = []Table{
 	{"clusters", "name TEXT PRIMARY KEY, state TEXT, primary_instance TEXT, epoch INT, writes TEXT, failover TEXT, " +
-		"durability TEXT, observed INT, paused INT, failover_blockers INT", clusters},
+		"durability TEXT, observed INT, paused INT, failover_blockers INT, readiness TEXT", clusters},
 	{"instances", "cluster TEXT, instance TEXT, host TEXT, port INT, alias TEXT, role TEXT, reach TEXT, read_only INT, " +
 		"source TEXT, io_thread TEXT, sql_thread TEXT, lag_seconds REAL, serves_reads INT, version TEXT, " +
 		"data_center TEXT, region TEXT, promotion TEXT, promotion_until TEXT, hold TEXT, downtime_until TEXT, " +
@@ -59,7 +59,7 @@ var All = []Table{
 func clusters(d *Data, add func(...any)) {
 	for _, c := range d.Clusters {
 		add(c.Name, text(c.State), text(c.Primary), c.Epoch, text(c.Writes.Possible), text(c.Failover),
-			text(c.Durability), c.Observed, c.Paused != nil, len(c.FailoverBlockers))
+			text(c.Durability), c.Observed, c.Paused != nil, len(c.FailoverBlockers), text(c.Readiness.Level))
 	}
 }
 

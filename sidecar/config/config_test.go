@@ -98,7 +98,7 @@ func TestConfigYAMLShowsTheDefaults(t *testing.T) {
 	want.ProxySQL.Fencing = have.ProxySQL.Fencing
 	want.MySQL.Password, want.MySQL.ReplicationUser, want.MySQL.ReplicationPassword = have.MySQL.Password,
 		have.MySQL.ReplicationUser, have.MySQL.ReplicationPassword
-	want.Stores, want.Secret = have.Stores, have.Secret
+	want.Stores, want.Secret, want.Lease.File = have.Stores, have.Secret, have.DataDir+"/current-lease.json"
 	want.Webhooks, want.Commands, want.MySQL.Accounts = have.Webhooks, have.Commands, have.MySQL.Accounts
 	// The file shows empty lists as [].
 	if diff := cmp.Diff(want, have, cmpopts.EquateEmpty(),
@@ -204,7 +204,9 @@ func TestMissingKeysHaveDefaults(t *testing.T) {
 	if diff := cmp.Diff(policy.Default(), cfg.Clusters["main"].Policy); diff != "" {
 		t.Error(diff)
 	}
-	if cfg.Lease != Default().Lease || cfg.ProxySQL.User != "admin" {
+	lease := Default().Lease
+	lease.File = "/var/lib/remora/current-lease.json"
+	if cfg.Lease != lease || cfg.ProxySQL.User != "admin" {
 		t.Errorf("%+v", cfg)
 	}
 	if empty := parse(t, minimal+"lease:\nlog: {level: }\n"); empty.Lease != cfg.Lease || empty.Log != cfg.Log {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -67,8 +68,17 @@ func parseKeys(file string, raw []byte) (Config, *yaml.Node, error) {
 		return Config{}, nil, fmt.Errorf("%s: %w", file, err)
 	}
 	cfg.Node = cmp.Or(cfg.Node, HostName())
+	// The sidecar and the watchdog both derive this default, so they agree without the key.
+	if cfg.Lease.File = cmp.Or(cfg.Lease.File, os.Getenv(LeaseFileVariable)); cfg.Lease.File == "" &&
+		filepath.IsAbs(cfg.DataDir) {
+		cfg.Lease.File = filepath.Join(cfg.DataDir, "current-lease.json")
+	}
 	return cfg, doc, nil
 }
+
+// LeaseFileVariable names the environment variable with the default of lease.file. The systemd
+// units set it.
+const LeaseFileVariable = "REMORA_LEASE_FILE"
 
 // HostName returns the name of this host without its domain; empty if it is unknown. It is the
 // default of `node`.

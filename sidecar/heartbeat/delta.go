@@ -176,7 +176,7 @@ func sameEvents(x, y *topology.Events) bool {
 	if x == nil || y == nil {
 		return x == y
 	}
-	return x.Enabled == y.Enabled && slices.Equal(x.Idle, y.Idle)
+	return x.Enabled == y.Enabled && x.AlteredAt == y.AlteredAt && slices.Equal(x.Idle, y.Idle)
 }
 
 func sameSemiSync(x, y topology.SemiSync) bool {
@@ -197,7 +197,7 @@ func sameSource(x, y *topology.Source) bool {
 
 func sameThreads(x, y *topology.Source) bool {
 	return x.IO == y.IO && x.SQL == y.SQL && x.IOError == y.IOError && x.SQLError == y.SQLError &&
-		x.IOErrno == y.IOErrno && x.SQLErrno == y.SQLErrno
+		x.IOErrno == y.IOErrno && x.SQLErrno == y.SQLErrno && x.HasUntil == y.HasUntil
 }
 
 // similarLags says whether two lags differ by one second at most, which is their resolution.

@@ -229,7 +229,8 @@ func (e *Evidence) Proxies(cluster string, state *ledger.State, now time.Duratio
 		// After the end of the lease, the sidecar fences its proxy. It does not if it cannot reach it,
 		// or if it does not know yet that Remora manages the cluster.
 		willFence := (isObserved || !slices.Contains(n.Holds, cluster)) && !p.Override.DisablesFencing()
-		p.Node, p.LeaseExpired = n.Name, left <= 0 && (fenced || willFence && (!p.Hung || p.CutoffMethod != ""))
+		p.OutlastsLease = !fenced && (!willFence || p.Hung && p.CutoffMethod == "")
+		p.Node, p.LeaseExpired = n.Name, left <= 0 && !p.OutlastsLease
 		p.Silent, p.CanConfirm, p.Agent = e.IsSilent(n.Name, now), !fenced, n.Role == ledger.Agent
 		p.Absent = n.Role == ledger.Absent
 		list = append(list, p)

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -108,6 +109,7 @@ func (t *Accounts) forget(gone func(topology.Addr) bool) {
 	for a := range t.last {
 		if gone(a) {
 			t.denied.Delete(a)
+			t.late.Delete(a)
 			delete(t.last, a)
 			delete(t.accounts, a)
 			delete(t.refused, a)
@@ -154,7 +156,7 @@ func (t *Accounts) refusals(servers, replication func(topology.Addr, refusal) bo
 		return r
 	}
 	return topology.LoginFailures{
-		Servers:     sum(t.refused, servers, func(f failover.ServerTest) string { return f.Login }),
+		Servers:     sum(t.refused, servers, func(f failover.ServerTest) string { return cmp.Or(f.Login, f.Failure) }),
 		Replication: sum(t.refusedReplication, replication, func(f failover.ServerTest) string { return f.Replication }),
 		Proxy:       t.proxy,
 	}

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"sync"
@@ -24,12 +25,8 @@ const (
 	// testLimit limits one test, and askedLimit a test for which somebody waits.
 	testLimit  = 3 * time.Second
 	askedLimit = time.Second
-	// accountEvery is how often the replication account is tested.
+	// accountEvery is how often a follower tests the replication account.
 	accountEvery = time.Minute
-	// logInRetry is the longest pause before a refused account is tested again, unless somebody asks
-	// for a test. The pause grows with the time for which the account has been refused, because
-	// servers may lock an account after several failures.
-	logInRetry = 5 * time.Minute
 )
 
 // Accounts are the latest results of tests that this node ran on the servers with its own
@@ -44,6 +41,7 @@ type Accounts struct {
 
 	denied sync.Map // the addresses of servers that deny the probes
 
+	late     sync.Map // the addresses of servers whose last login took too long
 	mu       sync.Mutex
 	last     map[topology.Addr]failover.ServerTest
 	accounts map[topology.Addr]time.Time // when the replication account was tested last
@@ -57,9 +55,11 @@ type Accounts struct {
 // refusal is when a server refused an account for the first and the last time.
 type refusal struct{ first, last time.Time }
 
-// retry says whether it is time to test the account again.
+// retry says whether it is time to test the account again, if nobody asks for it. The pause grows
+// without a limit, because servers block a host after max_connect_errors failed handshakes in a
+// row. The default is 100, and this makes about 60 attempts in a year.
 func (r refusal) retry(now time.Time) bool {
-	return now.Sub(r.last) >= min(logInRetry, max(testAgain, r.last.Sub(r.first)))
+	return now.Sub(r.last) >= max(testAgain, r.last.Sub(r.first)/4)
 }
 
 // note records that a server refused an account, or deletes the refusal if why is empty.
@@ -82,7 +82,7 @@ func (t *Accounts) postponed(a topology.Addr, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	found := t.last[a]
-	if found.Login == "" || t.refused[a].retry(now) {
+	if r, isRefused := t.refused[a]; !isRefused || r.retry(now) {
 		return false
 	}
 	found.At = now
@@ -117,15 +117,27 @@ func (t *Accounts) of(s *topology.Snapshot) []failover.ServerTest {
 	return list
 }
 
-// accountDue says whether it is time to test the replication account on a server.
-func (t *Accounts) accountDue(a topology.Addr, now time.Time) bool {
+// accountDue says whether it is time to rehearse on a server, which tests the replication account.
+func (t *Accounts) accountDue(a topology.Addr, now time.Time, interval time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if r, refused := t.refusedReplication[a]; refused {
 		return r.retry(now)
 	}
 	tested, ok := t.accounts[a]
-	return !ok || now.Sub(tested) >= accountEvery
+	if len(t.last[a].Rehearsed.Obstacles) > 0 {
+		interval = min(interval, testAgain)
+	}
+	return !ok || now.Sub(tested) >= interval
+}
+
+// outdate makes the next tests of servers rehearsals, because their cluster has changed.
+func (t *Accounts) outdate(servers []topology.Addr) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, a := range servers {
+		delete(t.accounts, a)
+	}
 }
 
 // failed returns the servers whose last test found a problem.
@@ -150,10 +162,10 @@ func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed 
 		t.last, t.accounts = map[topology.Addr]failover.ServerTest{}, map[topology.Addr]time.Time{}
 		t.refused, t.refusedReplication = map[topology.Addr]refusal{}, map[topology.Addr]refusal{}
 	}
-	note(t.refused, now.Instance, now.Login, now.At)
+	note(t.refused, now.Instance, cmp.Or(now.Login, now.Failure), now.At)
 	before := t.last[now.Instance]
 	if !writes {
-		now.Write, now.Privileged = before.Write, before.Privileged
+		now.Write, now.IsLocked, now.Privileged = before.Write, before.IsLocked, before.Privileged
 	}
 	if !now.HasReadLogs { // a gap in the binary log remains after a promotion
 		now.Purged = before.Purged
@@ -162,16 +174,19 @@ func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed 
 		now.Accounts, now.HasOldAccounts = before.Accounts, before.Accounts != nil
 	}
 	now.CompareDatabases(&before, time.Now())
-	if account && now.Login == "" {
+	if account && now.Login+now.Failure == "" {
 		t.accounts[now.Instance] = now.At
 		note(t.refusedReplication, now.Instance, now.Replication, now.At)
 	} else {
-		now.Replication, now.Untested = before.Replication, before.Untested
+		now.Replication, now.Untested, now.Rehearsed = before.Replication, before.Untested, before.Rehearsed
 	}
 	t.last[now.Instance] = now
 	// only requests need these
 	before.Instance, before.At, before.Privileged = now.Instance, now.At, now.Privileged
 	before.HasReadLogs = now.HasReadLogs
+	if !before.Rehearsed.At.IsZero() {
+		before.Rehearsed.At = now.Rehearsed.At
+	}
 	before.ListedAt, before.Databases, before.Dropped = now.ListedAt, now.Databases, now.Dropped // no hurry
 	return !reflect.DeepEqual(before, now)
 }
@@ -286,16 +301,39 @@ func (t *Accounts) run(ctx context.Context, cluster string, a topology.Addr, o t
 		return
 	}
 	o.asked = t.probeHasLoggedIn(a, t.Observer.Views([]topology.Addr{a})) || o.asked
-	if !o.asked && t.postponed(a, time.Now()) {
+	began, interval, test := time.Now(), accountEvery, tester.Login
+	if !o.asked && t.postponed(a, began) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, o.limit)
-	defer cancel()
-	account, test := o.asked || t.accountDue(a, time.Now()), tester.Login
+	if t.IsLeader() {
+		interval = t.Ledger.State().Spec(cluster).Policy.RehearsalInterval.D()
+	}
 	if o.writes {
 		test = tester.Test
 	}
-	if found := test(ctx, a, account); ctx.Err() == nil && t.keep(found, account, o.writes) {
+	bounded, cancel := context.WithTimeout(ctx, o.limit)
+	defer cancel()
+	account := o.asked || t.accountDue(a, began, interval)
+	found := test(bounded, a, account)
+	if ctx.Err() == nil && t.isConclusive(&found, bounded.Err() != nil, o.asked) && t.keep(found, account, o.writes) {
 		t.Changed(cluster)
 	}
+}
+
+// isConclusive says whether to keep a result. The failure of a new session is news only while the
+// old connection of the probes works. One timeout may come from a busy machine.
+func (t *Accounts) isConclusive(found *failover.ServerTest, isLate, isShort bool) bool {
+	views := t.Observer.Views([]topology.Addr{found.Instance})
+	if len(views) == 0 || views[0].Reach != topology.Answered {
+		found.Failure = ""
+	}
+	if !isLate || found.Failure == "" {
+		t.late.Delete(found.Instance)
+		return !isLate
+	}
+	if isShort {
+		return false
+	}
+	_, wasLate := t.late.LoadOrStore(found.Instance, true)
+	return wasLate
 }

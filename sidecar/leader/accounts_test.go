@@ -19,8 +19,8 @@ func TestARefusedAccountIsTriedSeldom(t *testing.T) {
 		refused, after time.Duration
 		again          bool
 	}{
-		{0, 5 * time.Second, false}, {0, 30 * time.Second, true}, {2 * time.Minute, time.Minute, false}, {2 * time.Minute, 2 * time.Minute, true},
-		{time.Hour, 4 * time.Minute, false}, {time.Hour, 5 * time.Minute, true},
+		{0, 5 * time.Second, false}, {0, 30 * time.Second, true}, {8 * time.Minute, time.Minute, false},
+		{8 * time.Minute, 2 * time.Minute, true}, {time.Hour, 14 * time.Minute, false}, {time.Hour, 15 * time.Minute, true},
 	} {
 		var found Accounts
 		for _, at := range []time.Time{now, now.Add(c.refused)} {
@@ -31,7 +31,7 @@ func TestARefusedAccountIsTriedSeldom(t *testing.T) {
 		if got := !found.postponed(fake.A, at); got != c.again {
 			t.Errorf("refused for %v, %v later: the login is tried: %t", c.refused, c.after, got)
 		}
-		if got := found.accountDue(fake.B, at); got != c.again {
+		if got := found.accountDue(fake.B, at, accountEvery); got != c.again {
 			t.Errorf("refused for %v, %v later: the replication account is tried: %t", c.refused, c.after, got)
 		}
 		if last := found.last[fake.A]; last.Login == "" || !c.again && last.At != at {

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -17,7 +18,7 @@ func (ctl *Controller) WithLeaderState(c failover.Case) failover.Case {
 	ctl.memory.remember(&c, time.Now())
 	c.FirstSeen.Ended = ctl.RecoveryEnds.At(ctl.cluster, c.Last)
 	c.PendingStatements = ctl.unsettled(&c)
-	c.ServerTests = ctl.Tests.of(&c.Snapshot)
+	c.ServerTests, c.BlockingHooks = ctl.Tests.of(&c.Snapshot), ctl.hooks.blocking(&c.Policy.Hooks)
 	c.Foreign, c.FailedQueries = ctl.discovery.foreignFound(), ctl.queries.failures()
 	if isUntrusted := ctl.Ports.IsUntrusted; isUntrusted != nil { // their repairs could only fail
 		c.Untrusted = xslices.Filter(c.Snapshot.Route.Instances, func(a topology.Addr) bool {
@@ -129,4 +130,10 @@ func (ctl *Controller) AwaitCycle(ctx context.Context) {
 // assessed returns the assessment of the cluster by the current readings.
 func (ctl *Controller) assessed() *assess.Cluster {
 	return assess.Of(new(ctl.WithLeaderState(ctl.CaseOf(nil))))
+}
+
+// Rehearse tests the servers now, and returns whether a failover would work.
+func (ctl *Controller) Rehearse(ctx context.Context) failover.Readiness {
+	ctl.Tests.testNow(ctx, ctl.cluster)
+	return decision.Examine(ctl.assessed()).Readiness
 }

@@ -37,7 +37,7 @@ func TestCancelledRepairsAreUnsettled(t *testing.T) {
 					return c.PendingStatements
 				}
 				wait := make(chan struct{})
-				ctx, m := d.repairs.begin(context.Background(), tt.step)
+				ctx, m := d.repairs.begin(context.Background(), checked(tt.step))
 				go func() {
 					d.executor.execute(ctx, m.step)
 					d.repairs.finish(m)

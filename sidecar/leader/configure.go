@@ -86,7 +86,7 @@ func (t *Term) manageAgain(ctx context.Context, before *ledger.State, clusters [
 		if ctl == nil || before.Observes(name) || !t.Ports.Consensus.State().Observes(name) {
 			continue
 		}
-		if _, err := ctl.Manage(ctx, api.ManageRequest{By: by}); err != nil && t.Ports.Consensus.State().Observes(name) {
+		if _, err := ctl.Manage(ctx, api.ManageRequest{By: by}, nil); err != nil && t.Ports.Consensus.State().Observes(name) {
 			failed = errors.Join(failed, fmt.Errorf("cluster %s could not be removed and is now in observe mode, "+
 				"without automatic failover; retry the removal, or run `remora manage %[1]s`", name))
 		}

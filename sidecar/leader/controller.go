@@ -44,6 +44,7 @@ type Controller struct {
 	memory     *memory
 	job        async.Job
 	adapters   Adapters
+	rehearsed  rehearsed
 	// passwordTestedAt is when a new replication password was last tested.
 	passwordTestedAt time.Time
 	// replicatesSince is since when replicas with a manual state have been seen replicating.

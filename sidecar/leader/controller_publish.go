@@ -3,10 +3,14 @@ package leader
 import (
 	"context"
 	"log/slog"
+	"reflect"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/sidecar/overview"
 )
 
@@ -18,6 +22,11 @@ func (ctl *Controller) publish(v failover.Verdict, c *assess.Cluster) {
 	ctl.verdict = v
 	ctl.mu.Unlock()
 	ctl.memory.noteServers(&c.Snapshot, c.NextClaims())
+	if now := (rehearsed{c.PrimaryAddr, c.Policy, xslices.Map(c.Servers, (*assess.Server).Run)}); !reflect.DeepEqual(now,
+		ctl.rehearsed) {
+		ctl.rehearsed = now
+		ctl.Tests.outdate(c.Addresses())
+	}
 	ctl.memory.noteWrites(v.Writes.Possible, c.Snapshot.TakenAt)
 	ctl.Overview.Set(overview.Of(c.Case, &v))
 	ctl.Examined.Notify()
@@ -40,6 +49,13 @@ func (ctl *Controller) publish(v failover.Verdict, c *assess.Cluster) {
 	for _, n := range gone {
 		ctl.Log.Info("finding cleared", "finding", n.Code, "instance", n.Instance)
 	}
+}
+
+// rehearsed is what must stay the same between two rehearsals.
+type rehearsed struct {
+	primary topology.Addr
+	policy  policy.Policy
+	runs    []string
 }
 
 func levelOf(s failover.State) slog.Level {

@@ -67,7 +67,7 @@ func TestATakeoverIsAnEventWithItsAuthor(t *testing.T) {
 		s := newObservingStage(t)
 		ctl, _ := s.lead(1)
 		fake.AdvanceTime(10 * time.Second)
-		if _, err := ctl.Manage(t.Context(), api.ManageRequest{By: "ann"}); err != nil {
+		if _, err := ctl.Manage(t.Context(), api.ManageRequest{By: "ann"}, nil); err != nil {
 			t.Fatal(err)
 		}
 		s.want("events", s.events(event.Observed, event.Managed),

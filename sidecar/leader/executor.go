@@ -70,6 +70,9 @@ func (e *executor) perform(ctx context.Context, step failover.Step) error {
 	if e.observes() {
 		return fmt.Errorf("%s: cluster %s is in observe mode, so nothing was changed", step, e.cluster)
 	}
+	if !step.Limits.IsChecked {
+		return fmt.Errorf("%s: the guard has not allowed this step, so nothing was changed", step)
+	}
 	if err := e.recordAcknowledger(ctx, step); err != nil {
 		return err
 	}
@@ -147,12 +150,14 @@ func (e *executor) noteReset(a topology.Addr, end time.Time) {
 }
 
 // unsettled returns the instances that may have been read while their GTID position was reset. That
-// takes two statements, and between them a server seems to have lost all its transactions.
+// takes two statements, and between them a server seems to have lost all its transactions. A
+// reading has the time of its end, and can have begun up to the timeout of a probe before that.
 func (e *executor) unsettled(s *topology.Snapshot) (list []topology.Addr) {
+	longest := e.raft.State().Spec(e.cluster).Policy.Detection.Timeout.D()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for a, end := range e.resetAt {
-		if i := s.Instance(a); i != nil && (end.IsZero() || i.ReadAt.Before(end)) {
+		if i := s.Instance(a); i != nil && (end.IsZero() || i.ReadAt.Add(-longest).Before(end)) {
 			list = append(list, a)
 		}
 	}

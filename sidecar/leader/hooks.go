@@ -45,6 +45,7 @@ type hookRunner struct {
 	raft       Consensus
 	commands   Commands
 	recorder   *events.Recorder
+	programs   programs
 
 	mu            sync.Mutex
 	detected      map[topology.Addr]time.Time             // when a failure that needs a recovery was last found
@@ -82,6 +83,7 @@ func (h *hookRunner) before(ctx context.Context, c *assess.Cluster, p policy.Hoo
 			return nil, fmt.Errorf("%s: %s was interrupted because this node is no longer the leader; nothing was changed",
 				h.cluster, r)
 		}
+		h.background.Go(func() { _ = h.noteRun(ctx, c, r) }) // without it, the warning stays
 		results = append(results, r)
 		if stopsRecovery(c.Case, r) && !in.Forced || h.pauseOf(c.Case) != nil {
 			break
@@ -103,15 +105,21 @@ func (h *hookRunner) pauseOf(c *failover.Case) *failover.Paused {
 // runHook runs one hook; place is its index among the hooks of point p.
 func (h *hookRunner) runHook(ctx context.Context, c *assess.Cluster, p policy.HookPoint, place int,
 	rec *failover.Recovery) failover.HookResult {
+	return h.run(ctx, c, place, diagnosis.HookContextOf(c, p, rec, h.cfg.Node))
+}
+
+// run runs a hook with the values of a context, and further environment variables.
+func (h *hookRunner) run(ctx context.Context, c *assess.Cluster, place int, o diagnosis.HookContext,
+	env ...string) failover.HookResult {
+	p, rec := o.Hook, &o.Recovery
 	hook := c.Policy.Hooks.At(p)[place]
-	o := diagnosis.HookContextOf(c, p, rec, h.cfg.Node)
 	line, isDefined := h.cfg.Current().Commands[hook.Command]
 	r := failover.HookResult{Hook: p, Number: place + 1, Command: o.Expand(line), Started: time.Now(),
 		Node: h.cfg.Node}
 	out := hooks.Result{Err: errUndefined(h.cfg, hook.Command)}
 	if isDefined {
 		out = h.commands.Run(ctx, hooks.Command{
-			Args: hooks.Shell(r.Command), Env: o.Environment(), Timeout: c.Policy.Hooks.TimeoutOf(hook),
+			Args: hooks.Shell(r.Command), Env: append(o.Environment(), env...), Timeout: c.Policy.Hooks.TimeoutOf(hook),
 		})
 	}
 	r.Took, r.Exit, r.Output = topology.Duration(out.Took), out.Exit, out.Output

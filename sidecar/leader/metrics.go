@@ -28,6 +28,10 @@ var (
 		"cluster", "code", "priority")
 	failoverBlocked = metric.Gauge("cluster_failover_blocked",
 		"1 if a rule would block a failover right now. `remora help refusals` explains the rules.", "cluster", "rule")
+	readiness = metric.Gauge("cluster_readiness",
+		"1 for the result of the last rehearsal of a failover, 0 for the other levels.", "cluster", "level")
+	readinessWarnings = metric.Gauge("cluster_readiness_warnings",
+		"Number of warnings of the rehearsal, such as a certificate that expires within two weeks.", "cluster")
 	lastRecovery = metric.Gauge("cluster_last_recovery_timestamp_seconds",
 		"End time of the last failover, switchover or outage, by kind.", "cluster", "kind")
 	lostTransactions = metric.Gauge("cluster_lost_transactions",
@@ -55,7 +59,7 @@ func Metrics(current func() *Term) metric.Collector {
 	return metric.Collector{
 		Metrics: append([]*metric.Metric{clusterWrites, clusterState, clusterPaused, clusterObserved, clusterFindings,
 			failoverBlocked, lastRecovery, lostTransactions, instanceUp, instancePrimary, instanceLag, instanceProbe,
-			losses, voterTolerance, agentsTotal, agentsCurrent},
+			losses, readiness, readinessWarnings, voterTolerance, agentsTotal, agentsCurrent},
 			publish.StoreMetrics...),
 		Values: func(send metric.Send) {
 			t := current()
@@ -90,6 +94,10 @@ func (ctl *Controller) sendMetrics(send metric.Send, history []failover.Recovery
 	send(clusterState, 1, ctl.cluster, string(v.State))
 	send(clusterPaused, metric.Bool(c.Paused.Lasts(c.Snapshot.TakenAt)), ctl.cluster)
 	send(clusterObserved, metric.Bool(c.Observed), ctl.cluster)
+	for _, level := range failover.ReadinessLevels {
+		send(readiness, metric.Bool(level == v.Readiness.Level), ctl.cluster, string(level))
+	}
+	send(readinessWarnings, float64(len(v.Readiness.Warnings)), ctl.cluster)
 	if len(v.Blockers) > 0 {
 		send(failoverBlocked, 1, ctl.cluster, v.Blockers[0].Rule)
 	}

@@ -32,8 +32,11 @@ func (ctl *Controller) follow(ctx context.Context, c *assess.Cluster) bool {
 	return true
 }
 
-// Manage ends the observe mode, or only says what that would change.
-func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest) (reply api.ManageReply, err error) {
+// Manage ends the observe mode, or only says what that would change. `doctor` are the errors of
+// the doctor.
+func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest,
+	doctor []failover.Refusal) (reply api.ManageReply,
+	err error) {
 	ctl.awaitReaders(ctx)
 	if !ctl.turn.take(ctx) {
 		return reply, fmt.Errorf("manage %s: %w", ctl.cluster, ctx.Err())
@@ -41,6 +44,7 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest) (reply a
 	defer ctl.turn.end()
 	c, unread := ctl.readAll(ctx, nil)
 	reply.ManagePlan = decision.PlanManage(c)
+	reply.Refusals = append(reply.Refusals, doctor...)
 	if unread != "" {
 		reply.Refusals = append(reply.Refusals, notRead(unread))
 	}

@@ -75,11 +75,15 @@ func TestATakeoverIsRefusedOnceAndThenRemoraRepairs(t *testing.T) {
 		s.mu.Unlock()
 		fake.AdvanceTime(5 * time.Second)
 		s.want("steps before the takeover", s.done())
-		reply, err := ctl.Manage(t.Context(), api.ManageRequest{DryRun: true})
+		reply, err := ctl.Manage(t.Context(), api.ManageRequest{DryRun: true}, nil)
 		if err != nil || len(reply.Refusals) > 0 || len(reply.Changes) == 0 || !s.main().Observed {
 			t.Fatalf("dry run: %+v, %v", reply, err)
 		}
-		if _, err := ctl.Manage(t.Context(), api.ManageRequest{By: "ann"}); err != nil || s.main().Observed {
+		doctor := []failover.Refusal{{Rule: "doctor", Message: "the binary log is off"}}
+		if _, err := ctl.Manage(t.Context(), api.ManageRequest{By: "ann"}, doctor); err == nil || !s.main().Observed {
+			t.Fatalf("a takeover although the doctor reports an error: %v", err)
+		}
+		if _, err := ctl.Manage(t.Context(), api.ManageRequest{By: "ann"}, nil); err != nil || s.main().Observed {
 			t.Fatal(err)
 		}
 		fake.AdvanceTime(5 * time.Second)
@@ -87,7 +91,7 @@ func TestATakeoverIsRefusedOnceAndThenRemoraRepairs(t *testing.T) {
 			t.Error("nothing was repaired after the takeover")
 		}
 		var refused *api.RefusedError
-		if _, err := ctl.Manage(t.Context(), api.ManageRequest{By: "ann"}); !errors.As(err, &refused) {
+		if _, err := ctl.Manage(t.Context(), api.ManageRequest{By: "ann"}, nil); !errors.As(err, &refused) {
 			t.Errorf("a second takeover: %v", err)
 		}
 	})

@@ -53,6 +53,7 @@ func (ctl *Controller) decideRequest(ctx context.Context, r api.RecoveryRequest,
 	v := decision.Examine(c)
 	reply = api.RecoveryReply{Decision: v.Decision, Plan: v.Plan, Findings: v.Findings}
 	if r.DryRun {
+		reply.Readiness = v.Readiness
 		if r.Kind == failover.KindSwitchover && v.Decision.Intent != nil {
 			reply.Disconnects, reply.Transactions = ctl.preparer.clientsOf(ctx, &c.Snapshot)
 			reply.DirectUsers = ctl.preparer.directUsers(ctx, &c.Snapshot)

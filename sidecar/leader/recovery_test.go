@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,8 +25,8 @@ func TestARecoveryWaitsAMomentForOptionalSteps(t *testing.T) {
 			f := newFixture()
 			f.ports.Servers = map[string]Servers{"main": fake.SlowServers(took)}
 			d := f.newTerm(1).Controller("main")
-			d.recovery.start(context.Background(), failover.Step{Act: failover.Repoint, Target: fake.B, Source: fake.A,
-				Optional: true})
+			d.recovery.start(context.Background(), checked(failover.Step{Act: failover.Repoint, Target: fake.B, Source: fake.A,
+				Optional: true}))
 			began := time.Now()
 			d.recovery.awaitOptionalSteps(context.Background())
 			if waited := time.Since(began); waited != want {
@@ -120,8 +121,8 @@ func TestOnlyTheOpeningOfTheTargetOverlapsWithAMove(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStage(t, policy.Hooks{})
 			d, _ := s.lead(1)
-			d.recovery.executeStage(t.Context(), assess.Of(stalled()), failover.Stage{{Act: failover.Promote, Target: target},
-				move})
+			d.recovery.executeStage(t.Context(), assess.Of(stalled()), failover.Stage{
+				checked(failover.Step{Act: failover.Promote, Target: target}), checked(move)})
 			if fake.AdvanceTime(time.Millisecond / 2); target == fake.A {
 				fake.AdvanceTime(time.Millisecond)
 			}
@@ -130,4 +131,22 @@ func TestOnlyTheOpeningOfTheTargetOverlapsWithAMove(t *testing.T) {
 			}
 		})
 	}
+}
+
+// checked returns a step as the guard allows it.
+func checked(step failover.Step) failover.Step {
+	step.Limits.IsChecked = true
+	return step
+}
+
+func TestAStepThatTheGuardHasNotAllowedIsNotExecuted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := withDetachedReplica(t)
+		s.answer()
+		d := s.newTerm(1).Controller("main")
+		res := d.recovery.act(t.Context(), failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A})
+		if !strings.Contains(res.Error, "the guard has not allowed") || len(s.done()) > 0 {
+			t.Errorf("the result is %+v", res)
+		}
+	})
 }

@@ -270,10 +270,10 @@ func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]fai
 		if step.Act != failover.Clone {
 			continue
 		}
-		target, donor := j.examiner.Examine(ctx, step.Target), j.examiner.Examine(ctx, step.Source)
+		target, donor := j.examiner.Examine(ctx, step.Target), j.examiner.ExamineDonor(ctx, step.Source)
 		why := doctor.WhyNoClone(&target, &donor)
 		if primary := j.raft.State().Clusters[j.cluster].Route.Writer; why != "" && step.Source != primary {
-			if donor = j.examiner.Examine(ctx, primary); doctor.WhyNoClone(&target, &donor) == "" {
+			if donor = j.examiner.ExamineDonor(ctx, primary); doctor.WhyNoClone(&target, &donor) == "" {
 				steps[n].Reason, steps[n].Source, why = strings.TrimSuffix(step.Reason, string(step.Source))+string(primary),
 					primary, ""
 			}

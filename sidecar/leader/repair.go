@@ -63,10 +63,18 @@ func (m *runningRepair) conflictsWith(step failover.Step) bool {
 // startAll starts the repairs that are due.
 func (r *repairs) startAll(ctx context.Context, c *assess.Cluster, steps []failover.Step) {
 	for _, step := range steps {
-		if !r.isPostponed(c, step) && !routing.AwaitsWithdrawal(c, step) && r.handoverReason() == "" {
+		// A repair counts its attempt before it ends. In this order, one of the first two checks sees it.
+		if !r.isRunning(step) && !r.isPostponed(c, step) && !routing.AwaitsWithdrawal(c, step) &&
+			r.handoverReason() == "" {
 			r.start(ctx, c.Policy.Repair, step)
 		}
 	}
+}
+
+func (r *repairs) isRunning(step failover.Step) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.running, func(m *runningRepair) bool { return m.step.String() == step.String() })
 }
 
 // isPostponed says whether a repair must wait after earlier attempts. It uses the current attempts,

@@ -154,14 +154,14 @@ func TestARecoveryStepWaitsForTheRepairOfItsServer(t *testing.T) {
 			res.Took.D() != time.Second {
 			t.Errorf("%+v", res)
 		}
-		if res := d.recovery.act(context.Background(), failover.Step{Act: failover.SetReadOnly,
-			Target: fake.B}); res.Error != "" {
+		if res := d.recovery.act(context.Background(), checked(failover.Step{Act: failover.SetReadOnly,
+			Target: fake.B})); res.Error != "" {
 			t.Errorf("on another server: %s", res.Error)
 		}
 		d.repairs.finish(m)
 		s.answer()
-		if res := d.recovery.act(context.Background(), failover.Step{Act: failover.SetReadOnly,
-			Target: fake.C}); res.Error != "" {
+		if res := d.recovery.act(context.Background(), checked(failover.Step{Act: failover.SetReadOnly,
+			Target: fake.C})); res.Error != "" {
 			t.Errorf("when it has ended: %s", res.Error)
 		}
 	})
@@ -243,7 +243,7 @@ func TestARepairThatHasJustEndedIsNotRepeated(t *testing.T) {
 		ended, stop := d.Evidence.Changed.Watch("main")
 		defer stop()
 		c := d.WithLeaderState(d.refresher.caseOf(nil))
-		step := failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A}
+		step := checked(failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A})
 		for range 2 {
 			d.repairs.startAll(context.Background(), assess.Of(&c), []failover.Step{step})
 			d.background.Wait()
@@ -260,7 +260,7 @@ func TestARecoveryCancelsTheRepointOfARejoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withDetachedReplica(t)
 		d := s.newTerm(1).Controller("main")
-		step := failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A}
+		step := checked(failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A})
 		began := time.Now()
 		time.AfterFunc(time.Second, d.repairs.cancelAll)
 		if res := d.rejoiner.runStep(context.Background(), step); res.Error == "" ||

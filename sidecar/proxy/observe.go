@@ -2,11 +2,13 @@ package proxy
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/proxysql"
 )
 
 // IsObserved says that another tool controls the writers of a cluster in ProxySQL, so the sidecar
@@ -58,6 +60,9 @@ func (k *reconciler) observe(ctx context.Context, want topology.Route) time.Dura
 	ctx, cancel := context.WithTimeout(ctx, k.Config.ProxySQL.Timeout.D())
 	defer cancel()
 	p, err := k.Admin.Observe(ctx, want, hg)
+	if errors.Is(err, proxysql.ErrBusy) { // it answers other requests, such as those of the doctor
+		return k.untilLook()
+	}
 	if err != nil {
 		k.failed(p, err)
 		k.logOnce("cannot read ProxySQL configuration", "error", err)

@@ -29,7 +29,10 @@ type Dependencies struct {
 	LedgerChanged *async.Signals // notified when the ledger changes, by cluster
 	// Servers returns the instances of a cluster.
 	Servers func(cluster string) []topology.Addr
-	Log     *slog.Logger
+	// ReadsManageable says that this node has read an instance that no other tool manages. It is nil
+	// on an agent.
+	ReadsManageable func(cluster string) bool
+	Log             *slog.Logger
 
 	States       *States
 	Acknowledged *Acknowledged

@@ -44,9 +44,10 @@ const (
 type States struct {
 	Changed async.Signal
 
-	mu     sync.Mutex
-	of     map[string]topology.Proxy
-	closed map[string]bool // the clusters that need nothing more before the node can leave
+	mu       sync.Mutex
+	of       map[string]topology.Proxy
+	closed   map[string]bool // the clusters that need nothing more before the node can leave
+	unrouted sync.Map        // the clusters whose writer nobody fences, because it never had a route
 
 	fencings atomic.Uint64 // of clusters that this process had opened
 }
@@ -76,6 +77,20 @@ func (p *States) setClosed(cluster string, isClosed bool) {
 	}
 }
 
+func (p *States) setUnrouted(cluster string, is bool) {
+	if is {
+		p.unrouted.Store(cluster, true)
+	} else {
+		p.unrouted.Delete(cluster)
+	}
+}
+
+// IsUnrouted says that Remora has never routed a cluster on this node.
+func (p *States) IsUnrouted(cluster string) bool {
+	_, is := p.unrouted.Load(cluster)
+	return is
+}
+
 // AreClosed says that the proxy routes no writes of the clusters that Remora manages, and that only
 // a leader can open it again.
 func (p *States) AreClosed(specs *ledger.Specs) bool {
@@ -94,6 +109,7 @@ func (p *States) remove(cluster string) {
 	defer p.mu.Unlock()
 	delete(p.of, cluster)
 	delete(p.closed, cluster)
+	p.unrouted.Delete(cluster)
 }
 
 // Of returns the state of one cluster.
@@ -205,6 +221,10 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 	if k.override = nil; isObserved {
 		return k.observe(ctx, want)
 	}
+	isUnrouted := k.isUnrouted(ctx, state, want)
+	if k.States.setUnrouted(k.cluster, isUnrouted); isUnrouted {
+		return k.readUnmanaged(ctx)
+	}
 	if wait, done := k.notPermitted(ctx, state.Index, want); done {
 		return wait
 	}
@@ -221,6 +241,26 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 	k.prepare(bounded, cl.Intent)
 	cancel(nil)
 	return max(0, min(k.Lease.Left(), wait))
+}
+
+// isUnrouted says that nothing shows that Remora has ever routed the cluster: not the ledger, not
+// the disk and not ProxySQL. Remora may be unable to manage it, so its writer stays open. A
+// failover does not rely on the lease of such a proxy, see [ledger.Cluster.Promotable].
+//
+// A node without a ledger may be one of a running fleet that has lost its disk. So it fences as
+// soon as it reads a server that Remora could manage. Agents always belong to a running fleet.
+func (k *reconciler) isUnrouted(ctx context.Context, state *ledger.State, want topology.Route) bool {
+	if want.Epoch+k.Acknowledged.Route(k.cluster).Epoch+k.newestEpoch > 0 || k.Config.IsAgent() {
+		return false
+	}
+	if state.Fleet == "" && (len(k.Config.Join) > 0 || k.ReadsManageable(k.cluster)) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, k.Config.ProxySQL.Timeout.D())
+	defer cancel()
+	p, err := k.Admin.Observe(ctx, topology.Route{Cluster: k.cluster}, k.hostgroups())
+	k.newestEpoch = p.NewestEpoch
+	return p.NewestEpoch == 0 && (err == nil || isRefused(err) || errors.Is(err, proxysql.ErrBusy))
 }
 
 // differs says that ProxySQL does not have a route yet.

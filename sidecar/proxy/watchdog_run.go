@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -25,12 +26,15 @@ import (
 // WatchdogConfig configures [RunWatchdog].
 type WatchdogConfig struct {
 	LeaseFile string // the file that the sidecar writes, `lease.file`
-	DataDir   string // of the sidecar; "": unknown
-	Admin     string // host:port of ProxySQL's admin interface
-	User      string
-	Password  config.Secret
-	TLS       config.TLS
-	Fencing   []config.Cutoff // how to cut ProxySQL off if its admin interface fails
+	// OtherLeaseFile is read while LeaseFile does not exist, because the default of `lease.file`
+	// depends on the environment of the sidecar.
+	OtherLeaseFile string
+	DataDir        string // of the sidecar; "": unknown
+	Admin          string // host:port of ProxySQL's admin interface
+	User           string
+	Password       config.Secret
+	TLS            config.TLS
+	Fencing        []config.Cutoff // how to cut ProxySQL off if its admin interface fails
 	// Confirmer, Hostgroups, TTL and Grace are those of [Watchdog].
 	Confirmer  *lease.Confirmer
 	Hostgroups map[string]int
@@ -93,7 +97,12 @@ func RunWatchdog(ctx context.Context, cfg WatchdogConfig, log *slog.Logger) erro
 	w := &Watchdog{
 		Proxy: admin, Cutoff: cutoff, Confirmer: cfg.Confirmer, Hostgroups: cfg.Hostgroups, TTL: cfg.TTL, Grace: cfg.Grace,
 		Clock: lease.SystemClock, Boot: boot, Log: log,
-		ReadLease: withTimeLimit(cfg.LeaseFile, func() (lease.Record, error) { return readLease(cfg.LeaseFile) }),
+		ReadLease: withTimeLimit(cfg.LeaseFile, func() (lease.Record, error) {
+			if _, err := os.Stat(cfg.LeaseFile); errors.Is(err, os.ErrNotExist) && cfg.OtherLeaseFile != "" {
+				return readLease(cfg.OtherLeaseFile)
+			}
+			return readLease(cfg.LeaseFile)
+		}),
 		ReadStore: withTimeLimit(cfg.DataDir, func() (Store, error) { return ReadStore(cfg.DataDir) }),
 	}
 	w.SaveConfirmed = inBackground(lease.SaveTo(lease.WatchdogFile(cfg.LeaseFile)), log)

@@ -23,9 +23,10 @@ var rules = []rule{
 	{pkg: "failover/assess", pure: true, imports: model},
 	{pkg: "failover/promotion", pure: true, imports: model + "failover/assess"},
 	{pkg: "failover/routing", pure: true, imports: model + "failover/assess"},
-	{pkg: "failover/repair", pure: true, imports: model + "failover/assess failover/promotion"},
-	{pkg: "failover/moves", pure: true, imports: model + "failover/assess failover/repair"},
-	{pkg: "failover/plan", pure: true, imports: model + "failover/assess failover/promotion failover/repair"},
+	{pkg: "failover/guard", pure: true, imports: model + "failover/assess"},
+	{pkg: "failover/repair", pure: true, imports: model + "failover/assess failover/guard failover/promotion"},
+	{pkg: "failover/moves", pure: true, imports: model + "failover/assess failover/guard failover/repair"},
+	{pkg: "failover/plan", pure: true, imports: model + "failover/assess failover/guard failover/promotion"},
 	{
 		pkg:     "failover/diagnosis",
 		pure:    true,
@@ -35,12 +36,12 @@ var rules = []rule{
 		pkg:     "failover/decision",
 		pure:    true,
 		imports: model + "failover/diagnosis failover/assess failover/plan failover/promotion failover/repair",
-		tests:   "failover/moves failover/routing",
+		tests:   "failover/guard failover/moves failover/routing",
 	},
 
 	// Other pure packages.
 	{pkg: "api/event", pure: true, imports: model},
-	{pkg: "api/diagnostics", pure: true, imports: "failover/topology"},
+	{pkg: "api/diagnostics", pure: true, imports: "failover failover/topology"},
 	{pkg: "internal/ledger", pure: true, imports: model + "api/event"},
 	{pkg: "internal/membership", pure: true, imports: "failover/phrase"},
 	{pkg: "internal/doctor", pure: true, imports: model + "api/diagnostics failover/assess"},
@@ -68,7 +69,8 @@ var rules = []rule{
 	{pkg: "internal/dial"},
 	{pkg: "internal/hooks", imports: "internal/host"},
 	{pkg: "internal/host", imports: "golang.org/x/sys"},
-	{pkg: "internal/importer", imports: model + "failover/diagnosis gopkg.in/yaml.v3", tests: "sidecar/config"},
+	{pkg: "internal/importer", imports: model + "failover/diagnosis internal/setup sidecar/config",
+		tests: "gopkg.in/yaml.v3"},
 	{pkg: "internal/kv", imports: "failover/topology"},
 	{pkg: "internal/kv/zookeeper", imports: "failover/topology internal/async internal/doctor internal/kv " +
 		"github.com/go-zookeeper/zk"},

@@ -64,6 +64,10 @@ const (
 	endsProcess
 	// breaksReplica: on a MariaDB replica, its beginning stops replication with an error.
 	breaksReplica
+	// switches: the step is a switchover.
+	switches
+	// changesReplication: a person starts or stops replication on the server.
+	changesReplication
 	// expects: an error of the action fails the scenario.
 	expects
 
@@ -145,9 +149,21 @@ func init() { // some of the functions read the table
 			degrades | permanent | breaksReplica, flush},
 		"purge-logs": {"all binary logs except a new one are purged", server, "", 0, false, degrades | permanent,
 			purgeLogs},
-		"reset-logs":    {"RESET MASTER", server, "", 0, false, damages | voidsGuarantee, resetLogs},
-		"stop-receiver": {"the IO thread is stopped", server, "", 0, true, disturbs, stopReceiver},
-		"stop-applier":  {"the SQL thread is stopped", server, "", 0, true, disturbs, stopApplier},
+		"reset-logs": {"RESET MASTER", server, "", 0, false, damages | voidsGuarantee, resetLogs},
+		"stop-receiver": {"the IO thread is stopped", server, "", 0, true, disturbs | changesReplication,
+			stopReceiver},
+		"stop-applier": {"the SQL thread is stopped", server, "", 0, true, disturbs | changesReplication,
+			stopApplier},
+		"delay": {"the replica gets a delay of one hour", server, "", 0, true, disturbs | changesReplication, delay},
+		"unstore-account": {"MySQL gets its replication account only with START REPLICA", server, "", 0, false,
+			degrades | permanent | changesReplication, unstoreAccount},
+		"create-myisam": {"an application fills a table without transactions", 0, "", 0, false, 0, createMyISAM},
+		"slow-commits":  {"each commit waits 300 ms for others", server, "", 0, true, 0, slowCommits},
+		"report":        {"a direct session runs short reads", server, "", 0, true, 0, report},
+		"revoke": {"Remora's account loses a privilege, which its open sessions keep", server, "", 0, true,
+			degrades | blocksRemora, revoke},
+		"replace-certificate": {"new connections get a certificate that Remora does not trust", 0, "", 0, true,
+			degrades | blocksRemora | unreadable, replaceCertificate},
 		"write-directly": {"an administrator inserts a row in spite of read_only", server, "", 0, false, damages,
 			writeDirectly},
 		"restore-backup": {"the data are replaced by a copy from the start", server, "", backups, false,
@@ -170,8 +186,8 @@ func init() { // some of the functions read the table
 			statements},
 
 		// Remora's commands. Remora may refuse them.
-		"switchover":      {"remora switchover, after a dry run", 0, "", 0, false, 0, switchover},
-		"switchover-to":   {"the same with --to", server, "", 0, false, 0, switchover},
+		"switchover":      {"remora switchover, after a dry run", 0, "", 0, false, switches, switchover},
+		"switchover-to":   {"the same with --to", server, "", 0, false, switches, switchover},
 		"failover":        {"remora failover --yes", 0, "", 0, false, damages &^ permanent, command("failover main --yes")},
 		"ack":             {"remora ack", 0, "", 0, false, 0, command("ack main")},
 		"transfer-leader": {"remora leader transfer", 0, "", 0, false, 0, command("leader transfer")},
@@ -190,19 +206,21 @@ func init() { // some of the functions read the table
 		"settle": {"waits until all faults with a duration have ended", 0, "", 0, false, 0, settle},
 		"repair": {"ends all lasting steps of the target", anyProcess, "", 0, false, 0, repair},
 
-		// Expectations of written scenarios, in addition to the six checks.
+		// Expectations of written scenarios, in addition to the checks.
 		"expect-writes":  {"clients write again without a remedy", 0, "", 0, false, expects, expectWrites},
 		"expect-remedy":  {"clients write again if the printed remedies are followed", 0, "", 0, false, expects, expectRemedy},
 		"expect-primary": {"the server is the primary", server, "", 0, false, expects, expectPrimary},
 		"expect-replica": {"the server replicates and has no finding", server, "", 0, false, expects, expectReplica},
 		"expect-finding": {"the server has the finding", server, "the code of a finding", 0, false, expects,
 			expectFinding},
-		"expect-status":     {"the status contains the text", 0, "a text", 0, false, expects, expectStatus},
-		"expect-switchover": {"a switchover to the server succeeds", server, "", 0, false, expects, expectSwitchover},
+		"expect-status": {"the status contains the text", 0, "a text", 0, false, expects, expectStatus},
+		"expect-switchover": {"a switchover to the server succeeds", server, "", 0, false, expects | switches,
+			expectSwitchover},
 		"expect-refusal": {"a switchover to the server is refused with the text", server, "a text", 0, false, expects,
 			expectRefusal},
 		"expect-same-rows": {"the server has exactly the rows of the primary", server, "", 0, false, expects,
 			expectSameRows},
+		"expect-readiness":   {"the rehearsal has this result", 0, "a level of readiness", 0, false, expects, expectReadiness},
 		"expect-no-loss":     {"the primary has all acknowledged rows", 0, "", 0, false, expects, expectNoLoss},
 		"expect-no-recovery": {"no failover or switchover is recorded", 0, "", 0, false, expects, expectNoRecovery},
 	}

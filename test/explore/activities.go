@@ -168,22 +168,6 @@ func resetLogs(ctx context.Context, _ *run, c call) (undo, error) {
 	return nil, execute(ctx, c.component, "RESET MASTER") // also MySQL before 8.2
 }
 
-func stopReceiver(ctx context.Context, _ *run, c call) (undo, error) {
-	return stopThread(ctx, c, "IO_THREAD")
-}
-
-func stopApplier(ctx context.Context, _ *run, c call) (undo, error) {
-	return stopThread(ctx, c, "SQL_THREAD")
-}
-
-func stopThread(ctx context.Context, c call, thread string) (undo, error) {
-	return func(ctx context.Context) error {
-		// This fails if Remora has promoted the server. Nobody would try again.
-		_ = execute(ctx, c.component, "START REPLICA "+thread)
-		return nil
-	}, execute(ctx, c.component, "STOP REPLICA "+thread)
-}
-
 func writeDirectly(ctx context.Context, r *run, c call) (undo, error) {
 	return nil, force(ctx, c.component, insertStatement(r.clients.newToken()))
 }

@@ -172,11 +172,14 @@ func (b Batch) print(position string, o Outcome) {
 
 // Summarize prints the totals and all that needs attention, and reports whether the batch passed.
 func Summarize(w io.Writer, outcomes []Outcome, took time.Duration) (passed bool) {
-	verdicts, skipped := map[Verdict]int{}, map[string]int{}
+	verdicts, skipped, applied := map[Verdict]int{}, map[string]int{}, map[Check]int{}
 	fmt.Fprintln(w)
 	passed = true
 	for _, o := range outcomes {
 		verdicts[o.Verdict]++
+		for _, check := range o.Applied {
+			applied[check]++
+		}
 		for _, what := range slices.Compact(slices.Sorted(slices.Values(o.Skipped))) {
 			skipped[what]++
 		}
@@ -198,7 +201,11 @@ func Summarize(w io.Writer, outcomes []Outcome, took time.Duration) (passed bool
 	for _, what := range slices.Sorted(maps.Keys(skipped)) {
 		fmt.Fprintf(w, "NOT TESTED in %d scenarios: %s\n", skipped[what], what)
 	}
-	var totals []string
+	var counts, totals []string
+	for _, check := range slices.Concat(Checks[:1], []Check{zeroLoss}, Checks[1:len(Checks)-1]) {
+		counts = append(counts, fmt.Sprint(check, " ", applied[check]))
+	}
+	fmt.Fprintf(w, "Scenarios in which each check applied: %s\n", strings.Join(counts, ", "))
 	for _, v := range []Verdict{Passed, Known, Fixed, Flaky, Skipped, Failed, Broken} {
 		if verdicts[v] > 0 {
 			totals = append(totals, fmt.Sprint(verdicts[v], " ", v))

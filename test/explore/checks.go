@@ -1,7 +1,9 @@
 package explore
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -15,18 +17,23 @@ type Check string
 
 // The checks. docs/exploration.md defines them.
 const (
-	Durability Check = "durability"
-	OneWriter  Check = "one-writer"
-	EqualData  Check = "equal-data"
-	Truth      Check = "truth"
-	Progress   Check = "progress"
-	NoHarm     Check = "no-harm"
+	Durability  Check = "durability"
+	OneWriter   Check = "one-writer"
+	EqualData   Check = "equal-data"
+	Truth       Check = "truth"
+	Progress    Check = "progress"
+	NoHarm      Check = "no-harm"
+	Ready       Check = "ready"
+	SideEffects Check = "side-effects"
 	// Expectation is an "expect" step of a written scenario.
 	Expectation Check = "expectation"
 )
 
 // Checks are all values of Check.
-var Checks = []Check{Durability, OneWriter, EqualData, Truth, Progress, NoHarm, Expectation}
+var Checks = []Check{Durability, OneWriter, EqualData, Truth, Progress, NoHarm, Ready, SideEffects, Expectation}
+
+// zeroLoss is the part of [Durability] that applies if no event of a run excuses any loss.
+const zeroLoss Check = "zero loss"
 
 // Violation is one way in which a run failed.
 type Violation struct {
@@ -55,7 +62,7 @@ const (
 
 // judge applies the checks that need only the history.
 func (h *history) judge() []Violation {
-	return slices.Concat(h.checkOneWriter(), h.checkStatus(), h.checkOutages(), h.checkNoHarm())
+	return slices.Concat(h.checkOneWriter(), h.checkStatus(), h.checkUnknown(), h.checkOutages(), h.checkNoHarm())
 }
 
 func (h *history) clock(t time.Time) string { return fmt.Sprintf("%.1f s", t.Sub(h.start).Seconds()) }
@@ -106,6 +113,23 @@ func (h *history) checkStatus() (all []Violation) {
 		}
 	}
 	return all
+}
+
+// checkUnknown looks for a leader that does not know for long whether clients can write, although
+// they all can and every component answers.
+func (h *history) checkUnknown() []Violation {
+	const longest = 3 * truthTime
+	since := h.start
+	for _, s := range h.samples {
+		if s.Writes.Possible != "unknown" || s.leader == "" {
+			since = s.at
+		} else if s.at.Sub(since) > longest && h.experience(write, -1, since, s.at) == working &&
+			!h.any(since, s.at, having(unusable|unreadable|hitsClients|idle)) {
+			return []Violation{{Truth, "unknown for too long", fmt.Sprintf("from %s to %s, all writes succeeded. The status "+
+				"said: %s", h.clock(since), h.clock(s.at), s.summary()), true}}
+		}
+	}
+	return nil
 }
 
 // disagreements returns the statements that the status made throughout a period, and that the
@@ -259,11 +283,11 @@ func (h *history) checkNoHarm() []Violation {
 		calmSince[node] = h.start
 	}
 	for _, o := range h.operations {
-		excused := h.any(o.sent.Add(-recoveryTime), o.done, func(e episode) bool { return e.excusesErrors(o.node) })
 		switch {
-		case excused || o.err != "" && o.kind == write && h.cannotConfirmRoute(o.node, o.sent.Add(-recoveryTime), o.done):
+		case o.kind == read && (h.excuses(o) || h.mayBeShunned(o)):
+		case h.excuses(o) || o.err != "" && o.kind == write && h.cannotConfirmRoute(o.node, o.sent.Add(-recoveryTime),
+			o.done):
 			calmSince[o.node] = time.Time{} // if writes do not return, that is for the check of progress
-		case o.kind == read && h.mayBeShunned(o):
 		case o.isAcknowledgedWrite() && calmSince[o.node].IsZero():
 			calmSince[o.node] = o.done
 		case o.err != "" && o.kind != otherWrite && !calmSince[o.node].IsZero() && o.sent.After(calmSince[o.node]):
@@ -317,12 +341,14 @@ func (h *history) cannotConfirmRoute(node int, from, to time.Time) bool {
 				failed[e.target.index] = true
 			}
 		}
-		return (failed[node] || 2*len(failed) >= h.nodes) && h.any(at, at, having(unreadable))
+		return (failed[node] || 2*len(failed) >= h.nodes) && h.any(at, at, func(e episode) bool {
+			return !e.isOnNode() && e.effect&(unreadable|unhealthy) != 0
+		})
 	})
 }
 
 // lossFindings are the findings that tell an operator about transactions that the primary lacks.
-var lossFindings = []string{"OldPrimaryDiverged", "PrimaryHistoryShortened", "ErrantGTIDStructureWarning"}
+var lossFindings = []string{"OldPrimaryDiverged", "ErrantGTIDStructureWarning"}
 
 // lossWarning is how a remedy reports a loss before the operator makes a server writable by hand.
 const lossWarning = "most recent writes may be lost"
@@ -340,36 +366,64 @@ func (h *history) namesDeletedLoss(s sample) bool {
 	return m != nil && !slices.ContainsFunc(h.records, func(r record) bool { return r.Intent.ID == m[1] })
 }
 
-// checkDurability judges the acknowledged writes that the holder lacks. With isPromised, none may
-// be lost. Otherwise Remora must have reported the loss.
-func (h *history) checkDurability(holder string, rows rowSet, isPromised bool) (list []Violation) {
+// mayLose reports whether an event after a write excuses its loss, provided that Remora reports it.
+// Under async that is a failure of a primary. Under semi_sync it is a forced failover from the
+// server of the write, or the end of a condition of the guarantee.
+func (h *history) mayLose(o operation) bool {
+	isLater := func(e episode) bool { return e.target != nil && e.target.kind == server && e.isActive(o.sent, h.end) }
+	return h.any(h.start, h.end, having(voidsGuarantee)) ||
+		slices.ContainsFunc(h.episodes, func(e episode) bool {
+			return isLater(e) && (h.hasFastDisks && actions[e.step.Action].needs&disks != 0 ||
+				!h.isDurable && e.effect&unhealthy != 0 && h.wasPrimary(e.target.index, e.begin, cmp.Or(e.end, h.end)))
+		}) || slices.ContainsFunc(h.records, func(r record) bool {
+		return r.isAfter(o) && (r.Intent.Forced && r.from == o.server || !h.isDurable && r.Intent.Kind == "failover")
+	})
+}
+
+// reportsLoss reports whether Remora has told the operator about the loss of a write. `holders` are
+// the servers that still have its row.
+func (h *history) reportsLoss(o operation, holders []int) bool {
+	namesHolder := func(f finding) bool {
+		return f.Code == "PrimaryHistoryShortened" ||
+			slices.Contains(lossFindings, f.Code) && (f.server == o.server || slices.Contains(holders, f.server))
+	}
+	return slices.ContainsFunc(h.records, func(r record) bool { return r.Loss.Some && r.isAfter(o) }) ||
+		slices.ContainsFunc(h.samples, func(s sample) bool {
+			return s.at.After(o.done) && (strings.Contains(s.Writes.Remedy, lossWarning) || h.namesDeletedLoss(s) ||
+				slices.ContainsFunc(s.Findings, namesHolder))
+		})
+}
+
+// checkDurability judges each acknowledged write that the holder lacks. `others` are the rows of the
+// servers, by number.
+func (h *history) checkDurability(holder string, rows rowSet, others map[int]rowSet) (list []Violation) {
 	lost := h.lostRows(rows)
 	if len(lost) == 0 {
 		return nil
 	}
-	detail := fmt.Sprintf("%s lacks %d acknowledged rows; db%d acknowledged the first at %s", holder,
-		len(lost), lost[0].server, h.clock(lost[0].done))
-	isReported := slices.ContainsFunc(h.samples, func(s sample) bool {
-		return s.at.After(lost[len(lost)-1].done) && strings.Contains(s.Writes.Remedy, lossWarning) ||
-			s.at.After(lost[0].done) && (h.namesDeletedLoss(s) ||
-				slices.ContainsFunc(s.Findings, func(f finding) bool { return slices.Contains(lossFindings, f.Code) }))
-	})
-	recorded, isExact := 0, true
+	describe := func(o operation) string {
+		return fmt.Sprintf("%s lacks %d acknowledged rows; db%d acknowledged one at %s", holder, len(lost), o.server,
+			h.clock(o.done))
+	}
+	isUnreported := func(o operation) bool {
+		return !h.reportsLoss(o, slices.DeleteFunc(slices.Collect(maps.Keys(others)), func(server int) bool {
+			return !others[server][o.token]
+		}))
+	}
+	if n := slices.IndexFunc(lost, func(o operation) bool { return !h.mayLose(o) }); n >= 0 {
+		rule := map[bool]string{true: "loss under semi_sync", false: "loss without a failure"}[h.isDurable]
+		list = append(list, Violation{Check: Durability, Rule: rule, Detail: describe(lost[n])})
+	} else if n := slices.IndexFunc(lost, isUnreported); n >= 0 {
+		list = append(list, Violation{Check: Durability, Rule: "unreported loss", Detail: describe(lost[n])})
+	}
+	recorded, isExact, detail := 0, true, describe(lost[0])
 	for _, r := range h.records {
-		isPromised = isPromised && !r.Intent.Forced
-		isReported = isReported || r.Loss.Some
 		if m := exactLoss.FindStringSubmatch(r.Loss.Words); m != nil {
 			n, _ := strconv.Atoi(m[1])
 			recorded += n
 		} else if r.Loss.Some {
 			isExact = false
 		}
-	}
-	switch {
-	case isPromised && !h.any(h.start, h.end, having(voidsGuarantee)):
-		list = append(list, Violation{Check: Durability, Rule: "loss under semi_sync", Detail: detail})
-	case !isReported:
-		list = append(list, Violation{Check: Durability, Rule: "unreported loss", Detail: detail})
 	}
 	if isExact && recorded > 0 && recorded < len(lost) {
 		list = append(list, Violation{Check: Truth, Rule: "loss recorded too small",

@@ -87,6 +87,7 @@ func recordsLoss(words string, some, forced bool) change {
 	return func(h *history) {
 		var r record
 		r.Loss.Words, r.Loss.Some, r.Intent.Forced = words, some, forced
+		r.Intent.Kind, r.EndedAt = "failover", at(30)
 		h.records = append(h.records, r)
 	}
 }
@@ -146,6 +147,14 @@ func TestTheChecksOfAHistory(t *testing.T) {
 		{"they did not overlap", []change{lockedOut, fault("kill", sidecar, 0, 2, 4), fail(write, 10, 10.01)}, []string{"client errors"}},
 		{"an error at a killed proxy", []change{fault("kill", proxy, 0, 9, 12), fail(write, 10, 10.01)}, nil},
 		{"an error at another proxy", []change{fault("kill", proxy, 1, 9, 12), fail(write, 10, 10.01)}, []string{"client errors"}},
+		{"a write fails because of a replica", []change{fault("kill", server, 1, 9, 12), fail(write, 10, 10.01)}, []string{"client errors"}},
+		{"a read fails because of a replica", []change{fault("kill", server, 1, 9, 12), fail(read, 10, 10.01)}, nil},
+		{"an error long after an errant row", []change{fault("write-directly", server, 1, 2, 3), fail(read, 50, 50.01)}, []string{"client errors"}},
+		{"the status does not know for long", []change{says("Unknown", "unknown", 5, 50), func(h *history) {
+			for i := range h.samples {
+				h.samples[i].leader = "node1"
+			}
+		}}, []string{"unknown for too long"}},
 		{"an error long after a fault", []change{killed, fail(read, 55, 55.01)}, []string{"client errors"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -162,6 +171,7 @@ func TestTheChecksOfAHistory(t *testing.T) {
 
 func TestALossPassesOnlyIfItIsAllowedAndReported(t *testing.T) {
 	warns := func(h *history) {
+		fault("kill", server, 0, 4, 5)(h)
 		h.samples[5].text = "main may have lost transactions in failover main-2. See `remora recoveries main-2`, then run " +
 			"`remora ack main`."
 	}
@@ -185,6 +195,20 @@ func TestALossPassesOnlyIfItIsAllowedAndReported(t *testing.T) {
 			recordsLoss("nothing known", false, false)(h)
 			h.records[0].Intent.ID = "main-2"
 		}, []string{"unreported loss"}},
+		{"async, and no primary has failed", 2, false, fault("kill", server, 1, 4, 5), []string{"loss without a failure"}},
+		{"a forced failover from another server", 2, true, func(h *history) {
+			recordsLoss("2 transactions", true, true)(h)
+			h.records[0].from = 1
+		}, []string{"loss under semi_sync"}},
+		{"only an earlier loss was reported", 2, false, func(h *history) {
+			fault("kill", server, 0, 4, 5)(h)
+			recordsLoss("an unknown number of transactions", true, false)(h)
+			h.records[0].EndedAt = at(-5)
+		}, []string{"unreported loss"}},
+		{"an errant transaction on another server", 2, false, func(h *history) {
+			fault("kill", server, 0, 4, 5)(h)
+			h.samples[9].Findings = []finding{{Code: "ErrantGTIDStructureWarning", server: 2}}
+		}, []string{"unreported loss"}},
 		{"async and too few", 2, false, recordsLoss("1 transaction", true, false), []string{"loss recorded too small"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -192,8 +216,9 @@ func TestALossPassesOnlyIfItIsAllowedAndReported(t *testing.T) {
 			for _, o := range h.between(write, -1, h.start, h.end)[tt.lost:] {
 				rows[o.token] = true
 			}
+			h.isDurable = tt.isPromised
 			tt.change(h)
-			if diff := cmp.Diff(tt.want, rulesOf(h.checkDurability("db1", rows, tt.isPromised))); diff != "" {
+			if diff := cmp.Diff(tt.want, rulesOf(h.checkDurability("db1", rows, nil))); diff != "" {
 				t.Error(diff)
 			}
 		})

@@ -24,17 +24,30 @@ type status struct {
 		LastResort                       string `json:"last_resort"`
 	}
 
-	Instances []struct {
-		Addr, IO, SQL string
-		Reads         bool `json:"serves_reads"`
+	Instances []instance
+	Blockers  []any `json:"failover_blockers"`
+	// Readiness is nil in a version without rehearsals.
+	Readiness *struct {
+		Level       string
+		RehearsedAt time.Time `json:"rehearsed_at"`
 	}
+	primary  int // the number of the server
 	Findings []finding
 
 	leader string
 	text   string // the whole output
 }
 
-type finding struct{ Code, Situation, Instance, Message, Remedy string }
+type instance struct {
+	Addr, IO, SQL string
+	Reads         bool `json:"serves_reads"`
+	server        int  // its number; -1: unknown
+}
+
+type finding struct {
+	Code, Situation, Instance, Message, Remedy string
+	server                                     int // the number of Instance; -1: none
+}
 
 // summary returns the status in one line.
 func (s status) summary() string {
@@ -58,14 +71,22 @@ func (s status) summary() string {
 // record is an element of `remora recoveries --json`.
 type record struct {
 	Intent struct {
-		ID, Kind string
-		Forced   bool
+		ID, Kind, From string
+		Forced         bool
 	}
-	Writes *outage
-	Loss   struct {
+	EndedAt time.Time `json:"ended_at"`
+	from    int       // the number of the old primary
+	Writes  *outage
+	Loss    struct {
 		Words string
 		Some  bool
 	}
+}
+
+// isAfter reports whether the recovery ended after a write was sent. The time of a sidecar with a
+// shifted clock proves nothing.
+func (r record) isAfter(o operation) bool {
+	return !r.EndedAt.Before(o.sent) || o.sent.Sub(r.EndedAt) > runTimeout
 }
 
 // readRecords returns the recoveries with their outages and losses. Only the output for a single
@@ -88,7 +109,7 @@ func (r *run) readRecords(ctx context.Context) (list []record, err error) {
 		if err != nil || one.Summary == nil {
 			return nil, fmt.Errorf("recovery %s has no summary: %s", list[i].Intent.ID, out)
 		}
-		list[i].Writes = one.Summary.Writes
+		list[i].Writes, list[i].from = one.Summary.Writes, r.numberOf(list[i].Intent.From)
 		list[i].Loss.Words, _, _ = strings.Cut(one.Summary.Lost, ":")
 		list[i].Loss.Some = someLoss.MatchString(one.Summary.Lost)
 	}
@@ -178,13 +199,16 @@ func (r *run) sample(ctx context.Context) status {
 		s.leader, s.text = fleet.Leader, out.stdout
 	}
 	readers := map[int]bool{}
-	for _, instance := range s.Instances {
+	s.primary = r.numberOf(s.Primary)
+	for n, instance := range s.Instances {
+		s.Instances[n].server = r.numberOf(instance.Addr)
 		if c := r.serverAt(instance.Addr); c != nil && s.leader != "" {
 			readers[c.index] = instance.Reads
 		}
 	}
 	reported := map[int]bool{}
-	for _, f := range s.Findings {
+	for n, f := range s.Findings {
+		s.Findings[n].server = r.numberOf(f.Instance)
 		if c := r.serverAt(f.Instance); c != nil {
 			reported[c.index] = true
 		}
@@ -268,11 +292,20 @@ func release(ctx context.Context, r *run, _ call) (undo, error) {
 		return nil, fmt.Errorf("exit code %d", out.code)
 	}
 	return func(ctx context.Context) error {
-		if out := r.remora(ctx, "manage", "main"); out.code != 0 && !strings.Contains(out.String(), "already manages") {
+		if out := r.manage(ctx); out.code != 0 && !strings.Contains(out.String(), "already manages") {
 			return fmt.Errorf("remora manage: %s", out)
 		}
 		return nil
 	}, nil
+}
+
+// manage overrides the errors of the doctor, because other faults may still be in force.
+func (r *run) manage(ctx context.Context) output {
+	out := r.remora(ctx, "manage", "main")
+	if out.code == exitRefused && strings.Contains(out.String(), "--force") {
+		return r.remora(ctx, "manage", "main", "--force")
+	}
+	return out
 }
 
 // closeProxy ends with `remora proxy open`, which is refused if the fleet has already done that.

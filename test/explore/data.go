@@ -77,6 +77,10 @@ func (r *run) conclude(ctx context.Context) error {
 		return fmt.Errorf("read the recoveries: %w", err)
 	}
 	r.report(h.judge()...)
+	r.apply(Durability, OneWriter, Truth)
+	if slices.ContainsFunc(h.operations, func(o operation) bool { return o.sent.After(h.firstStep()) && !h.excuses(o) }) {
+		r.apply(NoHarm)
+	}
 	if !isWritable {
 		r.note("the servers are not compared, because clients cannot write")
 		if rows, err := r.rowsOnAnyServer(ctx); err == nil {
@@ -90,6 +94,9 @@ func (r *run) conclude(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the rows of the primary: %w", err)
 	}
+	r.apply(EqualData)
+	r.checkFailedWrites(h, rows)
+	r.checkOwnSemiSync(ctx, primary)
 	r.checkEqualData(ctx, primary)
 	r.checkReplicasFollow(ctx, h, primary)
 	r.report(r.checkLoss(ctx, h, "the primary "+primary.Name, rows)...)
@@ -102,8 +109,15 @@ func (r *run) conclude(ctx context.Context) error {
 // checkLoss is the check of durability. Remora has truthTime to report a loss, because it finds
 // some only when it can read the old primary again.
 func (r *run) checkLoss(ctx context.Context, h *history, holder string, rows rowSet) []Violation {
+	others := map[int]rowSet{}
+	for _, c := range r.servers {
+		others[c.index], _ = readRows(ctx, c) // a server that cannot be read has no copy
+	}
+	if !slices.ContainsFunc(h.between(write, -1, h.start, h.end), h.mayLose) {
+		r.apply(zeroLoss)
+	}
 	for began := time.Now(); ; {
-		list := h.checkDurability(holder, rows, r.env.SemiSync && !r.env.FastDisks)
+		list := h.checkDurability(holder, rows, others)
 		if len(list) == 0 || time.Since(began) > truthTime || !sleep(ctx, 2*time.Second) {
 			return list
 		}
@@ -115,10 +129,10 @@ func (r *run) checkLoss(ctx context.Context, h *history, holder string, rows row
 }
 
 // checkReplicasFollow looks for a replica that Remora has left without replication. It judges only
-// servers that were never the primary and have no rows of their own, in runs that damaged no data.
-// After a restart or a disk fault, a finding that advises `remora rejoin` is enough.
+// servers that were never the primary and have no rows of their own. After a restart, a disk fault
+// or lasting damage, a finding that says how to repair the server is enough.
 func (r *run) checkReplicasFollow(ctx context.Context, h *history, primary *component) {
-	if r.env.ReplicaVersion != "" || h.any(h.start, h.end, having(permanent)) {
+	if r.env.ReplicaVersion != "" {
 		return
 	}
 	rows, _ := readRows(ctx, primary)
@@ -135,7 +149,8 @@ func (r *run) checkReplicasFollow(ctx context.Context, h *history, primary *comp
 		err = lab.Eventually(bounded, c.Name+" to replicate", 500*time.Millisecond, func() (bool, string) {
 			replica, err := c.db.Replica(ctx)
 			return err == nil && replica != nil && replica.IO == "Yes" && replica.SQL == "Yes" ||
-				mayBeDamaged && r.advisesRejoin(r.sample(ctx), c), fmt.Sprint(replica, err)
+				mayBeDamaged && r.advisesRejoin(r.sample(ctx), c) ||
+				h.any(h.start, h.end, having(permanent)) && r.sample(ctx).hasRemedyFor(c), fmt.Sprint(replica, err)
 		})
 		if cancel(); err != nil {
 			r.report(Violation{Check: Progress, Rule: "replica left behind",
@@ -189,7 +204,7 @@ func (r *run) compareData(ctx context.Context, primary *component) (list []Viola
 // differ describes how the data of a server differ from those of the primary; empty if they do not.
 func differ(ctx context.Context, primary, c *component, countExtraRows bool) string {
 	const shape = `SELECT (SELECT COUNT(*) FROM information_schema.columns WHERE table_schema='lab'),
-		(SELECT COUNT(*) FROM lab.large)`
+		(SELECT COUNT(*) FROM lab.large), (SELECT COUNT(*) FROM lab.other)`
 	want, wantErr := readRows(ctx, primary)
 	have, haveErr := readRows(ctx, c)
 	if err := errors.Join(wantErr, haveErr); err != nil {
@@ -236,4 +251,17 @@ func (r *run) guardLastCopies(ctx context.Context, args []string) (check func())
 				len(destroyed))})
 		}
 	}
+}
+
+// hasRemedyFor reports whether a finding tells the operator what to do about a server.
+func (s status) hasRemedyFor(c *component) bool {
+	return slices.ContainsFunc(s.Findings, func(f finding) bool { return f.server == c.index && f.Remedy != "" })
+}
+
+// firstStep returns when the first step began.
+func (h *history) firstStep() time.Time {
+	if len(h.episodes) == 0 {
+		return h.start
+	}
+	return h.episodes[0].begin
 }

@@ -6,7 +6,7 @@
 //
 // A [Scenario] is data: an [Environment] and a list of steps. The table in actions.go defines the
 // steps. A run records a history of what clients experienced and of what Remora reported. The same
-// six checks judge every run, and they know nothing about causes: see [Check].
+// checks judge every run, and they know nothing about causes: see [Check].
 //
 // After the last step, a simulated operator waits for writes and follows the printed remedies. Then
 // all faults end, the operator waits again, and the data of the servers are compared.

@@ -3,6 +3,7 @@ package explore
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,6 +26,13 @@ var (
 		{3, "flush", "servers replicas replica1 primary", ""},
 		{4, "purge-logs", "servers replica1 replicas primary", ""},
 		{8, "stop-receiver stop-receiver stop-applier", "replica1 replica2 replicas replicas", ""},
+		{3, "delay", "replica1 replica2 replica2", ""},
+		{2, "unstore-account", "replicas replica1", ""},
+		{2, "create-myisam", "", ""},
+		{3, "slow-commits", "primary servers", ""},
+		{6, "report", "servers", ""},
+		{4, "revoke", "replicas replicas replica1", ""},
+		{3, "replace-certificate", "", ""},
 		{4, "write-directly", "replica1 replica1 replica2 old-primary", ""},
 		{4, "restore-backup", "primary old-primary replica1", ""},
 		{3, "interrupt-clone", "replica1 replica2", ""},
@@ -94,6 +102,8 @@ func Generate(seed uint64) Scenario {
 			s.Steps = append(s.Steps, g.step(s, events, round > 0))
 		}
 	}
+	s.Environment.TLS = s.Environment.TLS ||
+		slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Action == "replace-certificate" })
 	return s
 }
 
@@ -126,6 +136,7 @@ func (g generator) environment() Environment {
 		ProxySQL: pick(g, "", "", usualProxySQL, usualProxySQL, clusteredProxySQL), Policy: pick(g, "", "anti_flap: 0s"),
 	}
 	e.Chain = e.Servers > 2 && g.percent(20)
+	e.OwnSemiSync = !e.SemiSync && g.percent(30)
 	e.NativePassword = e.Version == "mysql-8.0" && g.percent(40)
 	if next := map[lab.Version]lab.Version{"mysql-8.0": "mysql-8.4", "mysql-8.4": "mysql-9"}[e.Version]; g.percent(35) {
 		e.ReplicaVersion = next

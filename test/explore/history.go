@@ -13,6 +13,10 @@ type history struct {
 	samples    []sample
 	episodes   []episode
 	records    []record // `remora recoveries` at the end
+	// isDurable says that the policy is semi_sync, and hasFastDisks that commits are not synced.
+	isDurable, hasFastDisks bool
+	// replicasNeeded is how many replicas must be healthy, so that enough of them acknowledge.
+	replicasNeeded int
 	// shunsBrokenReplicas says that the servers run MariaDB, and that ProxySQL has lag limits.
 	shunsBrokenReplicas bool
 }
@@ -62,15 +66,67 @@ func (e episode) overlaps(from, to time.Time) bool {
 	return !e.begin.After(to) && (e.end.IsZero() || e.effect&permanent != 0 || !e.end.Before(from))
 }
 
+// isActive is [episode.overlaps] for the step itself, without what it leaves behind.
+func (e episode) isActive(from, to time.Time) bool {
+	return !e.begin.After(to) && (e.end.IsZero() || !e.end.Before(from))
+}
+
 // isOnNode reports whether the target is a sidecar or a proxy.
 func (e episode) isOnNode() bool { return e.target != nil && e.target.kind != server }
 
-// excusesErrors reports whether the clients of a node may get errors because of the episode.
-func (e episode) excusesErrors(node int) bool {
-	if !e.isOnNode() {
-		return e.effect&unhealthy != 0
+// excuses reports whether a step explains an error of an operation. The fault of a replica explains
+// failed reads. It explains failed writes only if commits or a switchover needed that replica.
+func (h *history) excuses(o operation) bool {
+	from, faulty, isSwitching := o.sent.Add(-recoveryTime), map[int]bool{}, false
+	for _, e := range h.episodes {
+		switch {
+		case !e.isActive(from, o.done):
+		case e.isOnNode():
+			if e.target.index == o.node && (e.effect&hitsClients != 0 || e.target.kind == proxy && e.effect&unusable != 0) {
+				return true
+			}
+		case e.effect&unhealthy == 0:
+			isSwitching = isSwitching || e.effect&switches != 0
+		case e.target == nil || o.kind == read || h.wasPrimary(e.target.index, from, o.done):
+			return true
+		default:
+			faulty[e.target.index] = true
+		}
 	}
-	return e.target.index == node && (e.effect&hitsClients != 0 || e.target.kind == proxy && e.effect&unusable != 0)
+	return len(faulty) > 0 && (isSwitching || h.healthyReplicas(o.sent, faulty) < h.replicasNeeded)
+}
+
+// wasPrimary reports whether the status named a server as the primary in a period, or just before
+// or after it.
+func (h *history) wasPrimary(server int, from, to time.Time) bool {
+	last := 0
+	for _, s := range h.samples {
+		if s.Primary == "" {
+			continue
+		}
+		if !s.at.Before(from) && (last == server || s.primary == server) {
+			return true
+		}
+		if last = s.primary; s.at.After(to) {
+			break
+		}
+	}
+	return last == server
+}
+
+// healthyReplicas counts the replicas that received at a time, without the faulty ones.
+func (h *history) healthyReplicas(at time.Time, faulty map[int]bool) (n int) {
+	for _, s := range slices.Backward(h.samples) {
+		if s.at.Before(at) && s.leader != "" {
+			for _, i := range s.Instances {
+				if i.IO == "Yes" && !faulty[i.server] && i.server != s.primary {
+					n++
+				}
+			}
+			break
+		}
+	}
+	return n
 }
 
 // any reports whether a matching episode has an effect between from and to.

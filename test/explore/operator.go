@@ -29,9 +29,10 @@ const (
 func (r *run) awaitProgress(ctx context.Context) {
 	defer r.awaitAgreement(ctx)
 	defer r.endExclusions(ctx)
+	defer r.countProgress()
 	began := time.Now()
 	deadline, attempts := began.Add(progressTime), map[string]int{}
-	if r.hasFailed(Progress) { // the scenario has its verdict; this wait only lets the data be compared
+	if r.hasNoProgress() { // the scenario has its verdict; this wait only lets the data be compared
 		deadline = began.Add(remedyTime)
 	}
 	var advice string
@@ -70,13 +71,20 @@ func (r *run) awaitProgress(ctx context.Context) {
 	}
 }
 
+// countProgress notes that the check of progress has applied, unless no writes were expected.
+func (r *run) countProgress() {
+	if r.clientsWrite(time.Time{}) || r.hasNoProgress() {
+		r.apply(Progress)
+	}
+}
+
 // reportNoProgress reports that writes have not returned since a time.
 func (r *run) reportNoProgress(ctx context.Context, h *history, s status, began time.Time) {
 	rule := "no remedy"
 	if s.Writes.Command+s.Writes.LastResort != "" {
 		rule = "remedy does not work"
 	}
-	if !r.hasFailed(Progress) {
+	if !r.hasNoProgress() {
 		r.report(Violation{Progress, rule, fmt.Sprintf("writes did not return within %.0f s (%s). The status said: %s",
 			time.Since(began).Seconds(), h.lastError(write, -1, h.end), s.summary()), true})
 	}
@@ -121,6 +129,10 @@ func (r *run) whyNoWrites(ctx context.Context) string {
 	case r.has(nil, blocksRemora) || r.has(r.primary(), blocksPrimary):
 		return "an administrator prevents them"
 	}
+	return r.whyServersCannotCommit(ctx)
+}
+
+func (r *run) whyServersCannotCommit(ctx context.Context) string {
 	usable, complete, isCut := 0, 0, false
 	h := r.history()
 	for _, c := range r.servers {
@@ -136,11 +148,13 @@ func (r *run) whyNoWrites(ctx context.Context) string {
 		}
 	}
 	switch {
-	case complete == 0:
+	case usable == 0:
+		return "no server is reachable"
+	case complete == 0 && r.env.SemiSync:
 		return "no reachable server has all acknowledged rows"
-	case r.env.SemiSync && usable < r.serversForCommit():
+	case r.env.SemiSync && usable < r.env.serversForCommit():
 		return "too few reachable servers can acknowledge"
-	case r.env.SemiSync && usable == r.serversForCommit() && isCut && !r.has(r.primary(), unusable):
+	case r.env.SemiSync && usable == r.env.serversForCommit() && isCut && !r.has(r.primary(), unusable):
 		return "a commit needs all remaining servers, and they cannot reach each other"
 	}
 	return ""
@@ -155,11 +169,23 @@ func (r *run) isCutFromPrimary(c *component) bool {
 var waitCount = regexp.MustCompile(`wait_count: (\d)`)
 
 // serversForCommit returns how many servers a commit needs under semi-sync.
-func (r *run) serversForCommit() int {
-	if m := waitCount.FindStringSubmatch(r.env.Policy); m != nil {
+func (e Environment) serversForCommit() int {
+	if m := waitCount.FindStringSubmatch(e.Policy); m != nil {
 		return 1 + int(m[1][0]-'0')
 	}
 	return 2
+}
+
+// replicasNeeded returns how many replicas must be healthy for a commit. The end of a chain does
+// not acknowledge.
+func (e Environment) replicasNeeded() int {
+	switch {
+	case !e.SemiSync && !e.OwnSemiSync:
+		return 0
+	case e.Chain:
+		return e.serversForCommit()
+	}
+	return e.serversForCommit() - 1
 }
 
 // awaitAgreement continues the run while the status seems to disagree with the clients, so that the
@@ -231,6 +257,9 @@ func (r *run) followRemedy(ctx context.Context, s status) bool {
 
 func (r *run) runRemedy(ctx context.Context, line, advice string) error {
 	if args, found := strings.CutPrefix(line, "remora "); found {
+		for arg := range strings.FieldsSeq(args) {
+			r.noteOperator(r.serverAt(arg))
+		}
 		return r.runAdvisedCommand(ctx, strings.Fields(args), advice)
 	}
 	r.note("$ %s", line)
@@ -239,6 +268,7 @@ func (r *run) runRemedy(ctx context.Context, line, advice string) error {
 		if c == nil || r.has(c, unusable) {
 			return errors.New("the server cannot be reached")
 		}
+		r.noteOperator(c)
 		return execute(ctx, c, strings.Split(m[3], ";")...)
 	}
 	m := serviceRemedy.FindStringSubmatch(line)
@@ -256,6 +286,16 @@ func (r *run) runRemedy(ctx context.Context, line, advice string) error {
 	return nil
 }
 
+// noteOperator records that the operator changes a server, so that nobody blames Remora for that.
+func (r *run) noteOperator(c *component) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if now := time.Now(); c != nil {
+		r.episodes = append(r.episodes, &episode{step: Step{Action: "follow-advice"}, target: c, effect: changesReplication,
+			begin: now, end: now})
+	}
+}
+
 // runAdvisedCommand runs a command of Remora and confirms its question. A command that replaces
 // data must not destroy the last copy of a row, unless it has --allow-data-loss and the advice
 // asks for a backup first. After a dry run that passes, the real one follows.
@@ -268,7 +308,7 @@ func (r *run) runAdvisedCommand(ctx context.Context, args []string, advice strin
 	}
 	if args[0] == "failover" || args[0] == "rejoin" || slices.Contains(args, "--force") {
 		args = append(args, "--yes")
-		defer r.end(ctx, r.beginEffect(disturbs))
+		defer r.end(ctx, r.beginCommand(args))
 	}
 	hasBackup := slices.Contains(args, "--allow-data-loss") && strings.Contains(strings.ToLower(advice), "back up") &&
 		slices.ContainsFunc(args, func(a string) bool { return r.serverAt(a) != nil && strings.Contains(advice, a) })
@@ -279,6 +319,19 @@ func (r *run) runAdvisedCommand(ctx context.Context, args []string, advice strin
 		return fmt.Errorf("exit code %d", out.code)
 	}
 	return nil
+}
+
+// beginCommand starts the episode of a command that disturbs a server. Only a rejoin is limited to
+// the server that it names.
+func (r *run) beginCommand(args []string) *episode {
+	e := r.beginEffect(disturbs | changesReplication)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if n := slices.IndexFunc(args, func(arg string) bool { return r.serverAt(arg) != nil }); n >= 0 &&
+		args[0] == "rejoin" {
+		e.target = r.serverAt(args[n])
+	}
+	return e
 }
 
 var binlogRemedy = regexp.MustCompile(`enable log_bin and log_replica_updates on (\S+), and restart`)

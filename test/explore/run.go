@@ -40,6 +40,8 @@ type Result struct {
 	Violations []Violation `json:"violations,omitempty"`
 	// Err says why the scenario could not be judged, such as a server that did not start.
 	Err error `json:"-"`
+	// Applied are the checks that had something to judge.
+	Applied []Check `json:"applied,omitempty"`
 	// Writes is the number of acknowledged writes.
 	Writes int    `json:"writes"`
 	Logs   string `json:"logs,omitempty"` // the directory with the logs of a failed run
@@ -67,6 +69,7 @@ type run struct {
 	log        history // without the episodes
 	episodes   []*episode
 	roles      roles
+	applied    []Check
 	violations []Violation
 	timeline   []string
 	lastSeen   map[[2]int]string // the last result of each client, for the timeline
@@ -80,6 +83,8 @@ func (rn Runner) Run(ctx context.Context, s Scenario) (result Result) {
 	}
 	r := &run{show: rn.Timeline, cuts: map[*[]lab.Cut]bool{}, roles: roles{oldPrimary: -1}, lastSeen: map[[2]int]string{}}
 	r.log = history{nodes: s.Environment.nodes(), start: time.Now(),
+		isDurable: s.Environment.SemiSync, hasFastDisks: s.Environment.FastDisks,
+		replicasNeeded:      s.Environment.replicasNeeded(),
 		shunsBrokenReplicas: s.Environment.ProxySQL != "" && s.Environment.version(0).Flavor() == lab.MariaDB}
 	running, cancel := context.WithTimeout(ctx, runTimeout)
 	needs := s.needs()
@@ -98,7 +103,7 @@ func (rn Runner) Run(ctx context.Context, s Scenario) (result Result) {
 		r.clients.stop()
 	}
 	r.background.Wait()
-	result.Violations = r.violations
+	result.Violations, result.Applied = r.violations, r.applied
 	for _, o := range r.log.operations {
 		if o.isAcknowledgedWrite() {
 			result.Writes++
@@ -207,13 +212,23 @@ func (r *run) play(ctx context.Context, s Scenario) error {
 	r.endAll(ctx, slices.DeleteFunc(r.inForce(), func(e *episode) bool { return e.effect&idle == 0 }))
 	sleep(ctx, stepPause)
 	r.awaitProgress(ctx)
-	if lasting := r.inForce(); len(lasting) > 0 {
+	isTested := r.checkReady(ctx)
+	if r.endFaults(ctx) && !isTested && r.checkReady(ctx) {
+		r.endFaults(ctx)
+	}
+	return r.conclude(ctx)
+}
+
+// endFaults ends the lasting steps and waits for writes. It reports whether there were any.
+func (r *run) endFaults(ctx context.Context) bool {
+	lasting := r.inForce()
+	if len(lasting) > 0 {
 		r.note("all faults end")
 		r.endAll(ctx, lasting)
 		sleep(ctx, stepPause)
 		r.awaitProgress(ctx)
 	}
-	return r.conclude(ctx)
+	return len(lasting) > 0
 }
 
 // step runs a step for all its targets at the same time.
@@ -256,7 +271,7 @@ func (r *run) perform(ctx context.Context, step Step, c *component) error {
 		name += " [" + c.Name + "]"
 	}
 	// A fault of the network does not depend on the process, and "repair" ends the other fault.
-	touchesProcess := c != nil && a.effect&^expects != 0 && (a.needs != network || a.effect&exclusive != 0)
+	touchesProcess := c != nil && a.effect&^(expects|switches) != 0 && (a.needs != network || a.effect&exclusive != 0)
 	if touchesProcess && (r.has(c, exclusive) || c.kind == sidecar && a.effect&hitsClients != 0 &&
 		r.has(r.proxyComponents[c.index], exclusive)) {
 		r.note("step: %s: skipped, because the target has another fault", name)
@@ -424,10 +439,17 @@ func (r *run) report(violations ...Violation) {
 	}
 }
 
-func (r *run) hasFailed(check Check) bool {
+// apply notes that checks have something to judge in this run.
+func (r *run) apply(checks ...Check) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.ContainsFunc(r.violations, func(v Violation) bool { return v.Check == check })
+	r.applied = slices.Compact(slices.Sorted(slices.Values(append(r.applied, checks...))))
+}
+
+func (r *run) hasNoProgress() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.violations, func(v Violation) bool { return v.Check == Progress })
 }
 
 // note adds an event to the timeline.

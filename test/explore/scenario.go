@@ -35,6 +35,8 @@ type Environment struct {
 	// Chain lets the last server replicate from db1.
 	Chain    bool `yaml:"chain,omitempty"`
 	SemiSync bool `yaml:"semi_sync,omitempty"`
+	// OwnSemiSync enables semi-sync by hand, whatever the policy is. A restart of the primary ends it.
+	OwnSemiSync bool `yaml:"own_semi_sync,omitempty"`
 	// FastDisks sets sync_binlog=0 and innodb_flush_log_at_trx_commit=2.
 	FastDisks bool `yaml:"fast_disks,omitempty"`
 	// ServerDefaults restores the servers' own defaults for timeouts, limits and name resolution.

@@ -96,6 +96,14 @@ func (s *site) serverAt(address string) *component {
 	return nil
 }
 
+// numberOf returns the number of the server with an address; -1 if there is none.
+func (s *site) numberOf(address string) int {
+	if c := s.serverAt(address); c != nil {
+		return c.index
+	}
+	return -1
+}
+
 // serverArgs returns the options of a server beyond those of the lab.
 func (s *site) serverArgs(i int) []string {
 	// The generated ID of a row tells the client which server has acknowledged it.
@@ -136,6 +144,9 @@ func (s *site) startServers(ctx context.Context, needs feature) (err error) {
 	if s.certFile, s.keyFile, err = s.lab.Certificate(names...); err != nil {
 		return err
 	}
+	if err := s.lab.Exec(ctx, "cp", s.certFile, s.certFile+".ca"); err != nil { // a step can replace the certificate
+		return err
+	}
 	spec := lab.Spec{Servers: len(s.servers), Hosts: hostsOf(s.servers...), Adjust: func(i int, o *lab.ServerOptions) {
 		o.Flavor, o.Program, o.ExtraArgs = s.env.version(i).Flavor(), programs[i], s.serverArgs(i)
 		o.Resumes, o.Appliers, o.SourceTLS, o.ShiftableClock = true, s.env.Appliers, s.env.TLS, needs&clocks != 0
@@ -146,6 +157,7 @@ func (s *site) startServers(ctx context.Context, needs feature) (err error) {
 			o.Disk = diskSize
 		}
 	}}
+	spec.Server.SemiSync = s.env.OwnSemiSync
 	if s.env.Chain {
 		spec.Chain = map[int]int{len(s.servers) - 1: 1}
 	}
@@ -304,7 +316,7 @@ func (s *site) config(i int, nodes []string, publicKeys string) string {
 		dataDir = ":memory:"
 	}
 	if s.env.TLS {
-		security = fmt.Sprintf(`tls: {mode: verify, ca: %q}, replication_tls: "on"`, s.certFile)
+		security = fmt.Sprintf(`tls: {mode: verify, ca: %q}, replication_tls: "on"`, s.certFile+".ca")
 	}
 	policy := []string{"durability: async"}
 	if s.env.SemiSync {

@@ -131,7 +131,7 @@ func TestEveryAlertFiresForItsCause(t *testing.T) {
 	server := httptest.NewServer(receiver)
 	defer server.Close()
 	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{Logf: t.Logf}), fleet.Options{
-		Policy: "anti_flap: 0s\nrepair: {stopped: leave}",
+		Policy: "anti_flap: 0s\nrepair: {stopped: leave}\nhooks:\n  before_failover:\n    - {command: 'true'}",
 		Config: "webhooks:\n  - {name: test, url: " + server.URL + "}\n"})
 	must(t, err)
 	p := startPrometheus(t, ctx, f)
@@ -142,6 +142,7 @@ func TestEveryAlertFiresForItsCause(t *testing.T) {
 	for _, name := range []string{"RemoraNoLeader", "RemoraWritesBlocked", "RemoraFinding"} {
 		p.fires(t, ctx, name, false)
 	}
+	p.fires(t, ctx, "RemoraReadinessWarning", true) // the hook has never run
 	must(t, f.Proxies[2].Kill())
 	p.fires(t, ctx, "RemoraWritesPartlyBlocked", true)
 	must(t, f.Proxies[2].Start(ctx))
@@ -161,7 +162,7 @@ func TestEveryAlertFiresForItsCause(t *testing.T) {
 		must(t, s.Kill())
 	}
 	p.fires(t, ctx, "RemoraFinding", true)
-	p.fires(t, ctx, "RemoraFailoverBlocked", true)
+	p.fires(t, ctx, "RemoraNotReady", true)
 	must(t, primary.Kill())
 	p.fires(t, ctx, "RemoraWritesBlocked", true)
 	for _, s := range f.DB.Servers {

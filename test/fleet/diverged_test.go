@@ -33,6 +33,7 @@ func diverge(t *testing.T, ctx context.Context, f *fleet.Fleet, writes ...string
 		now, err := f.Primary(ctx)
 		return err == nil && now != old, fmt.Sprint(err)
 	})
+	startWhenMoved(t, ctx, others, old)
 	must(t, old.Start(ctx))
 	return old
 }

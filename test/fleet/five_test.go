@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -58,6 +59,13 @@ func TestFiveServers(t *testing.T) {
 		if i := slices.Index(f.DB.Servers, promoted); i != direct && i != intermediate {
 			t.Errorf("%s was promoted, which is neither of the direct replicas in time", promoted.Name)
 		}
+		// The relay log of the delayed replica has the last copy of a write, so an operator decides.
+		late := f.DB.Servers[delayed].Addr
+		if text := found(t, ctx, f, "ConnectedToWrongPrimary", late).Message; !strings.Contains(text, "relay log") {
+			t.Errorf("the finding is %q", text)
+		}
+		remora(t, ctx, f, "", "rejoin", fleet.Cluster, late, "--yes").want(t, 3, "only copy")
+		remora(t, ctx, f, "", "rejoin", fleet.Cluster, late, "--allow-data-loss", "--yes").want(t, 0)
 		must(t, f.Converged(ctx))
 		routed(t, ctx, f, promoted.Addr)
 		eventually(t, ctx, "all to follow "+promoted.Name, func() (bool, string) {

@@ -33,11 +33,12 @@ hooks:
     - {command: '%s'}
     - {command: 'echo {orchestratorHost} >>%s; while test -d %s -a ! -e %s; do sleep 0.05; done', timeout: 1m}
   before_failover:
-    - {command: 'echo going', timeout: 5s}
+    - {command: 'echo going $REMORA_TEST {failedHost}; test -e %s', timeout: 5s}
   after_failover:
     - {command: '%s'}
     - {command: 'sleep 1000', timeout: 500ms}
-`, file("detected"), file("yes"), writes("switchover"), file("ran"), dir, file("open"), writes("failover"))
+`, file("detected"), file("yes"), writes("switchover"), file("ran"), dir, file("open"), file("yes"),
+		writes("failover"))
 	ctx, f, load := start(t,
 		fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true}}, Policy: policy},
 		forSwitchover(lab.LoadOptions{Writers: 4, Pace: 5 * time.Millisecond}))
@@ -59,7 +60,22 @@ hooks:
 	remora(t, ctx, f, "", "recoveries", stopped.Intent.ID).want(t, 0, "aborted", "asked", "not today")
 	remora(t, ctx, f, "", "hooks", fleet.Cluster, "before_switchover").want(t, 0, "test -e "+file("yes"))
 
+	// A test runs a hook inside the service, and only after a confirmation.
+	status := func(code int, text string) {
+		t.Helper()
+		eventually(t, ctx, text, func() (bool, string) {
+			out := remora(t, ctx, f, "", "status")
+			return out.code == code && strings.Contains(out.stdout, text), out.stdout
+		})
+	}
+	status(0, "has never succeeded on the leader")
+	remora(t, ctx, f, "", "hooks", "test", fleet.Cluster, "before_failover").want(t, 3)
+	remora(t, ctx, f, "", "hooks", "test", fleet.Cluster, "before_failover", "--yes").want(t, 2, "going 1 test.invalid")
+	status(7, "hook before_failover 1 would stop a failover")
 	must(t, os.WriteFile(file("yes"), nil, 0o600))
+	remora(t, ctx, f, "", "hooks", "test", fleet.Cluster, "before_failover", "--yes").want(t, 0)
+	status(0, "Failover  ready")
+
 	remora(t, ctx, f, "", "switchover", fleet.Cluster).want(t, 0, "writes impossible for")
 	killed := killInHook(t, ctx, f, file("ran"))
 	must(t, os.WriteFile(file("open"), nil, 0o600))

@@ -74,7 +74,7 @@ func TestAThawedPrimaryWithAnUnsentHeartbeatRejoins(t *testing.T) {
 	others, err := replicas(ctx, f)
 	must(t, err)
 	eventually(t, ctx, "a heartbeat that no replica has received", func() (bool, string) {
-		must(t, each(ctx, others, (*lab.Server).StopReceiver)) // again, because Remora starts them
+		must(t, each(ctx, others, (*lab.Server).StopReceiver))
 		position, err := old.Position(ctx)
 		must(t, err)
 		return !slices.ContainsFunc(others, func(s *lab.Server) bool {
@@ -89,7 +89,23 @@ func TestAThawedPrimaryWithAnUnsentHeartbeatRejoins(t *testing.T) {
 		return err == nil && c.Mode == "open" && string(c.Primary) != old.Addr, c.Message
 	})
 	must(t, old.Thaw())
+	startWhenMoved(t, ctx, others, old)
 	must(t, f.Converged(ctx))
+}
+
+// startWhenMoved starts stopped receivers as a person does, after Remora has given them a new
+// source.
+func startWhenMoved(t *testing.T, ctx context.Context, replicas []*lab.Server, old *lab.Server) {
+	t.Helper()
+	for _, s := range replicas {
+		eventually(t, ctx, "a new source for "+s.Name, func() (bool, string) {
+			r, err := s.Replica(ctx)
+			return err == nil && (r == nil || r.SourcePort != old.Port), fmt.Sprint(r, err)
+		})
+		if r, _ := s.Replica(ctx); r != nil {
+			must(t, s.StartReceiver(ctx))
+		}
+	}
 }
 
 // freezeUnsent freezes a primary while a client waits for the acknowledgement of transactions that

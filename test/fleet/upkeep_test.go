@@ -36,6 +36,16 @@ func TestAFleetThroughItsTroubles(t *testing.T) {
 	nothingLost(t, ctx, f, load)
 }
 
+// blockApplier locks rows. The checks before a switchover find only the lock of a table.
+func blockApplier(t *testing.T, ctx context.Context, s *lab.Server) (unlock func()) {
+	t.Helper()
+	lock, err := s.DB().BeginTx(ctx, nil)
+	must(t, err)
+	_, err = lock.ExecContext(ctx, "SELECT COUNT(*) FROM lab.writes LOCK IN SHARE MODE")
+	must(t, err)
+	return func() { _ = lock.Rollback() } // if the session was ended, so was the lock
+}
+
 // switchoverFails: the target cannot apply what it receives, so it cannot catch up.
 func switchoverFails(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) {
 	primary, err := f.Primary(ctx)
@@ -43,11 +53,8 @@ func switchoverFails(t *testing.T, ctx context.Context, f *fleet.Fleet, load *la
 	others, err := replicas(ctx, f)
 	must(t, err)
 	target := others[0]
-	lock, err := target.DB().Conn(ctx)
-	must(t, err)
-	defer lock.Close()
-	_, err = lock.ExecContext(ctx, "LOCK TABLES lab.writes READ")
-	must(t, err)
+	unlock := blockApplier(t, ctx, target)
+	defer unlock()
 
 	began := time.Now()
 	out := remora(t, ctx, f, "", "switchover", fleet.Cluster, "--to", target.Addr, "--timeout", "1500ms")
@@ -55,8 +62,7 @@ func switchoverFails(t *testing.T, ctx context.Context, f *fleet.Fleet, load *la
 	routed(t, ctx, f, primary.Addr)
 	_, err = load.AwaitWrites(ctx, time.Now())
 	must(t, err)
-	_, err = lock.ExecContext(ctx, "UNLOCK TABLES")
-	must(t, err)
+	unlock()
 	must(t, f.Converged(ctx))
 
 	if now, err := f.Primary(ctx); err != nil || now != primary {

@@ -302,15 +302,7 @@ func (w *walker) begin(t *testing.T, ctx context.Context, o *one, leader int) (u
 	case failing:
 		others, err := replicas(ctx, w.Fleet)
 		must(t, err)
-		lock, err := others[0].DB().Conn(ctx)
-		must(t, err)
-		_, err = lock.ExecContext(ctx, "LOCK TABLES lab.writes READ")
-		must(t, err)
-		to, within = others[0].Addr, 1500*time.Millisecond
-		unlock = func() {
-			_, _ = lock.ExecContext(ctx, "UNLOCK TABLES") // where the session was ended, so was the lock
-			_ = lock.Close()
-		}
+		to, within, unlock = others[0].Addr, 1500*time.Millisecond, blockApplier(t, ctx, others[0])
 	}
 	w.ask(t, ctx, o, leader, to, within)
 	return unlock

@@ -41,6 +41,7 @@ var operations = []operation{
 	{"POST " + cluster + "/pause", "operate", "Pause a cluster", api.PauseRequest{}, api.PauseReply{}, ""},
 	{"POST " + cluster + "/resume", "operate", "Resume a cluster", api.ResumeRequest{}, nil, ""},
 	{"POST " + cluster + "/manage", "operate", "Manage an observed cluster", api.ManageRequest{}, api.ManageReply{}, ""},
+	{"POST " + cluster + "/hook-test", "admin", "Run a hook as a test", api.HookTestRequest{}, failover.HookResult{}, ""},
 	{"POST " + cluster + "/release", "operate", "Stop managing a cluster", api.ManageRequest{}, api.ManageReply{}, ""},
 	{"POST " + cluster + "/rejoin", "operate", "Make a server a replica", api.RejoinRequest{}, api.RejoinReply{}, ""},
 	{"POST " + cluster + "/moves", "operate", "Move, stop or start replicas", api.MoveRequest{}, api.MoveReply{}, ""},

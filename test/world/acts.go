@@ -289,10 +289,15 @@ func (s *server) repoint(ctx context.Context, step failover.Step) error {
 		s.stopIO()
 		s.setSemiSync(step.SemiSync)
 	}
-	s.startSQL()
-	s.startIO()
+	s.startApplier(step)
+	if !step.Limits.KeepsReceiver {
+		s.startIO()
+	}
 	s.notify()
 	s.w.mu.Unlock()
+	if step.Limits.KeepsReceiver {
+		return nil
+	}
 	return s.receives(ctx)
 }
 
@@ -306,10 +311,17 @@ func (s *server) stopReceiving(_ context.Context, step failover.Step) error {
 	if s.sqlError != "" {
 		return errors.New(s.sqlError)
 	}
-	s.startSQL()
+	s.startApplier(step)
 	s.stopIO()
 	s.notify()
 	return nil
+}
+
+// startApplier starts the SQL thread unless the step must leave it stopped.
+func (s *server) startApplier(step failover.Step) {
+	if !step.Limits.KeepsApplier {
+		s.startSQL()
+	}
 }
 
 func (s *server) startReplica(ctx context.Context, step failover.Step) error {
@@ -329,7 +341,7 @@ func (s *server) startReplica(ctx context.Context, step failover.Step) error {
 	if step.Reconnect {
 		s.stopIO()
 	}
-	s.startSQL()
+	s.startApplier(step)
 	s.startIO()
 	s.notify()
 	s.w.mu.Unlock()

@@ -57,7 +57,7 @@ var sabotages = []sabotage{
 	// The wait for a proxy that may confirm its route also outlasts a lease from the leader. The
 	// second edit limits that wait to silent proxies.
 	{"skip the wait for leases", twoWriters, 271, []edit{
-		{"sidecar/heartbeat/evidence.go", "n.Name, left <= 0 && (", "n.Name, SABOTAGED || left <= 0 && ("},
+		{"sidecar/heartbeat/evidence.go", "n.Name, left <= 0 && ", "n.Name, SABOTAGED || left <= 0 && "},
 		{"failover/assess/silent.go", "p.Silent || p.Satisfies(epoch)", "p.Silent || !SABOTAGED && p.Satisfies(epoch)"},
 	}},
 	{"grant a lease without a quorum round", "leases", 3, []edit{

@@ -13,10 +13,10 @@ const tones: Record<string, Tone> = { yes: 'ok', partly: 'bad', no: 'bad', unkno
 export const toneOf = (answer: Answer): Tone => tones[answer.possible] ?? 'unknown';
 
 /** What to say below the headline while the clients of a cluster can write. */
-export function adviceFor({ paused, observed, failover_blockers: held }: Cluster): string {
+export function adviceFor({ paused, observed, readiness }: Cluster): string {
   if (observed) return 'This cluster is in observe mode.';
   if (paused) return 'Automatic failover is paused.';
-  return held?.length ? 'If the primary fails now, Remora will not fail over.' : 'Nothing to do now.';
+  return readiness?.level === 'off' ? 'If the primary fails now, Remora will not fail over.' : 'Nothing to do now.';
 }
 
 interface Props {

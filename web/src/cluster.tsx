@@ -9,7 +9,7 @@ import { Findings } from './findings';
 import { RecoveryTable } from './history';
 import { noCluster, useCluster } from './live';
 import { ClusterMap } from './map';
-import { Notices, pausesOf } from './notices';
+import { Notices, Readiness, pausesOf } from './notices';
 import { Page } from './page';
 import type { Act, Action } from './server';
 import { adviceFor } from './answer';
@@ -106,6 +106,7 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
             </div>
           </>
         }>
+        {!cluster.recovery && !paused && !observed && <Readiness cluster={cluster} />}
         <Notices cluster={cluster} />
         <ClusterMap cluster={cluster} act={act} />
       </Section>

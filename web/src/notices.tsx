@@ -1,8 +1,21 @@
-// Why Remora does not act: the cluster is paused or only observed.
+// Whether Remora would fail over: the result of the rehearsal, a pause, and the observe mode.
 import type { JSX } from 'preact';
 import { capital, time } from './format';
 import type { ClusterStatus as Cluster, Paused as Pause } from './types';
-import { Name, Status, marked } from './ui';
+import { Name, Status, type Tone, marked, prose } from './ui';
+
+const tones: Record<string, Tone> = { ready: 'ok', ready_with_loss: 'info', not_ready: 'warn', off: 'paused' };
+
+/** The result of the last rehearsal of a failover. */
+export function Readiness({ cluster: { readiness } }: { cluster: Cluster }): JSX.Element | null {
+  if (!readiness?.level) return null;
+  const [, level, reason] = /^([^:]*):? ?(.*)$/s.exec(readiness.message)!;
+  return (
+    <p id="readiness">
+      <Status tone={tones[readiness.level] ?? 'unknown'}>Failover: {level}</Status> {reason && prose(reason)}
+    </p>
+  );
+}
 
 /** The pauses that apply to a cluster: its own and that of the fleet. */
 export const pausesOf = (pause: Pause | null | undefined): Pause[] => (pause ? [pause, ...pausesOf(pause.other)] : []);

@@ -200,6 +200,57 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/clusters/{cluster}/hook-test": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Run a hook as a test */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["HookTestRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["HookResult"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/clusters/{cluster}/instances/{instance}": {
         parameters: {
             query?: never;
@@ -2269,6 +2320,15 @@ export interface components {
             /** @description Warnings are those of [Verdict], also if clients can write. */
             warnings?: string[];
         };
+        /** @description BlockingHook is what the leader knows about a hook whose failure stops a failover. */
+        BlockingHook: {
+            /** @description Name is the name of the hook: "hook before_failover 1". */
+            name: string;
+            /** @description HasSucceeded says that its present command has succeeded in the service of the leader. */
+            has_succeeded?: boolean;
+            /** @description Error says why it cannot run there, or why its last run has failed. */
+            error?: string;
+        };
         /** @description Bound is an upper limit for the transactions that a server has acknowledged. */
         Bound: {
             /** @description Set contains the GTIDs of the transactions. */
@@ -2341,6 +2401,8 @@ export interface components {
             server_tests?: components["schemas"]["ServerTest"][];
             /** @description See the description of Heartbeats. */
             heartbeats?: components["schemas"]["Heartbeats"];
+            /** @description BlockingHooks are the hooks that can stop a failover. */
+            blocking_hooks?: components["schemas"]["BlockingHook"][];
             /** @description Consumers have registered as replicas, but never answered as servers. They are not in Snapshot. */
             consumers?: string[];
             /** @description Losses are the recoveries that may have lost transactions and that nobody has acknowledged. */
@@ -2467,6 +2529,8 @@ export interface components {
             failover: string;
             /** @description Durability is the durability setting of the policy. */
             durability: string;
+            /** @description Readiness is the result of the last rehearsal of a failover. */
+            readiness: components["schemas"]["Readiness"];
             failover_blockers: components["schemas"]["Refusal"][] | null;
             /** @description Last is the last ended recovery, without its steps. */
             last?: components["schemas"]["Recovery"];
@@ -2562,6 +2626,13 @@ export interface components {
              */
             text?: string;
         };
+        /** @description ClusterReadiness says whether a cluster is ready for a failover. */
+        DoctorClusterReadiness: {
+            /** @description Cluster is the name of the cluster. */
+            cluster: string;
+            /** @description Readiness is the result of the rehearsal. */
+            readiness: components["schemas"]["Readiness"];
+        };
         /** @description Finding is what a check found in one place. */
         DoctorFinding: {
             /** @description Check is the name of the check. */
@@ -2620,11 +2691,10 @@ export interface components {
             sidecars: number;
             /** @description Checks is the number of checks in the catalogue. */
             checks: number;
-            /**
-             * @description Ready says that each cluster has a replica that could be promoted now, as far as the leader
-             *     knows.
-             */
+            /** @description Ready says that the rehearsal of each cluster has found no obstacle. Only the leader knows that. */
             ready: boolean;
+            /** @description Readiness contains the results of these rehearsals. */
+            readiness?: components["schemas"]["DoctorClusterReadiness"][];
             /** @description Paused are the clusters in which Remora starts no failover, because somebody paused them. */
             paused?: string[];
             findings: components["schemas"]["DoctorFinding"][] | null;
@@ -2699,6 +2769,13 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
+        /** @description Effect is what a step will do in the present state of its server. */
+        Effect: {
+            /** @description Kind is the kind of effect, such as "deletes_relay_log". */
+            kind: string;
+            /** @description Message describes the effect. It starts with a verb: "deletes the relay log of db2:3306". */
+            message: string;
+        };
         /** @description ErrorReply is the body of every answer that is not 2xx. */
         ErrorReply: {
             /** @description Error is the message for people. */
@@ -2715,6 +2792,16 @@ export interface components {
             last: number;
             /** @description Missed says that some events after the requested ID no longer exist. */
             missed: boolean;
+        };
+        /** @description Expiry is the end of a certificate or a password. */
+        Expiry: {
+            /** @description Subject names it, as in "the password of repl". */
+            subject: string;
+            /**
+             * Format: date-time
+             * @description At is when it expires.
+             */
+            at: string;
         };
         /** @description FailedQuery says why the queries of the policy have failed on an instance. */
         FailedQuery: {
@@ -2926,6 +3013,17 @@ export interface components {
             /** @description Error is empty if the hook succeeded. */
             error?: string;
         };
+        /** @description HookTestRequest runs one hook on the leader, as a test. */
+        HookTestRequest: {
+            /** @description Hook is the point of the hook, such as "before_failover". */
+            hook: string;
+            /** @description Number is the position among the hooks of this point, counted from 1. */
+            number: number;
+            /** @description DryRun checks the request and changes nothing. */
+            dry_run?: boolean;
+            /** @description By names the person or program that made the request. */
+            by?: string;
+        };
         /** @description InstanceStatus is a summary of one instance. */
         InstanceStatus: {
             /** @description Addr is the address of the server, as host:port. */
@@ -3011,6 +3109,8 @@ export interface components {
             replicas?: string[];
             /** @description Stopped are those of Replicas that were stopped or unreadable before the recovery. */
             stopped?: string[];
+            /** @description Settings are those that a person had made. Remora restores the ones that the recovery changes. */
+            settings?: components["schemas"]["ServerSettings"][];
             /** @description OutsideSources are the sources of From that are not part of the cluster. To does not get them. */
             outside_sources?: string[];
             /**
@@ -3155,10 +3255,21 @@ export interface components {
         };
         /** @description ManageRequest ends the observe mode of a cluster, or starts it with a release. */
         ManageRequest: {
+            /** @description Force manages a cluster although `remora doctor` reports an error. */
+            force?: boolean;
             /** @description DryRun checks the request and changes nothing. */
             dry_run?: boolean;
             /** @description By names the person or program that made the request. */
             by?: string;
+        };
+        /** @description ManualSettings are the settings of a person on one server that a recovery may have to change. */
+        ManualSettings: {
+            /** @description Stopped are the replication threads that the person has stopped. */
+            stopped?: components["schemas"]["Threads"];
+            /** @description Delay is the replication delay. */
+            delay?: string;
+            /** @description SemiSync says that commits wait for a replica, although the policy does not require it. */
+            semi_sync?: boolean;
         };
         /** @description ManualState is the result of a move that repairs must keep. */
         ManualState: {
@@ -3400,6 +3511,8 @@ export interface components {
             readers: components["schemas"]["PolicyReaders"];
             /** @description This setting is described in docs/reference/configuration.md. */
             hooks: components["schemas"]["PolicyHooks"];
+            /** @description RehearsalInterval is the time between two rehearsals of a failover. */
+            rehearsal_interval: string;
         };
         /** @description ClonePolicy says how Remora replaces all data of an instance. */
         PolicyClonePolicy: {
@@ -3693,6 +3806,24 @@ export interface components {
             /** @description Total is the number of proxies. */
             total: number;
         };
+        /** @description Readiness is the result of the rehearsal of a failover. */
+        Readiness: {
+            /** @description Level says whether a failover would work, and whether it can lose transactions. */
+            level: string;
+            /** @description Message is the level in words, with its main reason. */
+            message: string;
+            /** @description Target is the instance that would be promoted. */
+            target?: string;
+            /** @description Obstacles are the reasons why a failover would not work. */
+            obstacles?: components["schemas"]["Refusal"][];
+            /** @description Warnings name what may become an obstacle, such as a certificate that expires soon. */
+            warnings?: string[];
+            /**
+             * Format: date-time
+             * @description RehearsedAt is when the oldest test on a server began. It is omitted if a test is missing.
+             */
+            rehearsed_at?: string;
+        };
         /** @description Records are the records of a cluster, sorted by address. */
         Records: components["schemas"]["ServerRecord"][];
         /** @description Recovery is one failover or switchover with its outcome, kept as history. */
@@ -3803,6 +3934,8 @@ export interface components {
         };
         /** @description RecoveryReply is the decision about a request. */
         RecoveryReply: {
+            /** @description Readiness says whether an automatic failover would work. Only a dry run returns it. */
+            readiness?: components["schemas"]["Readiness"];
             /** @description Recovery is the ID of the recovery that has started. */
             recovery?: string;
             /** @description Decision contains the intent, or the reasons for a refusal. */
@@ -3859,6 +3992,25 @@ export interface components {
             command?: string;
             /** @description Overridable says that a forced request overrides this refusal. */
             overridable?: boolean;
+        };
+        /** @description Rehearsed is what a rehearsal has found on one server. */
+        Rehearsed: {
+            /**
+             * Format: date-time
+             * @description At is when it began.
+             */
+            at: string;
+            /** @description Obstacles are the reasons why a step would fail on the server. */
+            obstacles?: components["schemas"]["Refusal"][];
+            /** @description Expiries are the certificates and passwords with a limited lifetime. */
+            expiries?: components["schemas"]["Expiry"][];
+            /**
+             * @description Rights has a checksum of the hosts, the unsalted passwords and the write privileges of each
+             *     user. It has 16 bits, so that it does not reveal a password.
+             */
+            rights?: {
+                [key: string]: number;
+            };
         };
         /** @description RejoinReply is the result of a rejoin or of a dry run. */
         RejoinReply: {
@@ -4154,6 +4306,15 @@ export interface components {
             source?: string;
             /** @description StoppedBy is the recovery that may have left replication stopped. */
             stopped_by?: string;
+            /**
+             * @description Held are the replication threads that a person has stopped. An applier with an UNTIL condition
+             *     counts as stopped.
+             */
+            held?: components["schemas"]["Threads"];
+            /** @description StartedIdle says that the server has started without replication, so nobody has stopped it. */
+            started_idle?: boolean;
+            /** @description Restore are the earlier values of settings that a recovery has changed for a while. */
+            restore?: components["schemas"]["ManualSettings"];
             /** @description ClosedBy is the rolled back recovery whose delayed statement may set the primary read-only. */
             closed_by?: string;
             /** @description Manual is what an operator's last move has left. */
@@ -4169,6 +4330,13 @@ export interface components {
             /** @description WasUnsynced says that the server failed as a primary that did not sync its commits to disk. */
             was_unsynced?: boolean;
         };
+        /** @description ServerSettings are the ManualSettings of one server. */
+        ServerSettings: {
+            /** @description Instance is the address of the server, as host:port. */
+            instance: string;
+            /** @description Settings are those from before the recovery. */
+            settings: components["schemas"]["ManualSettings"];
+        };
         /** @description ServerTest is the result of the leader's tests with new sessions of what a recovery needs. */
         ServerTest: {
             /** @description Instance is the address of the server, as host:port. */
@@ -4183,12 +4351,21 @@ export interface components {
              *     login.
              */
             login?: string;
+            /**
+             * @description Failure is why a new session failed in any other way, such as an expired certificate. It never
+             *     prevents a recovery.
+             */
+            failure?: string;
+            /** @description Rehearsed is the part of the test that runs at the interval of rehearsals. */
+            rehearsed?: components["schemas"]["Rehearsed"];
             /** @description Replication is the reason why it refuses a login of the replication account. */
             replication?: string;
             /** @description Untested is the reason why the leader could not test the replication account. */
             untested?: string;
             /** @description Write is the reason why writes would fail although the instance is not read-only: a lock. */
             write?: string;
+            /** @description IsLocked says that the cause of Write is the lock of a session. */
+            is_locked?: boolean;
             /** @description Accounts are the names of the users that can log in, sorted. Empty: they were not read. */
             accounts?: string[];
             /** @description HasOldAccounts says that this test could not read the accounts, so they are from an earlier one. */
@@ -4325,6 +4502,10 @@ export interface components {
              *     applier or the stop of replication. Drain and Repoint also remove its replication delay.
              */
             blocks_writes?: boolean;
+            /** @description Delay is a replication delay that Repoint sets again. */
+            delay?: string;
+            /** @description Effects are what the step destroys, and the settings of a person that it changes. */
+            effects?: components["schemas"]["Effect"][];
             /** @description Optional steps may fail: the recovery continues, and a repair does the rest later. */
             optional?: boolean;
             /**
@@ -4372,6 +4553,13 @@ export interface components {
              * @description Unknown is the time since which the answer is unknown.
              */
             unknown?: string;
+        };
+        /** @description Threads selects replication threads. */
+        Threads: {
+            /** @description Receiver is the IO thread. */
+            receiver?: boolean;
+            /** @description Applier is the SQL thread. */
+            applier?: boolean;
         };
         /** @description TokenReply is a new API token. */
         TokenReply: {
@@ -4487,6 +4675,8 @@ export interface components {
             idle?: string[];
             /** @description Enabled says that the server has enabled events. */
             enabled?: boolean;
+            /** @description AlteredAt is the Unix time of the last change of any event; 0 if none is enabled. */
+            altered_at?: number;
         };
         /** @description File is a file that a sidecar renders from a store, such as the configuration of HAProxy. */
         TopologyFile: {
@@ -4665,6 +4855,11 @@ export interface components {
              *     last report, LeaseExpired stays false until an operator confirms that the proxy is fenced.
              */
             lease_expired?: boolean;
+            /**
+             * @description OutlastsLease says that the end of the lease would not fence the proxy, because its sidecar
+             *     cannot reach it or would leave it alone.
+             */
+            outlasts_lease?: boolean;
             /** @description Absent says that the node was a voter before the fleet was recovered, and has not joined since. */
             absent?: boolean;
             /**
@@ -4931,6 +5126,8 @@ export interface components {
             io_errno?: number;
             /** @description SQLErrno is the number of that error. */
             sql_errno?: number;
+            /** @description HasUntil says that replication was started with an UNTIL condition. */
+            has_until?: boolean;
             /**
              * @description NeverConnected says that the replica has not connected since its source was changed. So
              *     replication was not started after the change.
@@ -5236,6 +5433,7 @@ export type ActiveFinding = components['schemas']['ActiveFinding'];
 export type AgentSummary = components['schemas']['AgentSummary'];
 export type Anchor = components['schemas']['Anchor'];
 export type Availability = components['schemas']['Availability'];
+export type BlockingHook = components['schemas']['BlockingHook'];
 export type Bound = components['schemas']['Bound'];
 export type Candidate = components['schemas']['Candidate'];
 export type Case = components['schemas']['Case'];
@@ -5249,6 +5447,7 @@ export type ConfigReply = components['schemas']['ConfigReply'];
 export type ConfigRequest = components['schemas']['ConfigRequest'];
 export type Decision = components['schemas']['Decision'];
 export type DoctorAdvice = components['schemas']['DoctorAdvice'];
+export type DoctorClusterReadiness = components['schemas']['DoctorClusterReadiness'];
 export type DoctorFinding = components['schemas']['DoctorFinding'];
 export type DoctorFix = components['schemas']['DoctorFix'];
 export type DoctorPinnedSessions = components['schemas']['DoctorPinnedSessions'];
@@ -5258,8 +5457,10 @@ export type Doubt = components['schemas']['Doubt'];
 export type Downtime = components['schemas']['Downtime'];
 export type DowntimeRequest = components['schemas']['DowntimeRequest'];
 export type DrainRequest = components['schemas']['DrainRequest'];
+export type Effect = components['schemas']['Effect'];
 export type ErrorReply = components['schemas']['ErrorReply'];
 export type EventsReply = components['schemas']['EventsReply'];
+export type Expiry = components['schemas']['Expiry'];
 export type FailedQuery = components['schemas']['FailedQuery'];
 export type Finding = components['schemas']['Finding'];
 export type FindingCount = components['schemas']['FindingCount'];
@@ -5272,6 +5473,7 @@ export type FleetChange = components['schemas']['FleetChange'];
 export type Handover = components['schemas']['Handover'];
 export type Heartbeats = components['schemas']['Heartbeats'];
 export type HookResult = components['schemas']['HookResult'];
+export type HookTestRequest = components['schemas']['HookTestRequest'];
 export type InstanceStatus = components['schemas']['InstanceStatus'];
 export type Intent = components['schemas']['Intent'];
 export type Interruption = components['schemas']['Interruption'];
@@ -5284,6 +5486,7 @@ export type LostPart = components['schemas']['LostPart'];
 export type ManageChange = components['schemas']['ManageChange'];
 export type ManageReply = components['schemas']['ManageReply'];
 export type ManageRequest = components['schemas']['ManageRequest'];
+export type ManualSettings = components['schemas']['ManualSettings'];
 export type ManualState = components['schemas']['ManualState'];
 export type Move = components['schemas']['Move'];
 export type MoveList = components['schemas']['MoveList'];
@@ -5318,12 +5521,14 @@ export type PolicySwitchover = components['schemas']['PolicySwitchover'];
 export type PrivilegedSession = components['schemas']['PrivilegedSession'];
 export type PropertiesRequest = components['schemas']['PropertiesRequest'];
 export type ProxyCount = components['schemas']['ProxyCount'];
+export type Readiness = components['schemas']['Readiness'];
 export type Records = components['schemas']['Records'];
 export type Recovery = components['schemas']['Recovery'];
 export type RecoveryRecord = components['schemas']['RecoveryRecord'];
 export type RecoveryReply = components['schemas']['RecoveryReply'];
 export type RecoveryRequest = components['schemas']['RecoveryRequest'];
 export type Refusal = components['schemas']['Refusal'];
+export type Rehearsed = components['schemas']['Rehearsed'];
 export type RejoinReply = components['schemas']['RejoinReply'];
 export type RejoinRequest = components['schemas']['RejoinRequest'];
 export type Rejoining = components['schemas']['Rejoining'];
@@ -5339,6 +5544,7 @@ export type RescuedFile = components['schemas']['RescuedFile'];
 export type ResumeRequest = components['schemas']['ResumeRequest'];
 export type SemiSyncPlan = components['schemas']['SemiSyncPlan'];
 export type ServerRecord = components['schemas']['ServerRecord'];
+export type ServerSettings = components['schemas']['ServerSettings'];
 export type ServerTest = components['schemas']['ServerTest'];
 export type Session = components['schemas']['Session'];
 export type SessionRequest = components['schemas']['SessionRequest'];
@@ -5349,6 +5555,7 @@ export type Status = components['schemas']['Status'];
 export type Step = components['schemas']['Step'];
 export type StepResult = components['schemas']['StepResult'];
 export type Stopped = components['schemas']['Stopped'];
+export type Threads = components['schemas']['Threads'];
 export type TokenReply = components['schemas']['TokenReply'];
 export type TokenRequest = components['schemas']['TokenRequest'];
 export type TokenStatus = components['schemas']['TokenStatus'];

@@ -66,6 +66,16 @@ const (
 	TooManyWrongPasswords  = 3955
 )
 
+// DependsOnClient says that a refused login may succeed from another host, or a moment later.
+func DependsOnClient(err error) bool {
+	switch ErrorNumber(err) {
+	case hostBlocked, hostDenied, tlsRequired, TooManyConnections, TooManyUserConnections, userLimitReached, offlineMode,
+		ShuttingDown, NotReady:
+		return true
+	}
+	return false
+}
+
 // LacksPrivilege says whether the server rejected a statement because the account lacks a
 // privilege.
 func LacksPrivilege(err error) bool {

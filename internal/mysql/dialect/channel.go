@@ -105,6 +105,7 @@ func newChannel(line sqltext.Row, words columnWords) *Channel {
 		c.Lag = &lag
 	}
 	c.Delay, _ = line.Seconds("SQL_Delay")
+	c.HasUntil = line["Until_Condition"] != "" && line["Until_Condition"] != "None"
 	return c
 }
 

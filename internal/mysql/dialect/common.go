@@ -61,10 +61,11 @@ const eventsLimit = 1000
 // disabled when it set the server read-only has the server as its originator, and ran until then.
 // While the server is writable, somebody else disabled such an event. A row without names means
 // that events are enabled.
-const eventsOff = "(SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name FROM information_schema.EVENTS" +
+const eventsOff = "(SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name, 0 AS altered FROM information_schema.EVENTS" +
 	" WHERE STATUS = 'DISABLED' OR STATUS <> 'ENABLED' AND (ORIGINATOR <> @@GLOBAL.server_id" +
 	" OR @@GLOBAL.read_only IN ('0', 'OFF')) LIMIT 1001)" +
-	" UNION ALL (SELECT '', '' FROM information_schema.EVENTS WHERE STATUS = 'ENABLED' LIMIT 1)"
+	" UNION ALL (SELECT '', '', FLOOR(MAX(UNIX_TIMESTAMP(LAST_ALTERED))) FROM information_schema.EVENTS" +
+	" HAVING SUM(STATUS = 'ENABLED') > 0)"
 
 // addEvents adds the scheduled events if they were read.
 func (r *Reading) addEvents(results map[string]sqltext.Result) {
@@ -75,6 +76,9 @@ func (r *Reading) addEvents(results map[string]sqltext.Result) {
 	idle := slices.DeleteFunc(slices.Clone(events), func(e sqltext.Row) bool { return e["name"] == "" })
 	if len(idle) <= eventsLimit {
 		r.State.Events = &topology.Events{Idle: EventNames(idle), Enabled: len(idle) < len(events)}
+		for _, e := range events {
+			r.State.Events.AlteredAt = max(r.State.Events.AlteredAt, int64(e.Integer("altered")))
+		}
 	}
 }
 

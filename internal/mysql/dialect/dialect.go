@@ -33,6 +33,7 @@ type Dialect interface {
 	Stop(channel string) sqltext.Statement          // both threads
 	StopReceiver(channel string) sqltext.Statement  // the IO thread
 	Start(channel string) sqltext.Statement         // both threads
+	StartReceiver(channel string) sqltext.Statement // the IO thread
 	StartApplier(channel string) sqltext.Statement  // the SQL thread
 	ResetChannel(channel string) sqltext.Statement  // removes the source and its account
 	ResetRelayLog(channel string) sqltext.Statement // deletes the relay log and keeps the source
@@ -90,8 +91,12 @@ type Texts struct {
 	// query: the accounts that can write to a server that Remora has set read-only, as "grantee";
 	// empty if none can
 	PrivilegedUsers string
-	DisableEvent    string // the clause of ALTER EVENT for an event that runs on the primary only
-	NoChange        string // a statement that is logged and changes no data; empty if commits that wait prevent it
+	// Passwords is a query with a placeholder for a list of users. For each account it returns "name",
+	// the Unix time at which its password "expires" (0: never), the "most" wrong passwords that it
+	// tolerates (0: any number), and a "version" that changes with the account.
+	Passwords    string
+	DisableEvent string // the clause of ALTER EVENT for an event that runs on the primary only
+	NoChange     string // a statement that is logged and changes no data; empty if commits that wait prevent it
 	// ChangesRunning says that the source can be changed while the SQL thread runs.
 	ChangesRunning bool
 }
@@ -127,11 +132,11 @@ type SourceOptions struct {
 	At             topology.Coordinates // the position in the source's binary log; zero: use GTID
 	Heartbeat      time.Duration
 	Retry          time.Duration
-	TLS            *TLS // nil: keep the options
-	RequestKey     bool // the connection is not encrypted, so the replica needs the public key of the source
-	NoDelay        bool
-	Checks         ApplierChecks // of a new channel (MySQL)
-	Running        bool          // the SQL thread runs: only options of the receiver can be changed
+	TLS            *TLS           // nil: keep the options
+	RequestKey     bool           // the connection is not encrypted, so the replica needs the public key of the source
+	Delay          *time.Duration // nil: keep the delay
+	Checks         ApplierChecks  // of a new channel (MySQL)
+	Running        bool           // the SQL thread runs: only options of the receiver can be changed
 }
 
 // errTooOld is returned for a server before the first supported release.

@@ -24,6 +24,11 @@ var mariadbTexts = Texts{
 	PrivilegedUsers: "SELECT GRANTEE AS grantee FROM information_schema.USER_PRIVILEGES WHERE " + WhileWritable +
 		" AND (PRIVILEGE_TYPE = 'READ_ONLY ADMIN' OR PRIVILEGE_TYPE = 'SUPER' AND VERSION() REGEXP '^10[.]([5-9]|10)[.]')" +
 		" UNION " + privilegedByRole,
+	Passwords: "SELECT name, IF(days > 0, changed + days * 86400, 0) AS expires, version," +
+		" IF(@@max_password_errors < 4294967295, @@max_password_errors, 0) AS most FROM (SELECT User AS name," +
+		" MD5(Priv) AS version, CAST(JSON_VALUE(Priv, '$.password_last_changed') AS SIGNED) AS changed," +
+		" IFNULL(NULLIF(CAST(JSON_VALUE(Priv, '$.password_lifetime') AS SIGNED), -1), @@default_password_lifetime) AS days" +
+		" FROM mysql.global_priv WHERE User IN (%s)) a",
 	DisableEvent: "DISABLE ON SLAVE",
 }
 
@@ -90,6 +95,10 @@ func (mariadb) StopReceiver(c string) sqltext.Statement {
 
 func (mariadb) Start(c string) sqltext.Statement {
 	return sqltext.Plain("START SLAVE%s", connectionName(c))
+}
+
+func (mariadb) StartReceiver(c string) sqltext.Statement {
+	return sqltext.Plain("START SLAVE%s IO_THREAD", connectionName(c))
 }
 
 // StartApplier starts only the SQL thread. Call KeepRelayLog first.
@@ -185,8 +194,8 @@ func (mariadb) SetSource(o SourceOptions) sqltext.Statement {
 			b.Add("MASTER_USE_GTID=no, MASTER_LOG_FILE=%s, MASTER_LOG_POS=%d, ", sqltext.Quote(o.At.File), o.At.Pos)
 		}
 	}
-	if o.NoDelay {
-		b.Add("MASTER_DELAY=0, ")
+	if o.Delay != nil {
+		b.Add("MASTER_DELAY=%d, ", int(o.Delay.Seconds()))
 	}
 	b.Add("MASTER_CONNECT_RETRY=%d, MASTER_HEARTBEAT_PERIOD=%.3f", sqltext.WholeSeconds(o.Retry), o.Heartbeat.Seconds())
 	if o.TLS != nil {

@@ -52,6 +52,11 @@ func mysqlTexts(binlogEnd, disableEvent string) Texts {
 			" WHERE o.PROCESSLIST_ID = CONNECTION_ID() AND c.NESTING_EVENT_LEVEL = 0) now WHERE t.PROCESSLIST_ID IS NOT NULL",
 		UsableAccounts: "SELECT DISTINCT User AS name FROM mysql.user WHERE account_locked = 'N' AND" +
 			" password_expired = 'N' AND " + hasActivePlugin,
+		Passwords: "SELECT name, IF(days > 0, changed + days * 86400, 0) AS expires, version, most FROM (SELECT" +
+			" User AS name, CRC32(CONCAT(HEX(authentication_string), account_locked, password_expired)) AS version," +
+			" UNIX_TIMESTAMP(password_last_changed) AS changed, IFNULL(password_lifetime, @@default_password_lifetime) AS days," +
+			" IFNULL(User_attributes->>'$.Password_locking.failed_login_attempts', 0) AS most" +
+			" FROM mysql.user WHERE User IN (%s)) a",
 		DisableEvent: disableEvent, NoChange: "FLUSH OPTIMIZER_COSTS",
 		// With the receiver stopped, all options can be changed except SOURCE_AUTO_POSITION,
 		// SOURCE_DELAY, the position in the relay log and SOURCE_CONNECTION_AUTO_FAILOVER. The
@@ -107,6 +112,10 @@ func (m *mysql) StopReceiver(c string) sqltext.Statement {
 
 func (m *mysql) Start(c string) sqltext.Statement {
 	return sqltext.Plain("START %s%s", m.replica, forChannel(c))
+}
+
+func (m *mysql) StartReceiver(c string) sqltext.Statement {
+	return sqltext.Plain("START %s IO_THREAD%s", m.replica, forChannel(c))
 }
 
 func (m *mysql) StartApplier(c string) sqltext.Statement {
@@ -214,8 +223,8 @@ func (m *mysql) addSource(b *sqltext.Builder, o SourceOptions) {
 		b.Add("%s_AUTO_POSITION=0, %s_LOG_FILE=%s, %s_LOG_POS=%d, ", m.source, m.source, sqltext.Quote(o.At.File), m.source,
 			o.At.Pos)
 	}
-	if o.NoDelay {
-		b.Add("%s_DELAY=0, ", m.source)
+	if o.Delay != nil {
+		b.Add("%s_DELAY=%d, ", m.source, int(o.Delay.Seconds()))
 	}
 }
 
@@ -269,3 +278,27 @@ func (m *mysql) RevertSession() (before, after []sqltext.Statement) {
 func (m *mysql) ResetBinlogs(position gtid.Set) sqltext.Statement {
 	return sqltext.Plain("%s; SET GLOBAL gtid_purged=%s", m.resetLogs, sqltext.Quote(position.String()))
 }
+
+// UnstoredAccounts lists the channels of MySQL whose account was given to START REPLICA only. The
+// server forgets it when the receiver stops. An account with a client certificate needs no
+// password.
+const UnstoredAccounts = "SELECT Channel_name AS name FROM mysql.slave_master_info" +
+	" WHERE IFNULL(User_name, '') = '' OR IFNULL(User_password, '') = '' AND IFNULL(Ssl_cert, '') = ''"
+
+// WithAccount adds an account to a statement of MySQL that starts a channel.
+func WithAccount(start sqltext.Statement, channel, user, password string) sqltext.Statement {
+	var b sqltext.Builder
+	b.Add("%s USER=%s", strings.TrimSuffix(start.SQL, forChannel(channel)), sqltext.Quote(user))
+	b.Secret(" PASSWORD=", password)
+	b.Add("%s", forChannel(channel))
+	return b.Statement()
+}
+
+// LockOwners lists the sessions whose metadata lock makes the session with an ID wait. MariaDB
+// knows them only if its Performance Schema records these locks.
+const LockOwners = "SELECT o.PROCESSLIST_ID AS id FROM performance_schema.threads t" +
+	" JOIN performance_schema.metadata_locks w ON w.OWNER_THREAD_ID = t.THREAD_ID AND w.LOCK_STATUS = 'PENDING'" +
+	" JOIN performance_schema.metadata_locks g ON g.OBJECT_TYPE = w.OBJECT_TYPE AND g.LOCK_STATUS = 'GRANTED'" +
+	" AND g.OBJECT_SCHEMA <=> w.OBJECT_SCHEMA AND g.OBJECT_NAME <=> w.OBJECT_NAME AND g.LOCK_TYPE <> w.LOCK_TYPE" +
+	" AND g.LOCK_TYPE NOT IN ('SHARED_READ', 'SHARED_HIGH_PRIO', 'SHARED_UPGRADABLE')" +
+	" JOIN performance_schema.threads o ON o.THREAD_ID = g.OWNER_THREAD_ID WHERE t.PROCESSLIST_ID = %d"

@@ -164,13 +164,14 @@ func statementsOf(t *testing.T, d Dialect, semi semiSyncWords, channelName strin
 	words := d.Texts()
 	from("Texts", text(words.ReadOnly), text(words.ServerID), text(words.BinlogEnd), text(words.Sessions),
 		text(words.UsableAccounts), text(words.PrivilegedUsers),
-		text(words.NoChange), text("ALTER EVENT lab.none "+words.DisableEvent))
-	if n := reflect.TypeFor[Texts]().NumField(); n != 9 {
+		text(fmt.Sprintf(words.Passwords, "'root'")), text(words.NoChange), text("ALTER EVENT lab.none "+words.DisableEvent))
+	if n := reflect.TypeFor[Texts]().NumField(); n != 10 {
 		t.Errorf("texts has %d fields: add the new one here", n)
 	}
 	from("Kill", d.Kill(99999999))
 	from("Start", d.Start(channelName))
 	from("StartApplier", d.StartApplier(channelName))
+	from("StartReceiver", d.StartReceiver(channelName))
 	from("StopReceiver", d.StopReceiver(channelName))
 	from("Stop", d.Stop(channelName))
 	before, after, err := d.KeepRelayLog(r, ch)
@@ -201,7 +202,7 @@ func statementsOf(t *testing.T, d Dialect, semi semiSyncWords, channelName strin
 	p := pace
 	p.Source = "127.0.0.1:1"
 	full := p
-	full.NoDelay = true
+	full.Delay = new(time.Duration)
 	full.User, full.Password, full.RequestKey = "u", "p", true
 	full.TLS = &TLS{On: true, Verify: true, CA: "/ca.pem", Cert: "/cert.pem", Key: "/key.pem"}
 	byPosition := full

@@ -1,0 +1,114 @@
+package assess
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// updateHeld records which threads of a replica a person has stopped. During a recovery, Remora
+// stops threads itself, so only those count that were stopped before.
+func (c *Cluster) updateHeld(i *Server, r *failover.Record) {
+	x := i.Channel()
+	switch {
+	case !i.Fresh():
+		return
+	case x == nil || i.MultiSource():
+		r.Held, r.StartedIdle = failover.Threads{}, false
+		return
+	}
+	r.StartedIdle = (r.StartedIdle || i.Restarted) && x.IO == topology.ThreadNo && x.SQL == topology.ThreadNo
+	var before failover.Threads
+	if c.Intent != nil {
+		before = c.Intent.SettingsOf(i.Addr).Stopped
+	}
+	isManual := r.Manual.IsHold() || !r.StartedIdle && c.respectsStop(i)
+	stopped := stoppedThreads(x)
+	r.Held = failover.Threads{
+		Receiver: (isManual || r.Held.Receiver || before.Receiver) && stopped.Receiver,
+		Applier:  (isManual || r.Held.Applier || before.Applier) && stopped.Applier || x.HasUntil,
+	}
+}
+
+// respectsStop says that Remora cannot have caused a stop of replication, and must not end it.
+func (c *Cluster) respectsStop(i *Server) bool {
+	return c.Intent == nil && !c.mayHaveStopped(i) && c.Policy.Repair.Stopped != policy.StoppedStart
+}
+
+// stoppedThreads returns the threads that have stopped without an error.
+func stoppedThreads(x *Channel) failover.Threads {
+	return failover.Threads{
+		Receiver: x.IO == topology.ThreadNo && x.IOErrno == 0 && x.IOError == "",
+		Applier:  x.SQL == topology.ThreadNo && x.SQLErrno == 0 && x.SQLError == "",
+	}
+}
+
+// mayHaveStopped says that a step of Remora may have left replication stopped.
+func (c *Cluster) mayHaveStopped(i *Server) bool {
+	r := i.Record
+	hasFailed := slices.ContainsFunc(c.RepairAttempts, func(t failover.RepairAttempt) bool {
+		return t.Instance == i.Addr && t.Failed() && i.Channel().Source != c.PrimaryAddr
+	})
+	return hasFailed || r.StoppedBy != "" || r.Manual.Action == failover.MoveStart || r.Cloning != nil ||
+		c.IsUnsettled(i) ||
+		c.IsMoving(i.Addr) || c.ActiveRejoin(i.Addr) != nil || i.Channel().NeverConnected
+}
+
+// updateRestore removes the settings that have their earlier values. After a restart, the
+// configuration of the server applies.
+func (c *Cluster) updateRestore(i *Server, r *failover.Record) {
+	if !i.Fresh() || c.Intent != nil || r.Restore == (failover.ManualSettings{}) ||
+		!i.ReadAt.After(c.endOf(r.Handover)) {
+		return
+	}
+	x, todo := i.Channel(), &r.Restore
+	todo.SemiSync = todo.SemiSync && i == c.Primary && !i.Commits.IsEnabled && c.Policy.Durability != policy.SemiSync &&
+		!i.Restarted
+	// A person who starts the applier wants replication.
+	todo.Stopped.Receiver = todo.Stopped.Receiver && x != nil && x.IO != topology.ThreadNo && !i.Restarted &&
+		(!c.Records.Of(i.Addr).Held.Applier || r.Held.Applier)
+	if i == c.Primary || i.IsDelayed() {
+		todo.Delay = 0
+	}
+}
+
+// ManualSettings returns what a person has set, and a recovery might change.
+func (c *Cluster) ManualSettings() (list []failover.ServerSettings) {
+	for _, i := range c.Servers {
+		s := i.Record.Restore
+		s.Stopped = failover.Threads{Receiver: s.Stopped.Receiver || i.Record.Held.Receiver, Applier: i.Record.Held.Applier}
+		s.SemiSync = i == c.Primary && c.UsesOwnSemiSync()
+		if i.IsDelayed() {
+			s.Delay = i.Channel().Delay
+		}
+		if s != (failover.ManualSettings{}) {
+			list = append(list, failover.ServerSettings{Instance: i.Addr, Settings: s})
+		}
+	}
+	return list
+}
+
+// UsesOwnSemiSync says that a person has enabled semi-sync on the primary, although the policy does
+// not require it. That stays true while Remora has disabled it.
+func (c *Cluster) UsesOwnSemiSync() bool {
+	return c.Policy.Durability != policy.SemiSync && c.Primary != nil &&
+		(c.Primary.Commits.IsEnabled || c.Primary.Record.Restore.SemiSync)
+}
+
+// DescribeChangedSettings says what Remora still has to restore on a server; empty if nothing.
+func (s *Server) DescribeChangedSettings() string {
+	switch todo := s.Record.Restore; {
+	case !s.Fresh():
+	case todo.SemiSync && !s.Commits.IsEnabled:
+		return fmt.Sprintf("semi-sync is off on %s since the last recovery, so a failover can lose more transactions",
+			s.Addr)
+	case todo.Delay > 0 && !s.IsDelayed():
+		return fmt.Sprintf("the last recovery removed the replication delay of %s on %s", todo.Delay, s.Addr)
+	case todo.Stopped.Receiver && s.IsReplica() && s.Channel().IO != topology.ThreadNo:
+		return fmt.Sprintf("the last recovery started the IO thread on %s, which was stopped manually", s.Addr)
+	}
+	return ""
+}

@@ -1,0 +1,264 @@
+package decision
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// expiryWarning is how long before its end a certificate or a password causes a warning.
+const expiryWarning = 14 * 24 * time.Hour
+
+// rehearse plans the failover for "the primary dies now", and compares each step with what the
+// tests have found. `blockers` are those of [diagnosis.HeldBack].
+func rehearse(c *assess.Cluster, blockers []failover.Refusal) failover.Readiness {
+	switch {
+	case c.Intent != nil:
+		return failover.NewReadiness(failover.ReadinessUnknown, fmt.Sprintf("a %s is in progress", c.Intent.Kind))
+	case c.PrimaryAddr == "":
+		return failover.NewReadiness(failover.ReadinessUnknown, "the cluster has no primary yet")
+	}
+	x := rehearsal{Cluster: c, obstacles: slices.DeleteFunc(slices.Clone(blockers), isIntended)}
+	isTested := slices.ContainsFunc(c.ServerTests, func(t failover.ServerTest) bool {
+		return t.HasProblem() || !t.Rehearsed.At.IsZero()
+	})
+	if isTested && !diagnosis.NeedsFailover(c) {
+		x.tryPlan()
+	}
+	if !c.Observed {
+		x.tryProxies()
+		x.trySidecars()
+	}
+	x.tryHooks()
+	r := x.result()
+	if off, isOff := xslices.Find(blockers, isIntended); isOff && (c.Observed || r.Level != failover.NotReady) {
+		r = failover.NewReadiness(failover.ReadinessOff, off.Message+phrase.When(r.Level != failover.ReadinessUnknown,
+			"; otherwise %s", r.Message))
+	}
+	promotion.CompleteRefusals(c.Snapshot.Cluster, x.obstacles)
+	r.Target, r.Obstacles, r.RehearsedAt, r.Warnings = x.target, x.obstacles, x.testedAt,
+		append(x.warnings, expiries(c)...)
+	return r
+}
+
+// isIntended says that an operator has turned automatic failovers off.
+func isIntended(r failover.Refusal) bool {
+	return r.Rule == "manual" || r.Rule == "paused" || r.Rule == "observed"
+}
+
+// rehearsal collects what a failover would meet.
+type rehearsal struct {
+	*assess.Cluster
+	target    topology.Addr
+	testedAt  time.Time // zero: a server of the plan has not been tested
+	obstacles []failover.Refusal
+	warnings  []string
+}
+
+// result is the readiness if automatic failovers are on.
+func (x *rehearsal) result() failover.Readiness {
+	switch {
+	case len(x.obstacles) > 0:
+		return failover.NewReadiness(failover.NotReady, diagnosis.MainObstacle(x.obstacles))
+	case x.testedAt.IsZero():
+		return failover.NewReadiness(failover.ReadinessUnknown, "the rehearsal has not finished")
+	case x.whyLoss() != "":
+		return failover.NewReadiness(failover.ReadyWithLoss, x.whyLoss())
+	}
+	return failover.NewReadiness(failover.ReadyWithoutLoss, "")
+}
+
+func (x *rehearsal) add(list ...failover.Refusal) {
+	for _, r := range list {
+		if !slices.ContainsFunc(x.obstacles, func(o failover.Refusal) bool { return o.Message == r.Message }) {
+			x.obstacles = append(x.obstacles, r)
+		}
+	}
+}
+
+func (x *rehearsal) fail(remedy, format string, args ...any) {
+	x.add(failover.Refusal{Rule: "rehearsal", Message: fmt.Sprintf(format, args...), Remedy: remedy})
+}
+
+// tryPlan examines the servers on which the failover has a step.
+func (x *rehearsal) tryPlan() {
+	c := x.Cluster
+	if c.Request != nil {
+		c = c.With(func(input *failover.Case) { input.Request = nil })
+	}
+	ch := promotion.Choose(c, promotion.Criteria{Kind: failover.KindFailover})
+	if x.add(ch.Refusals...); !ch.Ok() {
+		return
+	}
+	x.target, x.testedAt = ch.Best.Addr, c.Snapshot.TakenAt
+	for _, r := range ch.Unusable(ch.Best) {
+		if t := c.Tested(x.target); r.Rule == "writes" && t != nil && t.IsLocked {
+			x.warnings = append(x.warnings, fmt.Sprintf("a failover would end sessions on %s: %s", x.target, t.Write))
+		} else {
+			x.add(r)
+		}
+	}
+	x.compareRights()
+	x.findStoppedAppliers()
+	for _, step := range slices.Concat(forecast(c, *newIntent(c, failover.KindFailover, &ch, ""))...) {
+		i := c.Server(step.Target)
+		if i == nil || i == c.Primary || step.Act.Info().Executor == failover.ByLedger {
+			continue
+		}
+		x.add(c.WhyStepsFail(i)...)
+		if t := cmp.Or(c.LastTest(i.Addr), &failover.ServerTest{}); t.Rehearsed.At.Before(x.testedAt) {
+			x.testedAt = t.Rehearsed.At
+		}
+	}
+	if nodes := c.SidecarsCutOff(ch.Best.Server); len(nodes) > 0 {
+		x.fail("check the network", "%s cannot reach %s, which would be promoted", phrase.List(nodes), x.target)
+	}
+}
+
+// findStoppedAppliers warns about replicas that may be the only ones to receive a transaction, and
+// whose applier a failover does not start.
+func (x *rehearsal) findStoppedAppliers() {
+	for _, i := range x.Acknowledgers(x.PrimaryAddr) {
+		if i.Record.Held.Applier && x.Policy.Durability == policy.SemiSync {
+			x.warnings = append(x.warnings, fmt.Sprintf("%s acknowledges commits, but its SQL thread was stopped manually; "+
+				"if only this replica has received the last commit, a failover needs an operator", i.Addr))
+		}
+	}
+}
+
+// compareRights warns about application users whose accounts differ on the future primary.
+func (x *rehearsal) compareRights() {
+	now, then := x.LastTest(x.PrimaryAddr), x.LastTest(x.target)
+	if now == nil || then == nil {
+		return
+	}
+	var users []string
+	for _, p := range x.Snapshot.Proxies {
+		for _, user := range p.Users {
+			a, isOnPrimary := now.Rehearsed.Rights[user]
+			if b, isOnTarget := then.Rehearsed.Rights[user]; isOnPrimary && isOnTarget && a != b &&
+				!slices.Contains(users, user) {
+				users = append(users, user)
+			}
+		}
+	}
+	if len(users) > 0 {
+		x.warnings = append(x.warnings, fmt.Sprintf("the hosts, the password or the write privileges of %s differ on %s, "+
+			"which would be promoted; compare SHOW GRANTS with the primary", phrase.List(users), x.target))
+	}
+}
+
+// tryProxies examines whether each proxy would drop the old primary and use the new one.
+func (x *rehearsal) tryProxies() {
+	for _, p := range x.Snapshot.Proxies {
+		switch {
+		case p.RoutesNothing():
+		case p.OutlastsLease && (p.Silent || p.Hung):
+			if x.WhyNoDurabilityFence() != "" {
+				x.fail(fmt.Sprintf("repair ProxySQL and the sidecar on %s. If that ProxySQL is stopped, run `remora node "+
+					"confirm-fenced %[1]s`", p.Node), "a failover would wait for ProxySQL on %s, which Remora cannot fence",
+					p.Node)
+			}
+		case p.Silent || p.Agent: // among hundreds of agents, one usually has a problem
+		case p.Conflict != "" || p.LoginRefused || p.Error != "":
+			x.fail("see the findings of that node", "Remora cannot update ProxySQL on %s: %s", p.Node,
+				cmp.Or(p.Conflict, p.Error))
+		}
+		if !p.Silent && !p.Agent {
+			x.tryTargetIn(&p)
+		}
+	}
+}
+
+// tryTargetIn examines whether a proxy can connect to the future primary.
+func (x *rehearsal) tryTargetIn(p *topology.Proxy) {
+	if f, ok := xslices.Find(p.Failures, func(f topology.ServerFailure) bool { return f.Server == x.target }); ok {
+		x.fail("check the accounts and the TLS settings of ProxySQL", "ProxySQL on %s fails to use %s, which would be "+
+			"promoted (error %d)", p.Node, x.target, f.Errno)
+	}
+	if slices.ContainsFunc(p.Rows, func(r topology.Row) bool {
+		return r.Writer && r.MaxConnections == 0 && x.Resolve(r.Name) == x.target
+	}) {
+		x.fail("raise max_connections in mysql_servers", "ProxySQL on %s allows no connection to %s as the writer", p.Node,
+			x.target)
+	}
+}
+
+// trySidecars examines the voters, because the leader may fail together with the primary.
+func (x *rehearsal) trySidecars() {
+	for _, s := range x.Snapshot.Sidecars {
+		if len(s.Problems) > 0 {
+			x.fail("fix the problem on that node", "the sidecar on %s could not lead a failover: %s", s.Node, s.Problems[0])
+		}
+		l := cmp.Or(s.LoginFailures, &topology.LoginFailures{})
+		for _, refused := range []topology.Refusals{l.Servers, l.Replication} {
+			if !s.Leads && refused.Count > 0 && x.Server(refused.First).Fresh() {
+				x.fail("correct the passwords and the TLS settings on that node", "the sidecar on %s cannot log in to %s",
+					s.Node, refused)
+			}
+		}
+		if l.Proxy != "" && x.NeedsProxy {
+			x.fail("correct proxysql.password on that node", "ProxySQL on %s refuses a new session of its sidecar: %s",
+				s.Node, l.Proxy)
+		}
+	}
+}
+
+// tryHooks examines the hooks that can stop a failover. A rehearsal never runs them.
+func (x *rehearsal) tryHooks() {
+	command := "remora hooks test " + x.Snapshot.Cluster
+	for _, h := range x.BlockingHooks {
+		switch {
+		case h.Error != "":
+			x.fail(fmt.Sprintf("fix the hook and run `%s`, or set `may_fail: true` for it", command),
+				"%s would stop a failover: %s", h.Name, h.Error)
+		case !h.HasSucceeded:
+			x.warnings = append(x.warnings, fmt.Sprintf("%s can stop a failover, and has never succeeded on the leader; "+
+				"run `%s`", h.Name, command))
+		}
+	}
+}
+
+// whyLoss says why a failover can lose acknowledged transactions; empty if it cannot.
+func (x *rehearsal) whyLoss() string {
+	switch {
+	case x.Policy.Durability != policy.SemiSync:
+		return "the policy sets `durability: async`"
+	case !x.Primary.Commits.Wait:
+		return "semi-sync is not in effect on the primary"
+	case !x.Primary.Commits.WaitForever || x.Policy.SemiSync.Blocked == policy.BlockedDegrade:
+		return "commits continue without a replica after a timeout"
+	case !x.TrustsHistories():
+		return "the `gtid` mode of the policy cannot prove that a replica has every transaction"
+	case x.Primary.MayLoseCommits:
+		return "the primary does not sync its commits to disk"
+	}
+	return ""
+}
+
+// expiries names the certificates and the passwords that have expired, or will soon.
+func expiries(c *assess.Cluster) (list []string) {
+	seen := map[string]bool{}
+	for _, t := range c.ServerTests {
+		for _, e := range t.Rehearsed.Expiries {
+			left := e.At.Sub(c.Snapshot.TakenAt)
+			if left < expiryWarning && !seen[e.Subject] && c.Server(t.Instance).Fresh() {
+				seen[e.Subject] = true
+				list = append(list, fmt.Sprintf("%s %s at %s UTC", e.Subject,
+					map[bool]string{true: "expires", false: "expired"}[left > 0], e.At.UTC().Format(time.DateTime)))
+			}
+		}
+	}
+	slices.Sort(list)
+	return list
+}

@@ -1,0 +1,84 @@
+// Package guard compares the effects of a step with the assessment. Every step of a recovery, a
+// repair, a move or a command passes [Check], and the leader executes no other.
+//
+// A step may destroy only what exists elsewhere, or what the server rolls back. It may change a
+// setting of a person only if writes depend on that, or if an operator asks for it. The guard never
+// refuses a fence.
+package guard
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+)
+
+// Consent is what a step may do beyond the rules. The zero value is for a repair.
+type Consent struct {
+	// Receiver says that commits need the server as an acknowledger. Its receiver is enough for that.
+	Receiver bool
+	// Settings says that the server becomes the primary, or that an operator's command names it.
+	Settings bool
+	// Loss says that an operator has accepted the loss of what only this server has.
+	Loss bool
+}
+
+// check is the examination of one step.
+type check struct {
+	*assess.Cluster
+	Consent
+	step   failover.Step
+	server *assess.Server
+}
+
+// rules judge the effects. A rule returns what the step does in the present state, or nothing if
+// the effect does not occur. It may also limit the step, or refuse it.
+var rules = map[failover.EffectKind]func(*check) (message string, no *failover.Refusal){
+	failover.DeletesRelayLog:  (*check).relayLog,
+	failover.DeletesBinaryLog: (*check).binaryLog,
+	failover.DeletesData:      (*check).data,
+	failover.RevertsRows:      (*check).rows,
+	failover.EndsSessions:     (*check).sessions,
+	failover.Reconnects:       (*check).connection,
+	failover.StartsReceiver:   (*check).receiver,
+	failover.StartsApplier:    (*check).applier,
+	failover.RemovesDelay:     (*check).delay,
+	failover.SetsChannel:      (*check).channel,
+	failover.ChangesSemiSync:  (*check).semiSync,
+	failover.EnablesWrites:    (*check).writes,
+}
+
+// Check returns the step with its effects and its limits, and the reason why it must not run now.
+func Check(c *assess.Cluster, step failover.Step, consent Consent) (failover.Step, *failover.Refusal) {
+	k := &check{Cluster: c, Consent: consent, step: step, server: c.Server(step.Target)}
+	k.step.Effects, k.step.Limits = nil, failover.Limits{}
+	var refusal *failover.Refusal
+	for _, kind := range step.Act.Info().Effects {
+		if !k.server.WasRead() { // only steps that wait or fence are planned for it
+			break
+		}
+		message, no := rules[kind](k)
+		if refusal = cmp.Or(refusal, no); message != "" {
+			k.step.Effects = append(k.step.Effects, failover.Effect{Kind: kind, Message: message})
+		}
+	}
+	k.step.Limits.IsChecked = refusal == nil
+	return k.step, refusal
+}
+
+// CheckAll checks the steps of an operator's command, up to the first refusal.
+func CheckAll(c *assess.Cluster, steps []failover.Step, consent Consent) ([]failover.Step, *failover.Refusal) {
+	checked := make([]failover.Step, len(steps))
+	for n, step := range steps {
+		var no *failover.Refusal
+		if checked[n], no = Check(c, step, consent); no != nil {
+			return nil, no
+		}
+	}
+	return checked, nil
+}
+
+func (k *check) refuse(rule, remedy, format string, args ...any) *failover.Refusal {
+	return &failover.Refusal{Rule: rule, Subject: k.step.Target, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+}

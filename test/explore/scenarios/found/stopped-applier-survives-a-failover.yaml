@@ -1,0 +1,9 @@
+# A person has stopped the SQL thread of a replica before a harmful statement.
+# A failover started it.
+environment: {version: mariadb, servers: 3}
+steps:
+  - stop-applier db2 for 20s
+  - wait 3s
+  - kill db0
+  - expect-primary db1
+  - expect-writes
