@@ -90,7 +90,7 @@ var sabotages = []sabotage{
 		skip("failover/plan/failover.go", "p.by.gather(&ch)"),
 	}},
 	{"make a divergent old primary a replica", "invariant 5", 1, []edit{
-		always("failover/repair/repairs.go", "i.Below(c.Primary).CanMove() && !c.HasLastCopyInRelayLog(i)"),
+		always("failover/repair/repairs.go", "i.Below(c.Primary).CanMove()"),
 	}},
 	{"commit the route before the promotion", "invariant 8", 1, []edit{
 		skip("failover/plan/plan.go", "p.add(slices.Concat(proxyWait, []failover.Step{step}, p.followBeside(to))...)"),
