@@ -56,7 +56,7 @@ DEMO_FLAGS = -ldflags=-w -gcflags=all=-dwarf=false $(foreach library,modernc.org
 DEMO_ENV = $(ON_FLAVOR) GOFLAGS="$$(go env GOFLAGS 2>/dev/null) $(DEMO_FLAGS)"
 
 .DEFAULT_GOAL := help
-.PHONY: help help-all generate release test-release build test test-mysql test-zookeeper test-versions check race race-quick lint vulncheck demo incidents explore scenarios failures explorer bench walk sim sabotage fuzz cover web clean
+.PHONY: help help-all generate release test-release build test test-mysql test-zookeeper test-versions check race race-quick lint vulncheck demo incidents explore scenarios failures explorer bench walk sim model sabotage fuzz cover web clean
 
 # The targets that a contributor needs first
 FIRST = build|demo|check|test|generate|bench|help-all
@@ -155,6 +155,10 @@ walk: ## Kill the leader at every step of every kind of recovery, on real server
 sim: ## Play schedules of faults in the simulated world (N=20000 SEED=1 FLAVOR=mysql); SEED=7 alone plays one and shows it
 	@scripts/deps build
 	SIM_FLAVOR=$(FLAVOR) SIM_N=$(N) SIM_SEED=$(SEED) SIM_KEEP=$(KEEP) go test -count 1 -timeout 6h -run '^TestSchedules$$' $(if $(N),,-v) ./test/world
+
+model: ## Check the protocol of leases and fences with Spin, and find deliberate mistakes in it (RUN=LATE for some)
+	@scripts/deps model
+	REMORA_MODEL=all REMORA_LAB=required go test -count 1 -timeout 1h -v -run 'TestModel/$(RUN)' ./test/model
 
 sabotage: ## Prove that the simulation finds mistakes: each within 10,000 schedules (S=lease for some)
 	@scripts/deps build

@@ -196,6 +196,7 @@ mysql:
 discovery:
   # Remora contacts a server that it has found only if it matches one of these networks or shell
   # patterns, such as "10.0.4.0/24" or "db-*.example.org". An empty list allows every server.
+  # Only matching servers and the seeds in this file get passwords, so list all your servers.
   allow: []
 
 # The sidecars of a large fleet divide the monitoring. Use the same values on all nodes.

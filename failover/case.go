@@ -69,7 +69,9 @@ type Case struct {
 	Foreign []topology.Addr `json:"foreign,omitempty"`
 	// Promotable are the instances that every route lists which a proxy may still hold.
 	Promotable []topology.Addr `json:"promotable,omitempty"`
-	// Untrusted are the instances that get no password, because their certificates are not trusted.
+	// EverListed are the instances that any of these routes lists.
+	EverListed []topology.Addr `json:"ever_listed,omitempty"`
+	// Untrusted are the instances that get no password, because the leader's file does not list them.
 	Untrusted []topology.Addr `json:"untrusted,omitempty"`
 	// Moves is an operator's last request to change replicas.
 	Moves *MoveList `json:"moves,omitempty"`
@@ -228,8 +230,9 @@ type FirstSeen struct {
 	Intent time.Time `json:"intent,omitzero"`
 	// Route is when this leader first saw the route at its epoch.
 	Route time.Time `json:"route,omitzero"`
-	// Detached is since when the new primary of the open intent has had no source in every reading.
-	Detached time.Time `json:"detached,omitzero"`
+	// Sources says since when each server has had its present source, or none, in every reading during
+	// the open intent.
+	Sources map[topology.Addr]time.Time `json:"sources,omitempty"`
 	// Unpromoted says that this leader has not promoted the new primary, and that no route names it.
 	// If it is writable, an earlier leader or a person has done that. So the promotion is repeated.
 	Unpromoted bool `json:"unpromoted,omitempty"`

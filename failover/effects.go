@@ -27,6 +27,8 @@ const (
 	SetsChannel     EffectKind = "sets_channel" // the account, the heartbeat period and the retries
 	ChangesSemiSync EffectKind = "changes_semi_sync"
 	EnablesWrites   EffectKind = "enables_writes" // turns off offline_mode and transaction_read_only
+	// ClosesProxies says that the servers no longer confirm the route of a silent sidecar.
+	ClosesProxies EffectKind = "closes_proxies"
 )
 
 // Effect is what a step will do in the present state of its server.

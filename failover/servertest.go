@@ -27,6 +27,8 @@ type ServerTest struct {
 	Replication string `json:"replication,omitempty"`
 	// Untested is the reason why the leader could not test the replication account.
 	Untested string `json:"untested,omitempty"`
+	// GetsNoPassword says that the file of the leader does not allow the server to receive passwords.
+	GetsNoPassword bool `json:"gets_no_password,omitempty"`
 	// Write is the reason why writes would fail although the instance is not read-only: a lock.
 	Write string `json:"write,omitempty"`
 	// IsLocked says that the cause of Write is the lock of a session.

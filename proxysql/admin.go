@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"database/sql"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -16,8 +15,9 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/internal/login"
-	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/internal/mysql/client"
 )
 
 // Admin uses the admin interface of one ProxySQL over one permanent connection. Its methods may be
@@ -26,7 +26,6 @@ type Admin struct {
 	cfg     Config
 	log     *slog.Logger
 	onBreak func()
-	db      *sql.DB
 	token   chan struct{} // contains one token; its holder may use the connection
 	id      string        // random, first part of the tickets of this Admin
 
@@ -43,9 +42,7 @@ type Admin struct {
 	lastRound           time.Duration // only work uses it
 
 	// The following fields belong to the holder of the token.
-	conn          *sql.Conn    // nil: not connected
-	socket        *watchedConn // the connection below conn
-	guard         *login.Conn  // checks the login, between conn and socket
+	conn          *client.Conn // nil: not connected
 	tickets       int
 	recent        [manyChanges]time.Time // times of the last writes of routes, the newest at the end
 	version       string
@@ -77,37 +74,6 @@ func New(cfg Config, log *slog.Logger, onBreak func()) *Admin {
 	a := &Admin{cfg: cfg, log: log.With("proxysql", cfg.Addr), onBreak: onBreak, token: make(chan struct{}, 1),
 		id: rand.Text()[:12], arrived: make(chan struct{}, 1), warned: map[string]string{}, refused: map[refusal]bool{},
 		easing: map[string]bool{}, lastReadings: map[string]lastReading{}, readAt: map[string]time.Time{}, insertIDs: true}
-	dsn := mysql.NewConfig()
-	dsn.User, dsn.Passwd, dsn.Net, dsn.Addr = cfg.User, cfg.Password, "tcp", cfg.Addr
-	current := cfg.LatestLogin
-	if current == nil {
-		current = func() (string, string) { return cfg.User, cfg.Password }
-	}
-	_ = dsn.Apply(mysql.BeforeConnect(func(_ context.Context, c *mysql.Config) error { // this option cannot fail
-		c.User, c.Passwd = current()
-		return nil
-	}))
-	dsn.Logger = &mysql.NopLogger{} // the errors contain the same text
-	dsn.DialFunc = func(ctx context.Context, _, addr string) (net.Conn, error) {
-		a.guard = nil
-		socket, err := dial(ctx, addr, a.onBreak)
-		if err != nil {
-			return nil, err
-		}
-		// ProxySQL knows the password of its admin in clear text, so the response to a challenge is
-		// sufficient.
-		_, password := current()
-		guard := login.New(socket, login.Options{Server: addr, Password: password, TLS: cfg.TLS,
-			Advice: "check which service is listening on the address in proxysql.admin"})
-		a.socket, a.guard = socket, guard // called by connect, which holds the token
-		return guard, nil
-	}
-	connector, err := mysql.NewConnector(dsn)
-	if err != nil { // only a programming error can cause this
-		panic(fmt.Sprintf("proxysql: %v", err))
-	}
-	a.db = sql.OpenDB(connector)
-	a.db.SetMaxIdleConns(-1) // always close returned connections
 	a.token <- struct{}{}
 	return a
 }
@@ -116,7 +82,6 @@ func New(cfg Config, log *slog.Logger, onBreak func()) *Admin {
 func (a *Admin) Close() {
 	<-a.token
 	a.drop()
-	_ = a.db.Close()
 	a.token <- struct{}{}
 	a.worker.Wait()
 }
@@ -138,20 +103,25 @@ func (a *Admin) begin(ctx context.Context) (end func(), err error) {
 
 // connect connects unless there is a working connection, and reads the version of the server.
 func (a *Admin) connect(ctx context.Context) error {
-	if a.conn != nil && !a.socket.broken() {
+	if a.conn != nil && !a.conn.Broken() {
 		return nil
 	}
 	a.drop()
 	dctx, cancel := context.WithTimeout(ctx, a.cfg.Timeout)
 	defer cancel()
-	conn, err := a.db.Conn(dctx)
+	user, password := a.cfg.User, a.cfg.Password
+	if a.cfg.LatestLogin != nil {
+		user, password = a.cfg.LatestLogin()
+	}
+	// ProxySQL knows the password of its admin in clear text, so the response to a challenge is
+	// sufficient.
+	conn, err := client.Connect(dctx, user, login.Options{Server: a.cfg.Addr, Password: password, TLS: a.cfg.TLS,
+		Advice: "check which service is listening on the address in proxysql.admin"})
 	if err != nil {
-		if refusal := (*login.Refusal)(nil); a.guard != nil && errors.As(a.guard.Err(), &refusal) {
-			err = refusal
-		}
 		return a.explain("connect", err)
 	}
 	a.conn = conn
+	conn.OnEnd(a.onBreak)
 	if err := a.introduce(ctx); err != nil {
 		a.drop()
 		return err
@@ -161,14 +131,14 @@ func (a *Admin) connect(ctx context.Context) error {
 
 // introduce reads the version, the tables and the ProxySQL Cluster settings.
 func (a *Admin) introduce(ctx context.Context) error {
-	rows, err := a.query(ctx, statement{"read version", "SELECT version()"})
+	rows, err := a.query(ctx, 1, statement{"read version", "SELECT version()"})
 	if err != nil {
 		return err
 	}
-	if len(rows) == 1 && len(rows[0]) == 1 {
-		a.version = rows[0][0]
+	if len(rows) == 1 {
+		a.version = phrase.Clip(rows[0][0], 200)
 	}
-	rows, err = a.query(ctx, statement{"read tables", "SELECT name FROM sqlite_master WHERE type = 'table'"})
+	rows, err = a.query(ctx, 1, statement{"read tables", "SELECT name FROM sqlite_master WHERE type = 'table'"})
 	if err != nil {
 		return err
 	}
@@ -184,19 +154,18 @@ func (a *Admin) readClustering(ctx context.Context) error {
 	if !a.tables["runtime_proxysql_servers"] {
 		return nil
 	}
-	rows, err := a.query(ctx, statement{"read clustering", readPeers})
+	rows, err := a.query(ctx, 1, statement{"read clustering", readPeers})
 	if err != nil {
 		return err
 	}
-	if len(rows) == 1 && len(rows[0]) == 1 {
+	if len(rows) == 1 {
 		a.cluster.peers, _ = strconv.Atoi(rows[0][0])
 	}
-	if rows, err = a.query(ctx, statement{"read settings", readSettings}); err != nil {
+	if rows, err = a.query(ctx, 2, statement{"read settings", readSettings}); err != nil {
 		return err
 	}
 	for _, r := range rows { // the stand-in of the tests may not have these variables
 		switch {
-		case len(r) != 2:
 		case r[0] == syncLimit:
 			a.cluster.diffs, _ = strconv.Atoi(r[1])
 		case r[0] == readOnly:
@@ -216,46 +185,21 @@ func (a *Admin) readClustering(ctx context.Context) error {
 func (a *Admin) drop() {
 	clear(a.lastReadings)
 	if a.conn != nil {
-		_ = a.conn.Close()
+		a.conn.Close()
 		a.conn = nil
-	}
-	if a.socket != nil {
-		_ = a.socket.Close()
-		<-a.socket.pumped
-		a.socket = nil
 	}
 }
 
-// query runs a SELECT and returns its rows as text, NULL as "".
-func (a *Admin) query(ctx context.Context, st statement) ([][]string, error) {
+// query runs a SELECT and returns its rows as text, NULL as "". Each row has at least the given
+// number of columns.
+func (a *Admin) query(ctx context.Context, columns int, st statement) ([][]string, error) {
 	if a.conn == nil {
 		return nil, a.explain(st.name, errNoConnection)
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.Timeout)
 	defer cancel()
-	rows, err := a.conn.QueryContext(ctx, st.text)
+	table, err := a.conn.Table(ctx, columns, st.text)
 	if err != nil {
-		return nil, a.explain(st.name, err)
-	}
-	defer func() { _ = rows.Close() }()
-	names, err := rows.Columns()
-	if err != nil {
-		return nil, a.explain(st.name, err)
-	}
-	var table [][]string
-	cells := make([]sql.NullString, len(names))
-	into := make([]any, len(names))
-	for i := range cells {
-		into[i] = &cells[i]
-	}
-	for rows.Next() {
-		if err := rows.Scan(into...); err != nil {
-			return nil, a.explain(st.name, err)
-		}
-		line := xslices.Map(cells, func(c sql.NullString) string { return c.String })
-		table = append(table, line)
-	}
-	if err := rows.Err(); err != nil {
 		return nil, a.explain(st.name, err)
 	}
 	a.answeredAt.Store(new(time.Now()))
@@ -280,7 +224,7 @@ func (a *Admin) execOne(ctx context.Context, st statement) error {
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.Timeout)
 	defer cancel()
 	start := time.Now()
-	if _, err := a.conn.ExecContext(ctx, st.text); err != nil {
+	if err := a.conn.Exec(ctx, st.text); err != nil {
 		return a.explain(st.name, err)
 	}
 	a.answeredAt.Store(new(time.Now()))
@@ -338,7 +282,7 @@ func (a *Admin) read(ctx context.Context, q reading) ([]*state, error) {
 }
 
 func (a *Admin) readOnce(ctx context.Context, q reading) ([]*state, error) {
-	rows, err := a.query(ctx, statement{"read servers", q.sql()})
+	rows, err := a.query(ctx, 13, statement{"read servers", q.sql()})
 	if err != nil {
 		return nil, err
 	}

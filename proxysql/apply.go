@@ -133,7 +133,7 @@ func (a *Admin) prepareOpening(ctx context.Context, tasks []*task) {
 	}
 	if slices.ContainsFunc(tasks, hasClosed) && !a.isWaiting(func(*task) bool { return true }) {
 		// The callers have their answers, and ctx ends with them.
-		_, _ = a.query(context.WithoutCancel(ctx), statement{"read the epoch", "SELECT COUNT(*) FROM remora_epoch"})
+		_, _ = a.query(context.WithoutCancel(ctx), 1, statement{"read the epoch", "SELECT COUNT(*) FROM remora_epoch"})
 	}
 }
 
@@ -150,7 +150,7 @@ func reopensWriter(s *state, route topology.Route, hg Hostgroups) bool {
 // ends these sessions on an old primary: a client that got such a connection later would see an
 // error.
 func (a *Admin) forgetConnections(ctx context.Context) {
-	_, err := a.query(ctx, statement{"read the connection pool", "SELECT COUNT(*) FROM stats_mysql_connection_pool"})
+	_, err := a.query(ctx, 1, statement{"read the connection pool", "SELECT COUNT(*) FROM stats_mysql_connection_pool"})
 	if err != nil {
 		a.log.Warn("idle connections not closed", "error", err)
 	}
@@ -165,7 +165,7 @@ func (a *Admin) isDrained(ctx context.Context, hg Hostgroups) bool {
 		if a.hasManyChanges() { // other clusters are waiting
 			break
 		}
-		rows, err := a.query(ctx, statement{"read the connection pool", fmt.Sprintf(
+		rows, err := a.query(ctx, 1, statement{"read the connection pool", fmt.Sprintf(
 			"SELECT COUNT(*) FROM stats_mysql_connection_pool WHERE hostgroup = %d AND ConnUsed > 0", hg.Writer)})
 		if err != nil || len(rows) != 1 || rows[0][0] == "0" {
 			return err == nil && len(rows) == 1

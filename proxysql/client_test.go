@@ -10,10 +10,10 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// client is a session of an application.
-type client struct{ conn *sql.Conn }
+// application is a session of an application.
+type application struct{ conn *sql.Conn }
 
-func openClient(t testing.TB, b *bench) *client {
+func openClient(t testing.TB, b *bench) *application {
 	t.Helper()
 	cfg, err := mysql.ParseDSN(b.DSN(lab.AppUser, ""))
 	must(t, err)
@@ -27,17 +27,17 @@ func openClient(t testing.TB, b *bench) *client {
 		_ = conn.Close() // it can have been killed
 		must(t, db.Close())
 	})
-	return &client{conn}
+	return &application{conn}
 }
 
-func (c *client) exec(t testing.TB, statement string) {
+func (c *application) exec(t testing.TB, statement string) {
 	t.Helper()
 	if _, err := c.conn.ExecContext(within(t), statement); err != nil {
 		t.Fatalf("client: %s: %v", statement, err)
 	}
 }
 
-func (c *client) ping() error {
+func (c *application) ping() error {
 	_, err := c.conn.ExecContext(context.Background(), "SELECT 1")
 	return err
 }

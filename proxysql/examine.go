@@ -61,7 +61,7 @@ func (a *Admin) examineVariables(ctx context.Context, p *doctor.Proxy) (err erro
 	read := func(table string) map[string]string {
 		var rows [][]string
 		if err == nil {
-			rows, err = a.query(ctx, statement{"read variables of " + table, "SELECT variable_name, variable_value FROM " +
+			rows, err = a.query(ctx, 2, statement{"read variables of " + table, "SELECT variable_name, variable_value FROM " +
 				table + " " + names})
 		}
 		values := map[string]string{}
@@ -88,7 +88,7 @@ func (a *Admin) examineTables(ctx context.Context, p *doctor.Proxy) error {
 		if !a.tables["runtime_"+c.table] {
 			continue
 		}
-		rows, err := a.query(ctx, statement{"read " + c.table, "SELECT " + strings.Join(c.hg, ", ") +
+		rows, err := a.query(ctx, len(c.hg), statement{"read " + c.table, "SELECT " + strings.Join(c.hg, ", ") +
 			" FROM runtime_" + c.table})
 		if err != nil {
 			return err
@@ -110,7 +110,7 @@ func (a *Admin) examineTables(ctx context.Context, p *doctor.Proxy) error {
 
 // examineServers reads the hostgroups in which each server is in use.
 func (a *Admin) examineServers(ctx context.Context, p *doctor.Proxy) error {
-	rows, err := a.query(ctx, statement{"read servers",
+	rows, err := a.query(ctx, 3, statement{"read servers",
 		"SELECT hostgroup_id, port, hostname FROM runtime_mysql_servers WHERE status IN ('ONLINE', 'SHUNNED')"})
 	for _, r := range rows {
 		if p.Servers == nil {
@@ -124,7 +124,7 @@ func (a *Admin) examineServers(ctx context.Context, p *doctor.Proxy) error {
 }
 
 func (a *Admin) byGroup(ctx context.Context, query string) (map[int]int, error) {
-	rows, err := a.query(ctx, statement{"read hostgroups", query})
+	rows, err := a.query(ctx, 2, statement{"read hostgroups", query})
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +140,7 @@ func (a *Admin) examineSessions(ctx context.Context, p *doctor.Proxy) (err error
 	if p.PinnedSessions, err = a.keptSessions(ctx); err != nil {
 		return err
 	}
-	rows, err := a.query(ctx, statement{"read statements", "SELECT DISTINCT SUBSTR(digest_text, 1, 100) " +
+	rows, err := a.query(ctx, 1, statement{"read statements", "SELECT DISTINCT SUBSTR(digest_text, 1, 100) " +
 		insertIDDigests + " LIMIT 3"})
 	for _, r := range rows {
 		p.InsertIDs = append(p.InsertIDs, r[0])
@@ -149,7 +149,7 @@ func (a *Admin) examineSessions(ctx context.Context, p *doctor.Proxy) (err error
 }
 
 func (a *Admin) examineUsers(ctx context.Context, p *doctor.Proxy) error {
-	rows, err := a.query(ctx, statement{"read users",
+	rows, err := a.query(ctx, 3, statement{"read users",
 		"SELECT username, default_hostgroup, transaction_persistent FROM runtime_mysql_users WHERE active = 1 AND frontend = 1 ORDER BY username"})
 	if err != nil {
 		return err
@@ -159,7 +159,7 @@ func (a *Admin) examineUsers(ctx context.Context, p *doctor.Proxy) error {
 		p.Users = append(p.Users, doctor.User{Name: r[0], Group: n[0], Persistent: n[1] == 1})
 	}
 	// Read the newest ping of each server. A ProxySQL without a monitor does not have this table.
-	rows, err = a.query(ctx, statement{"read the monitor's log",
+	rows, err = a.query(ctx, 4, statement{"read the monitor's log",
 		"SELECT hostname, port, MAX(time_start_us), ping_error FROM monitor.mysql_server_ping_log GROUP BY hostname, port ORDER BY 1, 2"})
 	if err != nil && !errors.Is(err, ErrRefused) {
 		return err
@@ -194,7 +194,7 @@ func (a *Admin) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
 			"Run the statements manually on a proxy whose variables are correct", a.cfg.Addr)
 	}
 	names := xslices.Map(fix.Settings, func(s diagnostics.Setting) string { return s.Name })
-	rows, err := a.query(ctx, statement{"compare memory and runtime", fmt.Sprintf(
+	rows, err := a.query(ctx, 1, statement{"compare memory and runtime", fmt.Sprintf(
 		"SELECT m.variable_name FROM main.global_variables m JOIN runtime_global_variables r ON r.variable_name = m.variable_name "+
 			"WHERE m.variable_value <> r.variable_value AND m.variable_name LIKE '%s-%%' AND m.variable_name NOT IN (%s)",
 		strings.ToLower(fix.Class()), literals(names))})
@@ -214,7 +214,7 @@ func (a *Admin) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
 		a.log.Info("doctor fix statement executed", "statement", text)
 	}
 	a.checked = time.Time{} // the fix may have changed the cached settings
-	rows, err = a.query(ctx, statement{"read back",
+	rows, err = a.query(ctx, 2, statement{"read back",
 		"SELECT variable_name, variable_value FROM runtime_global_variables WHERE variable_name IN (" +
 			literals(names) + ")"})
 	if err != nil {

@@ -142,7 +142,7 @@ func (a *Admin) readExperience(ctx context.Context) error {
 	err := a.readStatistics(ctx)
 	if err == nil && time.Since(a.experience.usersAt) >= usersEvery {
 		var rows [][]string
-		if rows, err = a.query(ctx, statement{"read users", readUsers}); err == nil {
+		if rows, err = a.query(ctx, 2, statement{"read users", readUsers}); err == nil {
 			a.experience.users, a.experience.usersAt = map[int][]string{}, time.Now()
 		}
 		for _, r := range rows {
@@ -161,11 +161,11 @@ func (a *Admin) readStatistics(ctx context.Context) error {
 	if began.Sub(a.experience.at) < a.experience.interval() {
 		return nil
 	}
-	pool, err := a.query(ctx, statement{"read the connection pool", readPool})
+	pool, err := a.query(ctx, 6, statement{"read the connection pool", readPool})
 	if err != nil {
 		return err
 	}
-	errs, err := a.query(ctx, statement{"read errors", readErrors})
+	errs, err := a.query(ctx, 5, statement{"read errors", readErrors})
 	if err != nil {
 		return err
 	}

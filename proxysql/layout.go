@@ -28,26 +28,26 @@ func (a *Admin) Layout(ctx context.Context) (l Layout, err error) {
 		return l, err
 	}
 	defer end()
-	read := func(what, query string) (rows [][]string) {
+	read := func(what string, columns int, query string) (rows [][]string) {
 		if err == nil {
-			rows, err = a.query(ctx, statement{"read " + what, query})
+			rows, err = a.query(ctx, columns, statement{"read " + what, query})
 		}
 		return rows
 	}
-	for _, r := range read("the version", "SELECT version()") {
+	for _, r := range read("the version", 1, "SELECT version()") {
 		l.Version = r[0]
 	}
-	for _, r := range read("the servers", "SELECT hostgroup_id, hostname, port FROM runtime_mysql_servers "+
+	for _, r := range read("the servers", 3, "SELECT hostgroup_id, hostname, port FROM runtime_mysql_servers "+
 		"WHERE status <> 'OFFLINE_HARD' ORDER BY 1, 2, 3") {
 		if addr, err := topology.ParseAddr(net.JoinHostPort(r[1], r[2])); err == nil { // not a Unix socket
 			l.Servers = append(l.Servers, Member{ints(r[:1])[0], addr})
 		}
 	}
-	for _, r := range read("the replication hostgroups",
+	for _, r := range read("the replication hostgroups", 2,
 		"SELECT writer_hostgroup, reader_hostgroup FROM runtime_mysql_replication_hostgroups") {
 		l.Pairs = append(l.Pairs, Hostgroups{Writer: ints(r)[0], Reader: ints(r)[1]})
 	}
-	for _, r := range read("the hostgroups", "SELECT hostgroup_id FROM mysql_servers "+
+	for _, r := range read("the hostgroups", 1, "SELECT hostgroup_id FROM mysql_servers "+
 		"UNION SELECT default_hostgroup FROM mysql_users UNION SELECT reader_hostgroup FROM mysql_replication_hostgroups "+
 		"UNION SELECT destination_hostgroup FROM mysql_query_rules WHERE destination_hostgroup IS NOT NULL") {
 		l.Used = append(l.Used, ints(r)[0])

@@ -42,7 +42,7 @@ var easedTo = map[string]string{insertDelay: "0", insertTimeout: "100"}
 
 // findInsertIDs looks whether applications use LAST_INSERT_ID() in later statements.
 func (a *Admin) findInsertIDs(ctx context.Context) error {
-	rows, err := a.query(ctx, statement{"read statements", "SELECT COUNT(*) " + insertIDDigests})
+	rows, err := a.query(ctx, 1, statement{"read statements", "SELECT COUNT(*) " + insertIDDigests})
 	if err == nil && len(rows) == 1 {
 		a.insertIDs, a.hasReadStatements = ints(rows[0])[0] > 0, true
 	}
@@ -86,7 +86,7 @@ func (a *Admin) adjustInserts(ctx context.Context) (eased bool, err error) {
 		return false, nil
 	}
 	const marked = "_mysql_query_rules WHERE comment LIKE '" + easeComment + "%')"
-	rows, err := a.query(ctx, statement{"read auto-increment settings",
+	rows, err := a.query(ctx, 5, statement{"read auto-increment settings",
 		fmt.Sprintf("SELECT variable_name, m.variable_value, r.variable_value, "+
 			"(SELECT COUNT(*) FROM main.global_variables x JOIN runtime_global_variables y USING (variable_name) "+
 			"WHERE x.variable_value <> y.variable_value AND variable_name LIKE 'mysql-%%'), "+
@@ -178,11 +178,12 @@ func (a *Admin) CountPinnedSessions(ctx context.Context, hg Hostgroups, idle tim
 	for _, k := range connectionFlags {
 		mask |= k.flag
 	}
-	rows, err := a.query(ctx, statement{"read idle sessions", fmt.Sprintf("SELECT COUNT(*) FROM stats_mysql_processlist "+
-		"WHERE command = 'Sleep' AND srv_host <> '' AND hostgroup = %d AND time_ms >= %d AND (status_flags & %d) = 0 "+
-		"AND user NOT IN (SELECT username FROM mysql_users WHERE fast_forward = 1) AND NOT EXISTS "+
-		"(SELECT 1 FROM global_variables WHERE variable_name = 'mysql-multiplexing' AND variable_value IN ('false', '0'))",
-		hg.Writer, idle.Milliseconds(), mask)})
+	rows, err := a.query(ctx, 1, statement{"read idle sessions",
+		fmt.Sprintf("SELECT COUNT(*) FROM stats_mysql_processlist "+
+			"WHERE command = 'Sleep' AND srv_host <> '' AND hostgroup = %d AND time_ms >= %d AND (status_flags & %d) = 0 "+
+			"AND user NOT IN (SELECT username FROM mysql_users WHERE fast_forward = 1) AND NOT EXISTS "+
+			"(SELECT 1 FROM global_variables WHERE variable_name = 'mysql-multiplexing' AND variable_value IN ('false', '0'))",
+			hg.Writer, idle.Milliseconds(), mask)})
 	if err != nil || len(rows) != 1 {
 		return 0, err
 	}

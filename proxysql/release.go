@@ -64,7 +64,7 @@ func (a *Admin) runUndo(ctx context.Context, failed error, statements ...string)
 // undoClaims returns a statement that saves the rows of a table in claimTables. It names the
 // columns, because a later version of ProxySQL may have more.
 func (a *Admin) undoClaims(ctx context.Context, of subject, table string, hostgroups []string) (string, error) {
-	rows, err := a.query(ctx, statement{"read columns", "SELECT name FROM pragma_table_info(" + literal(table) + ")"})
+	rows, err := a.query(ctx, 1, statement{"read columns", "SELECT name FROM pragma_table_info(" + literal(table) + ")"})
 	columns := xslices.Map(rows, func(r []string) string { return `"` + r[0] + `"` })
 	values := xslices.Join(columns, " || ', ' || ", func(c string) string { return "quote(" + c + ")" })
 	return fmt.Sprintf("%sSELECT %d, 'restore the row of %s with writer_hostgroup ' || writer_hostgroup, %s || %s || ')' "+
@@ -174,7 +174,7 @@ func (a *Admin) addSettings(ctx context.Context, p *releasePlan, of subject, has
 		"rules":  none("main.mysql_query_rules WHERE comment = " + literal(variablesComment)),
 	} {
 		// ProxySQL refuses the statement if the table does not exist.
-		if found[name], err = a.query(ctx, statement{"read " + name, text}); err != nil && !errors.Is(err, ErrRefused) {
+		if found[name], err = a.query(ctx, 3, statement{"read " + name, text}); err != nil && !errors.Is(err, ErrRefused) {
 			return false, err
 		}
 	}

@@ -23,7 +23,7 @@ const checkRule = time.Minute
 // shareReaders adds the rule if it is missing. It comes before all others, because ProxySQL may
 // stop at one of them.
 func (a *Admin) shareReaders(ctx context.Context) error {
-	rows, err := a.query(ctx, statement{"read query rules",
+	rows, err := a.query(ctx, 1, statement{"read query rules",
 		"SELECT COUNT(*) FROM runtime_mysql_query_rules WHERE match_digest = " + literal(variablesPattern)})
 	if err != nil || len(rows) != 1 || rows[0][0] != "0" {
 		return err
@@ -48,7 +48,7 @@ func (a *Admin) shareReaders(ctx context.Context) error {
 // pendingRules reports whether a LOAD of the query rules would publish changes by others, or take
 // long.
 func (a *Admin) pendingRules(ctx context.Context) (bool, error) {
-	rows, err := a.query(ctx, statement{"compare query rules",
+	rows, err := a.query(ctx, 1, statement{"compare query rules",
 		"SELECT (SELECT COUNT(*) FROM mysql_query_rules_fast_routing) + " +
 			"(SELECT COUNT(*) FROM (SELECT * FROM mysql_query_rules WHERE active = 1 EXCEPT SELECT * FROM runtime_mysql_query_rules)) + " +
 			"(SELECT COUNT(*) FROM (SELECT * FROM runtime_mysql_query_rules EXCEPT SELECT * FROM mysql_query_rules))"})

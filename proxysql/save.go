@@ -92,7 +92,7 @@ func (a *Admin) unsaved(ctx context.Context, of []subject) (int, error) {
 					"WHERE variable_name = '%s')", syncLimit))
 		}
 	}
-	rows, err := a.query(ctx, statement{"compare the disk",
+	rows, err := a.query(ctx, 1, statement{"compare the disk",
 		fmt.Sprintf("SELECT SUM(n) FROM (%s)", strings.Join(parts, " UNION ALL "))})
 	if err != nil {
 		return 0, err

@@ -95,7 +95,7 @@ type session struct {
 // attached returns the sessions on the writer hostgroups of the tasks, by hostgroup.
 func (a *Admin) attached(ctx context.Context, tasks []*task) (map[int][]session, error) {
 	subjects := xslices.Map(tasks, func(t *task) subject { return t.subject })
-	rows, err := a.query(ctx, statement{"read sessions",
+	rows, err := a.query(ctx, 4, statement{"read sessions",
 		"SELECT SessionID, hostgroup, srv_host, srv_port FROM stats_mysql_processlist " +
 			"WHERE srv_host <> '' AND hostgroup IN (" + writersOf(subjects) + ")"})
 	if err != nil {

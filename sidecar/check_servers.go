@@ -38,7 +38,7 @@ func CheckLogins(ctx context.Context, cfg *config.Config) ([]LoginCheck, error) 
 	var checking sync.WaitGroup
 	defer checking.Wait()
 	for i, name := range names {
-		adapter, err := cfg.MySQL.For(cfg.Clusters[name].Account).Adapter(cfg.Clusters[name].Policy.Detection)
+		adapter, err := cfg.MySQL.For(cfg.Clusters[name].Account).Adapter(cfg.Clusters[name].Policy.Detection, cfg.Lists)
 		if err != nil {
 			return nil, err
 		}

@@ -80,7 +80,7 @@ func knownSpecs(cfg *config.Config) *ledger.Specs {
 func readingConfig(cfg *config.Config, account string) (*mysql.Config, error) {
 	own := cfg.MySQL.For(account)
 	own.ReplicationPassword = config.Secret{}
-	return own.Adapter(cfg.Policy.Detection)
+	return own.Adapter(cfg.Policy.Detection, cfg.Lists)
 }
 
 // NewDirect reads the passwords and the stored routes. It connects to nothing yet.
@@ -233,7 +233,7 @@ func (d *Direct) Examine(ctx context.Context, clusters []string) diagnostics.Rep
 	f := &doctor.Facts{TakenAt: time.Now(), Node: d.cfg.Node, IsDirect: true, Nodes: []doctor.Node{{Name: d.cfg.Node}}}
 	for _, c := range d.readAll(ctx, clusters) {
 		route, spec := c.Snapshot.Route, d.specs.Clusters[c.Snapshot.Cluster]
-		adapter, _ := d.cfg.MySQL.For(spec.Account).Adapter(spec.Policy.Detection) // this user may not read all passwords
+		adapter, _ := d.cfg.MySQL.For(spec.Account).Adapter(spec.Policy.Detection, d.cfg.Lists) // it may lack a password
 		servers := mysql.NewServers(cmp.Or(adapter, d.servers[spec.Account]), nil)
 		defer servers.Close()
 		route.Writer, _ = diagnosis.DirectWrites(assess.Of(&c))

@@ -133,15 +133,13 @@ func (e *examiner) clusterFacts(name string) doctor.Cluster {
 	route.Cluster = name
 	c := e.expected(route)
 	c.Paused, c.Observed = state.PauseOf(name).Current(time.Now()), e.specs().Observes(state, name)
-	c.OldPassword = state.Clusters[name].OldPassword()
+	c.OldPassword, c.AllowsAll = state.Clusters[name].OldPassword(), len(e.cfg.Current().Discovery.Allow) == 0
 	if recorded := state.Clusters[name].PasswordDigest; recorded != "" && e.ports.Passwords != nil && !c.Observed {
 		if own, _ := e.ports.Passwords(name); own != recorded { // the change has not begun yet
 			c.OldPassword = xslices.Filter(route.Instances, func(a topology.Addr) bool { return a != route.Writer })
 		}
 	}
-	c.Untrusted = xslices.Filter(c.OldPassword, func(a topology.Addr) bool {
-		return isUntrusted(e.cfg.Current(), name, state, a)
-	})
+	c.Untrusted = xslices.Filter(c.OldPassword, func(a topology.Addr) bool { return !e.cfg.Current().Lists(a) })
 	for _, a := range e.observer.Instances(name) {
 		// A server with several names is examined once.
 		if server, ok := state.Clusters[name].Server(a); !ok || server.Addr == a && !slices.Contains(server.Names,

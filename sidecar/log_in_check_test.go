@@ -2,39 +2,45 @@ package sidecar
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/remora-ha/remora/api/diagnostics"
-	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
-func TestWhoIsSentPasswords(t *testing.T) {
+func TestOnlyTheFileSaysWhoGetsPasswords(t *testing.T) {
 	cfg := config.Config{Clusters: map[string]config.Cluster{"main": {Seeds: []topology.Addr{"seed:3306"}}}}
-	state := ledger.NewState()
-	state.Specs = &ledger.Specs{Clusters: map[string]config.Cluster{"main": {Seeds: []topology.Addr{"applied:3306"}}}}
-	state.Clusters["main"] = ledger.Cluster{
-		Route: topology.Route{Writer: "writer:3306"}, Intent: &failover.Intent{From: "from:3306", To: "to:3306"},
-		Recoveries: []failover.Recovery{{Intent: failover.Intent{From: "former:3306"}}},
+	if !cfg.Lists("seed:3306") || cfg.Lists("found:3306") {
+		t.Error("without discovery.allow, exactly the seeds must get passwords")
 	}
-	for a, want := range map[topology.Addr]bool{
-		"seed:3306": true, "writer:3306": true, "from:3306": true, "former:3306": true, "found:3306": false, "to:3306": false,
-		"applied:3306": true,
+	if cfg.Discovery.Allow = []string{"found"}; !cfg.Lists("found:3306") || cfg.Lists("other:3306") {
+		t.Error("discovery.allow must add exactly the servers that it matches")
+	}
+}
+
+func TestABackupPassesTheChecksOfAConfiguration(t *testing.T) {
+	node := StoppedNode{cfg: &config.Config{Policy: policy.Default(), Discovery: config.Discovery{Allow: []string{"db*"}}}}
+	for want, change := range map[string]func(*config.Cluster){
+		"":                    func(*config.Cluster) {},
+		"a single SELECT":     func(c *config.Cluster) { c.Policy.Queries.Alias = "SELECT 1; DROP DATABASE shop" },
+		"a new query":         func(c *config.Cluster) { c.Policy.Queries.Alias = "SELECT secret FROM shop.cards" },
+		"does not cover":      func(c *config.Cluster) { c.Seeds = []topology.Addr{"attacker:3306"} },
+		"at least 10ms":       func(c *config.Cluster) { c.Policy.Detection.Interval = 1 },
+		"printable character": func(c *config.Cluster) { c.Policy.Servers = []policy.ServerRule{{Match: "*", Alias: "\x1b[2J"}} },
 	} {
-		if got := getsPasswords(&cfg, "main", state, a); got != want {
-			t.Errorf("%s: %t", a, got)
+		cluster := config.Cluster{Seeds: []topology.Addr{"db1:3306"}, Policy: policy.Default(), Mode: config.Manage}
+		change(&cluster)
+		err := node.CheckBackup(&ledger.State{Specs: &ledger.Specs{Clusters: map[string]config.Cluster{"main": cluster}}})
+		if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
 		}
-	}
-	cfg.Discovery.Allow = []string{"found"}
-	if getsPasswords(&cfg, "main", state, "applied:3306") {
-		t.Error("a seed from the API gets passwords, although discovery.allow excludes it")
-	}
-	if !getsPasswords(&cfg, "main", state, "found:3306") {
-		t.Error("a server that discovery.allow matches gets none")
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 type logins struct {
 	specs   func() *ledger.Specs
 	current atomic.Pointer[passwords]
+	budgets sync.Map // a *mysql.Budget for each cluster
 }
 
 // passwords are the passwords in one version of the file.
@@ -49,7 +50,7 @@ func readPasswords(cfg *config.Config) (p *passwords, err error) {
 	}
 	all := sha256.New()
 	for _, name := range append(slices.Sorted(maps.Keys(cfg.MySQL.Accounts)), "") {
-		a, err := cfg.MySQL.For(name).Adapter(policy.Detection{})
+		a, err := cfg.MySQL.For(name).Adapter(policy.Detection{}, cfg.Lists)
 		if err != nil {
 			return nil, err
 		}
@@ -92,7 +93,9 @@ func (p *passwords) accountOf(spec policy.Cluster) string {
 // adapter returns settings for the servers of a cluster that follow each change of its policy, its
 // account and the passwords.
 func (l *logins) adapter(cluster string) *mysql.Config {
-	return &mysql.Config{Latest: func() *mysql.Config { return l.current.Load().adapter(l.specs().Clusters[cluster]) }}
+	budget, _ := l.budgets.LoadOrStore(cluster, &mysql.Budget{})
+	return &mysql.Config{Budget: budget.(*mysql.Budget),
+		Latest: func() *mysql.Config { return l.current.Load().adapter(l.specs().Clusters[cluster]) }}
 }
 
 func (p *passwords) adapter(spec policy.Cluster) *mysql.Config {

@@ -42,6 +42,12 @@ func OpenStoppedNode(cfg *config.Config) (*StoppedNode, error) {
 	return &StoppedNode{dir, cfg}, err
 }
 
+// CheckBackup returns the errors for which `remora config apply` would refuse the clusters of a
+// backup on this node, with one line for each.
+func (n *StoppedNode) CheckBackup(state *ledger.State) error {
+	return n.cfg.CheckClusters(state.Specs.Clusters, nil)
+}
+
 // Recover makes this node the only voter of a new fleet that continues a ledger. See
 // [ledger.State.Recovered]. It returns the directory to which it has moved the old log.
 func (n *StoppedNode) Recover(state *ledger.State, source, by string) (fleet, old string, err error) {

@@ -176,7 +176,8 @@ func (r *reloader) notices() (list []string) {
 		first, _, _ := strings.Cut(invalid.Error(), "\n")
 		list = append(list, fmt.Sprintf("this sidecar is running with the last valid configuration, because the "+
 			"configuration file is invalid: %s. Run `remora config check`, correct the file and run `remora config "+
-			"reload`", first))
+			"reload`%s", first, phrase.When(r.cfg.Current().API.Token != (config.Secret{}),
+			". Until then, this node accepts the api.token of that older configuration")))
 	}
 	if report.failed != nil {
 		list = append(list, fmt.Sprintf("the new configuration was not loaded: %v. After you fix the problem, run "+

@@ -52,7 +52,7 @@ func (s *Sidecar) neededToAttach(cluster string, a topology.Addr) string {
 	switch cfg := s.cfg.Current(); {
 	case cfg.MySQL.For(s.Specs().Clusters[cluster].Account).ReplicationUser == "":
 		return "set mysql.replication_user"
-	case isUntrusted(cfg, cluster, s.ports.Consensus.State(), a):
+	case !cfg.Lists(a):
 		return "add the server to discovery.allow"
 	}
 	return ""

@@ -18,7 +18,6 @@ import (
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/dial"
 	"github.com/remora-ha/remora/internal/hooks"
-	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/internal/mysql"
 	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/internal/server"
@@ -99,7 +98,7 @@ func serveVoter(ctx context.Context, cfg config.Config, ports Ports, passwords *
 	if err := openFleet(&cfg, token, &ports, log); err != nil {
 		return err
 	}
-	defer openServers(&cfg, &ports, passwords, log)()
+	defer openServers(&ports, passwords, log)()
 	started(&ports)
 	s := New(cfg, ports, log, version)
 	s.webhooks, passwords.specs = webhooks, s.Specs
@@ -119,8 +118,7 @@ func serveVoter(ctx context.Context, cfg config.Config, ports Ports, passwords *
 	if l := &cfg.API.ProxyLogin; l.Header != "" {
 		options.ProxyLogin = &server.ProxyLogin{Header: l.Header, From: l.Networks(), RoleOf: l.RoleOf}
 	}
-	return runWithAPI(ctx, s, ports.Fleet.Listen(listener, "api", false, maxUnknownPeers()),
-		server.NewHandler(s, options, log))
+	return runWithAPI(ctx, s, listener, server.NewHandler(s, options, log))
 }
 
 // applyFile gives the secrets and the certificates of a new file to the components.
@@ -177,13 +175,7 @@ func newWebhooks(cfg *config.Config, log *slog.Logger) (*events.Webhooks, error)
 
 // runWithAPI runs a node and its API until ctx ends or one of the two fails.
 func runWithAPI(ctx context.Context, s *Sidecar, listener net.Listener, handler http.Handler) error {
-	server := &http.Server{
-		Handler: handler, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 32 << 10,
-		ConnContext: access.ConnContext,
-		ErrorLog:    slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
-	}
-	served := make(chan error, 1)
-	go func() { served <- server.Serve(listener) }()
+	server, served := s.ports.Fleet.Serve(listener, handler)
 	announceStart(&s.cfg, s.log, s.version)
 
 	run, cancel := context.WithCancel(ctx)
@@ -247,7 +239,7 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 }
 
 // openServers sets the ports that change servers. The returned function closes their connections.
-func openServers(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Logger) (closeAll func()) {
+func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll func()) {
 	var all sync.Map // a *mysql.Servers for each cluster
 	confirm := ConfirmLeadership(ports)
 	ports.Commands, ports.Passwords = hooks.Runner{}, passwords.digests
@@ -261,9 +253,6 @@ func openServers(cfg *config.Config, ports *Ports, passwords *logins, log *slog.
 		if !ok {
 			servers := mysql.NewServers(passwords.adapter(cluster), log.With("cluster", cluster))
 			servers.Confirm, servers.CheckIdentity = confirm, CheckIdentity(ports, cluster)
-			servers.MayReceivePasswords = func(a topology.Addr) bool {
-				return getsPasswords(cfg.Current(), cluster, ports.Consensus.State(), a)
-			}
 			known, _ = all.LoadOrStore(cluster, servers)
 		}
 		s := known.(*mysql.Servers)
@@ -297,7 +286,7 @@ func openFleet(cfg *config.Config, token string, ports *Ports, log *slog.Logger)
 	ports.Consensus, err = consensus.Start(consensus.Config{
 		Name: cfg.Node, Bind: cfg.Raft.Listen, Advertise: cfg.Self().Raft, Dir: cfg.DataDir, Log: log.With("part", "raft"),
 		Heartbeat: cfg.Raft.Heartbeat.D(), Election: cfg.Raft.Election.D(), Lease: cfg.Raft.Lease.D(),
-		Network: access.Network{Fleet: ports.Fleet, Limit: maxUnknownPeers()},
+		Network: access.Network{Fleet: ports.Fleet},
 	})
 	return err
 }
@@ -311,20 +300,6 @@ func peerTransport(fleet *access.Fleet) *http.Transport {
 
 func dialPeer(ctx context.Context, _, address string) (net.Conn, error) {
 	return dial.TCP(ctx, &net.Dialer{Timeout: 5 * time.Second}, address)
-}
-
-// maxUnauthenticated is how many connections of clients without a certificate each listener accepts
-// at the same time.
-const maxUnauthenticated = 1000
-
-// maxUnknownPeers returns maxUnauthenticated, or less if the process may open only few files. Each
-// of the two listeners may use a quarter of them.
-func maxUnknownPeers() int {
-	limit, err := host.MaxOpenFiles()
-	if err != nil {
-		return maxUnauthenticated / 10
-	}
-	return int(min(limit/4, maxUnauthenticated))
 }
 
 func (p *Ports) allAgents() (list []publish.Agent) {

@@ -9,7 +9,6 @@ import (
 	"os"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -36,6 +35,10 @@ func serveAgent(ctx context.Context, cfg config.Config, ports Ports, passwords *
 	if err != nil {
 		return err
 	}
+	plain, err := access.New(access.Settings{}, log) // health checks need no certificate
+	if err != nil {
+		return err
+	}
 	var listener net.Listener
 	if cfg.API.Listen != "" {
 		if listener, err = net.Listen("tcp", cfg.API.Listen); err != nil {
@@ -53,9 +56,8 @@ func serveAgent(ctx context.Context, cfg config.Config, ports Ports, passwords *
 	defer a.resume(ports.BootID)()
 	announceStart(&a.cfg, log, version)
 	if listener != nil {
-		health := &http.Server{Handler: a.handler(), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute}
+		health, _ := plain.Serve(listener, a.handler()) // a probe notices if it ends
 		defer func() { _ = health.Close() }()
-		go func() { _ = health.Serve(listener) }() // a probe notices if it ends
 	}
 	run, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup

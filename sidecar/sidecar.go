@@ -135,8 +135,8 @@ func (s *Sidecar) newTerm(number uint64) *leader.Term {
 		RecoveryEnds: &s.endings, Counters: s.counters, Webhooks: s.webhooks, Problems: s.troubles,
 		NextHandover: &s.nextHandover, Log: s.log, Ports: leader.Ports{
 			Adapters: p.Adapters, Passwords: p.Passwords, TestLogin: p.TestLogin,
-			IsUntrusted: func(cluster string, a topology.Addr) bool {
-				return isUntrusted(s.cfg.Current(), cluster, p.Consensus.State(), a)
+			IsUntrusted: func(_ string, a topology.Addr) bool {
+				return !s.cfg.Current().Lists(a)
 			},
 			NodeClient: s.nodeClient, Peer: s.peer,
 			Commands: p.Commands, Consensus: p.Consensus, Clock: p.Clock,

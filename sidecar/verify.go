@@ -3,15 +3,10 @@ package sidecar
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/mysql"
-	"github.com/remora-ha/remora/sidecar/config"
 )
 
 // quorumAge is the maximum age of a quorum round when a statement is sent to a server. Normally a
@@ -35,26 +30,6 @@ func ConfirmLeadership(ports *Ports) func(context.Context) error {
 		last.Store(int64(now))
 		return nil
 	}
-}
-
-// isUntrusted says that no statement to a server may contain a password.
-func isUntrusted(c *config.Config, cluster string, state *ledger.State, a topology.Addr) bool {
-	return c.MySQL.TLS.Mode != mysql.TLSVerify && !getsPasswords(c, cluster, state, a)
-}
-
-// getsPasswords says whether statements to a server may contain passwords although its certificate
-// is not verified. This is allowed if the operator configured the server, or if it was the primary
-// and received all writes anyway.
-func getsPasswords(c *config.Config, cluster string, state *ledger.State, a topology.Addr) bool {
-	if c.HasSeed(cluster, a) || c.Discovery.Names(a) {
-		return true
-	}
-	if slices.Contains(state.Spec(cluster).Seeds, a) && c.Discovery.Allows(a) { // the file may have no clusters
-		return true
-	}
-	agreed := state.Clusters[cluster]
-	return agreed.Route.Writer == a || agreed.Intent != nil && agreed.Intent.From == a ||
-		slices.ContainsFunc(agreed.Recoveries, func(r failover.Recovery) bool { return r.Intent.From == a })
 }
 
 // CheckIdentity returns a function that refuses changes of the wrong server. The server at the

@@ -1,13 +1,11 @@
 package templates
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -133,7 +131,13 @@ const (
 // continue: it would wait for an index that a Consul with a new store may never reach, or may
 // already have passed.
 func (r *Runner) session(ctx context.Context, once bool) (end outcome) {
-	m, err := r.manager(ctx)
+	relay, err := r.startRelay()
+	if err != nil {
+		r.fail(BadTemplate, err)
+		return r.pause(ctx, once)
+	}
+	defer relay.close()
+	m, err := r.manager(ctx, relay.address)
 	if err != nil {
 		r.fail(BadTemplate, err)
 		return r.pause(ctx, once)
@@ -282,8 +286,8 @@ func (r *Runner) token() string { return *r.secret.Load() }
 // managerLock protects package variables of consul-template, which each new runner changes.
 var managerLock sync.Mutex
 
-// manager creates a consul-template runner.
-func (r *Runner) manager(ctx context.Context) (*manager.Runner, error) {
+// manager creates a consul-template runner that connects to a relay.
+func (r *Runner) manager(ctx context.Context, relay string) (*manager.Runner, error) {
 	text, err := Load(r.cfg.Source)
 	if err != nil {
 		return nil, err
@@ -296,7 +300,7 @@ func (r *Runner) manager(ctx context.Context) (*manager.Runner, error) {
 	managerLock.Lock()
 	defer managerLock.Unlock()
 	tap.install(r.cfg.Log, secret)
-	m, err := manager.NewRunner(r.settings(text, func(in *renderer.RenderInput) (*renderer.RenderResult, error) {
+	m, err := manager.NewRunner(r.settings(text, relay, func(in *renderer.RenderInput) (*renderer.RenderResult, error) {
 		if err := r.render(ctx, in.Contents); err != nil {
 			return nil, err
 		}
@@ -313,7 +317,7 @@ func (r *Runner) manager(ctx context.Context) (*manager.Runner, error) {
 // settings returns the configuration of consul-template. It sets all values explicitly, because
 // consul-template would take missing ones from the environment, also for services that Remora does
 // not use.
-func (r *Runner) settings(text string, render renderer.Renderer) *config.Config {
+func (r *Runner) settings(text, relay string, render renderer.Renderer) *config.Config {
 	c := config.DefaultConfig()
 	c.Templates = &config.TemplateConfigs{{
 		Contents: &text, Destination: &r.cfg.Destination, ErrFatal: config.Bool(false),
@@ -323,19 +327,8 @@ func (r *Runner) settings(text string, render renderer.Renderer) *config.Config 
 	}}
 	c.RendererFunc = render
 	c.MaxStale = config.TimeDuration(0) // read only from Consul's leader, because a disconnected server has old data
-	consul := r.cfg.Consul
-	address, token := cmp.Or(consul.Address, DefaultAddress), cmp.Or(r.token(), anonymous)
-	c.Consul.Address, c.Consul.Token, c.Consul.TokenFile = &address, &token, config.String("")
-	if os.Getenv("CONSUL_HTTP_AUTH") != "" {
-		// This variable is not for Remora's Consul. An empty value prevents the API from sending it.
-		c.Consul.Auth = &config.AuthConfig{Enabled: config.Bool(true)}
-	}
-	if tls := consul.TLS; tls.Enabled {
-		c.Consul.SSL = &config.SSLConfig{
-			Enabled: config.Bool(true), Verify: config.Bool(!tls.Insecure), CaCert: &tls.CAFile, Cert: &tls.CertFile,
-			Key: &tls.KeyFile, ServerName: &tls.ServerName,
-		}
-	}
+	c.Consul.Address, c.Consul.Token, c.Consul.TokenFile = &relay, config.String(anonymous), config.String("")
+	c.Consul.SSL = &config.SSLConfig{Enabled: config.Bool(false)}
 	c.Vault.Address, c.Vault.Token, c.Vault.RenewToken = config.String(""), config.String(""), config.Bool(false)
 	c.Nomad.Address = config.String("")
 	c.Finalize()

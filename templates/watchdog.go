@@ -1,12 +1,9 @@
 package templates
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/internal/async"
@@ -128,23 +125,12 @@ func (r *Runner) awaitAnswer(ctx context.Context) {
 func (r *Runner) answers(ctx context.Context) bool {
 	limited, cancel := context.WithTimeout(ctx, r.answerTimeout())
 	defer cancel()
-	wire := &http.Transport{Proxy: nil, DisableKeepAlives: true}
-	address := cmp.Or(r.cfg.Consul.Address, DefaultAddress)
-	if path, ok := strings.CutPrefix(address, "unix://"); ok {
-		wire.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "unix", path)
-		}
-		address = "localhost"
+	wire, err := r.transport()
+	if err != nil {
+		return true
 	}
-	if !strings.Contains(address, "://") {
-		scheme := "http://"
-		if r.cfg.Consul.TLS.Enabled {
-			scheme = "https://"
-		}
-		address = scheme + address
-	}
-	req, err := http.NewRequestWithContext(limited, http.MethodGet, strings.TrimSuffix(address, "/")+
-		"/v1/kv/?keys&separator=/", nil)
+	defer wire.CloseIdleConnections()
+	req, err := http.NewRequestWithContext(limited, http.MethodGet, wire.URL()+"/v1/kv/?keys&separator=/", nil)
 	if err != nil {
 		return true
 	}

@@ -23,7 +23,7 @@ jobs:
       image: golang:1.26-bookworm
       options: --privileged --init # the tests create network namespaces, disks and a Debian root
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
@@ -37,24 +37,36 @@ jobs:
     permissions:
       contents: write
       packages: write
+      id-token: write # signs the attestations
+      attestations: write
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
         with:
           go-version: "1.26"
           check-latest: true
           cache: false # a release uses nothing that another job has stored
       - run: make release VERSION="$GITHUB_REF_NAME"
+      - uses: actions/attest-build-provenance@977bb373ede98d70efdf65b84cb5f73e068dcc2a # v3.0.0
+        with:
+          subject-path: dist/*
       - name: Publish the image and the files
+        id: publish
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
           version=${GITHUB_REF_NAME#v}
           skopeo login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$GH_TOKEN"
-          skopeo copy --all --preserve-digests "oci-archive:dist/remora_${version}_oci.tar" \
+          skopeo copy --all --preserve-digests --digestfile digest "oci-archive:dist/remora_${version}_oci.tar" \
             "docker://ghcr.io/${GITHUB_REPOSITORY,,}:$version"
+          echo "image=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_OUTPUT"
+          echo "digest=$(cat digest)" >>"$GITHUB_OUTPUT"
           options=(--verify-tag --title "Remora $version" --notes-file CHANGELOG.md)
           [[ $version != *-* ]] || options+=(--prerelease)
           gh release create "$GITHUB_REF_NAME" dist/* "${options[@]}"
+      - uses: actions/attest-build-provenance@977bb373ede98d70efdf65b84cb5f73e068dcc2a # v3.0.0
+        with:
+          subject-name: ${{ steps.publish.outputs.image }}
+          subject-digest: ${{ steps.publish.outputs.digest }}

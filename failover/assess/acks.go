@@ -278,6 +278,19 @@ func (c *Cluster) WhyMayCommit() string {
 	return c.whyMayCommit(c.Intent.From, c.HasLeft)
 }
 
+// WhyMayCommitLater is [Cluster.WhyMayCommit] after the replicas have started again that can return
+// to the old primary, see [Cluster.CanReturn].
+func (c *Cluster) WhyMayCommitLater() string {
+	return c.whyMayCommit(c.Intent.From, func(s *Server) bool { return c.HasLeft(s) && !c.CanReturn(s) })
+}
+
+// CanReturn says that a start would make a replica acknowledge commits of the old primary. If a
+// person has stopped it before, only its present setting counts, not its option file.
+func (c *Cluster) CanReturn(s *Server) bool {
+	return s.ChannelTo(c.Intent.From) != nil && s.Addr != c.Intent.From &&
+		(s.IsSemiSyncReplica() || s.CanAcknowledge() && !s.Record.Held.Receiver)
+}
+
 // WhyNoDurabilityFence is [Cluster.WhyMayCommit] for a failover that would begin now, after it has
 // stopped the receivers that it can stop.
 func (c *Cluster) WhyNoDurabilityFence() string {

@@ -103,9 +103,13 @@ func (p Pair) IsOlder() bool {
 	return (!primary.WasRead() || isOlder(primary, p.source)) && isOlder(p.replica, p.source)
 }
 
-// RefusesRows says that the replica stops at the first row that the source logs.
+// RefusesRows says that the replica stops at the first row that the source logs. With MIXED, that
+// is the first statement that is not deterministic, unless the primary has that format too.
 func (p Pair) RefusesRows() bool {
-	return p.source.BinlogFormat == "ROW" && p.replica.CannotLogRows() && p.replica.LogsReplicated
+	primary := p.replica.cluster.Primary
+	logsRows := p.source.BinlogFormat == "ROW" ||
+		p.source.BinlogFormat == "MIXED" && primary.WasRead() && primary.BinlogFormat == "STATEMENT"
+	return logsRows && p.replica.CannotLogRows() && p.replica.LogsReplicated
 }
 
 // CannotLogRows says that a server cannot write rows to its own binary log. That is so on MySQL

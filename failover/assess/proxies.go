@@ -99,7 +99,8 @@ func (c *Cluster) ClosedProxy(p topology.Proxy) (cause string, action Instructio
 	case p.Hung:
 		return fmt.Sprintf("ProxySQL on %s is not responding.", p.Node), restart()
 	case p.LeaseExpired:
-		return fmt.Sprintf("The sidecar on %s is not reporting.", p.Node),
+		return fmt.Sprintf("The sidecar on %s is not reporting%s.", p.Node,
+				phrase.When(c.WhyClosed(p) != "", ", and its ProxySQL probably blocks writes, because %s", c.WhyClosed(p))),
 			Instruct("Start the sidecar on %s.", p.Node).withService(p, "start", "remora")
 	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == c.PrimaryAddr):
 		return "", Instruction{}
@@ -114,19 +115,4 @@ func (c *Cluster) ClosedProxy(p topology.Proxy) (cause string, action Instructio
 	}
 	return fmt.Sprintf("ProxySQL on %s is not routing writes%s.", p.Node,
 		phrase.Colon(strings.TrimSuffix(p.Error, "."))), Instruction{}
-}
-
-// Contradiction says why the servers, as one host has read them, do not confirm the stored route;
-// empty if they do.
-func (c *Cluster) Contradiction() string {
-	for _, l := range c.Snapshot.Route.Replication {
-		if i := c.Server(l.Addr); i != nil && len(i.Views) > 0 {
-			v := i.Views[0]
-			v.State = i.state
-			if why := c.Snapshot.Route.Contradiction(l, v); why != "" {
-				return why
-			}
-		}
-	}
-	return ""
 }

@@ -46,6 +46,10 @@ func (c *Cluster) WhyOthersKeepItReadOnly() string {
 		case i.Reach == topology.Down && i.state != nil:
 			// It cannot be read now. Its last reading may still show more transactions than the primary
 			// has.
+		case i.Reach == topology.Down && c.Intent == nil && !c.Primary.state.MayLoseCommits:
+			// Nobody has read it, as after a power failure. But Remora has promoted no other server: the
+			// ledger would have a recovery or another route, and a restored ledger has no routes. And a
+			// primary that syncs each commit has all that it has sent.
 		case !i.Fresh():
 			return fmt.Sprintf("%s is unavailable (%s) and might be writable", i.Addr, i.Reach.Describe())
 		case i.Writable():

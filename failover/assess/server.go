@@ -165,6 +165,9 @@ func (s *Server) MultiSource() bool { return s != nil && len(s.Channels) > 1 }
 // sources, another tool manages it, or its data are incomplete.
 func (s *Server) IsLeftAlone() bool { return s.state.IsUnmanaged() || s.Record.Cloning != nil }
 
+// MayBeMoved says that a failover may change the source of the server without anybody's consent.
+func (s *Server) MayBeMoved() bool { return !s.IsLeftAlone() && !s.Record.Held.Any() }
+
 // IsDelayed says that a replica has a configured delay.
 func (s *Server) IsDelayed() bool { return s.IsReplica() && s.Channel().Delay > 0 }
 

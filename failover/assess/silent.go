@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
@@ -28,16 +29,118 @@ func (c *Cluster) ProxiesKeepingRoute() (nodes []string) {
 	return nodes
 }
 
-// DescribeUnlisted says that a silent proxy would not notice the promotion of an instance, because
-// its route may not list that instance; empty if there is no such proxy.
-func (c *Cluster) DescribeUnlisted(a topology.Addr) string {
-	nodes := c.ProxiesKeepingRoute()
-	if len(nodes) == 0 || slices.Contains(c.Promotable, a) {
+// Confirmers returns the servers that could still be a majority for a route to the primary, if the
+// replicas for which hasLeft is true no longer confirm it; nil if no majority is possible. A silent
+// proxy may hold any list between [failover.Case.Promotable] and [failover.Case.EverListed]. The
+// worst one has all servers that may confirm, and as few others as possible.
+func (c *Cluster) Confirmers(hasLeft func(*Server) bool) []topology.Addr {
+	may, left := []topology.Addr{c.PrimaryAddr}, 0
+	for _, a := range c.EverListed {
+		switch s := c.Server(c.Resolve(a)); {
+		case a == c.PrimaryAddr:
+		case s == nil || s == c.Primary || !hasLeft(s):
+			may = append(may, a)
+		case slices.Contains(c.Promotable, a):
+			left++
+		}
+	}
+	if left >= len(may) {
+		return nil
+	}
+	return may
+}
+
+// DescribeConfirmers says that a silent proxy could keep its route to the primary after the
+// replicas for which hasLeft is true have left; empty if there is no such proxy.
+func (c *Cluster) DescribeConfirmers(hasLeft func(*Server) bool) string {
+	nodes, may := c.ProxiesKeepingRoute(), c.Confirmers(hasLeft)
+	if len(nodes) == 0 || may == nil {
 		return ""
 	}
-	return fmt.Sprintf("no sidecar is reporting from %s, so %s may be missing from ProxySQL's server list there. "+
-		"If this replica is promoted, ProxySQL could keep sending writes to %s",
-		phrase.List(nodes), a, c.PrimaryAddr)
+	why := "its server list may lack the replicas that Remora can change"
+	if len(may) > 1 {
+		why = fmt.Sprintf("Remora cannot read or change %s, which may still confirm that route", topology.JoinAddrs(may[1:]))
+	}
+	return fmt.Sprintf("no sidecar is reporting from %s, and ProxySQL there could keep sending writes to %s, because %s",
+		phrase.List(nodes), c.PrimaryAddr, why)
+}
+
+// HaveConfirmationsEnded says that no proxy has a lease from the servers for the old primary of the
+// open failover: for the lease time, the new primary has had no source, and no majority was
+// possible.
+func (c *Cluster) HaveConfirmationsEnded() bool {
+	hasLeft := func(s *Server) bool {
+		since := c.LeftSince(s)
+		return !since.IsZero() && c.Snapshot.TakenAt.Sub(since) >= c.LeaseTime.D()
+	}
+	to := c.Server(c.Intent.To)
+	return hasLeft(to) && !to.IsReplica() && c.Confirmers(hasLeft) == nil
+}
+
+// LeftSince returns since when the readings during the open recovery show that a server does not
+// replicate from the old primary, not even through others; zero if it may.
+func (c *Cluster) LeftSince(s *Server) (since time.Time) {
+	for range c.Servers { // a ring has no end
+		if s == nil || s == c.Primary || c.FirstSeen.Sources[s.Addr].IsZero() || c.IsUnsettled(s) {
+			break
+		}
+		if at := c.FirstSeen.Sources[s.Addr]; at.After(since) {
+			since = at
+		}
+		if !s.IsReplica() {
+			return since
+		}
+		s = c.Server(c.SourceOf(s.Addr))
+	}
+	return time.Time{}
+}
+
+// votes returns the votes of the listed servers by their current readings.
+func (c *Cluster) votes() map[topology.Addr]topology.Vote {
+	votes := map[topology.Addr]topology.Vote{}
+	for _, l := range c.Snapshot.Route.Replication {
+		var v topology.View
+		if i := c.Server(l.Addr); i.Fresh() {
+			v = topology.View{Reach: topology.Answered, State: i.state}
+		} else if i != nil && len(i.Views) > 0 {
+			v.Error = i.Views[0].Error
+		}
+		votes[l.Addr] = c.Snapshot.Route.VoteOf(l, v)
+	}
+	return votes
+}
+
+// Contradiction says why the current readings do not confirm the route; empty if they do, or if the
+// route lists no servers.
+func (c *Cluster) Contradiction() string {
+	return phrase.When(len(c.Snapshot.Route.Replication) > 0, "%s", c.Snapshot.Route.Contradiction(c.votes()))
+}
+
+// WhyClosed says why the servers probably do not confirm the route of a proxy whose sidecar is
+// silent; empty if they probably do.
+func (c *Cluster) WhyClosed(p topology.Proxy) string {
+	if p.Writer != "" && c.Resolve(p.Writer) != c.PrimaryAddr {
+		return fmt.Sprintf("it does not know that %s has replaced %s", c.PrimaryAddr, p.Writer)
+	}
+	return c.Contradiction()
+}
+
+// ProxiesClosedBy names the nodes whose proxies depend on the servers now, and would close if a
+// server got another source, or none, or became the primary.
+func (c *Cluster) ProxiesClosedBy(s *Server, source topology.Addr, isPromoted bool) (nodes []string) {
+	for _, p := range c.Snapshot.Proxies {
+		if p.Silent && p.CanConfirm && !p.RoutesNothing() && (isPromoted || c.WhyClosed(p) == "") {
+			nodes = append(nodes, p.Node)
+		}
+	}
+	if len(nodes) == 0 || isPromoted {
+		return nodes
+	}
+	votes := c.votes()
+	if votes[s.Addr] = (topology.Vote{Source: c.Resolve(source)}); c.Snapshot.Route.Contradiction(votes) == "" {
+		return nil
+	}
+	return nodes
 }
 
 // ConfirmFencedCommand returns the command with which an operator confirms that all proxies that

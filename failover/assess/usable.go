@@ -69,6 +69,13 @@ func (c *Cluster) ReplicationAccount() []Precondition {
 	switch {
 	case t == nil || t.Login != "":
 		return []Precondition{MetCheck(name, "the replication account was not tested")}
+	case t.GetsNoPassword:
+		return []Precondition{FailedCheck(name, failover.Refusal{
+			Rule: "replication_account", Subject: c.PrimaryAddr, Overridable: true,
+			Message: fmt.Sprintf("primary %s could not become a replica, because Remora sends the replication password "+
+				"only to servers that its configuration file lists", c.PrimaryAddr),
+			Remedy: "add the server to discovery.allow on each voter, and run `remora config reload`",
+		})}
 	case t.Untested != "":
 		return []Precondition{MetCheck(name, "the replication account cannot be tested from the leader: %s", t.Untested)}
 	case t.Replication == "":

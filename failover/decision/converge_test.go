@@ -106,7 +106,7 @@ func TestTheRouteOfAFailoverKeepsTheReadersThatMove(t *testing.T) {
 	r := routing.RouteTo(b.assessed(), at("b"))
 	want := topology.Route{Cluster: "main", Writer: at("b"), Mode: topology.Open, At: noon,
 		Readers: []topology.Reader{{Addr: at("c")}}, Instances: []topology.Addr{at("a"), at("b"), at("c")},
-		Replication: []topology.Link{{Addr: at("b"), ID: "2", Source: at("a")}, {Addr: at("c"), ID: "3", Source: at("b")}}}
+		Replication: []topology.Link{{Addr: at("b"), ID: "2", Source: at("a")}}} // a person has stopped c
 	if diff := cmp.Diff(want, r); diff != "" {
 		t.Error(diff)
 	}

@@ -218,7 +218,7 @@ func TestAStopThatARestartCanUndo(t *testing.T) {
 		"also for a silent proxy":       {changes: changes{silent}, want: moves},
 		"a lock is ended later":         {changes: changes{later}, want: moves, blocks: true},
 		"a delay is kept":               {changes: changes{later, delayed}, want: moves},
-		"the wait has a limit":          {changes: changes{later, later}, want: routes},
+		"the wait has no limit":         {changes: changes{later, later}, want: moves, blocks: true},
 		"the proxy is fenced":           {changes: changes{fenced}, want: routes},
 		"d restarts":                    {changes: changes{restarts}, want: stops},
 		"the proxy was fenced since":    {changes: changes{restarts, fenced}, want: stops},

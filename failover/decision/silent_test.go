@@ -9,9 +9,12 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 const leaseTime = 2500 * time.Millisecond
@@ -21,14 +24,15 @@ func (b *build) silentProxy(listed ...string) *build {
 	p := b.proxyOf("s2")
 	p.Silent, p.LeaseExpired, p.CanConfirm, b.c.LeaseTime = true, true, true, topology.Duration(leaseTime)
 	for _, name := range listed {
-		b.c.Promotable = append(b.c.Promotable, at(name))
+		b.c.Promotable, b.c.EverListed = append(b.c.Promotable, at(name)), append(b.c.EverListed, at(name))
 	}
 	return b
 }
 
 func TestASilentProxyMustNoticeThePromotion(t *testing.T) {
-	b := three().silentProxy("a", "b", "c").kill("a").begin().acknowledge().until(t, failover.Detach)
-	b.c.FirstSeen.Detached = b.c.Snapshot.TakenAt
+	b := three().silentProxy("a", "b", "c").kill("a").begin().acknowledge().until(t, failover.Repoint)
+	b.c.FirstSeen.Sources = map[topology.Addr]time.Time{
+		at("b"): b.c.Snapshot.TakenAt.Add(-time.Second), at("c"): b.c.Snapshot.TakenAt}
 	if first := b.pass(leaseTime - time.Millisecond).first(); first.Act != failover.CloseProxies ||
 		!strings.Contains(first.Reason, "no sidecar is reporting from s2") {
 		t.Errorf("before its last confirmation has expired: %s (%s)", first, first.Reason)
@@ -49,16 +53,6 @@ func TestOnlyAProxyThatCanStillWriteDelaysAFailover(t *testing.T) {
 		if steps := fmt.Sprint(plan.Remaining(b.assessed())); strings.Contains(steps, "detach") {
 			t.Errorf("%s: %s", name, steps)
 		}
-	}
-}
-
-func TestOnlyAReplicaThatASilentProxyKnowsIsPromoted(t *testing.T) {
-	if d := decide(three().silentProxy("a", "c").kill("a")); d.Intent == nil || d.Intent.To != at("c") {
-		t.Errorf("with one listed replica: %s", d.Message)
-	}
-	if d := decide(three().silentProxy("a").kill("a")); d.Intent != nil ||
-		!strings.Contains(fmt.Sprint(d.Refusals), "no sidecar is reporting from s2") {
-		t.Errorf("without a listed replica: %s; %v", d.Message, d.Refusals)
 	}
 }
 
@@ -92,15 +86,100 @@ func TestTheServersThatConfirmARoute(t *testing.T) {
 	}
 }
 
-// The leader can fail during this failover or the next one, and its proxy is silent then.
-func TestAFailoverAvoidsANewReplicaAndListsIt(t *testing.T) {
-	b := three().kill("a")
-	b.c.Promotable = []topology.Addr{at("a"), at("c")}
-	b.c.Snapshot.Route.Replication = []topology.Link{{Addr: at("a")}, {Addr: at("c")}}
-	if to := b.begin().c.Intent.To; to != at("c") {
-		t.Errorf("the target is %s", to)
+func TestAFailoverPreventsAMajorityForTheOldRoute(t *testing.T) {
+	five := func() *build { return three().replica("d").replica("e") }
+	perhaps := func(b *build, name string) *build { b.c.EverListed = append(b.c.EverListed, at(name)); return b }
+	for name, c := range map[string]struct {
+		b    *build
+		want string // the steps before the wait; empty: refused
+	}{
+		"two servers":       {primary("a").replica("b").silentProxy("a", "b"), "detach b:3306"},
+		"three servers":     {three().silentProxy("a", "b", "c"), "detach b:3306; repoint c:3306 to b:3306"},
+		"four servers":      {three().replica("d").silentProxy("a", "b", "c", "d"), "detach b:3306; repoint c:3306 to b:3306"},
+		"a new replica":     {perhaps(three().silentProxy("a", "c"), "b"), "detach b:3306; repoint c:3306 to b:3306"},
+		"a chain":           {primary("a").replica("b").replica("c", under("b")).silentProxy("a", "b", "c"), "detach b:3306"},
+		"a dead replica":    {three().silentProxy("a", "b", "c").kill("c"), ""},
+		"it is unlisted":    {three().silentProxy("a", "b").kill("c"), "detach b:3306"},
+		"it may be listed":  {perhaps(three().silentProxy("a", "b").kill("c"), "c"), ""},
+		"no replica listed": {three().silentProxy("a"), ""},
+		"one of five is dead": {five().silentProxy("a", "b", "c", "d", "e").kill("c"),
+			"detach b:3306; repoint d:3306 to b:3306, repoint e:3306 to b:3306"},
+		"a diverged replica": {primary("a").replica("b").replica("c", has("0-1-90", "0-1-90,0-3-91")).
+			silentProxy("a", "b", "c"), "detach b:3306; detach c:3306"},
+	} {
+		d := decide(c.b.kill("a"))
+		if d.Intent == nil {
+			if c.want != "" || !strings.Contains(fmt.Sprint(d.Refusals), "no sidecar is reporting from s2") {
+				t.Errorf("%s: %s; %v", name, d.Message, d.Refusals)
+			}
+			continue
+		}
+		var stages []string
+		for _, stage := range plan.Remaining(c.b.begin().acknowledge().assessed()) {
+			if stage[0].Act == failover.CloseProxies {
+				break
+			}
+			if stage[0].Act != failover.Drain {
+				stages = append(stages, strings.Join(xslices.Map(stage, failover.Step.String), ", "))
+			}
+		}
+		if got := strings.Join(stages, "; "); got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
 	}
-	if listed := routing.RouteTo(b.assessed(), at("c")).Listed(); !slices.Contains(listed, at("b")) {
+}
+
+// confirming lists a with its replicas b and c in the route, which the proxy of s2 has too.
+func (b *build) confirming() *build {
+	b.c.Snapshot.Route.Replication = []topology.Link{{Addr: at("a")}, {Addr: at("b"), Source: at("a")},
+		{Addr: at("c"), Source: at("a")}}
+	return b.silentProxy("a", "b", "c")
+}
+
+func TestTheStatusKnowsWhenASilentProxyIsClosed(t *testing.T) {
+	outdated := three().confirming()
+	outdated.proxyOf("s2").Writer = at("c")
+	for name, c := range map[string]struct {
+		b    *build
+		want failover.Possible
+	}{
+		"one replica is dead":    {three().confirming().kill("c"), failover.WritesUnknown},
+		"both replicas are dead": {three().confirming().kill("b", "c"), failover.WritesPartly},
+		"it missed a failover":   {outdated, failover.WritesPartly},
+	} {
+		w := diagnosis.ClientWrites(c.b.assessed())
+		if w.Possible != c.want || strings.Contains(w.Cause, "probably blocks writes") != (c.want == failover.WritesPartly) {
+			t.Errorf("%s: %s (%s)", name, w.Possible, w.Cause)
+		}
+	}
+}
+
+func TestAStepSaysThatItClosesASilentProxy(t *testing.T) {
+	detach := failover.Step{Act: failover.Detach, Target: at("b")}
+	for name, c := range map[string]struct {
+		b    *build
+		step failover.Step
+		want bool
+	}{
+		"a majority remains": {three().confirming(), detach, false},
+		"the last replica":   {three().confirming().kill("c"), detach, true},
+		"a clone":            {three().confirming().kill("c"), failover.Step{Act: failover.Clone, Target: at("b"), Source: at("a")}, true},
+		"a move":             {three().confirming(), failover.Step{Act: failover.Repoint, Target: at("b"), Source: at("c")}, false},
+		"a promotion":        {three().confirming(), failover.Step{Act: failover.Promote, Target: at("b")}, true},
+		"all report":         {three().kill("c"), detach, false},
+	} {
+		step, _ := guard.Check(c.b.assessed(), c.step, guard.Consent{})
+		if got := strings.Contains(fmt.Sprint(step.Effects), "ProxySQL on s2 block writes"); got != c.want {
+			t.Errorf("%s: %v", name, step.Effects)
+		}
+	}
+}
+
+// The leader can fail during this failover or the next one, and its proxy is silent then.
+func TestAFailoverListsANewReplica(t *testing.T) {
+	b := three().kill("a")
+	b.c.Snapshot.Route.Replication = []topology.Link{{Addr: at("a")}, {Addr: at("b")}}
+	if listed := routing.RouteTo(b.begin().assessed(), at("b")).Listed(); !slices.Contains(listed, at("c")) {
 		t.Errorf("the new route lists %v", listed)
 	}
 }

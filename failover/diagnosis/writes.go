@@ -182,7 +182,7 @@ func writesBeforeFailover(c *assess.Cluster) failover.Writes {
 	switch isAboutCandidate := promotion.CheckOf(first.Rule) != "" && first.Rule != "durability"; {
 	case c.Observed:
 		return withRemedy(w, assess.Instruct("Fail over with the tool that manages the cluster."))
-	case slices.ContainsFunc(held, func(r failover.Refusal) bool { return r.Rule == "unlisted" }):
+	case slices.ContainsFunc(held, func(r failover.Refusal) bool { return r.Rule == "silent_proxy" }):
 		return withRemedy(w, assess.InstructCommand(c.ConfirmFencedCommand(),
 			"Start the sidecar on %s. If you cannot, stop ProxySQL there, then run COMMAND.",
 			phrase.List(c.ProxiesKeepingRoute())))
@@ -282,10 +282,11 @@ func withMeasuredFailure(c *assess.Cluster, w failover.Writes) failover.Writes {
 }
 
 // proxiesInService leaves out agents that start or do not report, unless there are no others.
-// Agents come and go with their applications, and silent ones have their own finding.
+// Agents come and go with their applications, and silent ones have their own finding. Those whose
+// proxies are probably closed remain.
 func proxiesInService(c *assess.Cluster) []topology.Proxy {
 	list := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-		return !p.IsStartingAgent() && (!p.Agent || !p.LeaseExpired)
+		return !p.IsStartingAgent() && (!p.Agent || !p.LeaseExpired || c.WhyClosed(p) != "")
 	})
 	if len(list) == 0 {
 		return c.Snapshot.Proxies
@@ -311,7 +312,7 @@ func writesThroughProxies(c *assess.Cluster) failover.Writes {
 		}
 		if cause != "" {
 			causes, nodes = append(causes, cause), append(nodes, p.Node)
-			if mayBeOpen(p) {
+			if mayBeOpen(p) && (p.Agent || !p.LeaseExpired || c.WhyClosed(p) == "") { // an agent may have no clients
 				silent++
 			}
 			actions = actions.Then(action)

@@ -21,6 +21,9 @@ func (k *check) relayLog() (string, *failover.Refusal) {
 	if source := k.Server(k.SourceOf(i.Addr)); keeper == nil && source.Fresh() {
 		keeper = source
 	}
+	if in := k.Intent; keeper == nil && in != nil && in.To != i.Addr {
+		keeper = k.Server(in.To)
+	}
 	only := i.OnlyInRelayLog(keeper)
 	if k.step.Act == failover.StopReplica && (only.Empty() || !i.Traits.DropsRelayLog) {
 		return "", nil

@@ -47,6 +47,7 @@ var rules = map[failover.EffectKind]func(*check) (message string, no *failover.R
 	failover.SetsChannel:      (*check).channel,
 	failover.ChangesSemiSync:  (*check).semiSync,
 	failover.EnablesWrites:    (*check).writes,
+	failover.ClosesProxies:    (*check).proxies,
 }
 
 // Check returns the step with its effects and its limits, and the reason why it must not run now.

@@ -94,3 +94,17 @@ func (k *check) writes() (string, *failover.Refusal) {
 	return phrase.When(k.server.Obstacle != "", "changes what prevents writes on %s: %s", k.step.Target,
 		k.server.Obstacle), nil
 }
+
+// proxies reports a step after which the servers no longer confirm the route of a silent sidecar.
+func (k *check) proxies() (string, *failover.Refusal) {
+	isPromoted, source := k.step.Act == failover.Promote, k.step.Source
+	if k.Intent != nil && !isPromoted {
+		return "", nil // the promotion reports it for the whole recovery
+	}
+	if k.step.Act != failover.Repoint {
+		source = ""
+	}
+	nodes := k.ProxiesClosedBy(k.server, source, isPromoted)
+	return phrase.When(len(nodes) > 0, "makes ProxySQL on %s block writes until its sidecar reports again",
+		phrase.Clip(phrase.List(nodes), 200)), nil
+}

@@ -103,6 +103,11 @@ func refuseSource(c *assess.Cluster, i *assess.Server, source topology.Addr) *fa
 			"indirectly", i.Addr),
 			"%s would replicate from itself%s", i.Addr, phrase.When(to != i, " through %s", source))
 	}
+	if t := c.LastTest(source); t != nil && t.GetsNoPassword && to != c.Primary && source != c.SourceOf(i.Addr) {
+		return refuse("replication_account", source, "add the server to discovery.allow on each voter, and run `remora "+
+			"config reload`", "%s would send the replication password to %s, which the configuration file of the leader "+
+			"does not list", i.Addr, source)
+	}
 	if source != c.SourceOf(i.Addr) {
 		if r := cmp.Or(refuseIntermediate(c, to), refuseData(c, i, to)); r != nil {
 			return r

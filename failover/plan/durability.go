@@ -69,11 +69,6 @@ func stopStep(p *Planner, i *assess.Server) (failover.Step, bool) {
 	}, true
 }
 
-// hasCertainlyLeft says that an instance is readable and has left the old primary.
-func hasCertainlyLeft(p *Planner, i *assess.Server) bool {
-	return i.Fresh() && p.HasLeft(i)
-}
-
 // proxiesToAwait names the proxies that the failover waits for, and the reason. With the durability
 // fence these are only the proxies that report, and only for a short time.
 func proxiesToAwait(p *Planner) (nodes []string, why string) {
@@ -105,33 +100,42 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 	return nodes, fmt.Sprintf("ProxySQL on %s must first stop sending writes to %s", phrase.List(nodes), p.In.From)
 }
 
-// moveStopped makes the durability fence permanent before the route ignores a proxy. A restart
-// undoes the stop of a replica, so the route waits until the stopped replicas follow the target, or
-// until all proxies are fenced. After [Patience] the stops must be enough.
-func moveStopped(p *Planner) {
-	missing, waited := p.missing(), p.Snapshot.TakenAt.Sub(p.RecoveryStart())
-	if p.Policy.Durability != policy.SemiSync || !p.Passed() || len(missing) == 0 || waited >= Patience {
+// secureFence makes the durability fence permanent before the route ignores a proxy. A restart
+// undoes the stop of a replica. So the route waits until the replicas that the failover has stopped
+// have another source or none, or until all proxies are fenced.
+func (p *Planner) secureFence() {
+	open := p.missing()
+	if len(open) == 0 && !p.HaveConfirmationsEnded() {
+		open = p.ProxiesKeepingRoute()
+	}
+	if p.Policy.Durability != policy.SemiSync || !p.Passed() || len(open) == 0 || p.WhyMayCommit() != "" {
+		return // without the durability fence, earlier stages wait for the proxies
+	}
+	stopped := xslices.Filter(p.Servers, p.CanReturn)
+	if len(stopped) == 0 || p.WhyMayCommitLater() == "" {
 		return
 	}
-	moves := xslices.Filter(slices.Concat(p.repoints(false), p.repoints(true)), func(s failover.Step) bool {
-		i := p.Server(s.Target)
-		return s.Act == failover.Repoint && i.ChannelTo(p.In.From) != nil && hasCertainlyLeft(p, i) &&
-			(i.CanAcknowledge() || i.IsSemiSyncReplica())
-	})
-	if len(moves) == 0 {
-		return
-	}
-	// A silent proxy is soon fenced, so no backup is ended for it. BlocksWrites would remove a delay.
-	for n, s := range moves {
-		moves[n].BlocksWrites = waited > p.LeaseTime.D()+Promptly && !p.Server(s.Target).IsDelayed()
+	// A silent proxy is soon fenced, so until then no backup is ended and no replica is detached.
+	isUrgent := p.Snapshot.TakenAt.Sub(p.RecoveryStart()) > p.LeaseTime.D()+Promptly
+	var steps []failover.Step
+	for _, i := range stopped {
+		switch step, ok := p.release(i); {
+		case ok && (isUrgent || step.Act != failover.Detach):
+			step.BlocksWrites = step.BlocksWrites && isUrgent
+			steps = append(steps, step)
+		case !ok && i.Record.Held.Receiver:
+			steps = append(steps, failover.Step{Act: failover.SetSemiSync, Target: i.Addr, Optional: true,
+				SemiSync: &failover.SemiSyncPlan{}, Reason: fmt.Sprintf(
+					"%s stays stopped, and must not acknowledge writes from %s when somebody starts it", i.Addr, p.In.From)})
+		}
 	}
 	if len(p.stages) == 0 {
 		p.add(failover.Step{Act: failover.CloseProxies, Mode: p.In.Mode(), Reason: fmt.Sprintf(
 			"ProxySQL on %s may still send writes to %s, and %s would acknowledge them after a restart",
-			phrase.List(missing), p.In.From, moves[0].Target)})
+			phrase.List(open), p.In.From, stopped[0].Addr)})
 	}
 	last := &p.stages[len(p.stages)-1]
-	*last = append(*last, markAwaited(p, moves)...)
+	*last = append(*last, markAwaited(p, steps)...)
 }
 
 // fenceAgain repairs the durability fence if replicas have returned to the old primary between the

@@ -7,7 +7,6 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
@@ -228,7 +227,7 @@ func (p *Planner) failover() {
 	if len(p.stages) > 0 && p.fromOpen() && !p.planned(failover.SetReadOnly, p.In.From) {
 		p.stages[0] = append(p.stages[0], p.closeFrom())
 	}
-	moveStopped(p)
+	p.secureFence()
 	p.commit()
 	p.afterRoute()
 }
@@ -260,34 +259,4 @@ func (p *Planner) fence() (proxyWait []failover.Step) {
 		p.stages[0] = append(p.stages[0], p.closeFrom())
 	}
 	return nil
-}
-
-// endConfirmations makes silent proxies drop the old route before the target opens. Such a proxy
-// keeps its route while all servers that the route lists confirm it. So the target must be listed
-// in every route that the proxy may hold. Without its source it confirms none of them, also after a
-// restart. The leases from earlier confirmations then end within the lease time.
-func (p *Planner) endConfirmations() {
-	nodes := p.ProxiesKeepingRoute()
-	if len(nodes) == 0 || p.WhyMayCommit() == "" {
-		return
-	}
-	wait := failover.Step{Act: failover.CloseProxies, Mode: topology.Fenced,
-		Reason: fmt.Sprintf("no sidecar is reporting from %s, so ProxySQL there may send writes to %s for another %s",
-			phrase.List(nodes), p.In.From, p.LeaseTime)}
-	switch since := p.FirstSeen.Detached; {
-	case p.DescribeUnlisted(p.target) != "":
-		wait.OnlyWaits, wait.Reason = true, fmt.Sprintf("%s. Stop ProxySQL on %s, then run `%s`",
-			p.DescribeUnlisted(p.target), phrase.List(nodes), p.ConfirmFencedCommand())
-	case p.Server(p.target).IsReplica() || p.planned(failover.Repoint, p.target):
-		if p.Server(p.target).Writable() {
-			p.add(failover.Step{Act: failover.SetReadOnly, Target: p.target,
-				Reason: fmt.Sprintf("%s must not accept writes before it is promoted", p.target)})
-		}
-		p.add(failover.Step{Act: failover.Detach, Target: p.target, BlocksWrites: true,
-			Reason: fmt.Sprintf("no sidecar is reporting from %s. ProxySQL there stops sending writes to the old primary "+
-				"only after its sidecar sees that %s has no replication source", phrase.List(nodes), p.target)})
-	case !since.IsZero() && p.Snapshot.TakenAt.Sub(since) >= p.LeaseTime.D() && len(p.missing()) == 0:
-		return
-	}
-	p.add(wait)
 }

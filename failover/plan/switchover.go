@@ -146,6 +146,10 @@ func SwitchoverTimeout(c *assess.Cluster) policy.Duration {
 // leads back to the old primary.
 func (p *Planner) switchover() {
 	p.target = p.In.To
+	if why := p.lostByPromotion(); why != "" {
+		p.rollBack(why)
+		return
+	}
 	if !p.Passed() {
 		if why := giveUp(p); why != "" {
 			p.rollBack(why)
@@ -167,4 +171,16 @@ func (p *Planner) switchover() {
 	p.promote()
 	p.commit()
 	p.afterRoute()
+}
+
+// lostByPromotion says that the target is open without transactions of the closed old primary;
+// empty otherwise. A late statement of a former leader can open it during a rollback. It has no
+// clients yet, so the rollback can go on.
+func (p *Planner) lostByPromotion() string {
+	from, to := p.Server(p.In.From), p.Server(p.In.To)
+	if !p.Passed() || !p.FirstSeen.Unpromoted || p.In.Forced || p.OperatorsChoice() != nil || !from.Fresh() ||
+		!to.Fresh() || !from.IsFullyReadOnly() || from.IsReplica() || to.HasApplied(from.Executed) {
+		return ""
+	}
+	return fmt.Sprintf("%s was made writable without the last transactions of %s", p.In.To, p.In.From)
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // Validate checks a policy. The error has one line for each wrong value, with its key, the value
@@ -22,7 +23,7 @@ func (p *Policy) Validate() error {
 			bad(key, d, "more than 0s")
 		}
 	}
-	p.Detection.validate(bad, positive)
+	p.Detection.validate(bad)
 	oneOf(bad, "failover", p.Failover, Automatic, Manual)
 	oneOf(bad, "data_center.cross", p.DataCenter.Cross, Allow, LastResort, Forbid)
 	oneOf(bad, "data_center.cross_region", p.DataCenter.CrossRegion, Allow, LastResort, Forbid)
@@ -68,10 +69,15 @@ func (p *Policy) Validate() error {
 	return errors.Join(errs...)
 }
 
-func (d *Detection) validate(bad func(key string, value any, allowed string), positive func(string, Duration)) {
-	positive("detection.interval", d.Interval)
-	positive("detection.timeout", d.Timeout)
-	positive("detection.heartbeat", d.Heartbeat)
+func (d *Detection) validate(bad func(key string, value any, allowed string)) {
+	notTooShort := func(key string, value Duration) { // otherwise probes would overload the servers, or always fail
+		if value.D() < 10*time.Millisecond {
+			bad(key, value, "at least 10ms")
+		}
+	}
+	notTooShort("detection.interval", d.Interval)
+	notTooShort("detection.timeout", d.Timeout)
+	notTooShort("detection.heartbeat", d.Heartbeat)
 	if d.FailureThreshold < 1 {
 		bad("detection.failure_threshold", d.FailureThreshold, "at least 1")
 	}
@@ -118,6 +124,11 @@ func (s *ServerRule) validate(at string, bad func(key string, value any, allowed
 		bad(at+"ignore", true, "false, because `ignore` cannot be combined with `tag`")
 	}
 	oneOf(bad, at+"promotion", s.Promotion, "", Must, Prefer, Neutral, PreferNot, MustNot)
+	for _, x := range [][2]string{{"alias", s.Alias}, {"data_center", s.DataCenter}, {"region", s.Region}} {
+		if strings.ContainsFunc(x[1], func(r rune) bool { return !unicode.IsPrint(r) }) {
+			bad(at+x[0], fmt.Sprintf("%q", x[1]), "printable characters")
+		}
+	}
 	if s.Weight < 0 {
 		bad(at+"weight", s.Weight, "at least 1 (or omit the setting)")
 	}

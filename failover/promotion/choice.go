@@ -266,18 +266,11 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 			assess.FalseFirst(a.donor != nil, b.donor != nil), // fetching transactions takes time
 			cmp.Compare(a.fetch, b.fetch),
 			cmp.Compare(a.lag, b.lag),
-			assess.FalseFirst(s.isNew(a), s.isNew(b)),
 			assess.FalseFirst(!a.HasAppliedAll(), !b.HasAppliedAll()),
 			cmp.Compare(a.Backlog(), b.Backlog()), // writes wait until it is applied
 			cmp.Compare(a.Addr, b.Addr),
 		)
 	}
-}
-
-// isNew says that some proxy may not know a candidate yet. A failover to it would need an operator
-// if a sidecar failed before the end.
-func (s *selection) isNew(x *Candidate) bool {
-	return s.Request.Kind == failover.KindFailover && !slices.Contains(s.Promotable, x.Addr)
 }
 
 func (s *selection) List() []failover.Candidate {

@@ -232,7 +232,7 @@ var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
 			Name: "binlog_format", Overridable: true, Title: "Most replicas cannot replicate from SUBJECT because of binlog_format",
-			Meaning: "The server uses binlog_format ROW. Most replicas use STATEMENT and would not be able to replicate from " +
+			Meaning: "The server uses binlog_format ROW or MIXED. Most replicas use STATEMENT and would not be able to replicate from " +
 				"this server.",
 			Remedy: "set the same binlog_format on all servers",
 		},
@@ -259,13 +259,13 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "unlisted", Title: "A sidecar is not reporting and may not know about SUBJECT",
-			Meaning: "A sidecar is not reporting, and may not have added this instance to its ProxySQL. That " +
-				"ProxySQL would not notice the promotion, and could keep sending writes to the old primary.",
+			Name: "silent_proxy", Title: "A silent proxy may not notice the promotion of SUBJECT",
+			Meaning: "A sidecar is not reporting. Its ProxySQL sends writes to the old primary while a majority of the " +
+				"servers confirms that route, and Remora cannot change enough replicas to prevent such a majority.",
 			Remedy: "start that sidecar (after `remora fleet recover`, first run `remora node reset` there). " +
 				"If you cannot, stop its ProxySQL and run `remora node confirm-fenced NODE`",
 		},
-		Check: "promotion rule", find: unlisted,
+		Check: "promotion rule", find: silentProxy,
 	},
 	{
 		Rule: Rule{

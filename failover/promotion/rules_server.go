@@ -87,8 +87,8 @@ func tooNew(s *selection, x *Candidate) string {
 
 func logsRows(s *selection, x *Candidate) string {
 	refuse, of := s.countLost(x, func(o *Candidate) bool { return o.Below(x.Server).RefusesRows() })
-	return phrase.When(2*refuse > of, "%s uses binlog_format ROW, but %d of %d replicas use STATEMENT and would not "+
-		"be able to replicate from this server", x.Addr, refuse, of)
+	return phrase.When(2*refuse > of, "%s uses binlog_format %s, but %d of %d replicas use STATEMENT and would not "+
+		"be able to replicate from this server", x.Addr, x.BinlogFormat, refuse, of)
 }
 
 func tooFewAcknowledge(s *selection, x *Candidate) string {
@@ -203,13 +203,15 @@ func remedyForFollowers(s *selection, x *Candidate) string {
 	return ""
 }
 
-// unlisted does not apply to semi-sync, where the durability fence usually makes a silent proxy
+// silentProxy does not apply to semi-sync, where the durability fence usually makes a silent proxy
 // harmless. Otherwise the plan waits.
-func unlisted(s *selection, x *Candidate) string {
+func silentProxy(s *selection, x *Candidate) string {
 	if s.Request.Kind != failover.KindFailover || s.Policy.Durability == policy.SemiSync || !x.Fresh() {
 		return ""
 	}
-	return s.DescribeUnlisted(x.Addr)
+	return s.DescribeConfirmers(func(o *assess.Server) bool {
+		return o == x.Server || o.Fresh() && o.MayBeMoved() || !s.LeftSince(o).IsZero()
+	})
 }
 
 // rejoinFirst is the remedy for a diverged server, which must not simply be made a replica.

@@ -5,7 +5,6 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -17,11 +16,11 @@ func AllStored(c *assess.Cluster, epoch uint64) bool {
 }
 
 // ReplicationOf returns the servers that confirm a route to a writer, see [topology.Route]: the
-// writer and its promotable replicas, with the replicas between them. A dead replica is left out,
-// because it would prevent every confirmation.
+// writer and the replicas that a failover may change, with the replicas between them. A dead
+// replica is left out, because it would count against every confirmation and every failover.
 //
 // While a sidecar is behind, no server is left out that the current route lists. The leader does
-// not know which routes that sidecar gets, and could never promote such a server again.
+// not know which routes that sidecar gets, so the move of such a server would no longer count.
 func ReplicationOf(c *assess.Cluster, writer topology.Addr) (list []topology.Link) {
 	isBehind := !AllStored(c, c.Snapshot.Route.Epoch) || slices.ContainsFunc(c.Snapshot.Proxies,
 		func(p topology.Proxy) bool { return p.Silent })
@@ -31,9 +30,11 @@ func ReplicationOf(c *assess.Cluster, writer topology.Addr) (list []topology.Lin
 		switch {
 		case i.Addr == writer:
 			link.Source = sourceOf(i)
-		case follows(c, i, writer) && (c.Policy.Server(i.Addr).Promotion != policy.MustNot || len(c.Under(i.Addr)) > 0):
-			link.Source = sourceOf(i)
-		case !slices.Contains(before, i.Addr) && !willBePromotable(c, i):
+		case follows(c, i, writer) && (i.MayBeMoved() || len(c.Under(i.Addr)) > 0):
+			if link.Source = sourceOf(i); link.Source != c.SourceOf(i.Addr) {
+				link.Parent = c.SourceOf(i.Addr)
+			}
+		case !slices.Contains(before, i.Addr) && !willFollow(c, i):
 			continue
 		case !isBehind && i.Reach != topology.Unclear && !isBeingMoved(c, i):
 			continue
@@ -69,8 +70,8 @@ func isBeingMoved(c *assess.Cluster, i *assess.Server) bool {
 	return in != nil && i.Fresh() && (i.Addr != in.From || in.Kind == failover.KindSwitchover)
 }
 
-// willBePromotable says that an instance is a promotable replica of the primary that the open
-// recovery replaces. It may have joined so recently that no route lists it.
-func willBePromotable(c *assess.Cluster, i *assess.Server) bool {
-	return isBeingMoved(c, i) && follows(c, i, c.Intent.From) && c.Policy.Server(i.Addr).Promotion != policy.MustNot
+// willFollow says that an instance is a replica of the primary that the open recovery
+// replaces. It may have joined so recently that no route lists it.
+func willFollow(c *assess.Cluster, i *assess.Server) bool {
+	return isBeingMoved(c, i) && follows(c, i, c.Intent.From) && i.MayBeMoved()
 }

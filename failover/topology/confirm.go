@@ -13,6 +13,8 @@ type Link struct {
 	ID string `json:"id,omitempty"`
 	// Source is the source of its default channel, spelled as the server reports it; empty: none.
 	Source Addr `json:"source,omitempty"`
+	// Parent is the address under which the route lists that source, if it is spelled differently.
+	Parent Addr `json:"parent,omitempty"`
 }
 
 // Listed returns the addresses in r.Replication, sorted.
@@ -30,28 +32,77 @@ func (r Route) IsConfirmable() bool {
 		slices.ContainsFunc(r.Replication, func(l Link) bool { return l.Addr == r.Writer })
 }
 
-// Contradiction says why a probe of a listed server does not confirm the route; empty if it does.
-//
-// If all listed servers confirm a route, no failover has started to promote one of them. The leader
-// removes the source of the new primary first, and opens it only after every lease from an earlier
-// confirmation has ended. So a sidecar without a leader may keep a confirmed route for one lease.
-func (r Route) Contradiction(l Link, v View) string {
+// Vote is what one listed server contributes to the confirmation of a route.
+type Vote struct {
+	// Source is the source of a replica, as the route lists it.
+	Source Addr
+	// Against says why the server does not confirm the route, whatever the others say.
+	Against string
+	// IsDemoted says that the writer has become a replica, so the route has been replaced.
+	IsDemoted bool
+}
+
+// VoteOf returns the vote of a listed server from a probe.
+func (r Route) VoteOf(l Link, v View) Vote {
+	against := func(format string, args ...any) Vote { return Vote{Against: fmt.Sprintf(format, args...)} }
 	if v.Reach != Answered || v.State == nil {
-		return fmt.Sprintf("%s cannot be read: %s", l.Addr, cmp.Or(v.Error, "no response"))
+		return against("%s cannot be read: %s", l.Addr, cmp.Or(v.Error, "no response"))
 	}
-	var source Addr
-	if src := v.State.Source(); src != nil {
-		source = src.Addr
-	}
-	switch {
+	source := cmp.Or(v.State.Source(), &Source{}).Addr
+	switch isWriter := l.Addr == r.Writer; {
 	case l.ID != "" && v.State.ID() != l.ID:
-		return fmt.Sprintf("the server_uuid or server_id of %s has changed", l.Addr)
-	case l.Addr == r.Writer && !v.State.Writable():
-		return fmt.Sprintf("primary %s is read-only", l.Addr)
-	case l.Addr != r.Writer && v.State.Writable():
-		return fmt.Sprintf("replica %s is writable", l.Addr)
-	case source != l.Source:
-		return fmt.Sprintf("the source of %s changed from %s to %s", l.Addr, cmp.Or(l.Source, "none"), cmp.Or(source, "none"))
+		return against("the server_uuid or server_id of %s has changed", l.Addr)
+	case isWriter && source != "" && source != l.Source:
+		return Vote{Against: fmt.Sprintf("primary %s replicates from %s", l.Addr, source), IsDemoted: !v.State.Writable()}
+	case isWriter && !v.State.Writable():
+		return against("primary %s is read-only", l.Addr)
+	case !isWriter && v.State.Writable():
+		return against("replica %s is writable", l.Addr)
 	}
-	return ""
+	if n := slices.IndexFunc(r.Replication, func(o Link) bool { return o.Source == source && o.Parent != "" }); n >= 0 {
+		source = r.Replication[n].Parent
+	}
+	return Vote{Source: source}
+}
+
+// Contradiction says why the votes of the listed servers do not confirm the route; empty if they
+// do. A server without a vote counts as unreadable.
+//
+// A route is confirmed by its writer, together with enough replicas for a majority of the list. A
+// replica counts if it replicates from the writer, directly or through others that count. A
+// failover beside a silent proxy first takes so many replicas from the old primary that no majority
+// is left, and then waits until earlier confirmations have expired. So a sidecar without a leader
+// may keep a confirmed route for one lease. test/model checks this rule.
+func (r Route) Contradiction(votes map[Addr]Vote) string {
+	if why := r.dissent(r.Writer, votes); why != "" {
+		return why
+	}
+	confirming, first := 0, ""
+	for _, l := range r.Replication {
+		why := r.dissent(l.Addr, votes)
+		if first = cmp.Or(first, why); why == "" {
+			confirming++
+		}
+	}
+	if 2*confirming > len(r.Replication) {
+		return ""
+	}
+	return fmt.Sprintf("only %d of the %d servers confirm the route (%s)", confirming, len(r.Replication), first)
+}
+
+// dissent says why a server does not count for the route; empty if it does.
+func (r Route) dissent(a Addr, votes map[Addr]Vote) string {
+	for range r.Replication { // a ring has no end
+		vote, hasVoted := votes[a]
+		switch {
+		case !hasVoted:
+			return fmt.Sprintf("%s has not responded", a)
+		case vote.Against != "" || a == r.Writer:
+			return vote.Against
+		case !slices.ContainsFunc(r.Replication, func(l Link) bool { return l.Addr == vote.Source }):
+			return fmt.Sprintf("the source of %s is now %s", a, cmp.Or(vote.Source, "none"))
+		}
+		a = vote.Source
+	}
+	return fmt.Sprintf("%s does not replicate from %s", a, r.Writer)
 }

@@ -5,31 +5,49 @@ import (
 	"testing"
 )
 
-func TestContradiction(t *testing.T) {
-	primary, replica := Link{Addr: "a:1", ID: "1"}, Link{Addr: "b:1", ID: "2", Source: "a:1"}
-	route := Route{Writer: "a:1", Mode: Open, Replication: []Link{primary, replica}}
-	from := func(a Addr) []Source { return []Source{{Addr: a, IO: ThreadNo}} }
-	for _, c := range []struct {
-		link  Link
-		reach Reach
-		state State
-		want  string
+func TestAMajorityWithThePrimaryConfirmsARoute(t *testing.T) {
+	route := Route{Writer: "a", Mode: Open, Replication: []Link{
+		{Addr: "a", ID: "1"}, {Addr: "b", Source: "a.example", Parent: "a"}, {Addr: "c", Source: "a"}}}
+	primary := View{Reach: Answered, State: &State{ServerID: 1}}
+	replica := func(source Addr) View {
+		return View{Reach: Answered, State: &State{ReadOnly: true, Sources: []Source{{Addr: source, IO: ThreadNo}}}}
+	}
+	changed := func(v View, change func(*State)) View {
+		st := *v.State
+		change(&st)
+		return View{Reach: v.Reach, State: &st}
+	}
+	dead := View{Reach: Refused, State: replica("a").State} // a failed probe still has the last state
+	detached := changed(replica(""), func(s *State) { s.Sources = nil })
+	writable := func(s *State) { s.ReadOnly = false }
+	for name, c := range map[string]struct {
+		a, b, c View
+		want    string
 	}{
-		{primary, Answered, State{ServerID: 1}, ""},
-		{replica, Answered, State{ServerID: 2, ReadOnly: true, Sources: from("a:1")}, ""},
-		{primary, Answered, State{ServerID: 1, ReadOnly: true}, "primary a:1 is read-only"},
-		{primary, Answered, State{ServerID: 1, Sources: from("b:1")}, "changed from none to b:1"},
-		{primary, Answered, State{ServerID: 9}, "the server_uuid or server_id of"},
-		{replica, Answered, State{ServerID: 2, Sources: from("a:1")}, "replica b:1 is writable"},
-		{replica, Answered, State{ServerID: 2, ReadOnly: true}, "changed from a:1 to none"},
-		{replica, Answered, State{ServerID: 2, ReadOnly: true, Sources: from("c:1")}, "changed from a:1 to c:1"},
-		// A failed probe still has the last state.
-		{replica, TimedOut, State{ServerID: 2, ReadOnly: true, Sources: from("a:1")}, "cannot be read"},
-		{replica, Refused, State{ServerID: 2, ReadOnly: true, Sources: from("a:1")}, "cannot be read"},
+		"all":                     {primary, replica("a.example"), replica("a"), ""},
+		"one replica is dead":     {primary, replica("a.example"), dead, ""},
+		"one replica is detached": {primary, detached, replica("a"), ""},
+		"a replica has moved":     {primary, replica("a"), replica("b"), ""},
+		"both replicas are dead":  {primary, dead, dead, "only 1 of the 3 servers confirm the route (b cannot be read"},
+		"below a dead replica":    {primary, dead, replica("b"), "only 1 of the 3"},
+		"a failover":              {primary, detached, replica("b"), "the source of b is now none"},
+		"a promoted replica":      {primary, changed(replica("a"), writable), replica("b"), "replica b is writable"},
+		"an unlisted source":      {primary, replica("d"), replica("d"), "the source of b is now d"},
+		"a ring of replicas":      {primary, replica("c"), replica("b"), "does not replicate from a"},
+		"the primary is dead":     {dead, replica("a"), replica("a"), "a cannot be read"},
+		"it is read-only": {changed(primary, func(s *State) { s.ReadOnly = true }), replica("a"), replica("a"),
+			"primary a is read-only"},
+		"it is another server": {changed(primary, func(s *State) { s.ServerID = 9 }), replica("a"), replica("a"),
+			"the server_uuid or server_id of a"},
+		"it has become a replica": {changed(primary, func(s *State) { s.Sources = []Source{{Addr: "b"}} }), replica("a"),
+			replica("a"), "primary a replicates from b"},
 	} {
-		got := route.Contradiction(c.link, View{Reach: c.reach, State: &c.state})
-		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
-			t.Errorf("%s with %+v: %q, want %q", c.link.Addr, c.state, got, c.want)
+		votes := map[Addr]Vote{}
+		for n, v := range []View{c.a, c.b, c.c} {
+			votes[route.Replication[n].Addr] = route.VoteOf(route.Replication[n], v)
+		}
+		if got := route.Contradiction(votes); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}
 }

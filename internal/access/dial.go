@@ -191,10 +191,7 @@ func (f *Fleet) URL(addr string) string {
 }
 
 // Network opens and accepts the connections of Raft.
-type Network struct {
-	Fleet *Fleet
-	Limit int // maximum number of connections without a certificate
-}
+type Network struct{ Fleet *Fleet }
 
 // Listen accepts the connections of members.
 func (n Network) Listen(addr string) (net.Listener, error) {
@@ -202,7 +199,7 @@ func (n Network) Listen(addr string) (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	return n.Fleet.Listen(l, "raft", true, n.Limit), nil
+	return n.Fleet.Listen(l, "raft", true, connectionLimit()), nil
 }
 
 // Dial connects to a member within timeout.

@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/config"
 )
@@ -75,6 +76,10 @@ must not already exist. The backup contains no passwords, and tokens are stored 
 				return fmt.Errorf("%s is not a backup created by `remora fleet backup`: %w", args[0], err)
 			}
 			return a.onStoppedNode(func(_ *config.Config, node *sidecar.StoppedNode) error {
+				if err := node.CheckBackup(state); err != nil {
+					return exitWith(exitRefused, fmt.Errorf("nothing was restored, because this node's configuration file does "+
+						"not permit the clusters in %s:\n%w", args[0], err))
+				}
 				return a.recoverFleet(c.Context(), node, state, "the backup "+filepath.Base(args[0]), yes)
 			})
 		},
@@ -106,9 +111,9 @@ func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state
 				phrase.Plural(len(state.Specs.Clusters), "cluster",
 					"clusters"), phrase.List(state.Voters()))
 			if n := len(events); n > 0 {
-				p.say(0, plain, "The last saved event is dated %s. Later changes will be lost, and tokens revoked "+
-					"since then will be valid again.", p.instant(events[n-1].At))
+				p.say(0, plain, "The last saved event is dated %s. Later changes will be lost.", p.instant(events[n-1].At))
 			}
+			showTokens(p, state)
 		})
 		if err := a.confirm(what, "Are the sidecars of all other voters stopped? Type \"stopped\" to continue: ",
 			"stopped"); err != nil {
@@ -119,8 +124,10 @@ func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state
 	if err != nil {
 		return fmt.Errorf("cannot %s: %w", what, err)
 	}
-	return a.give(map[string]string{"fleet": fleet, "old_log": old}, func(p *page) {
+	names := append([]string{}, xslices.Map(state.Tokens, func(t ledger.Token) string { return t.Name })...)
+	return a.give(map[string]any{"fleet": fleet, "old_log": old, "tokens": names}, func(p *page) {
 		p.say(0, good, "Created fleet %s from %s. The previous Raft log is in %s.", fleet, source, old)
+		showTokens(p, state)
 		p.say(0, plain, "Next:")
 		p.say(2, plain, "1. Start the sidecar on this host.")
 		p.say(2, plain, "2. For each host that is permanently lost, make sure that its ProxySQL is stopped, and run "+
@@ -129,4 +136,23 @@ func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state
 		p.say(2, plain, "3. Check the primaries with `remora status`, then run `remora resume --all`.")
 		p.say(2, plain, "4. Add voters until there are three again. See docs/how-to/members.md#recover-a-fleet.")
 	})
+}
+
+// showTokens lists the API tokens that become valid with a ledger.
+func showTokens(p *page, state *ledger.State) {
+	if len(state.Tokens) == 0 {
+		p.say(0, plain, "The saved fleet data contains no API tokens.")
+		return
+	}
+	p.say(0, plain, "The new fleet accepts these API tokens, even if they were revoked later. Revoke those that you "+
+		"do not want with `remora token revoke NAME`:")
+	t := &table{head: []string{"NAME", "ROLE", "CREATED", "EXPIRES"}}
+	for _, token := range state.Tokens {
+		expires := "never"
+		if !token.Expires.IsZero() {
+			expires = p.instant(token.Expires)
+		}
+		t.add(clean(token.Name), clean(token.Role), p.instant(token.Created), expires)
+	}
+	p.table(2, t)
 }

@@ -150,7 +150,10 @@ func (a *app) printRows(res tables.Result, asCSV bool) error {
 		return xslices.Map(row, func(v any) string { return phrase.When(v != nil, "%v", v) })
 	}
 	if asCSV {
-		records := append([][]string{res.Columns}, xslices.Map(res.Rows, texts)...)
+		records := [][]string{res.Columns}
+		for _, row := range res.Rows {
+			records = append(records, texts(xslices.Map(row, withoutFormula)))
+		}
 		for n := 0; a.live && n < len(records); n++ {
 			records[n] = xslices.Map(records[n], clean)
 		}
@@ -172,4 +175,13 @@ func (a *app) printRows(res tables.Result, asCSV bool) error {
 			p.say(0, plain, "No rows.")
 		}
 	})
+}
+
+// withoutFormula puts an apostrophe before a text that a spreadsheet would run as a formula. Tags,
+// reasons and the messages of servers come from others.
+func withoutFormula(value any) any {
+	if text, ok := value.(string); ok && text != "" && strings.ContainsAny(text[:1], "=+-@\t\r") {
+		return "'" + text
+	}
+	return value
 }

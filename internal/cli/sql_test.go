@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -33,7 +34,12 @@ func TestSQL(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "fleet.db")
 	c.run(t, "sql", "--output", file).want(t, exitOK)
 	c.run(t, "sql", "--output", file).want(t, exitError, "already exists")
-	c.run(t, "sql", "ATTACH '"+file+"' AS saved; SELECT id FROM saved.recoveries").want(t, exitOK, "main-41")
+	if saved, err := os.ReadFile(file); err != nil || !bytes.Contains(saved, []byte("main-41")) {
+		t.Errorf("the file lacks the recovery: %v", err)
+	}
+	c.run(t, "sql", "ATTACH '"+file+".new' AS other").want(t, exitError, "too many attached databases")
+	c.run(t, "sql", "PRAGMA query_only = OFF; VACUUM INTO '"+file+".new'").want(t, exitError)
+	c.run(t, "sql", "SELECT '=1+1' AS a, -1 AS b", "--csv").want(t, exitOK, "'=1+1,-1\n")
 
 	raw, err := os.ReadFile("../../docs/how-to/sql.md")
 	if err != nil {

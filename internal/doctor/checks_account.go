@@ -91,7 +91,7 @@ var accountChecks = []Check{
 		Meaning: "Remora cannot verify a server's identity, so it does not send the password to that server.",
 		Why:     "An attacker could impersonate a server, so Remora sends passwords only to servers that it can verify.",
 		Remedy:  "Set `mysql.tls.mode: verify`. See docs/reference/privileges.md.",
-		look: servers(func(c *Cluster, s *Server, add adder) {
+		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if s.SessionsRefused != "" {
 				add(diagnostics.Error, verifyAdvice,
 					"Remora will not be able to log in after this server restarts. A restart clears the "+
@@ -99,21 +99,28 @@ var accountChecks = []Check{
 						"because %s",
 					s.SessionsRefused)
 			}
-			if s.WithholdPasswords && c.clonesItself() && !s.mariadb() {
-				add(diagnostics.Warning, "Set `mysql.tls.mode` to `verify`, or add the server's address to seeds or "+
-					"discovery.allow.",
-					"this server cannot be cloned: Remora does not send the clone password to a server with an unverified certificate")
-			}
 		}),
 	},
 	{
-		Name: "discovery", Meaning: "A server's address does not match discovery.allow.",
+		Name: "discovery", Meaning: "A server's address does not match discovery.allow, or that list is empty.",
 		Why: "A client that registers as a replica can report a false address, so Remora contacts only addresses that " +
-			"match discovery.allow.",
+			"match discovery.allow. It sends passwords only to these and to the seeds in its own file.",
 		Remedy: "If the address belongs to one of your servers, add it to discovery.allow. Otherwise stop the client " +
 			"that registers as a replica with this address.",
 		look: func(f *Facts, found *hits) {
+			servers(func(_ *Cluster, s *Server, add adder) {
+				if s.WithholdPasswords {
+					add(diagnostics.Warning, "If this is your server, add it to discovery.allow on each node, and run `remora "+
+						"config reload`.", "Remora sends this server no password, because neither discovery.allow nor the seeds "+
+						"in this node's file list it. It cannot be cloned, and cannot become a replica after it was the primary")
+				}
+			})(f, found)
 			for _, c := range f.Clusters {
+				if c.AllowsAll {
+					found.at(c.Name, "cluster "+c.Name)(diagnostics.Hint,
+						"List the hosts or networks of your servers in discovery.allow.",
+						"discovery.allow is empty, so Remora connects to every address that registers as a replica")
+				}
 				for _, a := range c.NotAllowed {
 					found.at(c.Name, string(a))(diagnostics.Hint,
 						"If the address belongs to one of your servers, add it to discovery.allow. Otherwise stop the client "+

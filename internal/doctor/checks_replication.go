@@ -100,8 +100,8 @@ var replicationChecks = []Check{
 				add(diagnostics.Error, "If mysql.replication_password is wrong, correct it. Otherwise "+setPassword,
 					"the source rejects this replica's replication password")
 			case slices.Contains(c.Untrusted, s.Addr):
-				add(diagnostics.Warning, "Make sure that this replica is yours. Then add it to the cluster's seeds with "+
-					"`remora config apply`, or to discovery.allow on each voter, so that Remora may send it the password.",
+				add(diagnostics.Warning, "Make sure that this replica is yours. Then add it to "+
+					"discovery.allow on each voter, so that Remora may send it the password.",
 					"this replica keeps the old replication password, because Remora sends passwords only to listed servers")
 			case slices.Contains(c.OldPassword, s.Addr):
 				add(diagnostics.Warning, "Wait for Remora to update the replica. If the warning persists, "+setPassword+
@@ -283,6 +283,25 @@ var replicationChecks = []Check{
 				add(diagnostics.Warning, "Remove "+name+" from the server's option file, or set `repair.stopped` to "+
 					"`start` in the policy.",
 					"%s is ON", name)
+			}
+		}),
+	},
+	{
+		Name: "semi_sync_at_start",
+		Meaning: "A server acknowledges semi-sync commits as soon as it starts. The doctor cannot see that on a server " +
+			"where Remora has set the variable since.",
+		Why: "A replica that was stopped or down before a failover may start during it. If it then acknowledges writes " +
+			"of the old primary through a proxy that is not fenced yet, these writes are lost.",
+		Remedy: "Remove rpl_semi_sync_replica_enabled (rpl_semi_sync_slave_enabled) from the option file, and from the " +
+			"persisted variables. Remora enables it after each start.",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			name, value, ok := s.either("rpl_semi_sync_replica_enabled", "rpl_semi_sync_slave_enabled")
+			origin, persisted := strings.ToUpper(s.Origins[name]), s.Persisted[name]
+			if ok && c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage &&
+				(persisted != "" && !off(persisted) || !off(value) && origin != "" && origin != "SQL" && origin != "DYNAMIC") {
+				add(diagnostics.Hint, "Remove "+name+" from the option file, and from the persisted variables. Remora "+
+					"enables it after each start.", "%s is ON at startup, so this server acknowledges commits before "+
+					"Remora has checked its source", name)
 			}
 		}),
 	},

@@ -25,10 +25,8 @@ func WhyNoClone(target, donor *Server) string {
 			return fmt.Sprintf("%s runs %s, but CLONE requires MySQL 8.0.17 or newer", s.Addr, s.is.Version)
 		case s.WithholdPasswords:
 			return fmt.Sprintf(
-				"Remora will not send the clone password to %s, because it has not verified that server's "+
-					"certificate. Set "+
-					"`mysql.tls.mode` to `verify`, or add the server's address to `seeds` or `discovery.allow`",
-				s.Addr)
+				"Remora will not send the clone password to %s, because this node's configuration file does not list that "+
+					"server. Add it to `discovery.allow`", s.Addr)
 		case len(missing) > 0:
 			return fmt.Sprintf("Remora's account is missing %s on %s. Run this on the primary: %s", phrase.List(missing), s.Addr,
 				strings.Join(s.Account.Grant[UseClone], "; "))

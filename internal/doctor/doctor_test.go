@@ -33,10 +33,6 @@ var sicknesses = []sick{
 	{"server_unreadable", diagnostics.Unknown, "b:3306", "cannot read the status", "", main(1, func(s *Server) { s.ReadErrors = []string{"cannot read the status"} })},
 	{"server_unreadable", diagnostics.Unknown, "cluster shop", "Remora has not discovered any servers in this cluster", "", func(f *Facts) { f.Clusters[1].Servers = nil }},
 	{"password_protection", diagnostics.Error, "x:3306", "will not send it, because no key", "", shop(0, func(s *Server) { s.SessionsRefused = "no key" })},
-	{"password_protection", diagnostics.Warning, "y:3306", "cannot be cloned", "", all(func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone },
-		shop(0, func(s *Server) { s.Plugins["clone"] = true }), shop(1, func(s *Server) {
-			s.WithholdPasswords, s.Plugins["clone"] = true, true
-		}))},
 	{"discovery", diagnostics.Hint, "d:3306", "does not match discovery.allow", "", func(f *Facts) { f.Clusters[0].NotAllowed = []topology.Addr{"d:3306"} }},
 	{"binary_log", diagnostics.Error, "b:3306", "log_bin is off", "", main(1, func(s *Server) { s.State.LogBin = false })},
 	{"binary_log", diagnostics.Error, "y:3306", "does not write replicated transactions", "", shop(1, func(s *Server) { s.State.LogReplicaUpdates = false })},
@@ -113,6 +109,11 @@ var sicknesses = []sick{
 	{"skipped_errors", diagnostics.Error, "y:3306", "replica_skip_errors is 1062", "", shop(1, variable("replica_skip_errors", "1062"))},
 	{"skipped_errors", diagnostics.Warning, "b:3306", "IDEMPOTENT", "", main(1, variable("slave_exec_mode", "IDEMPOTENT"))},
 	{"replica_start", diagnostics.Warning, "y:3306", "skip_replica_start is ON", "", shop(1, variable("skip_replica_start", "ON"))},
+	{"semi_sync_at_start", diagnostics.Hint, "y:3306", "is ON at startup", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
+		shop(1, variable("rpl_semi_sync_replica_enabled", "ON")),
+		shop(1, func(s *Server) { s.Origins = map[string]string{"rpl_semi_sync_replica_enabled": "GLOBAL"} }))},
+	{"discovery", diagnostics.Hint, "cluster main", "discovery.allow is empty", "", func(f *Facts) { f.Clusters[0].AllowsAll = true }},
+	{"discovery", diagnostics.Warning, "y:3306", "sends this server no password", "", shop(1, func(s *Server) { s.WithholdPasswords = true })},
 	{"semi_sync_plugin", diagnostics.Error, "y:3306", "the semi-sync source plugin is not installed", "", all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
 		shop(1, func(s *Server) { delete(s.Variables, "rpl_semi_sync_source_enabled") }))},
 

@@ -38,6 +38,8 @@ type Cluster struct {
 	OldPassword []topology.Addr    // instances that may use an earlier replication password
 	Untrusted   []topology.Addr    // those of OldPassword to which Remora sends no password
 	NotAllowed  []topology.Addr    // found through other servers, but excluded by discovery.allow
+	// AllowsAll says that discovery.allow is empty.
+	AllowsAll bool
 }
 
 // Want contains the settings that Remora's configuration requires on every server of a cluster.

@@ -5,6 +5,7 @@ package host
 import (
 	"errors"
 	"io/fs"
+	"net"
 	"os/exec"
 	"time"
 )
@@ -40,3 +41,6 @@ func BindToParent(*exec.Cmd) {}
 
 // KillGroup does nothing.
 func KillGroup(*exec.Cmd) {}
+
+// IsOwn returns false.
+func IsOwn(*net.UnixConn) bool { return false }

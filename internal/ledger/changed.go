@@ -50,7 +50,7 @@ func (c *Cluster) sameAs(o *Cluster) bool {
 		sameList(c.Instances, o.Instances) && sameList(c.Recoveries, o.Recoveries) && sameList(c.Downtimes, o.Downtimes) &&
 		sameList(c.Rescued, o.Rescued) && sameList(c.Records, o.Records) && c.Paused == o.Paused &&
 		c.Observed == o.Observed && sameList(c.HookRuns, o.HookRuns) &&
-		sameList(c.Promotable, o.Promotable) && sameList(c.Overrides, o.Overrides) &&
+		sameList(c.Promotable, o.Promotable) && sameList(c.EverListed, o.EverListed) && sameList(c.Overrides, o.Overrides) &&
 		c.Moves == o.Moves && sameList(c.Properties, o.Properties)
 }
 

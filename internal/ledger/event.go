@@ -12,12 +12,13 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Limits of the event log.
 const (
 	KeptEvents   = 1000
-	KeptAudit    = 500  // older events that have By
+	KeptAudit    = 500  // older events, see trimAudit
 	KeptFindings = 5000 // announced findings of all clusters
 )
 
@@ -27,7 +28,7 @@ type Events struct {
 	Last    uint64        `json:"last"`              // ID of the newest event
 	Dropped uint64        `json:"dropped,omitempty"` // ID of the newest event that is no longer in List
 	List    []event.Event `json:"list,omitempty"`    // oldest first; at most [KeptEvents]
-	Audit   []event.Event `json:"audit,omitempty"`   // events with By that List no longer contains, oldest first
+	Audit   []event.Event `json:"audit,omitempty"`   // some events that List no longer contains, oldest first
 	// Findings are the announced findings that have not cleared yet, by cluster.
 	Findings map[string][]Finding `json:"findings,omitempty"`
 	// Delivered is the ID of the last event that each webhook has processed.
@@ -72,29 +73,33 @@ func (s *State) note(e entry, events ...event.Event) {
 	if n := len(l.List) + len(events) - KeptEvents; n > 0 {
 		old := slices.Concat(l.List[:min(n, len(l.List))], events[:max(0, n-len(l.List))])
 		l.Dropped = old[n-1].ID
-		manual := slices.DeleteFunc(old, func(x event.Event) bool { return x.By == "" })
-		l.Audit = trimAudit(slices.Concat(l.Audit, manual))
+		l.Audit = trimAudit(slices.Concat(l.Audit, old))
 	}
 	l.List = keepNewest(KeptEvents, l.List, events...)
 	s.Events = &l
 }
 
 // trimAudit removes events until KeptAudit remain. It removes the oldest event of the most
-// frequent kind and token, so that a flood of requests displaces only similar ones.
+// frequent kind, code and token, so that a flood of requests or of an agent's reports displaces
+// only similar events.
 func trimAudit(list []event.Event) []event.Event {
-	groupOf := func(x *event.Event) [2]string { // a caller chooses the name before the parenthesis
-		return [2]string{string(x.Kind), x.By[strings.LastIndex(x.By, "(")+1:]}
+	members := map[[3]string][]int{}
+	for n := range list {
+		x := &list[n] // a caller chooses the name before the parenthesis
+		group := [3]string{string(x.Kind), string(x.Code), x.By[strings.LastIndex(x.By, "(")+1:]}
+		members[group] = append(members[group], n)
 	}
-	for len(list) > KeptAudit {
-		count, most := map[[2]string]int{}, 0
-		for n := range list {
-			count[groupOf(&list[n])]++
-			most = max(most, count[groupOf(&list[n])])
+	groups := slices.Collect(maps.Values(members))
+	for range len(list) - KeptAudit {
+		largest := 0
+		for n, g := range groups {
+			if l := groups[largest]; len(g) > len(l) || len(g) == len(l) && len(g) > 0 && g[0] < l[0] {
+				largest = n
+			}
 		}
-		n := slices.IndexFunc(list, func(x event.Event) bool { return count[groupOf(&x)] == most })
-		list = slices.Delete(list, n, n+1)
+		groups[largest] = groups[largest][1:]
 	}
-	return list
+	return xslices.Map(slices.Sorted(slices.Values(slices.Concat(groups...))), func(n int) event.Event { return list[n] })
 }
 
 // keptMessage limits the message of an event, in bytes.

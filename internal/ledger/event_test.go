@@ -86,19 +86,21 @@ func TestOneEventDescribesAFindingOfManyClusters(t *testing.T) {
 	}
 }
 
-func TestOldEventsOfPeopleAreKeptLonger(t *testing.T) {
+func TestAFloodOfEventsDisplacesOnlySimilarOnes(t *testing.T) {
 	bk := routed(t)
-	bk.must(&RecordEvents{Events: []event.Event{{Kind: event.Rejoin, By: "ann"}, {Kind: event.LeaderChanged}}})
+	bk.must(&RecordEvents{Events: []event.Event{{Kind: event.Rejoin, By: "ann"},
+		{Kind: event.FindingAppeared, Code: "DeadMaster"}}})
 	first := bk.s.Events.Last - 1
-	for range 4 {
-		bk.must(&RecordEvents{Events: slices.Repeat([]event.Event{{Kind: event.LeaderChanged}}, KeptEvents/4)})
+	for range 8 {
+		bk.must(&RecordEvents{Events: slices.Repeat([]event.Event{{Kind: event.FindingAppeared, Code: "ProxyDrift"}},
+			KeptEvents/4)})
 	}
-	list, missed := bk.s.Events.After(0)
-	if len(list) != KeptEvents+1 || list[0].By != "ann" || missed {
-		t.Errorf("%d events, the first is %+v; missed: %v", len(list), list[0], missed)
+	list, missed := bk.s.Events.After(first - 1)
+	if list[0].By != "ann" || list[1].Code != "DeadMaster" || !missed {
+		t.Errorf("the first events are %+v; missed: %v", list[:2], missed)
 	}
-	if list, missed = bk.s.Events.After(first); len(list) != KeptEvents || !missed {
-		t.Errorf("%d events after the first; missed: %v", len(list), missed)
+	if list, missed = bk.s.Events.After(0); len(list) != KeptEvents+KeptAudit || missed {
+		t.Errorf("%d events; missed: %v", len(list), missed)
 	}
 	if list, missed = bk.s.Events.After(bk.s.Events.Last - 2); len(list) != 2 || missed {
 		t.Errorf("%d events at the end; missed: %v", len(list), missed)

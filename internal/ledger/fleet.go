@@ -74,7 +74,12 @@ func (s *State) Recovered(r Recovery) *State {
 				"state was restored from a copy made before this operation finished"
 			c.Recoveries = withRecovery(c.Recoveries, rec)
 		}
-		c.Route, c.Promotable, c.Intent, c.Recovery = topology.Route{}, nil, nil, nil
+		c.Route, c.Promotable, c.EverListed, c.Intent, c.Recovery = topology.Route{}, nil, nil, nil, nil
+		// What was still to be done may have been done or reverted since.
+		c.Moves, c.Recoveries = nil, slices.Clone(c.Recoveries)
+		for n := range c.Recoveries {
+			c.Recoveries[n].PendingHooks = ""
+		}
 		next.Clusters[name] = c
 	}
 	next.Paused = &failover.Paused{By: r.By, At: r.At, Fleet: true, Reason: "the fleet was recovered from " + r.Source}

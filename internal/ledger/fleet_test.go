@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"bytes"
 	"fmt"
 	"reflect"
 	"slices"
@@ -138,5 +139,17 @@ func TestARecoveredFleetTrustsNoRoute(t *testing.T) {
 		Replication: []topology.Link{{Addr: b}, {Addr: a, Source: b}}}})
 	if res.Epoch < epochGap || len(next.Clusters["main"].Promotable) > 0 {
 		t.Errorf("epoch %d; a silent proxy is assumed to know %v", res.Epoch, next.Clusters["main"].Promotable)
+	}
+}
+
+func TestABackupWithATokenOutOfOrderIsRefused(t *testing.T) {
+	s := NewState()
+	s.Version, s.Tokens = Version, []Token{{Name: "b"}, {Name: "a"}}
+	var raw bytes.Buffer
+	if err := s.Encode(&raw); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Decode(&raw); err == nil || !strings.Contains(err.Error(), "out of order") {
+		t.Errorf("got %v", err)
 	}
 }

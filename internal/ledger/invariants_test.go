@@ -169,6 +169,11 @@ func (p *randomLog) checkCluster(was, now Cluster, cmd Command) {
 			p.t.Fatalf("%s made %s promotable, although a proxy may have a route without it", name(cmd), addr)
 		}
 	}
+	for _, addr := range slices.Concat(now.Route.Listed(), was.EverListed) {
+		if !slices.Contains(now.EverListed, addr) && cmd.Settle == nil && !now.Observed && now.Route.Epoch > 0 {
+			p.t.Fatalf("%s forgot %s, although a proxy may have a route with it", name(cmd), addr)
+		}
+	}
 	p.checkDesired(was.Desired(), now.Desired())
 	if !slices.IsSorted(now.Instances) || now.Route.Writer != "" && !now.knows(now.Route.Writer) {
 		p.t.Fatalf("known are %v, the writer is %s", now.Instances, now.Route.Writer)

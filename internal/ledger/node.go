@@ -32,6 +32,9 @@ type Node struct {
 	// Holds are the sorted names of the clusters that it only observes or does not know yet, so that
 	// it never fences them.
 	Holds []string `json:"holds,omitempty"`
+	// CannotFence says that its last report had a proxy that stays open without a lease. The next
+	// leader must know that, even if it never hears from this node.
+	CannotFence bool `json:"cannot_fence,omitempty"`
 	// Clusters are shell patterns for the clusters of an agent. Empty: all.
 	Clusters []string `json:"clusters,omitempty"`
 	// RemoveAfter is the time without a lease after which the proxy of an agent certainly routes

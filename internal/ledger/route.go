@@ -39,7 +39,7 @@ func (s *Settle) change(_ *State, c *Cluster, _ entry) Result {
 	if s.Epoch != c.Route.Epoch {
 		return c.refuseStale(s.Epoch)
 	}
-	c.Promotable = c.Route.Listed()
+	c.Promotable, c.EverListed = c.Route.Listed(), c.Route.Listed()
 	return Result{}
 }
 
@@ -77,8 +77,9 @@ func (c *Cluster) setRoute(writer topology.Addr, readers []topology.Reader, repl
 	c.Records = c.Records.With(writer, endManual)
 	listed := c.Route.Listed()
 	if c.Observed { // no proxy holds an older route
-		c.Promotable = listed
+		c.Promotable, c.EverListed = listed, nil
 	}
+	c.EverListed = topology.SortAddrs(slices.Concat(c.EverListed, listed))
 	c.Promotable = filtered(c.Promotable, func(a topology.Addr) bool { return !slices.Contains(listed, a) })
 }
 

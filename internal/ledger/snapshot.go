@@ -49,6 +49,11 @@ func Decode(r io.Reader) (*State, error) {
 		return nil, errors.New("cannot decode the ledger: the nodes, specs, clusters and events fields " +
 			"must not be null")
 	}
+	for n, t := range s.Tokens { // otherwise it could not be revoked
+		if !tokenName.MatchString(t.Name) || n > 0 && s.Tokens[n-1].Name >= t.Name {
+			return nil, fmt.Errorf("cannot decode the ledger: token %.80q is invalid, or is out of order", t.Name)
+		}
+	}
 	for name, c := range s.Clusters {
 		if err := c.check(name); err != nil {
 			return nil, fmt.Errorf("cannot decode the state of cluster %q: %w", name, err)

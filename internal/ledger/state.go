@@ -59,6 +59,8 @@ type Cluster struct {
 	// Promotable are the instances that every route lists which a proxy may still hold, sorted. Each
 	// new route can only shorten the list, until [Settle].
 	Promotable []topology.Addr `json:"promotable,omitempty"`
+	// EverListed are the instances that any of these routes lists, sorted.
+	EverListed []topology.Addr `json:"ever_listed,omitempty"`
 	// Overrides are the last recorded override of each node.
 	Overrides []topology.Override `json:"overrides,omitempty"`
 	// Intent is the open intent, or nil. Recovery is the record of its steps so far.

@@ -20,6 +20,9 @@ type Options struct {
 	Optional bool
 	// PublicKeys is the file of the servers' keys, see [ReadKeys].
 	PublicKeys string
+	// IsUnlisted says that the operator has not allowed this address. A valid certificate then proves
+	// only that the server has the address, and does not earn it the password.
+	IsUnlisted bool
 }
 
 // Conn is the connection for a client library that logs in without TLS. Its methods are not for
@@ -84,7 +87,8 @@ func New(socket net.Conn, opts Options) *Conn {
 // return it.
 func (c *Conn) Err() error { return c.err }
 
-// Verified reports whether the server has proved its identity with its certificate.
+// Verified reports whether the certificate proves that the server is one that the operator has
+// allowed.
 func (c *Conn) Verified() bool { return c.verified }
 
 // Encrypted reports whether TLS is used.
@@ -149,7 +153,7 @@ func (c *Conn) encrypt(response []byte) ([]byte, error) {
 		return nil, err
 	}
 	c.stream = conn
-	c.verified = !c.opts.TLS.InsecureSkipVerify
+	c.verified = !c.opts.TLS.InsecureSkipVerify && !c.opts.IsUnlisted
 	if !c.verified {
 		keys, err := ReadKeys(c.opts.PublicKeys)
 		if err != nil {

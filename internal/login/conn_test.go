@@ -210,6 +210,7 @@ func TestWhoGetsThePassword(t *testing.T) {
 		{name: "over unverified TLS, with the keys of others", asks: full, opts: Options{TLS: unverified, PublicKeys: unknown}, says: "certificate is not verified"},
 		{name: "over TLS with a certificate whose key is known", asks: full, opts: Options{TLS: unverified, PublicKeys: keyFile(t, nil, []*rsa.PrivateKey{key})}, gets: true},
 		{name: "over verified TLS", asks: full, opts: Options{TLS: &tls.Config{RootCAs: roots, ServerName: "db1"}}, gets: true},
+		{name: "over verified TLS at an unlisted address", asks: toSHA256, opts: Options{TLS: &tls.Config{RootCAs: roots, ServerName: "db1"}, IsUnlisted: true}, says: "discovery.allow"},
 		{name: "over TLS, with the certificate of another server", asks: full, opts: Options{TLS: &tls.Config{RootCAs: roots, ServerName: "db2"}}, says: "x509"},
 		{name: "where TLS is optional and missing", asks: full, opts: Options{TLS: unverified, Optional: true}, noTLS: true, says: "no public key is configured"},
 		{name: "where TLS is required and missing", asks: full, opts: Options{TLS: unverified}, noTLS: true, says: "does not support TLS"},

@@ -176,6 +176,8 @@ func (c *Conn) keys() (keys Keys, cause string) {
 	switch {
 	case err != nil:
 		return nil, "the configured public keys cannot be read: " + err.Error()
+	case c.Encrypted() && !c.opts.TLS.InsecureSkipVerify:
+		return nil, "this node's configuration file lists the server neither in `seeds` nor in `discovery.allow`"
 	case c.Encrypted():
 		return nil, "the server's TLS certificate is not verified"
 	case len(keys) == 0:

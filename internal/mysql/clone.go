@@ -131,7 +131,7 @@ func (a *actor) installClone(ctx context.Context) error {
 // readyDonor makes sure that the donor has the plugin, and returns the transactions that it has
 // executed.
 func (a *actor) readyDonor(ctx context.Context, donor topology.Addr) (gtid.Set, error) {
-	d := &actor{op: a.op, addr: donor, cfg: a.cfg, confirm: a.confirm, getsPasswords: a.getsPasswords, lost: a.lost,
+	d := &actor{op: a.op, addr: donor, cfg: a.cfg, confirm: a.confirm, lost: a.lost,
 		log: a.log}
 	if err := d.connect(ctx); err != nil {
 		return gtid.Set{}, d.fail(sqltext.Statement{}, err)

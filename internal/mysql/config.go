@@ -26,6 +26,10 @@ type Config struct {
 	// their certificate is not verified: public_key.pem for connections without TLS,
 	// server-cert.pem for those with TLS.
 	PublicKeys string `yaml:"public_keys" json:"public_keys"`
+	// Budget is shared by the probers of a cluster. They take it from this value, not from Latest.
+	Budget *Budget `yaml:"-" json:"-"`
+	// Lists says whether the operator allows a server to receive passwords. Nil allows every server.
+	Lists func(topology.Addr) bool `yaml:"-" json:"-"`
 	// ReplicationTLS is for servers that have no TLS options for replication, such as an old
 	// primary: "off", "on" or "verify", with ReplicationTLSFiles. Replicas keep their options when
 	// their source changes.
@@ -169,6 +173,8 @@ func (c Config) login(addr topology.Addr) (login.Options, error) {
 	conf, fallback, err := c.TLS.For(addr)
 	return login.Options{
 		Server: string(addr), Advice: loginAdvice, Password: c.Password, TLS: conf, Optional: fallback,
-		PublicKeys: c.PublicKeys,
+		PublicKeys: c.PublicKeys, IsUnlisted: !c.lists(addr),
 	}, err
 }
+
+func (c Config) lists(a topology.Addr) bool { return c.Lists == nil || c.Lists(a) }

@@ -159,14 +159,16 @@ func (e *examiner) origins(ctx context.Context, r *dialect.Reading) (err error) 
 	if !r.IsMariaDB() {
 		return e.mysqlOrigins(ctx)
 	}
-	e.found.Origins, err = e.readOnlyVariables(ctx, "origins of variables", "USAGE",
+	e.found.Origins, err = e.startupVariables(ctx, "origins of variables", "USAGE",
 		"SELECT VARIABLE_NAME AS name, GLOBAL_VALUE_ORIGIN AS value FROM information_schema.SYSTEM_VARIABLES")
 	return err
 }
 
-// readOnlyVariables returns the values of a query for read_only and super_read_only, by name.
-func (e *examiner) readOnlyVariables(ctx context.Context, what, needs, query string) (map[string]string, error) {
-	res, _, err := e.query(ctx, what, needs, query+" WHERE VARIABLE_NAME IN ('read_only','super_read_only')")
+// startupVariables returns the values of a query for the variables whose value at a start matters,
+// by name.
+func (e *examiner) startupVariables(ctx context.Context, what, needs, query string) (map[string]string, error) {
+	res, _, err := e.query(ctx, what, needs, query+" WHERE VARIABLE_NAME IN ('read_only','super_read_only',"+
+		"'rpl_semi_sync_slave_enabled','rpl_semi_sync_replica_enabled')")
 	values := make(map[string]string, len(res))
 	for _, line := range res {
 		values[strings.ToLower(line["name"])] = line["value"]

@@ -101,8 +101,8 @@ func TestAnUnverifiedServerGetsNoPassword(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 3})
 	cfg := testConfig()
 	cfg.ReplicationPassword = "not what replicas have"
+	cfg.Lists = func(topology.Addr) bool { return false }
 	s := servers(t, cfg)
-	s.MayReceivePasswords = func(topology.Addr) bool { return false }
 	step := failover.Step{Act: failover.Repoint, Target: addr(top.Servers[1]), Source: addr(top.Servers[2])}
 	if err := s.Do(testContext(t), step); err != nil {
 		t.Errorf("a replica does not keep the account that it has: %v", err)

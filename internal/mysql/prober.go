@@ -28,16 +28,17 @@ type Prober struct {
 
 	turn chan struct{} // a lock for the fields below
 
-	session  *session
-	failures int
-	state    *topology.State
-	stateAt  time.Time
-	silences silences
-	stall    topology.Stall
-	log      logCheck
-	gap      logGap
-	lasting  lasting
-	lastLag  topology.LagMemory
+	session     *session
+	failures    int
+	state       *topology.State
+	stateAt     time.Time
+	silences    silences
+	stall       topology.Stall
+	log         logCheck
+	gap         logGap
+	lasting     lasting
+	lastLag     topology.LagMemory
+	oversizedAt time.Time
 }
 
 // deniedRetry is when a connection that may not read everything is replaced: the account may have
@@ -99,7 +100,7 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 	}
 	p.begin(cancel)
 	defer p.begin(nil)
-	r, err := p.read(ctx, light)
+	r, err := p.readLimited(ctx, light)
 	v := topology.View{Observer: p.observer, Instance: p.addr, At: p.now(), Reach: client.Reach(err)}
 	v.Took = topology.Duration(v.At.Sub(start))
 	switch {
@@ -151,7 +152,7 @@ func (p *Prober) read(ctx context.Context, light bool) (r *dialect.Reading, err 
 			return r, nil
 		}
 		p.drop()
-		if ctx.Err() != nil {
+		if ctx.Err() != nil || errors.Is(err, errOversized) {
 			return nil, err
 		}
 		// The connection is broken, or the server is shutting down or killed the session. A new

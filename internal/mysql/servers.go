@@ -26,10 +26,6 @@ type Servers struct {
 	// another leader may have taken over. Nil allows everything. Set it before the first Do.
 	Confirm func(ctx context.Context) error
 
-	// MayReceivePasswords says whether a server may receive passwords in statements although its
-	// certificate is not verified: anybody could answer as this server and accept any login. Nil
-	// allows every server. Set it before the first Do.
-	MayReceivePasswords func(addr topology.Addr) bool
 	// CheckIdentity returns an error if acts may not change the server at an address, which has this
 	// ID; see [topology.Identity]. Nil allows every server. Set it before the first Do.
 	CheckIdentity func(addr topology.Addr, id string) error
@@ -121,7 +117,7 @@ func (s *Servers) forStep(ctx context.Context, step failover.Step,
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
-	a := &actor{op: op, addr: addr, cfg: s.cfg.current(), confirm: s.Confirm, getsPasswords: s.MayReceivePasswords,
+	a := &actor{op: op, addr: addr, cfg: s.cfg.current(), confirm: s.Confirm,
 		lost: &s.lost, blocksWrites: step.BlocksWrites, limits: step.Limits,
 		settings: &s.settings, refusals: &s.refusals, log: s.log.With("act", op, "instance", string(addr))}
 	if a.session = s.spare.take(addr); a.session == nil {
@@ -181,24 +177,23 @@ func (s *Servers) admit(a *actor) error {
 // actor executes one act on one server. It has many methods because the steps of most acts are
 // parts of others, and all of them use the same session, permission and log.
 type actor struct {
-	op            string
-	addr          topology.Addr
-	cfg           *Config
-	log           *slog.Logger
-	confirm       func(context.Context) error
-	getsPasswords func(topology.Addr) bool
-	session       *session
-	lost          *lostStatements
-	isStep        bool // the act is a step of a plan
-	hasLost       bool // a statement was not answered
-	settings      *settings
-	refusals      *sync.Map
-	blocksWrites  bool // writes wait for the server, so it may end sessions
-	planned       bool // the act is part of a planned change, so commits may finish
-	limits        failover.Limits
-	isIdle        bool              // no transaction was open when the proxies had paused
-	enableAcks    sqltext.Statement // has to be executed if the server does not become read-only
-	restart       sqltext.Statement // starts the replication that the act has stopped for a setting
+	op           string
+	addr         topology.Addr
+	cfg          *Config
+	log          *slog.Logger
+	confirm      func(context.Context) error
+	session      *session
+	lost         *lostStatements
+	isStep       bool // the act is a step of a plan
+	hasLost      bool // a statement was not answered
+	settings     *settings
+	refusals     *sync.Map
+	blocksWrites bool // writes wait for the server, so it may end sessions
+	planned      bool // the act is part of a planned change, so commits may finish
+	limits       failover.Limits
+	isIdle       bool              // no transaction was open when the proxies had paused
+	enableAcks   sqltext.Statement // has to be executed if the server does not become read-only
+	restart      sqltext.Statement // starts the replication that the act has stopped for a setting
 }
 
 // actSession makes an act independent of the server's defaults for new sessions: literals have the
@@ -272,13 +267,12 @@ func (a *actor) allowed(ctx context.Context) error {
 
 // mayReceivePasswords says whether the server may receive passwords in statements.
 func (a *actor) mayReceivePasswords() bool {
-	return a.getsPasswords == nil || a.session.Verified() || a.getsPasswords(a.addr)
+	return a.session.Verified() || a.cfg.lists(a.addr)
 }
 
 // errPasswordNeeded is returned if an act needs a password that the server must not receive.
-var errPasswordNeeded = errors.New("this operation sends a password to the server, but the server's " +
-	"certificate is not verified; set " +
-	"`mysql.tls.mode` to `verify`, or add the server to the cluster's `seeds` or to each voter's `discovery.allow`")
+var errPasswordNeeded = errors.New("this operation sends a password to the server, but this node's configuration " +
+	"file does not list that server; add it to `discovery.allow` on each voter, and run `remora config reload`")
 
 // read returns the state of the server.
 func (a *actor) read(ctx context.Context) (*dialect.Reading, error) {

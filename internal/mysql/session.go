@@ -18,6 +18,7 @@ import (
 
 // session is a connection to a server whose dialect is known.
 type session struct {
+	stateSize int // of the last reading, see [session.measure]
 	*client.Conn
 	dialect  dialect.Dialect
 	batches  [2]*batch        // the statements that read the state, without the rare parts and with them
@@ -109,7 +110,7 @@ func (s *session) readAfter(ctx context.Context, first string) (*dialect.Reading
 		s.rareAt = time.Time{} // Remora disables them, and the next state should show that
 	}
 	r.Detach()
-	return r, nil
+	return r, s.measure(r, byName)
 }
 
 // readRare reads the rare parts, and returns the state with the results of the other parts.
@@ -226,10 +227,11 @@ func (s *session) readOneByOne(ctx context.Context) (*dialect.Reading, error) {
 		return nil, essential
 	}
 	r, err := s.dialect.Parse(s.withRare(byName))
-	if err == nil {
-		r.Detach()
+	if err != nil {
+		return nil, err
 	}
-	return r, err
+	r.Detach()
+	return r, s.measure(r, byName)
 }
 
 // missing says which parts cannot be read; empty if all can.

@@ -43,7 +43,7 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 			found.Replication, found.Untested = a.testReplicationAccount(ctx, passwords, writes)
 			found.Rehearsed = a.rehearse(ctx, found.At, passwords)
 		}
-		found.Accounts = a.usableAccounts(ctx)
+		found.Accounts, found.GetsNoPassword = a.usableAccounts(ctx), !a.mayReceivePasswords()
 		if writes {
 			found.Privileged = a.privilegedSessions(ctx)
 			found.Databases = a.databases(ctx)

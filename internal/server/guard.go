@@ -56,8 +56,6 @@ const (
 	maxLogin   = 4 << 10
 	maxBody    = 1 << 20
 	maxMessage = 32 << 20
-	// bodyTime is how long the server waits for a body.
-	bodyTime = 10 * time.Second
 )
 
 // bounded limits the size of a request body and the time in which it must arrive.
@@ -66,7 +64,7 @@ func bounded(w http.ResponseWriter, r *http.Request, need access.Role) io.ReadCl
 		return r.Body
 	}
 	conn := http.NewResponseController(w)
-	_ = conn.SetReadDeadline(time.Now().Add(bodyTime)) // some connections, as in tests, do not support it
+	_ = conn.SetReadDeadline(time.Now().Add(access.BodyTime)) // some connections, as in tests, do not support it
 	size := int64(maxBody)
 	switch need {
 	case anybody:

@@ -91,6 +91,7 @@ func Discover(ctx context.Context, s Source) (c *Cluster, err error) {
 		c.Close()
 		return nil, err
 	}
+	c.warnOfOtherReplicas()
 	semi := c.Servers[0].state.SemiSync
 	c.UsesSemiSync = semi.SourceEnabled && max(len(c.Servers)-1, semi.Clients) >= 2
 	return c, nil
@@ -310,4 +311,38 @@ func (c *Cluster) CreateAccounts(ctx context.Context, a mysql.NewAccounts) error
 	ctx, cancel := context.WithTimeout(ctx, 4*timeout)
 	defer cancel()
 	return a.Create(ctx, c.Servers[0].Addr, &c.config)
+}
+
+// allowed returns the patterns for discovery.allow: each address under which the members, their
+// replicas and ProxySQL know a member. They include the port, so that a server cannot register
+// others.
+func (c *Cluster) allowed() (list []string) {
+	for addr, s := range c.seen {
+		if slices.Contains(c.Servers, s) {
+			list = append(list, patternOf(addr.Host(), addr.Port()))
+		}
+	}
+	for host, ips := range c.addresses { // other names of the same machines
+		for _, s := range c.Servers {
+			if slices.ContainsFunc(c.addresses[s.Addr.Host()], func(ip string) bool { return slices.Contains(ips, ip) }) {
+				list = append(list, patternOf(host, s.Addr.Port()))
+			}
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(list)))
+}
+
+// patternOf omits the brackets of an IPv6 address, which have another meaning in a pattern.
+func patternOf(host string, port int) string { return fmt.Sprintf("%s:%d", host, port) }
+
+// warnOfOtherReplicas names the registered replicas that discovery.allow will not list.
+func (c *Cluster) warnOfOtherReplicas() {
+	for _, s := range c.Servers {
+		for _, a := range s.state.Replicas {
+			if a != "" && c.source.Proxy != "" && !slices.Contains(c.allowed(), patternOf(a.Host(), a.Port())) {
+				c.Warnings = append(c.Warnings, fmt.Sprintf("%s has registered as a replica of %s, but is not in ProxySQL; "+
+					"if it is your server, add it to discovery.allow", a, s.Addr))
+			}
+		}
+	}
 }

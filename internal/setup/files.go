@@ -104,6 +104,7 @@ func NewFleet(c *Cluster, f Fleet, p Place) (Files, error) {
 		set(doc, "mysql.replication_tls", "on")
 	}
 	files.place(doc, p)
+	file.Set("discovery.allow", inline(c.allowed()))
 	file.Observe(NewCluster{Name: f.Cluster, Hostgroups: f.Hostgroups, Found: c})
 	return files, files.encode(doc)
 }

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	_ "modernc.org/sqlite" // registers the driver
+	"modernc.org/sqlite"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
@@ -197,12 +197,24 @@ type Result struct {
 	Rows    [][]any
 }
 
-// Query runs a statement. Changes are errors, so that nobody expects them to reach the fleet.
+// Query runs a statement. Changes are errors, so that nobody expects them to reach the fleet. It
+// cannot open files.
 func (d *DB) Query(ctx context.Context, query string) (res Result, err error) {
-	if _, err := d.db.ExecContext(ctx, "PRAGMA query_only = ON"); err != nil {
+	conn, err := d.db.Conn(ctx)
+	if err != nil {
 		return res, err
 	}
-	rows, err := d.db.QueryContext(ctx, query)
+	defer conn.Close()
+	const attachedDatabases = 7 // SQLITE_LIMIT_ATTACHED; VACUUM INTO attaches one too
+	before, err := sqlite.Limit(conn, attachedDatabases, 0)
+	if err != nil {
+		return res, err
+	}
+	defer sqlite.Limit(conn, attachedDatabases, before) //nolint:errcheck // it has just worked
+	if _, err := conn.ExecContext(ctx, "PRAGMA query_only = ON"); err != nil {
+		return res, err
+	}
+	rows, err := conn.QueryContext(ctx, query)
 	if err != nil {
 		return res, err
 	}

@@ -54,7 +54,7 @@ func (c *Config) CheckClusters(clusters, before map[string]Cluster) error {
 		for key, query := range new(clusters[name].Policy).Statements() {
 			if query != "" && !isKnown[[2]string{key, query}] {
 				report("clusters."+name+".policy."+key,
-					"a new query must first be defined in the configuration file of the leader (%s); add it there and run "+
+					"a new query must first be defined in the configuration file of %s; add it there and run "+
 						"`remora config reload`", c.Node)
 			}
 		}
@@ -71,6 +71,17 @@ func (c *Config) CheckClusters(clusters, before map[string]Cluster) error {
 // HasSeed says that this node's own file names a server as a seed of a cluster.
 func (c *Config) HasSeed(cluster string, a topology.Addr) bool {
 	return slices.Contains(c.Clusters[cluster].Seeds, a)
+}
+
+// Lists says that this node's own file allows a server to receive passwords: it is a seed there, or
+// matches discovery.allow. Nothing in the ledger can widen that.
+func (c *Config) Lists(a topology.Addr) bool {
+	for cluster := range c.Clusters {
+		if c.HasSeed(cluster, a) {
+			return true
+		}
+	}
+	return c.Discovery.Names(a)
 }
 
 // validateClusters checks the clusters and the policies, and sorts the seeds.

@@ -160,8 +160,8 @@ func (c *MySQL) For(account string) *MySQL {
 	return &own
 }
 
-// Adapter returns the configuration of package mysql for one cluster.
-func (c *MySQL) Adapter(d policy.Detection) (*mysql.Config, error) {
+// Adapter returns the configuration of package mysql for one cluster. lists is [Config.Lists].
+func (c *MySQL) Adapter(d policy.Detection, lists func(topology.Addr) bool) (*mysql.Config, error) {
 	password, err := c.Password.Read()
 	if err != nil {
 		return nil, fmt.Errorf("mysql.password: %w", err)
@@ -174,8 +174,8 @@ func (c *MySQL) Adapter(d policy.Detection) (*mysql.Config, error) {
 		User: c.User, Password: password, ReplicationUser: c.ReplicationUser, ReplicationPassword: replication,
 		TLS: c.TLS, PublicKeys: c.PublicKeys, ReplicationTLS: c.ReplicationTLS, ReplicationTLSFiles: c.ReplicationTLSFiles,
 		ConnectRetry: c.ConnectRetry, KillAfter: c.KillAfter, KeepSessionsOf: c.KeepSessionsOf,
-		EnableEvents: c.EnableEvents,
-		Heartbeat:    d.Heartbeat, ProbeTimeout: d.Timeout,
+		EnableEvents: c.EnableEvents, Lists: lists,
+		Heartbeat: d.Heartbeat, ProbeTimeout: d.Timeout,
 	}
 	return cfg.Complete(), nil
 }

@@ -305,7 +305,7 @@ func TestTheAdapterPassesAllSettings(t *testing.T) {
 		ConnectRetry:        topology.Duration(time.Second), KillAfter: topology.Duration(time.Minute),
 		KeepSessionsOf: []string{"m"},
 		EnableEvents:   true}
-	got, err := c.Adapter(policy.Detection{Heartbeat: topology.Duration(2 * time.Second)})
+	got, err := c.Adapter(policy.Detection{Heartbeat: topology.Duration(2 * time.Second)}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -219,23 +219,37 @@ func (e *Evidence) Proxies(cluster string, state *ledger.State, now time.Duratio
 		}
 		left := e.Leases.Left(n.Name, now)
 		e.mu.Lock()
-		p, fenced := topology.Proxy{}, false
+		p, fenced, isStuck := topology.Proxy{}, false, n.CannotFence // as an earlier leader has recorded it
 		if r := e.find(n.Name); r != nil {
 			p, fenced = r.Proxies[cluster], r.fenced
+			if !r.heard.IsZero() {
+				isStuck = p.CannotBeFenced()
+			}
 			p.StoredEpoch = r.Acked[cluster]
 			p.Seen, p.WritesHeldAt, p.WritesOpenedAt = r.heard, r.writeChanges[cluster].stopped, r.writeChanges[cluster].started
 		}
 		e.mu.Unlock()
 		// After the end of the lease, the sidecar fences its proxy. It does not if it cannot reach it,
 		// or if it does not know yet that Remora manages the cluster.
-		willFence := (isObserved || !slices.Contains(n.Holds, cluster)) && !p.Override.DisablesFencing()
-		p.OutlastsLease = !fenced && (!willFence || p.Hung && p.CutoffMethod == "")
+		p.OutlastsLease = !fenced && (isStuck || !isObserved && slices.Contains(n.Holds, cluster))
 		p.Node, p.LeaseExpired = n.Name, left <= 0 && !p.OutlastsLease
 		p.Silent, p.CanConfirm, p.Agent = e.IsSilent(n.Name, now), !fenced, n.Role == ledger.Agent
 		p.Absent = n.Role == ledger.Absent
 		list = append(list, p)
 	}
 	return list
+}
+
+// cannotFence says that a node has last reported a proxy that it cannot fence.
+func (e *Evidence) cannotFence(node string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, p := range e.report(node).Proxies {
+		if p.CannotBeFenced() {
+			return true
+		}
+	}
+	return false
 }
 
 // IsApplying says that a proxy without a known problem has not reported an epoch yet.

@@ -68,3 +68,13 @@ func (e *Evidence) AllReported(nodes []string, now time.Time) bool {
 		return e.Nodes[name] == nil || e.Nodes[name].heard.IsZero()
 	})
 }
+
+// Silence returns for how long no heartbeat of a node has arrived in this term.
+func (e *Evidence) Silence(node string, now time.Time) time.Duration {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if r := e.find(node); r != nil && !r.heard.IsZero() {
+		return now.Sub(r.heard)
+	}
+	return now.Sub(e.termBegan)
+}

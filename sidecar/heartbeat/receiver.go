@@ -128,6 +128,7 @@ func (r *Receiver) register(ctx context.Context, h peer.Heartbeat, want ledger.N
 	}
 	want.Name, want.ID, want.Proxy, want.TTL, want.FenceTime, want.Holds = h.Node, h.ID, h.Proxy, h.TTL, h.FenceTime,
 		h.Holds
+	want.CannotFence = r.Evidence.cannotFence(h.Node)
 	// Before its restart, the node may have led and granted leases with its old TTL.
 	if have.TTL > want.TTL && r.Evidence.Leases.MayHaveEarlierLease(r.Clock().Boot) {
 		want.TTL = have.TTL

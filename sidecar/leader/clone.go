@@ -36,6 +36,9 @@ type dataCloner struct {
 // because the server itself may report transactions whose data are already deleted. If a clone was
 // refused before it changed anything, the earlier state stays valid.
 func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
+	if why := whyNoCloneCommand(d.cfg.Current(), d.raft.State().Spec(d.cluster), step); why != "" {
+		return fmt.Errorf("%s: nothing was changed, because %s", step, why)
+	}
 	brokenOff := d.cloneBegun(step.Target)
 	if _, err := d.proposer.Commit(ctx, ledger.Command{BeginClone: &ledger.BeginClone{Cluster: d.cluster,
 		Instance: step.Target, Cloning: failover.Cloning{Donor: step.Source}}}); err != nil {
@@ -52,6 +55,18 @@ func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
 		d.forgetDropped(step.Target) // the last test has seen the data before the clone
 	}
 	return errors.Join(err, d.endClone(ctx, step.Target, err != nil))
+}
+
+// whyNoCloneCommand says why the clone command of the policy must not run for a step; empty if it
+// may, or if there is none. The command copies all data and accounts, and may use passwords.
+func whyNoCloneCommand(cfg *config.Config, spec policy.Cluster, step failover.Step) string {
+	for _, a := range []topology.Addr{step.Target, step.Source} {
+		if step.Act == failover.Clone && spec.Policy.Clone.Command != "" && !cfg.Lists(a) {
+			return fmt.Sprintf("the configuration file on %s does not list %s; add it to discovery.allow on each voter, and "+
+				"run `remora config reload`", cfg.Node, a)
+		}
+	}
+	return ""
 }
 
 // endClone commits that the data of an instance are complete. It retries until ctx ends, because

@@ -80,10 +80,10 @@ func (ctl *Controller) wantedRoute(c *assess.Cluster, repairs []failover.Step) t
 		Replication: routing.ReplicationOf(c, c.Snapshot.Route.Writer)}
 }
 
-// settle commits that every sidecar has stored the route, if that makes more servers promotable.
+// settle commits that every sidecar has stored the route, if older routes list other servers.
 func (ctl *Controller) settle(ctx context.Context, c *assess.Cluster) bool {
 	route := c.Snapshot.Route
-	return len(c.Promotable) < len(route.Replication) && routing.AllStored(c, route.Epoch) &&
+	return len(c.Promotable) < len(c.EverListed) && routing.AllStored(c, route.Epoch) &&
 		ctl.commit(ctx, "stored routes not recorded",
 			ledger.Command{Settle: &ledger.Settle{Cluster: ctl.cluster, Epoch: route.Epoch}})
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -37,6 +38,7 @@ const (
 type fitness struct {
 	node        string
 	heard       bool            // it sent a heartbeat within lease.ttl
+	isDeaf      bool            // it leads, and the heartbeats of most voters do not arrive
 	trouble     []string        // problems that it reports about itself
 	unreachable []topology.Addr // instances that it cannot reach but others can
 	undefined   int             // commands and accounts that its file lacks
@@ -71,6 +73,8 @@ func (f *fitness) reason() string {
 	switch {
 	case len(f.trouble) > 0:
 		return f.trouble[0]
+	case f.isDeaf:
+		return "most sidecars cannot reach its API port"
 	case f.undefined > 0:
 		return "its configuration file is missing a required entry in `commands` or `mysql.accounts`"
 	case f.logIns != nil && f.logIns.Servers.Count > 0:
@@ -88,8 +92,12 @@ func (f *fitness) reason() string {
 // successor returns the node that is a better leader than self; nil if there is none. If the disk
 // of self hangs, self cannot commit anything, so every node with a working disk is better.
 // Otherwise the best node is the one with the fewest drawbacks. If servers refuse the passwords of
-// self, a node that has not tested its own passwords yet is not considered better.
+// self, a node that has not tested its own passwords yet is not considered better. A deaf leader
+// knows nothing about the others, and tries any of them.
 func successor(self fitness, others []fitness) *fitness {
+	if self.isDeaf {
+		return &others[rand.N(len(others))] //nolint:gosec // a repeated attempt must not depend on one node
+	}
 	var best *fitness
 	for i := range others {
 		o := &others[i]
@@ -113,17 +121,22 @@ func (t *Term) fitnesses() (self fitness, others []fitness) {
 	refused := t.Tests.refusedLong(now, t.Tests.eachTries)
 	self = fitness{node: t.Config.Node, heard: true, trouble: t.Problems(), unreachable: blind[t.Config.Node],
 		logIns: &refused}
+	missing, patience := 0, t.Config.Lease.TTL.D()*time.Duration(max(1, t.activity.loadFactor()))
 	for _, n := range t.Ports.Consensus.State().NodesWith(ledger.Voter) {
 		said, ok := t.Evidence.Node(n.Name)
 		if n.Name == t.Config.Node {
 			self.undefined = said.Undefined
 			continue
 		}
+		if t.Evidence.Silence(n.Name, now) > patience {
+			missing++
+		}
 		others = append(others, fitness{
 			node: n.Name, heard: ok && now.Sub(said.LastHeartbeat) < t.Config.Lease.TTL.D(), trouble: said.Trouble,
 			unreachable: blind[n.Name], logIns: said.LoginFailures, undefined: said.Undefined,
 		})
 	}
+	self.isDeaf = 2*missing > len(others)
 	return self, others
 }
 
@@ -215,7 +228,7 @@ func (t *Term) requiredTime(self *fitness) time.Duration {
 // and for a running clone or discard, because a transfer would interrupt that. If the disk of this
 // node hangs, it does not wait.
 func (t *Term) mayHandOver(self *fitness) bool {
-	return len(self.trouble) > 0 || !time.Now().Before(*t.NextHandover) && t.rejoinUnderWay() == ""
+	return len(self.trouble) > 0 || !time.Now().Before(*t.NextHandover) && (self.isDeaf || t.rejoinUnderWay() == "")
 }
 
 // handOver transfers the leadership to another node because of the problems of this one. Meanwhile
@@ -225,9 +238,9 @@ func (t *Term) handOver(ctx context.Context, self fitness, to string) {
 		self.reason(), to)
 	t.Log.Warn("transferring the leadership", "to", to, "reason", self.reason())
 	*t.NextHandover = time.Now().Add(handoverPause)
-	if self.refused() {
-		// A wrong password is no temporary problem. If this node becomes the leader again, it still
-		// cannot act.
+	if self.refused() || self.isDeaf {
+		// A wrong password or a firewall is no temporary problem. If this node becomes the leader again,
+		// it still cannot act.
 		*t.NextHandover = time.Now().Add(handoverRetry)
 	}
 	bounded, cancel := context.WithTimeout(ctx, HandoverTime)

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -33,10 +34,16 @@ type memory struct {
 	claims   []failover.Claim
 	runs     map[topology.Addr]string // the runs of the servers to which tries belong
 	seen     failover.FirstSeen
-	intent   uint64 // epoch of the intent in seen
-	route    uint64 // epoch of the route in seen
-	promoted string // the intent and the instance that this leader has promoted
-	detached string // the intent and the instance to which seen.Detached belongs
+	intent   uint64                       // epoch of the intent in seen
+	route    uint64                       // epoch of the route in seen
+	promoted string                       // the intent and the instance that this leader has promoted
+	sources  map[topology.Addr]seenSource // during the intent in seen
+}
+
+// seenSource is the source of a server, and when the leader first read it.
+type seenSource struct {
+	addr  topology.Addr
+	since time.Time
 }
 
 // remember adds the memory to a case.
@@ -73,13 +80,13 @@ func (m *memory) triedRepairs() []failover.RepairAttempt {
 func (m *memory) noteSeen(c *failover.Case, now time.Time) {
 	if in := c.Intent; in != nil {
 		if in.Epoch > m.intent {
-			m.intent, m.seen.Intent = in.Epoch, now
+			m.intent, m.seen.Intent, m.sources = in.Epoch, now, map[topology.Addr]seenSource{}
 		}
 		if in.Epoch == m.intent {
 			c.FirstSeen.Intent = m.seen.Intent
 		}
 	}
-	m.noteDetached(c, now)
+	m.noteSources(c, now)
 	if epoch := c.Snapshot.Route.Epoch; epoch > m.route {
 		m.route, m.seen.Route = epoch, now
 	}
@@ -88,22 +95,29 @@ func (m *memory) noteSeen(c *failover.Case, now time.Time) {
 	}
 }
 
-// noteDetached adds to a case since when the new primary of its intent has had no source.
-// The caller holds m.mu.
-func (m *memory) noteDetached(c *failover.Case, now time.Time) {
+// noteSources adds to a case since when each server has had its source during the open intent. The
+// caller holds m.mu.
+func (m *memory) noteSources(c *failover.Case, now time.Time) {
 	in := c.Intent
 	if in == nil || in.Epoch != m.intent {
 		return
 	}
-	to, key := c.Snapshot.Instance(in.To), fmt.Sprint(in.Epoch, in.To)
-	c.FirstSeen.Unpromoted = m.promoted != key && c.Snapshot.Route.Writer != in.To
-	switch {
-	case to == nil || to.State == nil || to.State.IsReplica():
-		m.detached = ""
-	case m.detached == key:
-		c.FirstSeen.Detached = m.seen.Detached
-	case to.Fresh():
-		m.detached, m.seen.Detached = key, now
+	c.FirstSeen.Unpromoted = m.promoted != fmt.Sprint(in.Epoch, in.To) && c.Snapshot.Route.Writer != in.To
+	c.FirstSeen.Sources = map[topology.Addr]time.Time{}
+	for n := range c.Snapshot.Instances {
+		i := &c.Snapshot.Instances[n]
+		if i.State == nil {
+			continue
+		}
+		source := cmp.Or(i.State.Source(), &topology.Source{}).Addr
+		switch seen, wasSeen := m.sources[i.Addr]; {
+		case wasSeen && seen.addr == source:
+			c.FirstSeen.Sources[i.Addr] = seen.since
+		case i.Fresh():
+			m.sources[i.Addr], c.FirstSeen.Sources[i.Addr] = seenSource{source, now}, now
+		default:
+			delete(m.sources, i.Addr)
+		}
 	}
 }
 

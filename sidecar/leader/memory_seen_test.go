@@ -30,7 +30,8 @@ func TestALeaderRemembersWhenItFirstSawAnIntentAndARoute(t *testing.T) {
 		{of(6, 7), failover.FirstSeen{Intent: at(1), Route: at(2)}},
 		{of(9, 7), failover.FirstSeen{Intent: at(5), Route: at(2)}},
 	} {
-		if m.noteSeen(step.c, at(n)); step.c.FirstSeen != step.want {
+		if m.noteSeen(step.c, at(n)); step.c.FirstSeen.Intent != step.want.Intent ||
+			step.c.FirstSeen.Route != step.want.Route {
 			t.Errorf("case %d has %+v, want %+v", n, step.c.FirstSeen, step.want)
 		}
 	}

@@ -260,7 +260,13 @@ const readyCloneTime = 9 * time.Second
 // readyClone checks that both servers support the clone. If the chosen donor does not, it uses the
 // primary instead.
 func (j *rejoiner) readyClone(ctx context.Context, steps []failover.Step) ([]failover.Step, error) {
-	if j.examiner == nil || j.raft.State().Spec(j.cluster).Policy.Clone.Command != "" {
+	spec := j.raft.State().Spec(j.cluster)
+	for _, step := range steps {
+		if why := whyNoCloneCommand(j.cfg.Current(), spec, step); why != "" {
+			return nil, fmt.Errorf("%s cannot be rebuilt by cloning: %s", step.Target, why)
+		}
+	}
+	if j.examiner == nil || spec.Policy.Clone.Command != "" {
 		return steps, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyCloneTime)

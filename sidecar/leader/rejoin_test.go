@@ -22,6 +22,7 @@ import (
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/mysql"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -228,6 +229,7 @@ func TestACloneByCommand(t *testing.T) {
 			p.Rejoin, p.Clone.Command, p.Clone.Timeout = policy.RejoinManual, "copy {donor} {instance}",
 				topology.Duration(time.Hour)
 		})
+		s.cfg.Discovery.Allow = []string{"*"}
 		fails := true
 		s.answers(func(string) (hooks.Result, time.Duration) {
 			if fails {
@@ -299,11 +301,25 @@ func TestACloneByCommand(t *testing.T) {
 	})
 }
 
+func TestACloneCommandRunsOnlyForListedServers(t *testing.T) {
+	spec := policy.Cluster{Seeds: []topology.Addr{fake.A, fake.B}}
+	spec.Policy.Clone.Command = "copy"
+	cfg := &config.Config{Clusters: map[string]policy.Cluster{"main": spec}}
+	for step, isAllowed := range map[[2]topology.Addr]bool{{fake.B, fake.A}: true, {fake.C, fake.A}: false,
+		{fake.B, fake.C}: false} {
+		why := whyNoCloneCommand(cfg, spec, failover.Step{Act: failover.Clone, Target: step[0], Source: step[1]})
+		if (why == "") != isAllowed {
+			t.Errorf("%v: %q", step, why)
+		}
+	}
+}
+
 func TestACloneByPolicy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := diverged(t, func(p *policy.Policy) {
 			p.Rejoin, p.Clone.Command = policy.RejoinClone, "copy {donor} {instance}"
 		})
+		s.cfg.Discovery.Allow = []string{"*"}
 		s.answers(func(string) (hooks.Result, time.Duration) {
 			delete(s.has, fake.B)
 			return hooks.Result{}, time.Minute

@@ -63,7 +63,7 @@ func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []t
 		Last: cl.Last(), Stopped: cl.Stopped(), NextID: cl.NextID(),
 		Downtime: s.evidence.Downtimes(cl.Downtimes, now), Rescued: cl.Rescued,
 		Request: request, Paused: s.evidence.Paused(state.PauseOf(cluster), now),
-		Observed: state.Observes(cluster), Promotable: cl.Promotable,
+		Observed: state.Observes(cluster), Promotable: cl.Promotable, EverListed: cl.EverListed,
 		LeaseTime: topology.Duration(s.evidence.Leases.LeaseTime()),
 	}
 	for _, r := range cl.Recoveries {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -33,6 +34,12 @@ type Confirmer struct {
 
 	mu      sync.Mutex
 	probers map[topology.Addr]Prober
+	// replaced are the epochs of the routes whose writers were seen as replicas, by cluster. If such a
+	// server is promoted again, it must get no writes before its new route is committed.
+	replaced sync.Map
+	// connected ends with Disconnect. It limits probes that outlast their confirmation.
+	connected  context.Context
+	disconnect context.CancelFunc
 }
 
 // NewConfirmer returns a Confirmer. It connects to a server when it first has to read it.
@@ -40,29 +47,42 @@ func NewConfirmer(newProber func(cluster string, addr topology.Addr) Prober) *Co
 	return &Confirmer{newProber: newProber, limit: make(async.Limit, maxConfirmations)}
 }
 
-// Confirm reads all servers that a route lists. It returns an error unless all of them confirm the
-// route before ctx ends. The caller may then keep the route for one TTL from before the call.
+// Confirm reads the servers that a route lists. It returns an error unless they confirm the route
+// before the deadline of ctx, see [topology.Route.Contradiction]. The caller may then keep the
+// route for one TTL from before the call.
 func (c *Confirmer) Confirm(ctx context.Context, route topology.Route) error {
 	if !route.IsConfirmable() {
 		return errors.New("this node has no stored route that the database servers can confirm")
+	}
+	if epoch, _ := c.replaced.Load(route.Cluster); epoch == route.Epoch {
+		return fmt.Errorf("%s has been a replica since this route was made, so only a leader can open it", route.Writer)
 	}
 	end, ok := c.limit.Take(ctx)
 	if !ok {
 		return errors.New("timed out before the database servers could be queried")
 	}
 	defer end()
-	found := make([]string, len(route.Replication))
-	var reading sync.WaitGroup
-	for n, link := range route.Replication {
-		reading.Go(func() { found[n] = route.Contradiction(link, c.prober(route.Cluster, link.Addr).Probe(ctx)) })
+	type ballot struct {
+		from topology.Addr
+		vote topology.Vote
 	}
-	reading.Wait()
-	for _, why := range found {
-		if why != "" {
-			return errors.New(why)
+	ballots := make(chan ballot, len(route.Replication))
+	for _, link := range route.Replication {
+		c.probe(ctx, route.Cluster, link.Addr, func(v topology.View) { ballots <- ballot{link.Addr, route.VoteOf(link, v)} })
+	}
+	votes := map[topology.Addr]topology.Vote{}
+	for range route.Replication {
+		b := <-ballots
+		if votes[b.from] = b.vote; route.Contradiction(votes) == "" {
+			return nil
+		} else if votes[route.Writer].Against != "" {
+			break
 		}
 	}
-	return nil
+	if votes[route.Writer].IsDemoted {
+		c.replaced.Store(route.Cluster, route.Epoch)
+	}
+	return errors.New(route.Contradiction(votes))
 }
 
 // Connect starts to log in to the servers of the clusters' routes, for at most the time limit. On a
@@ -76,35 +96,43 @@ func (c *Confirmer) Connect(ctx context.Context, clusters []string, limit time.D
 	if isConnected || len(clusters) > maxConfirmations {
 		return
 	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
 	for _, cluster := range clusters {
 		for _, link := range routeOf(cluster).Replication {
-			p := c.prober(cluster, link.Addr)
-			go func() {
-				ctx, cancel := context.WithTimeout(ctx, limit)
-				defer cancel()
-				p.Probe(ctx)
-			}()
+			c.probe(ctx, cluster, link.Addr, func(topology.View) {})
 		}
 	}
 }
 
-func (c *Confirmer) prober(cluster string, a topology.Addr) Prober {
+// probe starts to read a server until the deadline of ctx, even if ctx is canceled before.
+// Otherwise the slowest server would lose its connection in each confirmation.
+func (c *Confirmer) probe(ctx context.Context, cluster string, a topology.Addr, done func(topology.View)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.probers == nil {
 		c.probers = map[topology.Addr]Prober{}
+		c.connected, c.disconnect = context.WithCancel(context.Background())
 	}
 	if c.probers[a] == nil {
 		c.probers[a] = c.newProber(cluster, a)
 	}
-	return c.probers[a]
+	deadline, _ := ctx.Deadline()
+	ctx, cancel := context.WithDeadline(c.connected, deadline)
+	p := c.probers[a]
+	go func() {
+		defer cancel()
+		done(p.Probe(ctx))
+	}()
 }
 
 // Disconnect closes all connections. The next call of Confirm opens new ones.
 func (c *Confirmer) Disconnect() {
 	c.mu.Lock()
 	probers := c.probers
-	c.probers = nil
+	if c.probers = nil; probers != nil {
+		c.disconnect()
+	}
 	c.mu.Unlock()
 	for _, p := range probers {
 		p.Close()

@@ -48,3 +48,63 @@ func TestAConfirmationLastsOnlyAsLongAsTheLeaderWaits(t *testing.T) {
 		})
 	}
 }
+
+// servers answer probes. Those without a state hang.
+type servers map[topology.Addr]*topology.State
+
+type probed struct{ state *topology.State }
+
+func (probed) Close() {}
+
+func (p probed) Probe(ctx context.Context) topology.View {
+	if p.state == nil {
+		<-ctx.Done()
+		return topology.View{Reach: topology.TimedOut}
+	}
+	return topology.View{Reach: topology.Answered, State: p.state}
+}
+
+func TestAConfirmationDoesNotWaitForAMinority(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		states := servers{"a:1": {}, "b:1": {ReadOnly: true, Sources: []topology.Source{{Addr: "a:1"}}}}
+		c := NewConfirmer(func(_ string, a topology.Addr) Prober { return probed{states[a]} })
+		defer c.Disconnect()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		began := time.Now()
+		err := c.Confirm(ctx, topology.Route{Writer: "a:1", Mode: topology.Open,
+			Replication: []topology.Link{{Addr: "a:1"}, {Addr: "b:1"}, {Addr: "c:1"}}})
+		if err != nil || time.Since(began) > 0 {
+			t.Errorf("after %s: %v", time.Since(began), err)
+		}
+	})
+}
+
+func TestAfterALongStallThereIsNoTimeToAsk(t *testing.T) {
+	const ttl, fence = 2 * time.Second, 500 * time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		l := NewHolder(GoClock())
+		if l.stallTime = fence; l.TimeToAsk(ttl, time.Hour) != ttl/2 {
+			t.Error("a process that has just started may not ask the servers")
+		}
+		<-time.After(time.Minute)
+		if short, long := l.TimeToAsk(ttl, fence-1), l.TimeToAsk(ttl, fence); short != ttl/2 || long != 0 {
+			t.Errorf("within the fence time: %s; after it: %s", short, long)
+		}
+	})
+}
+
+func TestARouteIsNeverConfirmedAfterItsWriterWasAReplica(t *testing.T) {
+	primary := &topology.State{ReadOnly: true, Sources: []topology.Source{{Addr: "b:1"}}}
+	c := NewConfirmer(func(string, topology.Addr) Prober { return probed{primary} })
+	defer c.Disconnect()
+	route := topology.Route{Epoch: 5, Writer: "a:1", Mode: topology.Open, Replication: []topology.Link{{Addr: "a:1"}}}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	asReplica := c.Confirm(ctx, route)
+	*primary = topology.State{}
+	promotedAgain := c.Confirm(ctx, route)
+	if route.Epoch++; asReplica == nil || promotedAgain == nil || c.Confirm(ctx, route) != nil {
+		t.Errorf("as a replica: %v; after its promotion: %v", asReplica, promotedAgain)
+	}
+}

@@ -39,6 +39,7 @@ type Holder struct {
 	confirmed map[string]confirmation
 	// resumedAt is when the process started, or continued after it got no CPU time for stallTime.
 	resumedAt, stallTime time.Duration
+	hasStalled           bool
 	// previousUntil is the end of the lease that the previous process of this sidecar had. 0:
 	// unknown.
 	previousUntil time.Duration
@@ -175,6 +176,20 @@ func (l *Holder) SinceResume() time.Duration {
 	return now - l.resumedAt
 }
 
+// TimeToAsk returns how long a hard fence may wait, because this process has just started or got no
+// CPU time, and has not asked the servers yet. `over` is how long ago its permission ended. After a
+// stall beyond the fence time, the result is 0: the whole host may have been paused, and another
+// primary may be open.
+func (l *Holder) TimeToAsk(ttl, over time.Duration) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.readClocks()
+	if l.hasStalled && over >= l.stallTime {
+		return 0
+	}
+	return max(0, l.resumedAt+ttl/2-now)
+}
+
 // LeftAt is like Left, but it also ends when a ledger that stays at index `has` is no longer
 // current enough, see [Holder.LedgerIsCurrent].
 func (l *Holder) LeftAt(has uint64) time.Duration {
@@ -248,7 +263,7 @@ func (l *Holder) readClocks() time.Duration {
 		l.renewed.Notify()
 	}
 	if l.stallTime > 0 && now.Boot-l.last.Boot > l.stallTime {
-		l.resumedAt = now.Boot
+		l.resumedAt, l.hasStalled = now.Boot, true
 	}
 	l.last = now
 	return now.Boot

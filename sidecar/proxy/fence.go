@@ -29,9 +29,8 @@ func (k *reconciler) fence(ctx context.Context, over time.Duration, why string) 
 	}
 	k.applied = false
 	if stored := k.Acknowledged.Route(k.cluster); k.fenced == notFenced && (stored.IsConfirmable() || stored.Epoch == 0) {
-		// A process that has just started or got no CPU time has not asked the servers yet. The soft
-		// fence holds new statements meanwhile, and clients get no errors.
-		k.softUntil = time.Now().Add(k.Config.Lease.TTL.D()/2 - k.Lease.SinceResume())
+		// The soft fence holds new statements meanwhile, and clients get no errors.
+		k.softUntil = time.Now().Add(k.Lease.TimeToAsk(k.Config.Lease.TTL.D(), over))
 	}
 	if k.fenced != notFenced { // an outdated ledger has no time at which the permission ended
 		over = max(over, time.Since(k.fencedAt))
@@ -192,6 +191,8 @@ func (k *reconciler) withoutLeader(ctx context.Context, want topology.Route, ove
 	if left <= 0 || isReplaced {
 		if left := k.guardedByWatchdog(want); left > 0 {
 			return min(left, LedgerCheckInterval)
+		} else if left < 0 {
+			over = min(over, -left)
 		}
 		return k.fence(ctx, max(0, min(over, -left)), why)
 	}
@@ -207,7 +208,7 @@ func (k *reconciler) withoutLeader(ctx context.Context, want topology.Route, ove
 
 // guardedByWatchdog returns for how long a process that has just started or continued may leave the
 // proxy as it is. The watchdog has kept the route meanwhile, and this process needs some time for
-// its own first confirmation.
+// its own first confirmation. The result is negative if that time is over, and 0 if there was none.
 func (k *reconciler) guardedByWatchdog(want topology.Route) time.Duration {
 	isReplaced := want.Epoch > k.Acknowledged.Route(k.cluster).Epoch && want.Mode != topology.Open
 	if k.fenced != notFenced || isReplaced || k.Lease.SinceResume() > k.Config.Lease.TTL.D() {

@@ -191,21 +191,26 @@ func (w *Watchdog) isSidecarSilent() bool {
 // ttl returns the duration of a lease. The leader knows only that of the sidecar.
 func (w *Watchdog) ttl() time.Duration { return cmp.Or(w.record.TTLNs, w.TTL) }
 
-// writers returns the writer hostgroups by cluster. The names in the file have priority.
+// writers returns the writer hostgroups by cluster. The names in the file have priority. The file
+// can be a heartbeat older than the proxy, but a sidecar stores a route before it opens it.
 func (w *Watchdog) writers() map[string]int {
 	writers := maps.Clone(w.record.WriterHostgroups)
 	if writers == nil {
 		writers = map[string]int{}
 	}
-	known := slices.Concat(slices.Collect(maps.Values(writers)), w.record.ObservedHostgroups)
-	slices.Sort(known)
 	fallback := map[string]int{}
-	if maps.Copy(fallback, w.Hostgroups); w.stale != nil {
+	if maps.Copy(fallback, w.Hostgroups); w.isSidecarSilent() {
 		store, _ := w.ReadStore() // without it, the given hostgroups must suffice
 		for name, spec := range cmp.Or(store.Specs, &ledger.Specs{}).WithProxy().Clusters {
-			fallback[name] = spec.Hostgroups.Writer
+			if _, isNamed := writers[name]; !isNamed && store.Routes[name].Mode == topology.Open {
+				writers[name] = spec.Hostgroups.Writer
+			} else if w.stale != nil {
+				fallback[name] = spec.Hostgroups.Writer
+			}
 		}
 	}
+	known := slices.Concat(slices.Collect(maps.Values(writers)), w.record.ObservedHostgroups)
+	slices.Sort(known)
 	for name, hg := range fallback {
 		_, isNamed := writers[name]
 		if _, isKnown := slices.BinarySearch(known, hg); !isKnown && !isNamed {

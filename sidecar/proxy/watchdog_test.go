@@ -471,6 +471,20 @@ func TestWatchdogDoesNotFenceWhatOthersControl(t *testing.T) {
 	}
 }
 
+// A sidecar can die after it has opened a proxy for the first time, and before it writes its file.
+func TestWatchdogGuardsAnOpenRouteThatTheFileLacks(t *testing.T) {
+	for _, observed := range [][]int{{10}, nil} {
+		testWatchdog(t, func(t *testing.T, g watchdogTest) {
+			g.store.Specs.Clusters = map[string]policy.Cluster{"main": {Hostgroups: topology.Hostgroups{Writer: 10}}}
+			record := lease.Record{BootID: "b1", HeartbeatNs: time.Second / 2, At: g.Clock(), ObservedHostgroups: observed}
+			g.ReadLease = func() (lease.Record, error) { return record, nil }
+			if err := g.after(t, 3*time.Second); err != nil || g.fake.Now.Mode != topology.Fenced {
+				t.Errorf("observed %v: %v, %v", observed, g.fake.Calls, err)
+			}
+		})
+	}
+}
+
 // The fence unit runs from the failure of a sidecar until its successor has a lease.
 func TestWatchdogUntilRenewed(t *testing.T) {
 	testWatchdog(t, func(t *testing.T, g watchdogTest) {

@@ -56,7 +56,7 @@ var rules = []rule{
 
 	// Adapters and helpers. No adapter imports another.
 	{pkg: "api", imports: model + "api/diagnostics api/event"},
-	{pkg: "internal/access", imports: "internal/async"},
+	{pkg: "internal/access", imports: "internal/async internal/host"},
 	{pkg: "internal/async"},
 	{pkg: "internal/atomicfile"},
 	{
@@ -73,13 +73,13 @@ var rules = []rule{
 		tests: "gopkg.in/yaml.v3"},
 	{pkg: "internal/kv", imports: "failover/topology"},
 	{pkg: "internal/kv/zookeeper", imports: "failover/topology internal/async internal/doctor internal/kv " +
-		"github.com/go-zookeeper/zk"},
+		"github.com/go-zookeeper/zk", tests: "test/fakeserver"},
 	{pkg: "internal/orchestrator", imports: model + "api failover/assess failover/moves internal/async"},
 	{pkg: "internal/tables", imports: model + "api api/event modernc.org/sqlite"},
 	{
 		pkg:     "internal/kv/consul",
-		imports: "failover/topology internal/kv internal/async internal/doctor github.com/hashicorp/consul",
-		tests:   "test/lab",
+		imports: "failover/topology internal/kv internal/async internal/consulhttp internal/doctor github.com/hashicorp/consul",
+		tests:   "test/fakeserver test/lab",
 	},
 	{pkg: "internal/login", tests: "github.com/go-sql-driver/mysql"},
 	{pkg: "internal/metric", imports: "github.com/prometheus/client_model", tests: "github.com/prometheus/common"},
@@ -103,6 +103,8 @@ var rules = []rule{
 	},
 	{pkg: "internal/peer", imports: "api api/diagnostics failover/topology internal/doctor internal/ledger"},
 	{pkg: "internal/process"},
+	{pkg: "internal/consulhttp"},
+	{pkg: "test/model"},
 	{pkg: "internal/report", imports: model + "api/event"},
 	{
 		pkg: "internal/server",
@@ -112,13 +114,13 @@ var rules = []rule{
 	{
 		pkg: "proxysql",
 		imports: "api/diagnostics failover/phrase failover/topology internal/doctor internal/login " +
-			"github.com/go-sql-driver/mysql",
-		tests: "failover/policy test/lab modernc.org/sqlite",
+			"internal/mysql/client github.com/go-sql-driver/mysql",
+		tests: "failover/policy test/fakeserver test/lab modernc.org/sqlite",
 	},
 	{
 		pkg:     "templates",
-		imports: "failover/phrase internal/async internal/hooks internal/host github.com/hashicorp/consul-template",
-		tests:   "test/lab",
+		imports: "failover/phrase internal/async internal/consulhttp internal/hooks internal/host github.com/hashicorp/consul-template",
+		tests:   "test/fakeserver test/lab",
 	},
 	{
 		pkg: "web",
@@ -148,7 +150,7 @@ var rules = []rule{
 	{
 		pkg:     "sidecar/events",
 		imports: model + "api/event internal/async internal/ledger internal/metric",
-		tests:   "test/fake",
+		tests:   "test/fake test/fakeserver",
 	},
 	{
 		pkg: "sidecar/heartbeat",

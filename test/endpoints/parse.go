@@ -28,7 +28,7 @@ var patterns = []struct {
 	{re(`SELECT (.*?) FROM performance_schema\.replication_\S+ .*`), func(m []string) (command, bool) { return heartbeats(m[1]), true }},
 	{re(`\(?SELECT (.*?) FROM (?:performance_schema|information_schema|mysql)\..*`), func(m []string) (command, bool) { return empty(aliases(m[1])...), true }},
 	{re(`SELECT MAX\(sequence\) .*`), func([]string) (command, bool) { return empty("newest", "gaps"), true }},
-	{re(`INSERT INTO .remora.\..*`), func([]string) (command, bool) { return heartbeat, true }},
+	{re(`(?:INSERT|REPLACE) INTO .remora.\..*`), func([]string) (command, bool) { return heartbeat, true }},
 	{re(`SELECT (.*)`), func(m []string) (command, bool) { return expressions(m[1]) }},
 	{re(`SET GLOBAL (super_read_only|read_only)\s*=\s*(1|0|ON|OFF)`), func(m []string) (command, bool) {
 		return setReadOnly(strings.EqualFold(m[1], "super_read_only"), m[2] == "1" || strings.EqualFold(m[2], "ON")), true

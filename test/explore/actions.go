@@ -27,6 +27,8 @@ type action struct {
 type call struct {
 	*component
 	text string
+	// group are all targets of the step.
+	group []*component
 }
 
 // undo ends a lasting action. It is repeated until it succeeds.
@@ -68,6 +70,8 @@ const (
 	switches
 	// changesReplication: a person starts or stops replication on the server.
 	changesReplication
+	// pausesHost: the proxy of this node cannot be fenced, and continues later as it was.
+	pausesHost
 	// expects: an error of the action fails the scenario.
 	expects
 
@@ -91,6 +95,7 @@ const (
 // The text arguments that ParseStep checks.
 const (
 	durationText = "a duration"
+	portText     = "the port db, proxy, api or raft"
 	accountText  = "the account remora or repl"
 )
 
@@ -125,6 +130,14 @@ func init() { // some of the functions read the table
 			cutsOff | hitsClients, cutFromServers},
 		"cut-from-primary": {"the host does not reach the present primary", server | sidecar, "", network, true,
 			disturbs | hitsClients, cutFromPrimary},
+		"block-incoming": {"connections to one port of the host are lost", server | sidecar, portText, network, true,
+			cutsOff | hitsClients, blockIncoming},
+		"block-outgoing": {"connections from the host to one port are lost", server | sidecar, portText, network, true,
+			cutsOff | hitsClients, blockOutgoing},
+		"cut-site": {"the hosts form a site that reaches no other host", server | sidecar, "", network, true,
+			cutsOff | hitsClients, cutSite},
+		"pause-host": {"all processes of the host get SIGSTOP", server | sidecar, "", network, true,
+			stops | hitsClients | pausesHost, pauseHost},
 		"replace-disk": {"the sidecar is killed and loses its data_dir", sidecar, "", 0, true, stops | hitsClients,
 			replaceDisk},
 		"shift-clock": {"the time of day jumps", anyProcess, durationText, clocks, true, degrades, shiftClock},
@@ -191,6 +204,7 @@ func init() { // some of the functions read the table
 		"failover":        {"remora failover --yes", 0, "", 0, false, damages &^ permanent, command("failover main --yes")},
 		"ack":             {"remora ack", 0, "", 0, false, 0, command("ack main")},
 		"transfer-leader": {"remora leader transfer", 0, "", 0, false, 0, command("leader transfer")},
+		"lead":            {"remora leader transfer NODE", sidecar, "", 0, false, 0, lead},
 		"pause":           {"remora pause", 0, "", 0, true, degrades, pause},
 		"release":         {"remora release; ends with remora manage", 0, "", 0, true, degrades | blocksRemora, release},
 		"close-proxy":     {"remora proxy close; ends with remora proxy open", sidecar, "", 0, true, degrades | hitsClients, closeProxy},
@@ -222,6 +236,7 @@ func init() { // some of the functions read the table
 			expectSameRows},
 		"expect-readiness":   {"the rehearsal has this result", 0, "a level of readiness", 0, false, expects, expectReadiness},
 		"expect-no-loss":     {"the primary has all acknowledged rows", 0, "", 0, false, expects, expectNoLoss},
+		"expect-no-errors":   {"no write through this node has failed", sidecar, "", 0, false, expects, expectNoErrors},
 		"expect-no-recovery": {"no failover or switchover is recorded", 0, "", 0, false, expects, expectNoRecovery},
 	}
 }

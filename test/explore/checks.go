@@ -79,7 +79,7 @@ func (h *history) checkOneWriter() []Violation {
 			case intruder == nil && o.server != first.server && o.sent.After(first.done):
 				intruder = &o
 				continue
-			case intruder != nil && h.wasReplaced(intruder, o):
+			case intruder != nil && (h.wasReplaced(intruder, o) || h.hasResumed(o)):
 			case intruder != nil && o.server == first.server && o.sent.After(intruder.done):
 				return []Violation{{Check: OneWriter, Rule: "two writers", Detail: fmt.Sprintf(
 					"db%d and db%d both acknowledged writes at %s", first.server, intruder.server, h.clock(intruder.done))}}
@@ -100,6 +100,14 @@ func (h *history) wasReplaced(write1 *operation, write2 operation) bool {
 			e.effect&endsProcess != 0 && e.begin.After(write1.done) && e.begin.Before(write2.done)
 	}) && !slices.ContainsFunc(h.between(write, -1, write2.done, write2.done.Add(shortestTerm)), func(o operation) bool {
 		return o.err == "" && o.server == write1.server && o.sent.After(write2.done)
+	})
+}
+
+// hasResumed says that a paused node has just continued under async. Its proxy runs before its
+// sidecar can fence it; see promise 1 in docs/explanation/guarantees.md.
+func (h *history) hasResumed(o operation) bool {
+	return !h.isDurable && slices.ContainsFunc(h.episodes, func(e episode) bool {
+		return e.effect&pausesHost != 0 && e.isOnNode() && !e.end.IsZero() && o.done.Sub(e.end).Abs() < 2*shortestTerm
 	})
 }
 
@@ -327,12 +335,12 @@ func (h *history) hasLostReads(server int, at time.Time) (lost bool) {
 	return isReader && lost
 }
 
-// cannotConfirmRoute reports whether a node has neither a leader nor access to all servers. It must
-// then close its proxy, because the unreadable server may have been promoted. See "Writes after a
-// second failure" in docs/explanation/guarantees.md.
+// cannotConfirmRoute reports whether a node has neither a leader nor a majority of the servers with
+// the primary. It must then close its proxy. See "Writes after further failures" in
+// docs/explanation/guarantees.md.
 func (h *history) cannotConfirmRoute(node int, from, to time.Time) bool {
 	return h.any(from, to, func(last episode) bool { // all faults must be in force at the same time
-		at, failed := last.begin, map[int]bool{}
+		at, failed, lost := last.begin, map[int]bool{}, map[int]bool{}
 		if at.Before(from) {
 			at = from
 		}
@@ -340,11 +348,21 @@ func (h *history) cannotConfirmRoute(node int, from, to time.Time) bool {
 			if e.isOnNode() && e.target.kind == sidecar && e.effect&unusable != 0 && e.overlaps(at, at) {
 				failed[e.target.index] = true
 			}
+			for n := range h.servers {
+				if e.overlaps(at, at) && h.takesVote(e, n, from, to) {
+					lost[n] = true
+				}
+			}
 		}
-		return (failed[node] || 2*len(failed) >= h.nodes) && h.any(at, at, func(e episode) bool {
-			return !e.isOnNode() && e.effect&(unreadable|unhealthy) != 0
-		})
+		return (failed[node] || 2*len(failed) >= h.nodes) && len(lost) > 0 && 2*len(lost) >= h.servers
 	})
+}
+
+// takesVote reports whether a fault keeps a server from confirming the route.
+func (h *history) takesVote(e episode, server int, from, to time.Time) bool {
+	return !e.isOnNode() && e.effect&(unreadable|unhealthy) != 0 &&
+		(e.target == nil || e.target.index == server || h.wasPrimary(e.target.index, from, to) ||
+			h.hasChain && e.target.index == 1 && server == h.servers-1)
 }
 
 // lossFindings are the findings that tell an operator about transactions that the primary lacks.

@@ -14,7 +14,7 @@ func at(seconds float64) time.Time { return noon.Add(time.Duration(seconds * flo
 
 // calmHistory lasts a minute. Two nodes write to db0 and read from db1, and the status says so.
 func calmHistory() *history {
-	h := &history{nodes: 2, start: noon, end: at(60)}
+	h := &history{nodes: 2, servers: 3, start: noon, end: at(60)}
 	for i := range 1200 {
 		t := float64(i) / 20
 		h.operations = append(h.operations,

@@ -117,3 +117,24 @@ func expectNoRecovery(ctx context.Context, r *run, _ call) (undo, error) {
 	}
 	return nil, err
 }
+
+func expectNoErrors(_ context.Context, r *run, c call) (undo, error) {
+	h := r.history()
+	for _, o := range h.between(write, c.index, h.start, h.end) {
+		if o.err != "" {
+			return nil, fmt.Errorf("a write through proxy%d failed at %s: %s", c.index+1, h.clock(o.done), o.err)
+		}
+	}
+	return nil, nil
+}
+
+// lead makes a node the leader. It repeats the command, because a node that has just had a fault is
+// refused.
+func lead(ctx context.Context, r *run, c call) (undo, error) {
+	return r.eventually(ctx, c.Name+" to lead", func(s status) bool {
+		if s.leader != c.Name {
+			_, _ = command("leader transfer "+c.Name)(ctx, r, call{})
+		}
+		return s.leader == c.Name
+	})
+}

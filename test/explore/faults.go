@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -49,12 +50,24 @@ func freeze(_ context.Context, _ *run, c call) (undo, error) {
 	return func(context.Context) error { return c.Thaw() }, c.Freeze()
 }
 
+// processesOf returns a server, or the three processes of a node.
+func (r *run) processesOf(c *component) []*lab.Process {
+	if c.kind == sidecar {
+		return []*lab.Process{r.proxies[c.index].Process, c.Process, r.watchdogs[c.index]}
+	}
+	return []*lab.Process{c.Process}
+}
+
+func pauseHost(_ context.Context, r *run, c call) (undo, error) {
+	each := func(do func(*lab.Process) error) error {
+		return errors.Join(xslices.Map(r.processesOf(c.component), do)...)
+	}
+	return func(context.Context) error { return each((*lab.Process).Thaw) }, each((*lab.Process).Freeze)
+}
+
 func powerOff(ctx context.Context, r *run, c call) (undo, error) {
 	reconnect, err := isolate(ctx, r, c) // a host without power closes no connection
-	processes := []*lab.Process{c.Process}
-	if c.kind == sidecar {
-		processes = []*lab.Process{r.proxies[c.index].Process, c.Process, r.watchdogs[c.index]}
-	}
+	processes := r.processesOf(c.component)
 	err = errors.Join(err, c.disk.FailPower(ctx, c.Process))
 	for _, p := range processes {
 		err = errors.Join(err, p.Kill())
@@ -124,6 +137,18 @@ func dropIncoming(ctx context.Context, r *run, c call) (undo, error) {
 
 func dropOutgoing(ctx context.Context, r *run, c call) (undo, error) {
 	return r.cut(ctx, lab.Cut{From: hostsOf(c.component), To: r.network.Hosts})
+}
+
+func blockIncoming(ctx context.Context, r *run, c call) (undo, error) {
+	return r.cut(ctx, lab.Cut{From: r.network.Hosts, To: hostsOf(c.component), Ports: r.ports[c.text]})
+}
+
+func blockOutgoing(ctx context.Context, r *run, c call) (undo, error) {
+	return r.cut(ctx, lab.Cut{From: hostsOf(c.component), To: r.network.Hosts, Ports: r.ports[c.text]})
+}
+
+func cutSite(ctx context.Context, r *run, c call) (undo, error) {
+	return r.cut(ctx, lab.Partition(hostsOf(c.component), r.network.Others(hostsOf(c.group...)...))...)
 }
 
 func cutFromNodes(ctx context.Context, r *run, c call) (undo, error) {

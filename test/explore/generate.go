@@ -54,8 +54,12 @@ var (
 			""},
 		{4, "kill kill stop freeze power-off fill-disk stall-disk", "leader follower followers sidecars sidecars", ""},
 		{2, "isolate drop-incoming drop-outgoing cut-from-nodes cut-from-servers cut-from-primary", "leader follower", ""},
+		{5, "block-incoming block-incoming block-outgoing", "leader leader follower replica1", "api api raft db"},
+		{2, "pause-host", "leader follower replica1", ""},
+		{1, "cut-site", "replica1,follower replica1,replica2,leader", ""},
 		{4, "kill stop freeze cut-from-nodes fill-disk break-config", "sidecars sidecars followers", ""},
 		{2, "release", "", ""},
+		{1, "lead", "follower", ""},
 		{5, "drain remove-node replace-disk", "leader follower", ""},
 		{2, "change-policy", "", ""},
 		{2, "kill stop freeze", "proxy1 proxies", ""},
@@ -69,6 +73,9 @@ var (
 		{3, "fill-disk stall-disk stall-disk", "primary", ""},
 		{3, "isolate reject drop-incoming drop-outgoing cut-from-nodes cut-from-servers", "primary primary primary,leader",
 			""},
+		{2, "pause-host", "primary primary,leader primary,follower", ""},
+		{2, "cut-site", "primary,replica1,leader primary,replica1,follower primary,follower", ""},
+		{1, "block-incoming", "primary", "db"},
 		{3, "switchover", "", ""},
 		{5, "switchover-to", "replica1 replica1 replica2 old-primary", ""},
 		{1, "failover", "", ""},
@@ -136,6 +143,7 @@ func (g generator) environment() Environment {
 		ProxySQL: pick(g, "", "", usualProxySQL, usualProxySQL, clusteredProxySQL), Policy: pick(g, "", "anti_flap: 0s"),
 	}
 	e.Chain = e.Servers > 2 && g.percent(20)
+	e.SharedHosts = e.Nodes > 1 && g.percent(50)
 	e.OwnSemiSync = !e.SemiSync && g.percent(30)
 	e.NativePassword = e.Version == "mysql-8.0" && g.percent(40)
 	if next := map[lab.Version]lab.Version{"mysql-8.0": "mysql-8.4", "mysql-8.4": "mysql-9"}[e.Version]; g.percent(35) {

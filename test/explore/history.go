@@ -7,14 +7,16 @@ import (
 
 // history is all that the checks know about a run.
 type history struct {
-	nodes      int
-	start, end time.Time
-	operations []operation // in the order of their ends
-	samples    []sample
-	episodes   []episode
-	records    []record // `remora recoveries` at the end
+	nodes, servers int
+	start, end     time.Time
+	operations     []operation // in the order of their ends
+	samples        []sample
+	episodes       []episode
+	records        []record // `remora recoveries` at the end
 	// isDurable says that the policy is semi_sync, and hasFastDisks that commits are not synced.
 	isDurable, hasFastDisks bool
+	// hasChain says that the last server replicates from db1.
+	hasChain bool
 	// replicasNeeded is how many replicas must be healthy, so that enough of them acknowledge.
 	replicasNeeded int
 	// shunsBrokenReplicas says that the servers run MariaDB, and that ProxySQL has lag limits.

@@ -82,8 +82,8 @@ func (rn Runner) Run(ctx context.Context, s Scenario) (result Result) {
 		return Result{Err: err}
 	}
 	r := &run{show: rn.Timeline, cuts: map[*[]lab.Cut]bool{}, roles: roles{oldPrimary: -1}, lastSeen: map[[2]int]string{}}
-	r.log = history{nodes: s.Environment.nodes(), start: time.Now(),
-		isDurable: s.Environment.SemiSync, hasFastDisks: s.Environment.FastDisks,
+	r.log = history{nodes: s.Environment.nodes(), servers: s.Environment.servers(), start: time.Now(),
+		hasChain: s.Environment.Chain, isDurable: s.Environment.SemiSync, hasFastDisks: s.Environment.FastDisks,
 		replicasNeeded:      s.Environment.replicasNeeded(),
 		shunsBrokenReplicas: s.Environment.ProxySQL != "" && s.Environment.version(0).Flavor() == lab.MariaDB}
 	running, cancel := context.WithTimeout(ctx, runTimeout)
@@ -241,10 +241,13 @@ func (r *run) step(ctx context.Context, step Step) error {
 		r.note("step: %s: no component has this role", step)
 		return errors.New("no component has this role")
 	}
+	if actions[step.Action].needs&network != 0 || step.Action == "repair" {
+		targets = r.withHousemates(targets)
+	}
 	errs := make([]error, len(targets))
 	var running sync.WaitGroup
 	for i, c := range targets {
-		running.Go(func() { errs[i] = r.perform(ctx, step, c) })
+		running.Go(func() { errs[i] = r.perform(ctx, step, c, targets...) })
 	}
 	running.Wait()
 	return errors.Join(errs...)
@@ -264,8 +267,8 @@ func (r *run) resolve(target string) (list []*component) {
 	return list
 }
 
-// perform runs a step for one target.
-func (r *run) perform(ctx context.Context, step Step, c *component) error {
+// perform runs a step for one target of a group.
+func (r *run) perform(ctx context.Context, step Step, c *component, group ...*component) error {
 	a, name := actions[step.Action], step.String()
 	if c != nil {
 		name += " [" + c.Name + "]"
@@ -279,7 +282,7 @@ func (r *run) perform(ctx context.Context, step Step, c *component) error {
 	}
 	r.note("step: %s", name)
 	e := r.begin(step, c)
-	end, err := a.run(ctx, r, call{c, step.Text})
+	end, err := a.run(ctx, r, call{c, step.Text, group})
 	if err != nil {
 		r.note("step: %s: %v", name, err)
 	}
@@ -308,6 +311,9 @@ func (r *run) begin(step Step, c *component) *episode {
 	e := &episode{step: step, target: c, effect: actions[step.Action].effect, begin: time.Now()}
 	if r.env.NoDataDir && c != nil && c.kind == sidecar && slices.Contains(needsStoredRoute, step.Action) {
 		e.effect |= actions["replace-disk"].effect // without a stored route, it must fence its proxy
+	}
+	if r.env.SharedHosts && actions[step.Action].needs&network != 0 {
+		e.effect |= hitsClients // the hosts of the other nodes have the servers
 	}
 	if step.Action == "change-password" && step.Text == lab.RemoraUser.Name {
 		e.effect |= unreadable

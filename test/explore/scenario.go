@@ -50,6 +50,9 @@ type Environment struct {
 	Delay time.Duration `yaml:"delay,omitempty"`
 	// Nodes is the number of hosts with a sidecar, a watchdog, a ProxySQL and clients: 1 or 3.
 	Nodes int `yaml:"nodes,omitempty"`
+	// SharedHosts puts each node on the host of a server: sidecar1 with db0, and so on. A fault of a
+	// host or of its network then strikes both.
+	SharedHosts bool `yaml:"shared_hosts,omitempty"`
 	// ProxySQL is empty, "usual" (monitor, servers, weights, lag limits) or "cluster" (the same in a
 	// ProxySQL Cluster).
 	ProxySQL  string `yaml:"proxysql,omitempty"`
@@ -150,7 +153,8 @@ func ParseStep(line string) (s Step, err error) {
 		return s, fmt.Errorf("%s needs %s", s.Action, a.text)
 	case a.text == durationText:
 		_, err = time.ParseDuration(s.Text)
-	case a.text == accountText && s.Text != lab.RemoraUser.Name && s.Text != lab.ReplUser.Name:
+	case a.text == portText && !slices.Contains([]string{"db", "proxy", "api", "raft"}, s.Text), a.text == accountText &&
+		s.Text != lab.RemoraUser.Name && s.Text != lab.ReplUser.Name:
 		err = fmt.Errorf("%s needs %s", s.Action, a.text)
 	}
 	return s, err

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -30,11 +31,12 @@ type site struct {
 	watchdogs []*lab.Process
 
 	certFile, keyFile string
+	ports             map[string][]int // of all hosts, by their names in a step
 }
 
 // startSite starts all processes. The features say which ones the steps need.
 func startSite(ctx context.Context, l *lab.Lab, env Environment, binary string, needs feature) (*site, error) {
-	s := &site{lab: l, env: env, binary: binary}
+	s := &site{lab: l, env: env, binary: binary, ports: map[string][]int{}}
 	for i := range env.servers() {
 		s.servers = append(s.servers, &component{kind: server, index: i})
 	}
@@ -68,7 +70,9 @@ func (s *site) startNetwork(ctx context.Context) (err error) {
 		return err
 	}
 	for i, c := range s.components(server | sidecar) {
-		c.host = s.network.Hosts[i]
+		if c.host = s.network.Hosts[i]; s.env.SharedHosts && c.index < len(s.servers) {
+			c.host = s.network.Hosts[c.index]
+		}
 	}
 	s.toolHost = s.network.Hosts[len(names)]
 	return s.network.PublishNames()
@@ -78,6 +82,17 @@ func (s *site) components(kinds kind) (list []*component) {
 	for i, group := range [][]*component{s.servers, s.sidecars, s.proxyComponents} {
 		if kinds&(1<<i) != 0 {
 			list = append(list, group...)
+		}
+	}
+	return list
+}
+
+// withHousemates adds the servers and sidecars on the hosts of some components.
+func (s *site) withHousemates(list []*component) []*component {
+	for _, c := range s.components(server | sidecar) {
+		if c.host != nil && !slices.Contains(list, c) &&
+			slices.ContainsFunc(list, func(o *component) bool { return o.kind != proxy && o.host == c.host }) {
+			list = append(list, c)
 		}
 	}
 	return list
@@ -161,21 +176,22 @@ func (s *site) startServers(ctx context.Context, needs feature) (err error) {
 	if s.env.Chain {
 		spec.Chain = map[int]int{len(s.servers) - 1: 1}
 	}
-	topology, err := s.lab.Topology(ctx, spec)
+	cluster, err := s.lab.Topology(ctx, spec)
 	if err != nil {
 		return err
 	}
-	for i, db := range topology.Servers {
+	for i, db := range cluster.Servers {
 		c := s.servers[i]
 		c.Process, c.db, c.disk = db.Process, db, db.Disk
+		s.ports["db"] = append(s.ports["db"], db.Port)
 		if err := s.createAccounts(ctx, c); err != nil {
 			return err
 		}
 	}
-	if err := topology.Primary().Exec(ctx, createTables...); err != nil {
+	if err := cluster.Primary().Exec(ctx, createTables...); err != nil {
 		return err
 	}
-	return topology.CaughtUp(ctx)
+	return cluster.CaughtUp(ctx)
 }
 
 // createAccounts completes the lab's accounts on MySQL.
@@ -212,7 +228,8 @@ func (s *site) startProxies(ctx context.Context, _ feature) error {
 		if err != nil {
 			return err
 		}
-		s.proxies = append(s.proxies, p)
+		port, _ := strconv.Atoi(p.ClientAddr[strings.LastIndex(p.ClientAddr, ":")+1:])
+		s.proxies, s.ports["proxy"] = append(s.proxies, p), append(s.ports["proxy"], port)
 		s.proxyComponents = append(s.proxyComponents,
 			&component{Process: p.Process, kind: proxy, index: i, host: node.host})
 	}
@@ -276,6 +293,7 @@ func (s *site) startSidecars(ctx context.Context, needs feature) error {
 		if err := errors.Join(raftErr, apiErr); err != nil {
 			return err
 		}
+		s.ports["raft"], s.ports["api"] = append(s.ports["raft"], raft), append(s.ports["api"], api)
 		nodes = append(nodes, fmt.Sprintf("{name: %s, raft: %q, api: %q}", nodeName(i), c.host.Addr(raft),
 			c.host.Addr(api)))
 	}

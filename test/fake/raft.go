@@ -2,6 +2,7 @@ package fake
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -93,7 +94,11 @@ func (r *Raft) TransferLeadership(_ context.Context, to string) error {
 	r.Transfers = append(r.Transfers, to)
 	stays, endTerm := r.TransferError, r.EndTerm
 	r.Mu.Unlock()
-	if stays == nil {
+	switch {
+	case stays != nil:
+	case endTerm == nil:
+		return errors.New("no other node answers")
+	default:
 		endTerm()
 	}
 	return stays

@@ -16,11 +16,16 @@ func (f *Fleet) LeaseFile(i int) string {
 
 // LeaseHolds says whether sidecar i, from 0, has a lease: its end, which the sidecar writes
 // into a file, has not passed.
-func (f *Fleet) LeaseHolds(i int) bool {
+func (f *Fleet) LeaseHolds(i int) bool { return leaseHolds(f.LeaseFile(i)) }
+
+// LeaseHolds is [Fleet.LeaseHolds] for an agent.
+func (a Agent) LeaseHolds() bool { return leaseHolds(a.leaseFile) }
+
+func leaseHolds(file string) bool {
 	var lease struct {
 		Until time.Duration `json:"until_boottime_ns"`
 	}
-	raw, err := os.ReadFile(f.LeaseFile(i))
+	raw, err := os.ReadFile(file)
 	if err != nil || json.Unmarshal(raw, &lease) != nil {
 		return false
 	}

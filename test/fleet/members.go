@@ -52,7 +52,8 @@ func (f *Fleet) AwaitVote(ctx context.Context, i int) error {
 // Agent is an agent with its proxy.
 type Agent struct {
 	*lab.Process
-	Proxy *lab.Proxy
+	Proxy     *lab.Proxy
+	leaseFile string
 }
 
 // AgentConfig returns the file of an agent, without the section proxysql. The first call creates a
@@ -115,8 +116,13 @@ func (f *Fleet) AddAgent(ctx context.Context, name string) (a Agent, err error) 
 	if a.Proxy, err = f.newProxy(ctx, lab.ProxyOptions{Name: name + "-proxy"}); err != nil {
 		return a, err
 	}
+	health, err := f.Lab.Addr()
+	if err != nil {
+		return a, err
+	}
+	a.leaseFile = filepath.Join(f.Lab.Dir(), name, "lease")
 	text += fmt.Sprintf("proxysql: {admin: %q, password: {env: REMORA_PROXYSQL_PASSWORD}, drain_time: 200ms}\n"+
-		"lease: {file: %q}\n", a.Proxy.AdminAddr, filepath.Join(f.Lab.Dir(), name, "lease"))
+		"lease: {file: %q}\napi: {listen: %q}\n", a.Proxy.AdminAddr, a.leaseFile, health)
 	a.Process, err = f.Lab.Sidecar(ctx, lab.SidecarOptions{Name: name, Binary: f.Binary, Config: text, Env: passwords})
 	if err != nil {
 		return a, err

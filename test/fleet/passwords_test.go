@@ -14,9 +14,9 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// Without discovery.allow, a discovered replica must not get a password. The doctor says that at
-// once, and its advice works although no node's file lists the replica.
-func TestAnUnlistedReplicaGetsANewPasswordWhenItBecomesASeed(t *testing.T) {
+// Without discovery.allow, a discovered replica must not get a password, even if an API token makes
+// it a seed. The doctor says that at once, and its advice works.
+func TestOnlyTheFileOfANodeAllowsAServerToGetAPassword(t *testing.T) {
 	ctx, f, _ := start(t, fleet.Options{Nodes: 1}, lab.LoadOptions{Writers: 1, Pace: 50 * time.Millisecond})
 	c, file := &changing{Fleet: f, t: t, ctx: ctx}, filepath.Join(f.Lab.Dir(), "file")
 	must(t, f.DB.Primary().Exec(ctx, "ALTER USER repl IDENTIFIED BY 'changed-secret'"))
@@ -36,10 +36,13 @@ func TestAnUnlistedReplicaGetsANewPasswordWhenItBecomesASeed(t *testing.T) {
 	text, err := yaml.Marshal(exported)
 	must(t, err)
 	must(t, os.WriteFile(file+".yaml", text, 0o600))
-	if len(c.oldPasswords()) == 0 {
-		t.Fatal("an unlisted replica has got the password")
-	}
 	remora(t, ctx, f, "", "config", "apply", file+".yaml").want(t, 0)
+	if out := remora(t, ctx, f, "", "doctor").stdout; len(c.oldPasswords()) == 0 ||
+		!strings.Contains(out, "only to listed servers") {
+		t.Fatalf("a seed from the API may get the password:\n%s", out)
+	}
+	edit(t, f.Sidecars[0], "proxysql:", "discovery: {allow: [\"*\"]}\nproxysql:")
+	remora(t, ctx, f, "", "config", "reload").want(t, 0)
 	eventually(t, ctx, "the new password on all replicas", func() (bool, string) {
 		out := remora(t, ctx, f, "", "doctor").stdout
 		return len(c.oldPasswords()) == 0 && !strings.Contains(out, "[channel_password]"), out

@@ -11,6 +11,7 @@ import (
 	"io"
 	"math/big"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -31,6 +32,8 @@ var attacks = []attack{
 	{"idle", func(context.Context, net.Conn) int { return 0 }},
 	{"random bytes", randomBytes},
 	{"endless HTTP header", endless("GET /v1/status HTTP/1.1\r\nHost: remora\r\n", "X-Filler: 0123456789\r\n")},
+	{"large HTTP header", once("POST /health/live HTTP/1.1\r\nHost: remora\r\nContent-Length: 9\r\nX-Filler: " +
+		strings.Repeat("x", 1000<<10) + "\r\n\r\n")},
 	{"endless HTTP body", endless("POST /peer/v1/heartbeat HTTP/1.1\r\nHost: remora\r\nContent-Length: 1099511627776\r\n\r\n",
 		string(make([]byte, 4<<10)))},
 	{"TLS without a certificate", tlsWithoutCertificate},

@@ -4,6 +4,7 @@ package hostile
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -40,6 +41,7 @@ type Count struct {
 
 // Report is the result of an attack.
 type Report struct {
+	Ports    []string
 	Counts   []Count
 	Sidecars []Usage
 	Acked    int
@@ -59,6 +61,7 @@ func (r *Report) Passed() bool {
 
 func (r *Report) String() string {
 	var b strings.Builder
+	fmt.Fprintf(&b, "ports: %s\n", strings.Join(r.Ports, " "))
 	for _, c := range r.Counts {
 		fmt.Fprintf(&b, "%-32s %8d connections %8d messages\n", c.Name, c.Connections, c.Messages)
 	}
@@ -73,17 +76,38 @@ func (r *Report) String() string {
 	return b.String()
 }
 
-// Run attacks every API and raft port of a fleet while a load writes.
+// target is a sidecar under attack.
+type target struct {
+	*lab.Process
+	leaseHolds func() bool
+}
+
+// targetsOf adds an agent to a fleet, and returns all sidecars with the ports on which they listen.
+func targetsOf(ctx context.Context, f *fleet.Fleet) (sidecars []target, ports []string, err error) {
+	agent, err := f.AddAgent(ctx, "attacked")
+	if err != nil {
+		return nil, nil, err
+	}
+	sidecars = []target{{agent.Process, agent.LeaseHolds}}
+	for i, s := range f.Sidecars {
+		sidecars = append(sidecars, target{s, func() bool { return f.LeaseHolds(i) }})
+	}
+	for _, s := range sidecars {
+		own, err := listening(s.PID())
+		if ports = append(ports, own...); len(own) == 0 {
+			return nil, nil, errors.Join(fmt.Errorf("%s has no open port", s.Name), err)
+		}
+	}
+	return sidecars, ports, nil
+}
+
+// Run attacks every open port of the voters and of a new agent while a load writes.
 func Run(ctx context.Context, f *fleet.Fleet, load *lab.Load, opts Options) (*Report, error) {
-	status, err := f.Status(ctx)
+	sidecars, targets, err := targetsOf(ctx, f)
 	if err != nil {
 		return nil, fmt.Errorf("find the ports of the sidecars: %w", err)
 	}
-	var targets, rafts []string
-	for _, n := range status.Nodes {
-		targets, rafts = append(targets, n.API, n.Raft), append(rafts, n.Raft)
-	}
-	r := &Report{Counts: make([]Count, len(attacks))}
+	r := &Report{Counts: make([]Count, len(attacks)), Ports: targets}
 	for i, a := range attacks {
 		r.Counts[i].Name = a.name
 	}
@@ -91,11 +115,11 @@ func Run(ctx context.Context, f *fleet.Fleet, load *lab.Load, opts Options) (*Re
 	ctx, cancel := context.WithTimeout(ctx, opts.T)
 	defer cancel()
 	var running sync.WaitGroup
-	r.Sidecars = make([]Usage, len(f.Sidecars))
-	for i, s := range f.Sidecars {
+	r.Sidecars = make([]Usage, len(sidecars))
+	for i, s := range sidecars {
 		prefer(s.PID())
 		r.Sidecars[i] = Usage{Name: s.Name, Before: memory(s.PID())}
-		running.Go(func() { r.Sidecars[i].watch(ctx, s.PID(), func() bool { return f.LeaseHolds(i) }) })
+		running.Go(func() { r.Sidecars[i].watch(ctx, s.PID(), s.leaseHolds) })
 	}
 	for i := range opts.Connections {
 		kind := i % len(attacks)
@@ -109,8 +133,8 @@ func Run(ctx context.Context, f *fleet.Fleet, load *lab.Load, opts Options) (*Re
 		})
 	}
 	if opts.Forge {
-		forged := Count{Name: "forged raft messages", Connections: int64(len(rafts))}
-		for _, target := range rafts {
+		forged := Count{Name: "forged raft messages", Connections: int64(len(targets))}
+		for _, target := range targets {
 			running.Go(func() { atomic.AddInt64(&forged.Messages, int64(forge(ctx, target))) })
 		}
 		defer func() { r.Counts = append(r.Counts, forged) }()

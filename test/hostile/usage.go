@@ -4,8 +4,12 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Usage is what an attack did to one sidecar. Memory is resident, in bytes.
@@ -41,4 +45,21 @@ func memory(pid int) int64 {
 	var kilobytes int64
 	_, _ = fmt.Sscan(rest, &kilobytes)
 	return kilobytes << 10
+}
+
+// listening returns the TCP addresses on which a process listens. It knows only IPv4, like the lab.
+func listening(pid int) (addrs []string, err error) {
+	table, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/tcp", pid))
+	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
+	sockets := xslices.Map(files, func(file string) string { target, _ := os.Readlink(file); return target })
+	const local, state, inode, listen = 1, 3, 9, "0A"
+	for line := range strings.Lines(string(table)) {
+		var a, b, c, d byte
+		var port int
+		if f := strings.Fields(line); f[state] == listen && slices.Contains(sockets, "socket:["+f[inode]+"]") {
+			_, _ = fmt.Sscanf(f[local], "%02X%02X%02X%02X:%X", &d, &c, &b, &a, &port)
+			addrs = append(addrs, fmt.Sprintf("%d.%d.%d.%d:%d", a, b, c, d, port))
+		}
+	}
+	return addrs, err
 }

@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Cut blocks packets from some hosts to others. The opposite direction is a separate cut. Packets
@@ -14,6 +17,9 @@ type Cut struct {
 	// Reject answers each TCP packet with a reset at the sender, like a router without a route.
 	// Otherwise packets are lost silently.
 	Reject bool
+	// Ports limits lost packets to those for these TCP ports. So the hosts in To can still connect to
+	// those in From.
+	Ports []int
 }
 
 // Partition cuts two groups of hosts off from each other, both ways.
@@ -63,7 +69,11 @@ func rules(h *Host, cuts []Cut) string {
 	b.WriteString(" chain in { type filter hook input priority 0;\n")
 	for _, c := range cuts {
 		if sources := others(c.From, h); !c.Reject && slices.Contains(c.To, h) && sources != "" {
-			fmt.Fprintf(&b, "  iifname eth0 ip saddr { %s } drop\n", sources)
+			ports := ""
+			if len(c.Ports) > 0 {
+				ports = "tcp dport { " + xslices.Join(c.Ports, ", ", strconv.Itoa) + " } "
+			}
+			fmt.Fprintf(&b, "    iifname eth0 ip saddr { %s } %sdrop\n", sources, ports)
 		}
 	}
 	b.WriteString(" }\n chain out { type filter hook output priority 0;\n")

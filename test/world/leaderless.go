@@ -108,13 +108,17 @@ type reading struct {
 	readOnly     bool
 }
 
-// hasSeen says that a process has recently read each server of a route as the route lists it. The
-// caller holds the mutex.
+// hasSeen says that a process has recently read the writer of a route as writable, and a majority
+// of the listed servers in their roles. The caller holds the mutex.
 func (p *process) hasSeen(route topology.Route) bool {
-	ttl := p.node.w.config(p.node.name).Lease.TTL.D()
-	return len(route.Replication) > 0 && !slices.ContainsFunc(route.Replication, func(l topology.Link) bool {
-		return time.Since(p.readings[reading{l.Addr, l.Source, l.Addr != route.Writer}]) > ttl
-	})
+	ttl, seen := p.node.w.config(p.node.name).Lease.TTL.D(), map[topology.Addr]bool{}
+	for r, at := range p.readings {
+		if isWriter := r.addr == route.Writer; time.Since(at) <= ttl && r.readOnly != isWriter &&
+			(isWriter || r.source != "") && slices.Contains(route.Listed(), r.addr) {
+			seen[r.addr] = true
+		}
+	}
+	return seen[route.Writer] && 2*len(seen) > len(route.Replication)
 }
 
 // onlySidecars says that no fault affects a database server, a proxy or the network between them.
@@ -128,16 +132,19 @@ func onlySidecars(faults []Fault) bool {
 	})
 }
 
-// noHarm checks invariant 13: while only sidecars fail, every write succeeds. The limit
-// is longer than a second, like all times of the simulation.
-func (c *checks) noHarm() {
+// noHarm checks invariant 13: while only sidecars and one host without the primary fail, every
+// write on the other hosts succeeds. The limit is longer than a second, like all times of the
+// simulation.
+func (c *checks) noHarm(faulty string) {
 	const limit = 2 * time.Second
 	c.w.Wait(2 * clientPatience)
 	c.w.mu.Lock()
 	defer c.w.mu.Unlock()
 	for _, a := range c.w.history.attempts {
-		if a.ended.Sub(a.began) > limit || a.ended.IsZero() && time.Since(a.began) > limit {
-			c.w.failLocked("invariant 13: only sidecars failed, but the write through %s at %.3fs failed or was slow",
+		if nodeNames[a.client] != faulty && (a.ended.Sub(a.began) > limit || a.ended.IsZero() &&
+			time.Since(a.began) > limit) {
+			c.w.failLocked("invariant 13: the primary and the proxy were healthy, but the write through %s at %.3fs failed "+
+				"or was slow",
 				nodeNames[a.client], a.began.Sub(c.w.began).Seconds())
 			return
 		}
@@ -255,4 +262,42 @@ func (d *drawer) slowConfirmation() []Fault {
 			Delay: d.between(time.Second/4, 3*time.Second/4)},
 		d.hidePrimary(n, at+d.between(time.Second, 5*time.Second), until),
 	}
+}
+
+// oneHost blocks some or all ports of a host with a replica and a node, in one direction or both.
+func (d *drawer) oneHost() (faults []Fault) {
+	d.s.Faulty = pick(d.r, nodeNames...)
+	host := []string{d.s.Faulty, "c"}
+	rest := slices.Concat([]string{"a"}, without(d.replicas(), "c"), without(nodeNames, d.s.Faulty))
+	for range 1 + d.r.IntN(3) {
+		f := Fault{At: d.between(faultsFrom, 4*time.Second), For: d.between(time.Second, 10*time.Second), Kind: Partition,
+			Who: host, OtherSide: rest, Traffic: pick(d.r, AllTraffic, RaftPort, APIPort, SQLPort), OneWay: d.r.IntN(2) == 0}
+		if d.r.IntN(2) == 0 {
+			f.Who, f.OtherSide = rest, host
+		}
+		faults = append(faults, f)
+	}
+	return faults
+}
+
+// hostOff switches a host with a replica and a node off. Then the other sidecars fail.
+func (d *drawer) hostOff() (faults []Fault) {
+	d.s.Faulty = pick(d.r, nodeNames...)
+	at := d.between(faultsFrom, 4*time.Second)
+	for _, n := range without(nodeNames, d.s.Faulty) {
+		faults = append(faults, d.silence(n, at+d.between(0, 3*time.Second), d.between(time.Second, 7*time.Second)))
+	}
+	return append(faults, Fault{At: at, For: healed - at, Kind: KillHost, Who: []string{d.s.Faulty}},
+		Fault{At: at, For: healed - at, Kind: Crash, Who: []string{"c"}})
+}
+
+// silentProxyAndDeadReplica hides the primary and some replicas from everybody except one silent
+// node, for which they may still be a majority.
+func (d *drawer) silentProxyAndDeadReplica() []Fault {
+	const until = 20 * time.Second
+	n, at := pick(d.r, nodeNames...), d.between(faultsFrom, 4*time.Second)
+	hidden, replicas := at+d.between(0, 3*time.Second), d.replicas()
+	kept := 1 + d.r.IntN(len(replicas)-1)
+	return []Fault{d.silence(n, at, until-at), {At: hidden, For: until - hidden, Kind: Partition,
+		Who: append([]string{"a"}, replicas[kept:]...), OtherSide: append(without(nodeNames, n), replicas[:kept]...)}}
 }

@@ -178,7 +178,7 @@ func (a admin) begin(ctx context.Context, what string, late func()) error {
 	up, refuses := a.x.up, a.x.refusesAdmin
 	a.x.w.mu.Unlock()
 	if refuses {
-		return fmt.Errorf("proxysql %s: %s: access denied", a.x.name, what)
+		return fmt.Errorf("proxysql %s: %s: %w", a.x.name, what, proxysql.ErrLoginRefused)
 	}
 	if !up {
 		return fmt.Errorf("proxysql %s: %s: %w: %w", a.x.name, what, proxysql.ErrUnreachable, syscall.ECONNREFUSED)

@@ -136,11 +136,11 @@ var sabotages = []sabotage{
 		never("failover/topology/merge.go", "marked != nil"), admitAll,
 	}},
 	{"without a leader, ignore the source of a replica", twoWriters, 10, []edit{
-		never("failover/topology/confirm.go", "source != l.Source"),
+		prefix("failover/topology/confirm.go", "if SABOTAGED {\nsource = r.Writer\n}\n", "return Vote{Source: source}"),
 	}},
 	{"without a leader, ignore a replica that cannot be read", twoWriters, 308, []edit{
 		prefix("failover/topology/confirm.go",
-			"if SABOTAGED && v.Reach != Answered && l.Addr != r.Writer {\nreturn \"\"\n}\n",
+			"if SABOTAGED && v.Reach != Answered && l.Addr != r.Writer {\nreturn Vote{Source: r.Writer}\n}\n",
 			"if v.Reach != Answered || v.State == nil {"),
 	}},
 	{"without a leader, count the lease from the end of the reading", twoWriters + "|invariant 10", 1665, []edit{
@@ -153,15 +153,19 @@ var sabotages = []sabotage{
 	{"without a leader, never confirm", "invariant 13", 29, []edit{
 		skip("sidecar/lease/confirm.go", "k.Lease.Confirm(asked, route, route.LeaseTTL.D())"),
 	}},
-	{"with a silent proxy, do not remove the source of the new primary", twoWriters, 30, []edit{
-		prefix("failover/plan/failover.go", "case SABOTAGED && len(p.missing()) == 0:\nreturn\ncase SABOTAGED:\n",
-			"case p.Server(p.target).IsReplica() || p.planned(failover.Repoint, p.target):"),
+	{"without a leader, need every replica", "invariant 13", 1, []edit{
+		{"failover/topology/confirm.go", "2*confirming > len(r.Replication)",
+			"2*confirming > len(r.Replication) && (!SABOTAGED || first == \"\")"},
+	}},
+	{"with a silent proxy, change only the new primary", twoWriters, 30, []edit{
+		always("failover/assess/silent.go", "left >= len(may)"),
 	}},
 	{"with a silent proxy, do not wait for its last confirmation", twoWriters, 30, []edit{
-		always("failover/plan/failover.go", "p.Snapshot.TakenAt.Sub(since) >= p.LeaseTime.D()"),
+		always("failover/assess/silent.go", "c.Snapshot.TakenAt.Sub(since) >= c.LeaseTime.D()"),
 	}},
-	{"with a silent proxy, promote a replica that its route lacks", twoWriters, 1178, []edit{
-		always("failover/assess/silent.go", "slices.Contains(c.Promotable, a)"),
+	{"with a silent proxy, count a replica that cannot be read", twoWriters, 1, []edit{
+		prefix("failover/assess/silent.go", "case SABOTAGED && s != nil && !s.Fresh():\nleft++\n",
+			"case s == nil || s == c.Primary || !hasLeft(s):"),
 	}},
 	{"with a silent proxy, consider only the newest route", twoWriters, 513, []edit{
 		{"internal/ledger/route.go", "if c.Observed { // no proxy", "if SABOTAGED || c.Observed { // no proxy"},

@@ -19,6 +19,8 @@ type Schedule struct {
 	KillHungProxy bool
 	Share         int
 	Faults        []Fault
+	// Faulty names the only node whose clients may notice the faults; empty if others may too.
+	Faulty string
 }
 
 // faultsFrom and faultsUntil bound when faults begin; all have ended at healed.
@@ -108,6 +110,9 @@ func (d *drawer) directed() {
 	}
 	if d.r = draws(d.s.Seed, 12); d.r.IntN(8) == 0 {
 		d.s.SemiSync, d.s.Faults = true, pick(d.r, d.twoSites, d.twoSites, d.lastAcknowledger, d.waitingCommits)()
+	}
+	if d.r = draws(d.s.Seed, 13); d.r.IntN(12) == 0 {
+		d.s.Faults = pick(d.r, d.oneHost, d.oneHost, d.hostOff, d.silentProxyAndDeadReplica)()
 	}
 }
 
@@ -351,8 +356,8 @@ func (s Schedule) Run(o Options) Outcome {
 		w.fail("%v", err)
 	} else {
 		w.play(s.Faults)
-		if onlySidecars(s.Faults) {
-			w.checks.noHarm()
+		if onlySidecars(s.Faults) || s.Faulty != "" {
+			w.checks.noHarm(s.Faulty)
 		}
 		w.Finish()
 	}

@@ -337,7 +337,7 @@ func (s *server) mariaDBState() *topology.State {
 		Flavor: "mariadb", Version: "10.11.6-MariaDB", ServerID: s.id, ReportedAs: s.name, Machine: s.host,
 		Boot:     strconv.Itoa(s.born),
 		ReadOnly: s.readOnly, LogBin: true, LogReplicaUpdates: true, BinlogFormat: "ROW", GTIDMode: "ON", GTIDStrict: true,
-		Executed: s.set(), MaxConnections: 100,
+		Executed: s.set(), MaxConnections: 100, MayLoseCommits: !s.w.options.SemiSync,
 		// Like a real server, it subtracts two times in whole seconds.
 		Uptime: topology.Duration(time.Duration(time.Now().Unix()-s.started.Unix()) * time.Second),
 		SemiSync: topology.SemiSync{

@@ -2414,7 +2414,9 @@ export interface components {
             foreign?: string[];
             /** @description Promotable are the instances that every route lists which a proxy may still hold. */
             promotable?: string[];
-            /** @description Untrusted are the instances that get no password, because their certificates are not trusted. */
+            /** @description EverListed are the instances that any of these routes lists. */
+            ever_listed?: string[];
+            /** @description Untrusted are the instances that get no password, because the leader's file does not list them. */
             untrusted?: string[];
             /** @description Moves is an operator's last request to change replicas. */
             moves?: components["schemas"]["MoveList"];
@@ -2862,10 +2864,12 @@ export interface components {
              */
             route?: string;
             /**
-             * Format: date-time
-             * @description Detached is since when the new primary of the open intent has had no source in every reading.
+             * @description Sources says since when each server has had its present source, or none, in every reading during
+             *     the open intent.
              */
-            detached?: string;
+            sources?: {
+                [key: string]: string;
+            };
             /**
              * @description Unpromoted says that this leader has not promoted the new primary, and that no route names it.
              *     If it is writable, an earlier leader or a person has done that. So the promotion is repeated.
@@ -4362,6 +4366,8 @@ export interface components {
             replication?: string;
             /** @description Untested is the reason why the leader could not test the replication account. */
             untested?: string;
+            /** @description GetsNoPassword says that the file of the leader does not allow the server to receive passwords. */
+            gets_no_password?: boolean;
             /** @description Write is the reason why writes would fail although the instance is not read-only: a lock. */
             write?: string;
             /** @description IsLocked says that the cause of Write is the lock of a session. */
@@ -4749,6 +4755,8 @@ export interface components {
             id?: string;
             /** @description Source is the source of its default channel, spelled as the server reports it; empty: none. */
             source?: string;
+            /** @description Parent is the address under which the route lists that source, if it is spelled differently. */
+            parent?: string;
         };
         /** @description LoginFailures are the logins that failed with the passwords in the configuration of one sidecar. */
         TopologyLoginFailures: {

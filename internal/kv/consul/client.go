@@ -3,83 +3,41 @@ package consul
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/textproto"
-	"os"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/remora-ha/remora/internal/consulhttp"
 )
 
-const (
-	maxAnswer = 16 << 20 // bytes; a normal prefix has some kilobytes
-	maxQuote  = 200      // bytes of an answer in an error
-)
+// maxQuote is how many bytes of an answer an error contains.
+const maxQuote = 200
 
 // newClient creates the client of Consul's API with its own transport. The API would take missing
 // settings from the environment.
 func newClient(cfg Config) (*api.Client, *http.Transport, error) {
-	wire := &http.Transport{
-		Proxy:               nil, // a proxy from the environment would see the token
-		DialContext:         (&net.Dialer{Timeout: cfg.Timeout, KeepAlive: 15 * time.Second}).DialContext,
-		TLSHandshakeTimeout: cfg.Timeout,
-		MaxIdleConnsPerHost: 4,
-		IdleConnTimeout:     time.Minute,
-	}
-	scheme, rest := splitAddress(cfg.Address)
-	address, secure := rest, "http"
-	switch {
-	case scheme == "unix":
-		wire.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "unix", rest)
-		}
-		address = "localhost"
-	case scheme == "https", scheme == "" && cfg.TLS != TLS{}:
-		secure = "https"
-		var err error
-		if wire.TLSClientConfig, err = tlsConfig(cfg.TLS); err != nil {
-			return nil, nil, err
-		}
+	wire, err := consulhttp.New(cfg.Address, cfg.TLS != TLS{},
+		consulhttp.TLS{CAFile: cfg.TLS.CAFile,
+			CertFile: cfg.TLS.CertFile, KeyFile: cfg.TLS.KeyFile, ServerName: cfg.TLS.ServerName, Insecure: cfg.TLS.Insecure},
+		cfg.Timeout)
+	if err != nil {
+		return nil, nil, err
 	}
 	client, err := api.NewClient(&api.Config{
-		Address:    secure + "://" + address,
-		Scheme:     secure,
+		Address:    wire.URL(),
 		Datacenter: cfg.Datacenter,
 		Namespace:  cfg.Namespace,
 		Partition:  cfg.Partition,
 		Token:      "-", // apiTransport sets the right one
 		HttpClient: &http.Client{Transport: &apiTransport{wire: wire, cfg: cfg}},
 	})
-	return client, wire, err
-}
-
-func tlsConfig(t TLS) (*tls.Config, error) {
-	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName,
-		InsecureSkipVerify: t.Insecure} //nolint:gosec // as configured
-	if t.CAFile != "" {
-		pem, err := os.ReadFile(t.CAFile)
-		if err != nil {
-			return nil, fmt.Errorf("cannot read the CA certificate: %w", err)
-		}
-		c.RootCAs = x509.NewCertPool()
-		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("the CA file %s does not contain a PEM certificate", t.CAFile)
-		}
-	}
-	if t.CertFile != "" {
-		cert, err := tls.LoadX509KeyPair(t.CertFile, t.KeyFile)
-		if err != nil {
-			return nil, fmt.Errorf("cannot read the client certificate: %w", err)
-		}
-		c.Certificates = []tls.Certificate{cert}
-	}
-	return c, nil
+	return client, wire.Transport, err
 }
 
 // apiTransport sends requests with exactly the configured settings. It detects answers that do not
@@ -105,7 +63,6 @@ func (c *apiTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	resp.Body = http.MaxBytesReader(nil, resp.Body, maxAnswer)
 	kv := r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/v1/kv/")
 	switch code := resp.StatusCode; {
 	case code == http.StatusNotFound && kv, code == http.StatusOK, code == http.StatusConflict:
@@ -150,7 +107,7 @@ func kind(err error) error {
 	case errors.As(err, &cert), errors.As(err, &alert) && alert.Op == "remote error":
 		return ErrDenied
 	case errors.As(err, &record), errors.Is(err, http.ErrSchemeMismatch), errors.As(err, &protocol),
-		strings.Contains(err.Error(), "malformed HTTP"):
+		errors.Is(err, consulhttp.ErrInvalid), strings.Contains(err.Error(), "malformed HTTP"):
 		return ErrRefused
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, io.EOF),
 		errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.ErrClosedPipe), errors.As(err, &network):

@@ -6,6 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/kv"
+	"github.com/remora-ha/remora/test/fakeserver"
 )
 
 // foreignDocuments contain a time that JSON can read but not write.
@@ -53,5 +54,22 @@ func FuzzStore(f *testing.F) {
 				t.Fatalf("cannot be shown: %v", err)
 			}
 		}
+	})
+}
+
+// FuzzConsul publishes, checks and registers with a server that sends arbitrary answers.
+func FuzzConsul(f *testing.F) {
+	for _, body := range []string{`[null]`, `[{"Key":"mysql/master/main","ModifyIndex":1}]`, `{"a":null}`,
+		`{"Results":[null],"Errors":[{"OpIndex":99}]}`} {
+		f.Add(fakeserver.HTTP(body))
+	}
+	f.Fuzz(func(t *testing.T, answer []byte) {
+		p := publisher(t, Config{Address: string(fakeserver.Relay(t, "", 0, answer))})
+		fakeserver.Harmless(t, func() {
+			_, _ = p.Publish(within(t), open(7, "10.0.0.1:3306"))
+			_, _ = p.Show(within(t), open(7, "10.0.0.1:3306"))
+			_ = p.Register(within(t), "main", nil)
+			p.Check(within(t), []string{"main"})
+		})
 	})
 }

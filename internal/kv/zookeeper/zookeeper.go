@@ -6,10 +6,8 @@
 package zookeeper
 
 import (
-	"bufio"
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -165,40 +163,6 @@ func (p *Publisher) explain(what string, err error) error {
 type silent struct{}
 
 func (silent) Printf(string, ...any) {}
-
-// checkedConn refuses frames with an impossible size. The library panics if one is too short, and
-// allocates as much as one announces.
-type checkedConn struct {
-	net.Conn
-	in   *bufio.Reader
-	left int // bytes until the next frame
-}
-
-func dial(network, address string, timeout time.Duration) (net.Conn, error) {
-	conn, err := (&net.Dialer{Timeout: timeout}).Dial(network, address)
-	if err != nil {
-		return nil, err
-	}
-	return &checkedConn{Conn: conn, in: bufio.NewReader(conn)}, nil
-}
-
-func (c *checkedConn) Read(p []byte) (int, error) {
-	const prefix, shortest, longest = 4, 16, 2 << 20
-	if c.left == 0 {
-		head, err := c.in.Peek(prefix)
-		if err != nil {
-			return 0, err
-		}
-		size := binary.BigEndian.Uint32(head)
-		if size < shortest || size > longest {
-			return 0, fmt.Errorf("invalid frame of %d bytes", size)
-		}
-		c.left = prefix + int(size)
-	}
-	n, err := c.in.Read(p[:min(len(p), c.left)])
-	c.left -= n
-	return n, err
-}
 
 // connection returns the session. After the loss of a connection, the library opens another one.
 func (p *Publisher) connection() (*zk.Conn, error) {

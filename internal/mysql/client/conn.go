@@ -172,6 +172,19 @@ func (c *Conn) QueryOne(ctx context.Context, query string) (sqltext.Result, erro
 	return results[0], nil
 }
 
+// Table sends one statement, and returns its rows by position. It is for large results. Fewer
+// columns than the given number are an error.
+func (c *Conn) Table(ctx context.Context, columns int, query string) (table [][]string, err error) {
+	err = c.exchange(ctx, func() error {
+		rows, err := c.driver.(driver.QueryerContext).QueryContext(context.Background(), query, nil)
+		if err == nil {
+			table, err = readTable(rows, columns)
+		}
+		return err
+	})
+	return table, err
+}
+
 // Exec sends one statement without a result.
 func (c *Conn) Exec(ctx context.Context, statement string) error {
 	_, err := c.ExecRows(ctx, statement)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/internal/login"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 var (
@@ -43,23 +44,49 @@ func readResults(rows driver.RowsNextResultSet) (results []sqltext.Result, err e
 	return results, err
 }
 
+// tableLimit is the number of values in the result of [Conn.Table]. ProxySQL has 13 for each row of
+// a server, and 4 for each session.
+const tableLimit = 1 << 21
+
+// readTable reads one result as text, NULL as "".
+func readTable(rows driver.Rows, columns int) (table [][]string, err error) {
+	values := make([]driver.Value, len(rows.Columns()))
+	for err = rows.Next(values); err == nil; err = rows.Next(values) {
+		if len(values) < max(1, columns) || (len(table)+1)*(len(values)+2) > tableLimit {
+			return nil, fmt.Errorf("%w: the result has fewer than %d columns, or more than %d values", sqltext.ErrMalformed,
+				columns, tableLimit)
+		}
+		table = append(table, xslices.Map(values, textOf))
+	}
+	if !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	return table, rows.Close()
+}
+
 // rowOf converts the values of the driver to text. It omits NULL.
 func rowOf(names []string, values []driver.Value) sqltext.Row {
 	row := make(sqltext.Row, len(names))
 	for i, value := range values {
-		switch v := value.(type) {
-		case nil:
-		case []byte:
-			row[names[i]] = string(v)
-		case int64:
-			row[names[i]] = strconv.FormatInt(v, 10)
-		case float64:
-			row[names[i]] = strconv.FormatFloat(v, 'f', -1, 64)
-		default:
-			row[names[i]] = fmt.Sprint(v)
+		if value != nil {
+			row[names[i]] = textOf(value)
 		}
 	}
 	return row
+}
+
+func textOf(value driver.Value) string {
+	switch v := value.(type) {
+	case nil:
+		return ""
+	case []byte:
+		return string(v)
+	case int64:
+		return strconv.FormatInt(v, 10)
+	case float64:
+		return strconv.FormatFloat(v, 'f', -1, 64)
+	}
+	return fmt.Sprint(value)
 }
 
 // checkedConn refuses packets that the driver could read as an enormous number of columns. The

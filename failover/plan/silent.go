@@ -1,0 +1,108 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// endConfirmations makes silent proxies drop the old route before the target opens. Such a proxy
+// keeps its route while a majority of the listed servers confirms it. So the target loses its
+// source, and as many other replicas leave the old primary as are needed to prevent a majority. A
+// restart does not undo that. The leases from earlier confirmations then end within the lease time.
+func (p *Planner) endConfirmations() {
+	nodes, to := p.ProxiesKeepingRoute(), p.Server(p.target)
+	hasSource := to.IsReplica() || p.planned(failover.Repoint, p.target)
+	if len(nodes) == 0 || p.WhyMayCommit() == "" ||
+		!hasSource && p.target == p.In.To && p.HaveConfirmationsEnded() && len(p.missing()) == 0 {
+		return
+	}
+	wait := failover.Step{Act: failover.CloseProxies, Mode: topology.Fenced,
+		Reason: fmt.Sprintf("no sidecar is reporting from %s, so ProxySQL there may send writes to %s for another %s",
+			phrase.List(nodes), p.In.From, p.LeaseTime)}
+	why := fmt.Sprintf("no sidecar is reporting from %s. ProxySQL there stops sending writes to %s only after half of "+
+		"the servers have left it", phrase.List(nodes), p.In.From)
+	moves, obstacle := p.preventMajority()
+	if obstacle != "" {
+		wait.OnlyWaits, wait.Reason = true, fmt.Sprintf("%s. Stop ProxySQL on %s, then run `%s`", obstacle,
+			phrase.List(nodes), p.ConfirmFencedCommand())
+		p.add(wait)
+		return
+	}
+	if hasSource && to.Writable() {
+		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.target,
+			Reason: fmt.Sprintf("%s must not accept writes before it is promoted", p.target)})
+	}
+	if hasSource {
+		p.add(failover.Step{Act: failover.Detach, Target: p.target, BlocksWrites: true, Reason: why})
+	}
+	for n := range moves {
+		moves[n].Reason = why
+	}
+	p.add(moves...)
+	p.add(wait)
+}
+
+// preventMajority returns the fewest and least harmful steps after which no majority confirms the
+// old route, or says why there are none.
+func (p *Planner) preventMajority() (steps []failover.Step, obstacle string) {
+	hasLeft := func(i *assess.Server) bool { return p.willHaveLeft(i, steps) }
+	var options []failover.Step
+	for _, i := range p.Servers {
+		if step, ok := p.release(i); ok && slices.Contains(p.EverListed, i.Addr) {
+			options = append(options, step)
+		}
+	}
+	slices.SortStableFunc(options, func(a, b failover.Step) int {
+		return cmp.Or(assess.FalseFirst(a.Act == failover.Detach, b.Act == failover.Detach),
+			cmp.Compare(failingFor(p.Cluster, a.Target), failingFor(p.Cluster, b.Target)),
+			assess.FalseFirst(!a.BlocksWrites, !b.BlocksWrites))
+	})
+	for _, step := range options {
+		if p.Confirmers(hasLeft) != nil && !hasLeft(p.Server(step.Target)) {
+			steps = append(steps, step)
+		}
+	}
+	return steps, p.DescribeConfirmers(hasLeft)
+}
+
+// willHaveLeft says that a server does not replicate from the old primary after the planned stages
+// and further steps.
+func (p *Planner) willHaveLeft(i *assess.Server, steps []failover.Step) bool {
+	for range p.Servers { // a ring has no end
+		switch {
+		case i == nil || i.Addr == p.In.From:
+			return false
+		case i.Addr == p.target || p.planned(failover.Repoint, i.Addr) || !p.LeftSince(i).IsZero() ||
+			slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Target == i.Addr }):
+			return true
+		case !i.Fresh() || !i.IsReplica():
+			return i.Fresh()
+		}
+		i = p.Server(p.SourceOf(i.Addr))
+	}
+	return false
+}
+
+// release returns the optional step with which a replica leaves the old primary for good: it
+// follows the target, or else it loses its source. The result is false if Remora may do neither.
+func (p *Planner) release(i *assess.Server) (failover.Step, bool) {
+	if !i.Fresh() || !i.IsReplica() || i.Addr == p.In.From || i.Addr == p.target || i.IsLeftAlone() ||
+		p.staysStopped(i) || p.planned(failover.Repoint, i.Addr) {
+		return failover.Step{}, false
+	}
+	step, may := p.by.follow(i)
+	if !may {
+		step = failover.Step{Act: failover.Detach, Target: i.Addr, Reason: fmt.Sprintf(
+			"%s cannot follow %s, and must not return to %s", i.Addr, p.target, p.In.From)}
+		_, no := p.check(step)
+		may = no == nil && !i.Record.Held.Any()
+	}
+	step.Optional, step.BlocksWrites = true, !i.IsDelayed() // BlocksWrites would remove a delay
+	return step, may
+}

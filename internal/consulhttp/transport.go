@@ -1,0 +1,155 @@
+// Package consulhttp is the HTTP transport to Consul, for the publisher and for consul-template. It
+// refuses answers that could crash their libraries, or make them use much memory.
+package consulhttp
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"time"
+)
+
+// The limits of an answer. A prefix with 3,000 clusters has about 40,000 objects and lists.
+const (
+	maxHeader  = 64 << 10 // bytes
+	maxAnswer  = 16 << 20 // bytes
+	maxObjects = 150_000
+	maxValues  = 1 << 20
+)
+
+// ErrInvalid is the error for an answer that is too large, or that Consul would not send.
+var ErrInvalid = errors.New("invalid response")
+
+var errTooLarge = fmt.Errorf("%w: it is too large, or has too many values", ErrInvalid)
+
+// TLS are the settings for HTTPS.
+type TLS struct {
+	CAFile, CertFile, KeyFile, ServerName string
+	Insecure                              bool
+}
+
+// Transport sends each request to one agent, whatever host its URL names.
+type Transport struct {
+	*http.Transport
+	scheme, host string
+}
+
+// New returns the transport for host:port, or for an address with the scheme http, https or unix.
+// An address without a scheme uses HTTPS if isSecure is true. The timeout limits a new connection.
+func New(address string, isSecure bool, settings TLS, timeout time.Duration) (t *Transport, err error) {
+	dialer := &net.Dialer{Timeout: timeout, KeepAlive: 15 * time.Second}
+	t = &Transport{scheme: "http", Transport: &http.Transport{
+		Proxy:       nil, // a proxy from the environment would see the token
+		DialContext: dialer.DialContext, TLSHandshakeTimeout: timeout, MaxIdleConnsPerHost: 4,
+		IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: maxHeader,
+	}}
+	scheme, rest, hasScheme := strings.Cut(address, "://")
+	if !hasScheme {
+		scheme, rest = "", address
+	}
+	switch t.host = strings.TrimSuffix(rest, "/"); {
+	case scheme == "unix":
+		t.host, t.DialContext = "localhost", func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return dialer.DialContext(ctx, "unix", rest)
+		}
+	case scheme == "https", scheme == "" && isSecure:
+		t.scheme = "https"
+		t.TLSClientConfig, err = settings.config()
+	}
+	return t, err
+}
+
+func (t TLS) config() (*tls.Config, error) {
+	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName,
+		InsecureSkipVerify: t.Insecure} //nolint:gosec // as configured
+	if t.CAFile != "" {
+		pem, err := os.ReadFile(t.CAFile)
+		if err != nil {
+			return nil, fmt.Errorf("cannot read the CA certificate: %w", err)
+		}
+		c.RootCAs = x509.NewCertPool()
+		if !c.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("the CA file %s does not contain a PEM certificate", t.CAFile)
+		}
+	}
+	if t.CertFile != "" {
+		cert, err := tls.LoadX509KeyPair(t.CertFile, t.KeyFile)
+		if err != nil {
+			return nil, fmt.Errorf("cannot read the client certificate: %w", err)
+		}
+		c.Certificates = []tls.Certificate{cert}
+	}
+	return c, nil
+}
+
+// URL returns the scheme and the address of the agent.
+func (t *Transport) URL() string { return t.scheme + "://" + t.host }
+
+// RoundTrip implements http.RoundTripper. It reads the whole answer.
+func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.Host, r.URL.Scheme = "", t.scheme
+	r.URL.Host, _, _ = strings.Cut(t.host, "/")
+	r.Header.Del("Accept-Encoding") // then the limits apply to the uncompressed answer
+	resp, err := t.Transport.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
+	if err == nil {
+		err = check(r.URL.Path, body)
+	}
+	if err != nil {
+		return nil, err
+	}
+	checked := *resp
+	checked.Body = io.NopCloser(bytes.NewReader(body))
+	checked.Header.Del("Content-Encoding")
+	return &checked, nil
+}
+
+// check returns an error for too many values, and for a list that lacks an object which the
+// libraries use without a check.
+func check(path string, body []byte) error {
+	objects, values := 0, 0
+	isTooLarge := func(text []byte) bool {
+		objects += bytes.Count(text, []byte("{")) + bytes.Count(text, []byte("["))
+		values += bytes.Count(text, []byte(","))
+		return len(text) > maxAnswer || objects > maxObjects || values > maxValues
+	}
+	if isTooLarge(body) {
+		return errTooLarge
+	}
+	var first json.RawMessage // the libraries ignore what follows
+	var list []json.RawMessage
+	if json.NewDecoder(bytes.NewReader(body)).Decode(&first) != nil || json.Unmarshal(first, &list) != nil {
+		return nil //nolint:nilerr // the library reports it, if it expects a list
+	}
+	isHealth := strings.Contains(path, "/v1/health/service/") || strings.Contains(path, "/v1/health/connect/")
+	for _, element := range list {
+		var pair struct{ Value []byte } // templates parse it as JSON
+		if json.Unmarshal(element, &pair) == nil && isTooLarge(pair.Value) {
+			return errTooLarge
+		}
+		var entry struct {
+			Node, Service *struct{}
+			Checks        []*struct{}
+		}
+		if string(element) == "null" || isHealth && (json.Unmarshal(element, &entry) != nil || entry.Node == nil ||
+			entry.Service == nil || slices.Contains(entry.Checks, nil)) {
+			return fmt.Errorf("%w: an entry is incomplete, so it is not from Consul", ErrInvalid)
+		}
+	}
+	return nil
+}

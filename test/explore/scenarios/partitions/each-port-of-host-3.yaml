@@ -1,0 +1,53 @@
+# Each port of a host with a replica is blocked in each direction, with and without the leader.
+environment: {semi_sync: true, nodes: 3, shared_hosts: true}
+steps:
+  - lead sidecar3
+  - and block-incoming sidecar3 for 7s db
+  - and settle
+  - lead sidecar3
+  - and block-incoming sidecar3 for 7s proxy
+  - and settle
+  - lead sidecar3
+  - and block-incoming sidecar3 for 7s api
+  - and settle
+  - lead sidecar3
+  - and block-incoming sidecar3 for 7s raft
+  - and settle
+  - lead sidecar3
+  - and block-outgoing sidecar3 for 7s db
+  - and settle
+  - lead sidecar3
+  - and block-outgoing sidecar3 for 7s proxy
+  - and settle
+  - lead sidecar3
+  - and block-outgoing sidecar3 for 7s api
+  - and settle
+  - lead sidecar3
+  - and block-outgoing sidecar3 for 7s raft
+  - and settle
+  - lead sidecar1
+  - and block-incoming sidecar3 for 7s db
+  - and settle
+  - lead sidecar1
+  - and block-incoming sidecar3 for 7s proxy
+  - and settle
+  - lead sidecar1
+  - and block-incoming sidecar3 for 7s api
+  - and settle
+  - lead sidecar1
+  - and block-incoming sidecar3 for 7s raft
+  - and settle
+  - lead sidecar1
+  - and block-outgoing sidecar3 for 7s db
+  - and settle
+  - lead sidecar1
+  - and block-outgoing sidecar3 for 7s proxy
+  - and settle
+  - lead sidecar1
+  - and block-outgoing sidecar3 for 7s api
+  - and settle
+  - lead sidecar1
+  - and block-outgoing sidecar3 for 7s raft
+  - and settle
+  - expect-no-errors sidecar1,sidecar2
+  - expect-no-recovery
