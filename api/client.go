@@ -176,6 +176,16 @@ func (c *Client) Rejoin(ctx context.Context, cluster string, r RejoinRequest) (r
 	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "rejoin"), r, &reply)
 }
 
+// SetWritable makes the read-only primary of a cluster writable, if that is safe.
+func (c *Client) SetWritable(ctx context.Context, cluster string, r WritableRequest) (reply WritableReply, err error) {
+	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "set-writable"), r, &reply)
+}
+
+// Trend returns the lag and the commit time of a cluster in the last hour.
+func (c *Client) Trend(ctx context.Context, cluster string) (reply Trend, err error) {
+	return reply, c.Do(ctx, http.MethodGet, clusterPath(cluster, "trend"), nil, &reply)
+}
+
 // Forget removes an instance from a cluster.
 func (c *Client) Forget(ctx context.Context, cluster, instance string) error {
 	return c.Do(ctx, http.MethodDelete, clusterPath(cluster, "instances/"+url.PathEscape(instance)), nil, nil)

@@ -6,6 +6,7 @@ import (
 	"net/url"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // RescuedFile is a file of saved transactions.
@@ -24,4 +25,17 @@ func (c *Client) RescuedFiles(ctx context.Context) (list []RescuedFile, err erro
 // Rescued returns the SQL in a file of saved transactions.
 func (c *Client) Rescued(ctx context.Context, id string) (sql []byte, err error) {
 	return sql, c.Do(ctx, http.MethodGet, "/v1/rescued/"+url.PathEscape(id), nil, &sql)
+}
+
+// RescuedCheck is the comparison of a file of saved transactions with the primary.
+type RescuedCheck struct {
+	// Primary is the server that was compared.
+	Primary topology.Addr `json:"primary"`
+	// Transactions are in the order of the file.
+	Transactions []failover.SavedTransaction `json:"transactions"`
+}
+
+// CheckRescued compares a file of saved transactions with the primary. It changes nothing.
+func (c *Client) CheckRescued(ctx context.Context, id string) (reply RescuedCheck, err error) {
+	return reply, c.Do(ctx, http.MethodGet, "/v1/rescued/"+url.PathEscape(id)+"/check", nil, &reply)
 }

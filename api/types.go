@@ -96,6 +96,8 @@ type ClusterStatus struct {
 	Writes failover.Writes `json:"writes"`
 	// Availability is the same answer for people, with what Remora is doing.
 	Availability failover.Availability `json:"availability"`
+	// Next is the most urgent problem with the next step, also if clients can write.
+	Next failover.NextStep `json:"next"`
 	// Message is the result of the last decision cycle.
 	Message string `json:"message"`
 	// Activity is what Remora is doing now.
@@ -156,6 +158,10 @@ type InstanceStatus struct {
 	Lag *topology.Duration `json:"lag,omitempty"`
 	// ServesReads says that ProxySQL sends reads to it.
 	ServesReads bool `json:"serves_reads"`
+	// Acknowledges says that the replica acknowledges the commits of the primary.
+	Acknowledges bool `json:"acknowledges,omitempty"`
+	// Unapplied is the number of transactions that it has received and not applied.
+	Unapplied uint64 `json:"unapplied,omitempty"`
 	// Version is the version of the server.
 	Version string `json:"version,omitempty"`
 	// Executed is the executed GTID set.
@@ -243,6 +249,30 @@ type RejoinReply struct {
 	Steps []failover.StepResult `json:"steps,omitempty"`
 	// Error says why the rejoin failed.
 	Error string `json:"error,omitempty"`
+}
+
+// WritableRequest asks to make the read-only primary writable.
+type WritableRequest struct {
+	// AllowDataLoss continues although other servers have, or may have, transactions that it lacks.
+	AllowDataLoss bool   `json:"allow_data_loss,omitempty"`
+	DryRun        bool   `json:"dry_run,omitempty"`
+	By            string `json:"by,omitempty"`
+}
+
+// WritableReply is the result of a [WritableRequest].
+type WritableReply struct {
+	Step failover.Step `json:"step"`
+}
+
+// Trend is what the current leader has measured in the last hour, in intervals of 15 s. All lists
+// have the same length, and null stands for no measurement.
+type Trend struct {
+	// Times are the starts of the intervals, in seconds since 1970.
+	Times []int64 `json:"times"`
+	// Commit is the longest commit of a heartbeat in each interval, in seconds.
+	Commit []*float32 `json:"commit"`
+	// Lags are the highest lags in each interval, in seconds, by replica.
+	Lags map[topology.Addr][]*float32 `json:"lags"`
 }
 
 // AcknowledgeRequest ends the anti-flap period by acknowledging a recovery. An empty Recovery means

@@ -22,6 +22,8 @@ type RepairAttempt struct {
 	Last time.Time `json:"last"`
 	// Error is the error of the last attempt.
 	Error string `json:"error,omitempty"`
+	// IsTimeout says that the last attempt has only reached its time limit.
+	IsTimeout bool `json:"is_timeout,omitempty"`
 	// Solution is what an operator must do before the step can succeed. It is empty if the next
 	// attempt may succeed.
 	Solution string `json:"solution,omitempty"`

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/phrase"
 )
 
@@ -26,24 +27,26 @@ type Availability struct {
 	Since time.Time `json:"since,omitzero"`
 	// Cause says why clients cannot write.
 	Cause string `json:"cause,omitempty"`
-	// Remedy is what an operator has to do, if anything.
-	Remedy string `json:"remedy,omitempty"`
+	// Actions are the ways to restore writes. The first one is the next step.
+	Actions []advice.Action `json:"actions,omitempty"`
 	// Activity is what Remora is doing now.
 	Activity string `json:"activity,omitempty"`
-	// Command is a shell command for Remedy.
-	Command string `json:"command,omitempty"`
 	// Recovery is the ID of the open recovery.
 	Recovery string `json:"recovery,omitempty"`
 	// Warnings are those of [Verdict], also if clients can write.
 	Warnings []string `json:"warnings,omitempty"`
+	// Losses are the losses of transactions that nobody has acknowledged.
+	Losses []LossNotice `json:"losses,omitempty"`
+	// HasNoLeader says that the answering node knows no leader, so that no failover is possible.
+	HasNoLeader bool `json:"has_no_leader,omitempty"`
 }
 
 // AvailabilityOf returns the answer for one cluster. `activity` is what Remora does now, and `open`
 // is the open recovery, or nil.
 func AvailabilityOf(cluster string, w Writes, activity string, open *Intent) Availability {
 	a := Availability{
-		Possible: w.Possible, Cluster: cluster, Affected: w.Affected, Since: w.Since, Cause: w.Cause, Remedy: w.Remedy,
-		Command: w.Command, Activity: activity, Headline: map[Possible]string{
+		Possible: w.Possible, Cluster: cluster, Affected: w.Affected, Since: w.Since, Cause: w.Cause, Actions: w.Actions,
+		Activity: activity, Headline: map[Possible]string{
 			WritesPossible: "Clients of %s can write", WritesPartly: "Some clients of %s cannot write",
 			WritesImpossible: "Clients of %s cannot write",
 		}[w.Possible],
@@ -58,7 +61,11 @@ func AvailabilityOf(cluster string, w Writes, activity string, open *Intent) Ava
 // FleetAvailability returns the answer for a fleet from those of its clusters.
 func FleetAvailability(clusters []*Availability) Availability {
 	a := worstAnswer(clusters)
-	a.Warnings = fleetWarnings(clusters)
+	a.Warnings, a.Losses = fleetWarnings(clusters), nil
+	for _, c := range clusters {
+		a.Losses = append(a.Losses, c.Losses...)
+	}
+	a.Losses = a.Losses[:min(len(a.Losses), warningsShown)]
 	return a
 }
 
@@ -107,7 +114,7 @@ func (p Possible) Severity() int {
 // or an operator has to act, or it lasts longer.
 func compareAnswers(a, b *Availability) int {
 	waits := func(x *Availability) int {
-		if x.Remedy != "" {
+		if _, ok := advice.ForOperator(x.Actions); ok {
 			return 0
 		}
 		return 1
@@ -140,12 +147,29 @@ type Writes struct {
 	Since time.Time `json:"since,omitzero"`
 	// Cause says why clients cannot write, or why that is unknown.
 	Cause string `json:"cause,omitempty"`
-	// Remedy is what an operator has to do, if anything.
-	Remedy string `json:"remedy,omitempty"`
-	// Command is a shell command for Remedy, if there is one.
-	Command string `json:"command,omitempty"`
-	// LastResort is a shell command that can lose transactions. Remedy says when to use it.
-	LastResort string `json:"last_resort,omitempty"`
+	// Actions are the ways to restore writes. The first one is the next step, and those that can lose
+	// data are the last.
+	Actions []advice.Action `json:"actions,omitempty"`
+}
+
+// NextStep is the most urgent problem of a cluster, and what to do about it.
+type NextStep struct {
+	// Code is the finding that describes the problem. It is omitted if the problem is no finding.
+	Code Code `json:"code,omitempty"`
+	// Cause describes the problem. It is omitted if nothing needs attention.
+	Cause string `json:"cause,omitempty"`
+	// Actions are the ways to end the problem. The first one is the next step.
+	Actions []advice.Action `json:"actions,omitempty"`
+	// Losses are the recoveries with lost transactions that nobody has acknowledged, the newest last.
+	Losses []LossNotice `json:"losses,omitempty"`
+}
+
+// LossNotice says that a recovery has lost transactions, or may have.
+type LossNotice struct {
+	// Recovery is the ID of the recovery.
+	Recovery string `json:"recovery"`
+	// Message is a sentence with the cluster and the size of the loss.
+	Message string `json:"message"`
 }
 
 // Possible is the answer to whether clients can write.
@@ -159,7 +183,7 @@ const (
 	WritesUnknown    Possible = "unknown"
 )
 
-// String returns the answer with its cause and the action.
+// String returns the answer with its cause and the next step.
 func (w Writes) String() string {
 	words := map[Possible]string{
 		WritesPossible: "clients can write", WritesPartly: "some clients cannot write",
@@ -168,8 +192,8 @@ func (w Writes) String() string {
 	if w.Cause != "" {
 		words += ". " + w.Cause
 	}
-	if w.Remedy != "" {
-		words += " Action required: " + w.Remedy
+	if a, ok := advice.ForOperator(w.Actions); ok && a.Text != "" {
+		words += " Action required: " + a.Line()
 	}
 	return strings.TrimSuffix(words, ".")
 }

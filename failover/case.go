@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -128,10 +129,8 @@ type Finding struct {
 	Message string `json:"message"`
 	// Evidence lists the observations behind the finding.
 	Evidence []string `json:"evidence,omitempty"`
-	// Remedy is what an operator has to do.
-	Remedy string `json:"remedy"`
-	// Command is a shell command for Remedy.
-	Command string `json:"command,omitempty"`
+	// Actions are what an operator can do about it. The first one is the next step.
+	Actions []advice.Action `json:"actions,omitempty"`
 	// Recovery is what Remora starts because of the problem; empty: nothing.
 	Recovery Kind `json:"recovery,omitempty"`
 }
@@ -155,6 +154,8 @@ type Refusal struct {
 	Command string `json:"command,omitempty"`
 	// Overridable says that a forced request overrides this refusal.
 	Overridable bool `json:"overridable,omitempty"`
+	// Action is Remedy as an action, if it has a kind of its own. Only the leader uses it.
+	Action *advice.Action `json:"-"`
 }
 
 func (r Refusal) String() string { return r.Message + "; " + r.Remedy }
@@ -209,6 +210,7 @@ type Verdict struct {
 	// Blockers are what would prevent an automatic failover if the primary died now.
 	Blockers  []Refusal `json:"blockers,omitempty"`
 	Readiness Readiness `json:"readiness"`
+	Next      NextStep  `json:"next"`
 	// Warnings are what an operator must see at once, even if clients can write.
 	Warnings []string  `json:"warnings,omitempty"`
 	Findings []Finding `json:"findings"`
@@ -233,6 +235,8 @@ type FirstSeen struct {
 	// Sources says since when each server has had its present source, or none, in every reading during
 	// the open intent.
 	Sources map[topology.Addr]time.Time `json:"sources,omitempty"`
+	// Backlog is the highest number of unapplied transactions of each server during the open intent.
+	Backlog map[topology.Addr]uint64 `json:"backlog,omitempty"`
 	// Unpromoted says that this leader has not promoted the new primary, and that no route names it.
 	// If it is writable, an earlier leader or a person has done that. So the promotion is repeated.
 	Unpromoted bool `json:"unpromoted,omitempty"`
@@ -260,6 +264,7 @@ type State string
 // The states.
 const (
 	StateHealthy       State = "Healthy"       // clients can write, and all components work
+	StateNotReady      State = "NotReady"      // clients can write, and all components work, but a failover would not
 	StateDegraded      State = "Degraded"      // clients can write, but a component does not work or some clients cannot
 	StateSwitchingOver State = "SwitchingOver" // a switchover is in progress
 	StateFailingOver   State = "FailingOver"   // a failover is in progress

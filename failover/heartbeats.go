@@ -18,6 +18,8 @@ type Heartbeats struct {
 	// LockedWrites counts the writes of clients that have waited seconds for a lock on a table. It is
 	// measured only while the primary commits hardly anything but heartbeats.
 	LockedWrites int `json:"locked_writes,omitempty"`
+	// Blockages are what delays the writes of the primary, or the appliers of replicas.
+	Blockages []Blockage `json:"blockages,omitempty"`
 	// Unavailable says why the leader cannot use the table. It then tests commits with a write that
 	// is not replicated.
 	Unavailable string `json:"unavailable,omitempty"`

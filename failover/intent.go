@@ -80,6 +80,9 @@ type Intent struct {
 	// LastWritable is the last time when clients were seen to write, if they could not write at the
 	// start of the failover.
 	LastWritable time.Time `json:"last_writable,omitzero"`
+	// IsUnconfirmed says of an outage that only the sidecars noticed it. The primary did not restart,
+	// and no proxy reported an error, so clients may have written all the time.
+	IsUnconfirmed bool `json:"is_unconfirmed,omitempty"`
 	// Durability is the durability setting of the policy when the recovery started.
 	Durability policy.Durability `json:"durability,omitempty"`
 	// WasUnsynced says that From did not sync its commits to disk before a failover.
@@ -228,4 +231,6 @@ func (i *Intent) Regroups() bool { return i != nil && len(i.Regroup) > 0 }
 const CodeRestartedUnsynced Code = "PrimaryRestartedUnsynced"
 
 // EndsOutage says that clients can write again after an outage of the primary.
-func (s State) EndsOutage() bool { return s == StateHealthy || s == StateDegraded }
+func (s State) EndsOutage() bool {
+	return s == StateHealthy || s == StateNotReady || s == StateDegraded
+}

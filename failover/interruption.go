@@ -26,6 +26,9 @@ type Interruption struct {
 // Interruption is nil if the recovery has not opened the writes yet, or is not known
 // to have stopped them.
 func (r *Recovery) Interruption() *Interruption {
+	if r.Intent.IsUnconfirmed {
+		return nil
+	}
 	if r.Intent.Kind == KindOutage {
 		from, _ := r.writesStopped()
 		return &Interruption{From: from, To: r.EndedAt, Took: topology.Duration(max(0, r.EndedAt.Sub(from))), AtMost: true,

@@ -50,14 +50,45 @@ func (r Rescued) IsComplete() bool { return r.Note == "" }
 
 // String returns a part of a sentence: "saved as SQL in FILE on NODE".
 func (r Rescued) String() string {
-	words := fmt.Sprintf("saved as SQL in %s on %s (%s, %s)", r.File, r.Node,
-		phrase.Count(uint64(r.Transactions), "transaction"), phrase.Count(r.Changes, "change"))
+	words := fmt.Sprintf("saved as SQL in %s on %s (%s with %s%s)", r.File, r.Node,
+		phrase.Count(uint64(r.Transactions), "transaction"), phrase.Count(r.Changes, "change"),
+		phrase.When(r.Heartbeats+r.Idle > 0, "; %d more changed no data of users", r.Heartbeats+r.Idle))
 	if !r.IsComplete() {
 		words = "not all " + words
 		words += "; " + r.Note
 	}
 	return words
 }
+
+// SavedTransaction is the comparison of one saved transaction with the primary.
+type SavedTransaction struct {
+	// GTID identifies the transaction in the file.
+	GTID string `json:"gtid"`
+	// Result is "present", "applies", "conflicts" or "unknown".
+	Result SavedResult `json:"result"`
+	// Changes is the number of its rows and statements.
+	Changes int `json:"changes"`
+	// Table is the table of the first conflict, or else of the first change.
+	Table string `json:"table,omitempty"`
+	// Row is the key of the row on the primary with which it conflicts, such as "`id`=7". It contains
+	// data of users.
+	Row string `json:"row,omitempty"`
+	// Reason explains a conflict, or why the result is unknown.
+	Reason string `json:"reason,omitempty"`
+	// IsReusedID says that the primary has given the AUTO_INCREMENT value of the row to another row.
+	IsReusedID bool `json:"is_reused_id,omitempty"`
+}
+
+// SavedResult says what would happen if a saved transaction were applied after those before it.
+type SavedResult string
+
+// The results.
+const (
+	SavedPresent   SavedResult = "present" // the primary already has its effect
+	SavedApplies   SavedResult = "applies"
+	SavedConflicts SavedResult = "conflicts"
+	SavedUnknown   SavedResult = "unknown"
+)
 
 // Rejoining is a rejoin that is running or has failed, as far as this leader knows.
 type Rejoining struct {

@@ -73,8 +73,8 @@ type Step struct {
 	// OnlyWaits says that the step waits for something that others must change. Its success does not
 	// advance the plan.
 	OnlyWaits bool `json:"only_waits,omitempty"`
-	// Command is a shell command with which an operator can end the wait.
-	Command string `json:"command,omitempty"`
+	// EndsWithFailover says that an operator can end the wait with a forced failover.
+	EndsWithFailover bool `json:"-"`
 	// Reason says in a sentence why the step is needed.
 	Reason string `json:"reason"`
 }

@@ -208,6 +208,7 @@ func (d *Direct) Status(ctx context.Context, clusters []string) api.Status {
 			Readiness: failover.NewReadiness(failover.ReadinessUnknown, "only the leader knows"),
 		}
 		cs.Primary, cs.Writes = diagnosis.DirectWrites(assess.Of(&c))
+		cs.Next = failover.NextStep{Cause: cs.Writes.Cause, Actions: cs.Writes.Actions}
 		cs.Message, cs.Availability = s.Cluster+": "+cs.Writes.String(), failover.AvailabilityOf(s.Cluster, cs.Writes, "",
 			nil)
 		for _, i := range s.Instances {

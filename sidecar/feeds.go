@@ -141,22 +141,25 @@ func (f *clusterFeed) Close() { f.stop() }
 // withoutAges returns a status without the values that change all the time.
 func withoutAges(c api.ClusterStatus) api.ClusterStatus {
 	text := phrase.WithoutDurations
-	c.Message, c.Activity, c.Writes.Cause, c.Writes.Remedy = text(c.Message), text(c.Activity), "", ""
-	c.Availability.Cause, c.Availability.Remedy, c.Availability.Activity = text(c.Availability.Cause),
-		text(c.Availability.Remedy), ""
+	c.Message, c.Activity, c.Writes.Cause, c.Next.Cause = text(c.Message), text(c.Activity), "", text(c.Next.Cause)
+	c.Availability.Cause, c.Availability.Activity = text(c.Availability.Cause), ""
+	c.Writes.Actions, c.Availability.Actions, c.Next.Actions = nil, nil, slices.Clone(c.Next.Actions)
+	for n := range c.Next.Actions {
+		c.Next.Actions[n].Text, c.Next.Actions[n].Progress = text(c.Next.Actions[n].Text), nil
+	}
 	c.Instances, c.Findings, c.Proxies = slices.Clone(c.Instances), slices.Clone(c.Findings), slices.Clone(c.Proxies)
 	for n := range c.Proxies {
 		c.Proxies[n].Seen, c.Proxies[n].Error = time.Time{}, text(c.Proxies[n].Error)
 	}
 	for n := range c.Instances {
 		i := &c.Instances[n]
-		i.ReadingAge, i.Executed, i.Observers = nil, "", slices.Clone(i.Observers)
+		i.ReadingAge, i.Executed, i.Unapplied, i.Observers = nil, "", 0, slices.Clone(i.Observers)
 		for w := range i.Observers {
 			i.Observers[w].Age = 0
 		}
 	}
 	for n := range c.Findings {
-		c.Findings[n].Message, c.Findings[n].Evidence = text(c.Findings[n].Message), nil
+		c.Findings[n].Message, c.Findings[n].Evidence, c.Findings[n].Actions = text(c.Findings[n].Message), nil, nil
 	}
 	refusals := func(list []failover.Refusal) []failover.Refusal {
 		list = slices.Clone(list)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
@@ -75,8 +76,8 @@ func (s *Sidecar) writesWithoutLeader(cluster string) failover.Writes {
 	w := failover.Writes{
 		Possible: failover.WritesUnknown,
 		Cause:    s.cfg.Node + " cannot reach a leader. Without a leader, Remora cannot fail over.",
-		Remedy: fmt.Sprintf("Make sure that at least %d of the %d voters are running and can reach each other. See "+
-			"docs/how-to/emergency.md.", voters/2+1, voters),
+		Actions: advice.Describe(cluster, "", advice.Investigate.Now().Saying("make sure that at least %d of the %d voters "+
+			"are running and can reach each other. See docs/how-to/emergency.md", voters/2+1, voters)),
 	}
 	switch p := s.local.States.Of(cluster); {
 	case p.Mode == "" || p.Hung:

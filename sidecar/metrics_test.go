@@ -31,13 +31,7 @@ func metricsTable(s *Sidecar) string {
 		if len(labels) > 0 {
 			list = "`" + strings.Join(labels, "`, `") + "`"
 		}
-		// The help of a metric begins with its value, as is usual for Prometheus.
-		article := "the "
-		if regexp.MustCompile(`^(\d|Always)`).MatchString(help) {
-			article = ""
-		}
-		help = strings.Replace("The value is "+article+strings.ToLower(help[:1])+help[1:], "raft", "Raft", 1)
-		lines = append(lines, fmt.Sprintf("| `%s` | %s | %s |\n", name, list, strings.Replace(help, "the how", "how", 1)))
+		lines = append(lines, fmt.Sprintf("| `%s` | %s | %s |\n", name, list, help))
 	}
 	for _, c := range s.collectors() {
 		for _, m := range c.Metrics {

@@ -103,6 +103,24 @@ func (s *Sidecar) Rejoin(ctx context.Context, cluster string, r api.RejoinReques
 	return d.Rejoin(ctx, r)
 }
 
+// SetWritable makes the read-only primary of a cluster writable.
+func (s *Sidecar) SetWritable(ctx context.Context, cluster string, r api.WritableRequest) (api.WritableReply, error) {
+	d, err := s.controller(cluster)
+	if err != nil {
+		return api.WritableReply{}, err
+	}
+	return d.SetWritable(ctx, r)
+}
+
+// Trend returns the lag and the commit time of a cluster in the last hour.
+func (s *Sidecar) Trend(cluster string) (api.Trend, error) {
+	d, err := s.controller(cluster)
+	if err != nil {
+		return api.Trend{}, err
+	}
+	return d.Trend(), nil
+}
+
 // Recoveries lists the recoveries of all clusters, the newest first. An open recovery includes the
 // steps that are not committed yet.
 func (s *Sidecar) Recoveries() []failover.Recovery {

@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/sidecar/leader"
@@ -46,4 +48,17 @@ func (s *Sidecar) OpenRescued(f api.RescuedFile) (content io.ReadCloser, base st
 		return nil, "", fmt.Errorf("cannot open the saved transactions: %w", err)
 	}
 	return file, "", nil
+}
+
+// CheckRescued implements [api.Archive].
+func (s *Sidecar) CheckRescued(ctx context.Context, cluster string, content io.Reader) (api.RescuedCheck, error) {
+	const limit = 5 * time.Minute
+	primary := s.ports.Consensus.LastKnown().Clusters[cluster].Route.Writer
+	if primary == "" {
+		return api.RescuedCheck{}, api.Refusef("cluster %s has no primary; see `remora status`", cluster)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	list, err := s.ports.Adapters(cluster).Rescuer.CheckSaved(ctx, primary, content)
+	return api.RescuedCheck{Primary: primary, Transactions: list}, err
 }

@@ -110,7 +110,7 @@ func serveVoter(ctx context.Context, cfg config.Config, ports Ports, passwords *
 	go s.reloader.onHangup(ctx)
 	options := server.Options{
 		Token: token, Certificates: ports.Fleet.Certified, Hosts: cfg.Hosts(), ToLeader: peerTransport(ports.Fleet),
-		Metrics: s.metricsHandler(log), Pages: web.Files(), Archive: s,
+		Metrics: s.metricsHandler(log), Pages: web.Files(), Archive: s, Files: ports.Disk,
 		Now: s.sender.FleetTime, AcceptsOld: ports.Fleet.AcceptsOld,
 		Orchestrator:         cfg.API.Orchestrator != config.OrchestratorOff,
 		OrchestratorReadOnly: cfg.API.Orchestrator != config.OrchestratorReadWrite,

@@ -95,7 +95,13 @@ func (s *Sidecar) Fleet(ctx context.Context) api.Fleet {
 	f := api.Fleet{Node: st.Node, Leader: st.Leader, Term: st.Term, TakenAt: st.TakenAt, Availability: st.Availability,
 		Nodes: st.Nodes}
 	for i := range f.Nodes {
-		f.Nodes[i].AppliedEpochs, f.Nodes[i].WriterModes, f.Nodes[i].ProxyState = nil, nil, api.ProxyUnknown
+		n, modes := &f.Nodes[i], slices.Collect(maps.Values(f.Nodes[i].WriterModes))
+		if n.AppliedEpochs, n.WriterModes, n.ProxyState = nil, nil, api.ProxyUnknown; len(modes) > 0 {
+			n.ProxyState = api.ProxyOpen
+		}
+		if slices.ContainsFunc(modes, func(m topology.Mode) bool { return m != topology.Open }) {
+			n.ProxyState = api.ProxyClosed
+		}
 	}
 	for i := range st.Clusters {
 		c := &st.Clusters[i]
@@ -166,30 +172,50 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		c.Snapshot.Instances = s.seen(name, now)
 		cs.Writes = withStalledCommits(cs.Writes, c.Snapshot.Instance(cs.Primary), s.commits.idleFor(name, now))
 		cs.Message = name + ": " + cs.Writes.Cause
+		cs.Next = failover.NextStep{Cause: cs.Writes.Cause, Actions: cs.Writes.Actions}
 	} else {
-		v := ctl.LastVerdict()
 		c = ctl.WithHeartbeats(ctl.CaseOf(nil))
-		cs.Message, cs.Refusals, cs.Activity = v.Decision.Message, v.Decision.Refusals, v.Decision.Activity
-		cs.Findings = append(cs.Findings, v.Findings...)
-		cs.State, cs.Writes, cs.FailoverBlockers = v.State, v.Writes, append(cs.FailoverBlockers, v.Blockers...)
-		cs.Downtimes, cs.Readiness, warnings = running(c.Downtime, now), v.Readiness, v.Warnings
-		cs.Paused, cs.Suppressed = c.Paused.Current(now), v.Suppressed.Actions()
+		warnings = ShowVerdict(&cs, &c, new(ctl.LastVerdict()), now)
 	}
 	var open *failover.Intent
 	if cs.Recovery != nil {
 		open = &cs.Recovery.Intent
 	}
 	cs.Availability = failover.AvailabilityOf(name, cs.Writes, cs.Activity, open)
-	cs.Availability.Warnings = warnings
+	cs.Availability.Warnings, cs.Availability.Losses = warnings, cs.Next.Losses
+	if t == nil {
+		cs.Availability.Headline, cs.Availability.HasNoLeader = "No leader, so no failover is possible", true
+	}
 	rules := s.Specs().Clusters[name].Policy.WithProperties(cl.Properties, now)
-	assessed := assess.Of(&c)
-	for _, inst := range c.Snapshot.Instances {
-		is := instanceStatus(inst, cl.Route, now)
-		is.ServesReads, is.Lag = diagnosis.GetsReads(assessed, inst.Addr), assessed.LagOf(&inst)
-		describeProperties(&is, &rules, &cl, now)
-		cs.Instances = append(cs.Instances, is)
+	cs.Instances = InstancesOf(&c, cl.Route, now)
+	for n := range cs.Instances {
+		describeProperties(&cs.Instances[n], &rules, &cl, now)
 	}
 	return cs
+}
+
+// ShowVerdict copies the leader's verdict to a status, and returns its warnings.
+func ShowVerdict(cs *api.ClusterStatus, c *failover.Case, v *failover.Verdict, now time.Time) []string {
+	cs.Message, cs.Refusals, cs.Activity = v.Decision.Message, v.Decision.Refusals, v.Decision.Activity
+	cs.Findings, cs.Next = append(cs.Findings, v.Findings...), v.Next
+	cs.State, cs.Writes, cs.FailoverBlockers = v.State, v.Writes, append(cs.FailoverBlockers, v.Blockers...)
+	cs.Downtimes, cs.Readiness = running(c.Downtime, now), v.Readiness
+	cs.Paused, cs.Suppressed = c.Paused.Current(now), v.Suppressed.Actions()
+	return v.Warnings
+}
+
+// InstancesOf returns the status of each server of a case.
+func InstancesOf(c *failover.Case, route topology.Route, now time.Time) (list []api.InstanceStatus) {
+	assessed := assess.Of(c)
+	for _, inst := range c.Snapshot.Instances {
+		is := instanceStatus(inst, route, now)
+		is.ServesReads, is.Lag = diagnosis.GetsReads(assessed, inst.Addr), assessed.LagOf(&inst)
+		is.Acknowledges = assessed.Primary.Fresh() && assessed.Primary.Commits.IsEnabled &&
+			slices.Contains(assess.Addrs(assessed.Acknowledgers(route.Writer)), inst.Addr)
+		is.Unapplied = inst.State.Unapplied()
+		list = append(list, is)
+	}
+	return list
 }
 
 // dataCenterOf returns the data center that the policy of a cluster names for an instance.

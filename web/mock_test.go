@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // policyHeader is the Content-Security-Policy of the real server.
@@ -76,6 +78,11 @@ func (m *mock) routes() http.Handler {
 	})
 	get("/v1/clusters/{cluster}/snapshot", "", func(s *state, _ *http.Request) any {
 		return map[string]any{"files": s.files, "route": map[string]any{"epoch": 119}}
+	})
+	get("/v1/clusters/{cluster}/trend", "", func(*state, *http.Request) any {
+		at, low, high := time.Now().Unix(), float32(0.004), float32(2)
+		return api.Trend{Times: []int64{at - 600, at - 300, at}, Commit: []*float32{&low, nil, &low},
+			Lags: map[topology.Addr][]*float32{"db3:3306": {&low, &high, &low}}}
 	})
 	get("/v1/recoveries", "", func(s *state, _ *http.Request) any { return s.records() })
 	get("/v1/recoveries/{id}", "", func(s *state, r *http.Request) any {

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
@@ -163,8 +164,7 @@ func partly() *state {
 		Affected: "Clients that use the proxy on node3",
 		Since:    ago(6 * time.Minute),
 		Cause:    "ProxySQL on node3 is not responding. Its last known route is db1:3306, which is down.",
-		Remedy:   "Restart ProxySQL on node3. This disconnects all clients of node3 for up to 3 s.",
-		Command:  "ssh node3 systemctl restart proxysql",
+		Actions:  advice.Describe("orders", "", advice.RestartProxy.At("node3")),
 	}
 	c.Proxies[2] = topology.Proxy{
 		Node:   "node3",
@@ -183,14 +183,15 @@ func partly() *state {
 	c.Findings = []failover.Finding{
 		{Code: "ProxyBehind", Priority: 2, Title: "ProxySQL on node3 does not have the current route",
 			Message:  "the proxy on node3 is not responding, so Remora cannot fence it",
-			Evidence: []string{"node3: no response from 127.0.0.1:6032, 1460 attempts"}, Remedy: "restart ProxySQL on node3"},
+			Evidence: []string{"node3: no response from 127.0.0.1:6032, 1460 attempts"},
+			Actions:  toFix("restart ProxySQL on node3")},
 		{
 			Code:     "ReplicaDead",
 			Instance: "db1:3306",
 			Priority: 4,
 			Title:    "db1:3306 is down",
 			Message:  "db1:3306 is down: 3 of 3 sidecars get connection refused",
-			Remedy:   "start the server; Remora then makes it a replica",
+			Actions:  toFix("start the server; Remora then makes it a replica"),
 		},
 	}
 	c.FailoverBlockers = []failover.Refusal{
@@ -223,11 +224,11 @@ func nobody() *state {
 		Affected: "All clients",
 		Since:    ago(6 * time.Minute),
 		Cause:    "Somebody stopped replication on all 4 replicas. Commits wait until a replica acknowledges them.",
-		Remedy:   "Run START REPLICA on each replica. Remora does not start what someone stopped.",
+		Actions:  toFix("Run START REPLICA on each replica. Remora does not start what someone stopped."),
 	}
 	c.Findings = []failover.Finding{{Code: "SemiSyncBlocked", Priority: 1, Instance: c.Primary,
 		Title:   "Semi-sync is blocking commits",
-		Message: "commits on db2:3306 wait for acknowledgements", Remedy: "start replication on the replicas"}}
+		Message: "commits on db2:3306 wait for acknowledgements", Actions: toFix("start replication on the replicas")}}
 	s.add(c, "Commits wait: no replica acknowledges them", nil)
 	return s
 }
@@ -280,7 +281,7 @@ func hostile() *state {
 		c.Paused = &failover.Paused{By: name, Reason: name, At: ago(time.Hour)}
 		c.Findings = []failover.Finding{
 			{Code: "ReplicaDead", Priority: 4, Title: name + " <img src=x onerror=alert(3)> is down",
-				Message: name + " <img src=x onerror=alert(2)> is down", Remedy: name},
+				Message: name + " <img src=x onerror=alert(2)> is down", Actions: toFix(name)},
 		}
 		c.Proxies[0].Node, c.Proxies[0].Error, c.Proxies[0].Epoch = name, name, 1
 		s.add(c, name, nil)
@@ -297,12 +298,12 @@ func withFinding(p diagnosis.Problem) *state {
 	c.State = failover.StateDegraded
 	c.Findings = []failover.Finding{
 		{Code: p.Code, Instance: "db3:3306", Priority: p.Priority, Title: phrase.Title(p.Title, "db3:3306"),
-			Message: p.Meaning, Remedy: p.Remedy,
+			Message: p.Meaning, Actions: toFix(p.Remedy),
 			Evidence: []string{"node1: evidence"}, Recovery: p.Recovery},
 	}
 	if p.Priority == 1 {
 		c.Availability = failover.AvailabilityOf("orders", failover.Writes{Possible: failover.WritesImpossible,
-			Affected: "All clients", Since: ago(time.Minute), Cause: p.Meaning, Remedy: p.Remedy}, "", nil)
+			Affected: "All clients", Since: ago(time.Minute), Cause: p.Meaning, Actions: toFix(p.Remedy)}, "", nil)
 	}
 	s.add(c, p.Meaning, nil)
 	return s
@@ -317,4 +318,8 @@ func large(n int) *state {
 		s.add(healthy(fmt.Sprintf("shop-%04d", i), fmt.Sprintf("s%04d-db", i)), "Healthy", nil)
 	}
 	return s
+}
+
+func toFix(text string) []advice.Action {
+	return advice.Describe("", "", advice.Fix.Now().Saying("%s", text))
 }

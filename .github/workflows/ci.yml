@@ -29,6 +29,33 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: ${{ matrix.command }}
 
+  # The other jobs use a simulator of ProxySQL. This job has not run yet.
+  proxysql:
+    name: make test with ProxySQL ${{ matrix.series }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        series: ["2.7", "3.0"]
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Download and verify the package of ProxySQL's makers
+        env:
+          REMORA_PROXYSQL_SERIES: ${{ matrix.series }}
+        run: |
+          apt-get update && apt-get install --yes --no-install-recommends libgnutls30 libssl3
+          program=$(scripts/proxysql)
+          test -n "$program"
+          echo "PROXYSQL_BIN=$program" >>"$GITHUB_ENV"
+      - run: make test
+
   release:
     if: github.ref_type == 'tag'
     needs: test

@@ -56,6 +56,7 @@ const (
 	InstanceChanged    Kind = "instance_changed" // its tags or its promotion rule
 	ReplicaChanged     Kind = "replica_changed"  // a move has ended
 	Rejoin             Kind = "rejoin"
+	PrimaryWritable    Kind = "primary_writable" // by an operator
 	NodeRegistered     Kind = "node_registered"
 	NodeDrained        Kind = "node_drained"
 	NodeRemoved        Kind = "node_removed"
@@ -75,7 +76,7 @@ const (
 var Kinds = []Kind{
 	FindingAppeared, FindingCleared, RecoveryStarted, RecoveryStep, RecoveryEnded, Suppressed, Paused, Resumed, Observed,
 	Managed, Acknowledged, DowntimeStarted, DowntimeEnded, InstanceDiscovered, InstanceForgotten, InstanceChanged,
-	ReplicaChanged, Rejoin, NodeRegistered, NodeDrained,
+	ReplicaChanged, Rejoin, PrimaryWritable, NodeRegistered, NodeDrained,
 	NodeRemoved, NodeFenced, LeaderChanged, TokenCreated, TokenRevoked, SettingFixed, ConfigChanged,
 	NoLeader, ProxyOverridden, FleetUpgraded, FleetRecovered,
 }

@@ -57,9 +57,11 @@ groups:
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/switchover.md#pause-remora
 
       # The policy `failover: manual` and a pause have the level "off". After a failover, a cluster is not
-      # ready for the time of `anti_flap`, which is 10 minutes by default.
+      # ready for the time of `anti_flap`, which is 10 minutes by default. A downtime or a pause silences this.
       - alert: RemoraNotReady
-        expr: max by (job, cluster) (remora_cluster_readiness{level="not_ready"}) == 1
+        expr: >-
+          max by (job, cluster) (remora_cluster_readiness{level="not_ready"}) == 1
+          unless on (job, cluster) (remora_cluster_downtimes > 0 or remora_cluster_paused == 1)
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -76,13 +78,14 @@ groups:
           description: "`remora status {{ $labels.cluster }}` shows the warnings of the rehearsal."
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/readiness.md#warnings
 
-      # Priority 5 is advice, see `remora help findings`.
+      # Priority 5 is advice, see `remora help findings`. A downtime, a pause and a drained node silence
+      # their findings, but never the alerts about writes.
       - alert: RemoraFinding
-        expr: sum by (job, cluster, code) (remora_cluster_findings{priority!="5"}) > 0
+        expr: sum by (job, cluster, code, subject) (remora_cluster_findings{priority!="5", maintenance=""}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.code }} in {{ $labels.cluster }}"
+          summary: "{{ $labels.code }} in {{ $labels.cluster }}{{ with $labels.subject }}: {{ . }}{{ end }}"
           description: "`remora explain {{ $labels.code }}` says what it means and what to do."
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/incidents.md#findings
 

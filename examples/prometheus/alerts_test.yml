@@ -137,6 +137,8 @@ tests:
     input_series:
       - {series: 'remora_cluster_readiness{job="remora", instance="n1", cluster="main", level="not_ready"}', values: 1x20}
       - {series: 'remora_cluster_readiness{job="remora", instance="n1", cluster="other", level="off"}', values: 1x20}
+      - {series: 'remora_cluster_readiness{job="remora", instance="n1", cluster="patched", level="not_ready"}', values: 1x20}
+      - {series: 'remora_cluster_downtimes{job="remora", instance="n1", cluster="patched"}', values: 1x20}
     alert_rule_test:
       - {eval_time: 14m, alertname: RemoraNotReady}
       - eval_time: 16m
@@ -166,16 +168,18 @@ tests:
   - name: a finding that is more than advice
     interval: 1m
     input_series:
-      - {series: 'remora_cluster_findings{job="remora", instance="n1", cluster="main", code="ReplicaDead", priority="4"}', values: 1x20}
+      - {series: 'remora_cluster_findings{job="remora", instance="n1", cluster="main", code="ReplicaDead", priority="4", subject="db2:3306"}', values: 1x20}
+      - {series: 'remora_cluster_findings{job="remora", instance="n1", cluster="main", code="ReplicaDead", priority="4", subject="db3:3306", maintenance="downtime"}', values: 1x20}
+      - {series: 'remora_cluster_findings{job="remora", instance="n1", cluster="main", code="SidecarSilent", priority="4", subject="n3", maintenance="drain"}', values: 1x20}
       - {series: 'remora_cluster_findings{job="remora", instance="n1", cluster="main", code="RingOfPrimaries", priority="5"}', values: 1x20}
     alert_rule_test:
       - {eval_time: 9m, alertname: RemoraFinding}
       - eval_time: 11m
         alertname: RemoraFinding
         exp_alerts:
-          - exp_labels: {severity: warning, job: remora, cluster: main, code: ReplicaDead}
+          - exp_labels: {severity: warning, job: remora, cluster: main, code: ReplicaDead, subject: "db2:3306"}
             exp_annotations:
-              summary: ReplicaDead in main
+              summary: "ReplicaDead in main: db2:3306"
               description: "`remora explain ReplicaDead` says what it means and what to do."
               runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/incidents.md#findings
 

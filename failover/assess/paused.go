@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 )
 
 // In observe mode another tool controls the cluster. Remora monitors it, follows the changes of its
@@ -15,6 +16,7 @@ func (c *Cluster) RefuseObserved() failover.Refusal {
 	return failover.Refusal{
 		Rule: "observed", Subject: c.PrimaryAddr, Message: fmt.Sprintf("cluster %s is in observe mode", c.Snapshot.Cluster),
 		Remedy: fmt.Sprintf("stop the other failover tool, then run `remora manage %s`", c.Snapshot.Cluster),
+		Action: new(advice.UseOtherTool.Now()),
 	}
 }
 
@@ -47,5 +49,6 @@ func (c *Cluster) RefuseInactive() *failover.Refusal {
 	return &failover.Refusal{
 		Rule: "paused", Subject: c.PrimaryAddr, Message: fmt.Sprintf("%s is %s", p.Subject(c.Snapshot.Cluster), p),
 		Overridable: true, Remedy: change, Command: command,
+		Action: new(advice.Resume.Now().Using(p.Resume(c.Snapshot.Cluster))),
 	}
 }

@@ -1,11 +1,11 @@
 package assess
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
+	"time"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -77,42 +77,28 @@ func describeRefusal(a topology.Addr, users []string) string {
 		"expired, or its authentication plugin may not be loaded", phrase.Clip(phrase.List(users), maxLength), a)
 }
 
-// ClosedProxy returns the reason why a proxy does not send writes to the primary, and what to do.
-func (c *Cluster) ClosedProxy(p topology.Proxy) (cause string, action Instruction) {
-	restart := func() Instruction {
-		return Instruct("Restart ProxySQL on %s.", p.Node).withService(p, "restart", "proxysql")
+// BlockageOf returns what the leader has recently found in the process list of a server; nil if
+// there is nothing.
+func (c *Cluster) BlockageOf(a topology.Addr) *failover.Blockage {
+	const validFor = 6 * time.Second
+	for n := range c.Heartbeats.Blockages {
+		if b := &c.Heartbeats.Blockages[n]; b.Instance == a && c.Snapshot.TakenAt.Sub(b.At) < validFor {
+			return b
+		}
 	}
-	switch {
-	case p.Absent: // with their old data, two such nodes would form a second fleet
-		return fmt.Sprintf("%s has not joined since the fleet was recovered.", p.Node),
-			Instruct("If %s is lost, make sure that its ProxySQL is stopped, and run `remora node remove %[1]s --force`. "+
-				"Otherwise run `remora node reset` there before you start its sidecar.", p.Node)
-	case p.ProcessEnded:
-		return fmt.Sprintf("ProxySQL on %s is not running.", p.Node),
-			Instruct("Start ProxySQL on %s.", p.Node).withService(p, "start", "proxysql")
-	case p.CutoffMethod != "":
-		return fmt.Sprintf("ProxySQL on %s stopped responding, so Remora fenced it.", p.Node), restart()
-	case p.NeverReached:
-		return fmt.Sprintf("ProxySQL on %s is not responding: %s.", p.Node, strings.TrimSuffix(p.Error, ".")),
-			Instruct("If ProxySQL is not running on %s, start it. Otherwise, correct proxysql.admin in the sidecar "+
-				"configuration on that host.", p.Node)
-	case p.Hung:
-		return fmt.Sprintf("ProxySQL on %s is not responding.", p.Node), restart()
-	case p.LeaseExpired:
-		return fmt.Sprintf("The sidecar on %s is not reporting%s.", p.Node,
-				phrase.When(c.WhyClosed(p) != "", ", and its ProxySQL probably blocks writes, because %s", c.WhyClosed(p))),
-			Instruct("Start the sidecar on %s.", p.Node).withService(p, "start", "remora")
-	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == c.PrimaryAddr):
-		return "", Instruction{}
-	case p.Conflict != "":
-		return fmt.Sprintf("Remora cannot manage ProxySQL on %s: %s.", p.Node, p.Conflict),
-			Instruct("See docs/reference/proxysql.md#conflicts.")
-	case p.Seen.IsZero():
-		return fmt.Sprintf("The sidecar on %s has not reported to the current leader.", p.Node), Instruction{}
-	case p.LoginRefused:
-		return fmt.Sprintf("ProxySQL on %s rejects Remora's login.", p.Node),
-			Instruct("Correct proxysql.user and proxysql.password in the sidecar configuration on %s.", p.Node)
-	}
-	return fmt.Sprintf("ProxySQL on %s is not routing writes%s.", p.Node,
-		phrase.Colon(strings.TrimSuffix(p.Error, "."))), Instruction{}
+	return nil
 }
+
+// WhyUnreadable says why there is no recent reading of a server, with the server's error if it
+// responds.
+func (c *Cluster) WhyUnreadable(a topology.Addr) string {
+	if i := c.Server(a); i != nil && i.Reach == topology.Stuck {
+		if v, ok := xslices.Find(i.Views, func(v topology.View) bool { return v.Alive() && v.Error != "" }); ok {
+			return v.Error
+		}
+	}
+	return c.Reach(a).Describe()
+}
+
+// Unapplied returns how many transactions a server has received and not executed.
+func (s *Server) Unapplied() uint64 { return s.state.Unapplied() }

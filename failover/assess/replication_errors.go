@@ -244,3 +244,13 @@ func (s Stop) String() string {
 		return fmt.Sprintf("error %d", s.number)
 	}
 }
+
+// errorPosition matches the positions with which the servers begin and end the error of an applier.
+var errorPosition = regexp.MustCompile(`^Worker \d+ failed executing transaction .*?end_log_pos \d+; |` +
+	`, Error_code: \d+; handler error.*$`)
+
+// Gist returns the error of an applier without positions. The rest names the table, if the server
+// does.
+func Gist(text string) string {
+	return strings.TrimRight(errorPosition.ReplaceAllString(text, ""), ". ")
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/policy"
@@ -25,19 +26,19 @@ func TestTheAnswerNamesAffectedClientsAndACommand(t *testing.T) {
 		affected, command string
 	}{
 		"all is well":              {three(), "", ""},
-		"dead, failover is manual": {three().kill("a").policy(func(p *policy.Policy) { p.Failover = policy.Manual }), "All clients", "remora failover main"},
-		"dead, in downtime":        {three().kill("a").downtime("a"), "All clients", "remora downtime end main a:3306"},
+		"dead, failover is manual": {three().kill("a").policy(func(p *policy.Policy) { p.Failover = policy.Manual }), "All clients", "remora failover main --to b:3306"},
+		"dead, in downtime":        {three().kill("a").downtime("a"), "All clients", "remora downtime end main a:3306; remora failover main --to b:3306"},
 		"a proxy ended":            {three().proxy("s2", func(p *topology.Proxy) { p.ProcessEnded = true }), "Clients that use the proxy on s2", "ssh s2 systemctl start proxysql"},
-		"a proxy hangs":            {three().proxy("s2", func(p *topology.Proxy) { p.Hung = true }), "Clients that use the proxy on s2", "ssh s2 systemctl restart proxysql"},
-		"a sidecar is gone":        {three().proxy("s3", func(p *topology.Proxy) { p.LeaseExpired = true }), "Possibly clients that use the proxy on s3", "ssh s3 systemctl start remora"},
+		"a proxy hangs":            {three().proxy("s2", func(p *topology.Proxy) { p.Hung = true }), "Possibly clients that use the proxy on s2", "ssh s2 systemctl restart proxysql"},
+		"a sidecar is gone":        {three().proxy("s3", func(p *topology.Proxy) { p.LeaseExpired = true }), "Possibly clients that use the proxy on s3", "ssh s3 systemctl status remora"},
 		"a new leader":             {three().proxy("s3", func(p *topology.Proxy) { *p = topology.Proxy{Node: "s3"} }), "Possibly clients that use the proxy on s3", ""},
 		"someone closed the primary": {primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"),
-			"All clients", "mariadb -h a -P 3306 -e 'SET GLOBAL read_only=0'"},
-		"replicas stopped": {blocked, "All clients", "mariadb -h b -P 3306 -e 'START SLAVE' && mariadb -h c -P 3306 -e 'START SLAVE'"},
+			"All clients", "remora set-writable main"},
+		"replicas stopped": {blocked, "All clients", "remora replica start b:3306 && remora replica start c:3306"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if w := Examine(tt.b.assessed()).Writes; w.Affected != tt.affected || w.Command != tt.command {
-				t.Errorf("affected %q, command %q: %+v", w.Affected, w.Command, w)
+			if w := Examine(tt.b.assessed()).Writes; w.Affected != tt.affected || commands(w.Actions) != tt.command {
+				t.Errorf("affected %q, command %q: %+v", w.Affected, commands(w.Actions), w)
 			}
 		})
 	}
@@ -88,7 +89,10 @@ func TestSinceWhenClientsCannotWrite(t *testing.T) {
 
 func TestTheFleetsAnswerIsTheWorst(t *testing.T) {
 	of := func(cluster string, p failover.Possible, action string, since int) *failover.Availability {
-		w := failover.Writes{Possible: p, Remedy: action, Since: noon.Add(time.Duration(since) * time.Second)}
+		w := failover.Writes{Possible: p, Since: noon.Add(time.Duration(since) * time.Second)}
+		if action != "" {
+			w.Actions = []advice.Action{advice.Fix.Now()}
+		}
 		a := failover.AvailabilityOf(cluster, w, "", nil)
 		return &a
 	}

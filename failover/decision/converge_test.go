@@ -125,8 +125,8 @@ func TestAReadOnlyPrimaryIsNamedOnlyIfItHasEverything(t *testing.T) {
 		"a replica is down":     {primary("a", readOnly).replica("b").replica("c").kill("c"), ""},
 	} {
 		c.b.c.Snapshot.Route = topology.Route{}
-		if w := Examine(assess.Of(&c.b.c)).Writes; w.Command != c.command {
-			t.Errorf("%s: %q", name, w.Command)
+		if w := Examine(assess.Of(&c.b.c)).Writes; commands(w.Actions) != c.command {
+			t.Errorf("%s: %q", name, commands(w.Actions))
 		}
 	}
 }

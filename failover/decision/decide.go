@@ -212,6 +212,9 @@ func decideOpen(c *assess.Cluster) failover.Decision {
 			next = step.Reason
 		}
 		next += plan.DescribeFailure(c, stages[0])
+		if i := diagnosis.Applying(c, stages[0]); i != nil { // an attempt that times out is no failure
+			next = describeApplying(c, i)
+		}
 	}
 	d := failover.Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s is in progress; %s", c.Snapshot.Cluster, in.Kind,
 		in.ID, in.From, in.To, next), Activity: next}
@@ -259,6 +262,7 @@ func decideIdle(c *assess.Cluster, findings []failover.Finding) failover.Decisio
 	w := diagnosis.ClientWrites(c)
 	switch {
 	case w.Possible != failover.WritesPossible:
+		w.Actions = advise(c, w.Actions)
 		d.Message += "; " + w.String()
 	case len(findings) > 0 && findings[0].Priority < diagnosis.Advice:
 		d.Message += "; " + findings[0].Message

@@ -234,7 +234,7 @@ func TestSwitchoverChecks(t *testing.T) {
 	}
 	// A ProxySQL that was never reached may serve clients. A restart would disconnect them.
 	wrong := decide(fine().proxy("s1", func(p *topology.Proxy) { p.Hung, p.NeverReached = true, true }).ask(ask)).Message
-	if !strings.Contains(wrong, "on s1, start it. Otherwise, correct proxysql.admin") ||
+	if !strings.Contains(wrong, "on s1. If it is running, correct proxysql.admin") ||
 		strings.Contains(wrong, "restart") {
 		t.Errorf("what to do about a wrong address: %s", wrong)
 	}

@@ -16,10 +16,11 @@ func Examine(c *assess.Cluster) failover.Verdict {
 	v := failover.Verdict{Cluster: c.Snapshot.Cluster, Findings: diagnosis.Analyze(c),
 		Repairs: repair.Repairs(c)}
 	v.Writes, v.Blockers = diagnosis.ClientWrites(c), diagnosis.HeldBack(c)
-	v.State = diagnosis.StateOf(c, v.Findings, v.Writes.Possible)
 	v.Readiness = rehearse(c, v.Blockers)
+	v.State = diagnosis.StateOf(c, &v)
 	v.Blockers = append(xslices.Filter(v.Blockers, isIntended), v.Readiness.Obstacles...)
 	v.Warnings = diagnosis.Warnings(c, &v)
+	addAdvice(c, &v)
 	v.Decision = Decide(c, v.Findings)
 	promotion.CompleteRefusals(v.Cluster, v.Decision.Refusals)
 	for _, x := range v.Decision.Candidates {

@@ -58,7 +58,7 @@ func TestAPrimaryThatDoesNotCommit(t *testing.T) {
 		{"an acknowledgement", three().stalls(time.Hour, failover.StalledByAcknowledgement), failover.WritesImpossible, false, ""},
 		{"a large transaction", three().stalls(time.Hour, failover.StalledByTransaction), failover.WritesImpossible, false, force},
 		{"the policy forbids it", three().stalls(time.Hour, failover.StalledByStorage).policy(func(p *policy.Policy) { p.Heartbeat.FailoverAfter = 0 }), failover.WritesImpossible, false, force},
-		{"a proxy cannot be fenced", three().stalls(time.Hour, failover.StalledByStorage).with(hung), failover.WritesImpossible, false, "ssh s1 systemctl restart proxysql"},
+		{"a proxy cannot be fenced", three().stalls(time.Hour, failover.StalledByStorage).with(hung), failover.WritesImpossible, false, "ssh s1 systemctl restart proxysql; " + force},
 		{"the durability fence replaces that", three().semiSync(1).stalls(time.Hour, failover.StalledByStorage).with(hung), failover.WritesImpossible, true, ""},
 		{"an old measurement", three().stalls(time.Hour, failover.StalledByStorage).pass(time.Minute), failover.WritesPossible, false, ""},
 		{"that of another primary", three().stalls(time.Hour, failover.StalledByStorage).with(func(c *failover.Case) { c.Heartbeats.Primary = at("b") }), failover.WritesPossible, false, ""},
@@ -66,8 +66,7 @@ func TestAPrimaryThatDoesNotCommit(t *testing.T) {
 	for _, tt := range tests {
 		v := Examine(tt.b.assessed())
 		if v.Writes.Possible != tt.possible || (v.Decision.Intent != nil) != tt.failsOver ||
-			v.Writes.Command+v.Writes.LastResort != tt.command ||
-			v.Writes.Command == force {
+			commands(v.Writes.Actions) != tt.command || strings.HasPrefix(todo(v.Writes.Actions), "failover") {
 			t.Errorf("%s: %+v\n%s", tt.name, v.Writes, v.Decision.Message)
 		}
 	}
@@ -179,7 +178,7 @@ func TestAPrimaryThatRestartsWithLessThanItsReplicas(t *testing.T) {
 		t.Error(v.Decision.Message)
 	}
 	if v := Examine(assess.Of(&restarted().kill("c").c)); v.Decision.Intent != nil ||
-		v.Writes.LastResort != "remora failover main --to b:3306" {
+		todo(v.Writes.Actions) != "fix c:3306, failover b:3306" {
 		t.Errorf("c may have more: %+v", v.Writes)
 	}
 	if _, no := repair.PlanRejoin(assess.Of(&restarted().c),
@@ -250,7 +249,7 @@ func TestWhatSemiSyncCanProve(t *testing.T) {
 	}
 	for _, tt := range tests {
 		if v := Examine(tt.b.assessed()); (v.Decision.Intent != nil) != tt.failsOver || !tt.failsOver &&
-			v.Writes.LastResort == "" {
+			!strings.Contains(todo(v.Writes.Actions), "failover") {
 			t.Errorf("%s: %s\n%+v", tt.name, v.Decision.Message, v.Writes)
 		}
 	}
@@ -297,12 +296,12 @@ func TestWhatTheProxiesExperience(t *testing.T) {
 		{"one cannot connect to it", fails(topology.ServerFailure{Server: at("a"), Writer: true}, 1), failover.WritesPartly, "remora switchover main --to b:3306", true},
 		{"one shuns a reader", fails(topology.ServerFailure{Server: at("b"), Shunned: true}, 1), failover.WritesPossible, "", true},
 		{"one shuns a dead reader", fails(topology.ServerFailure{Server: at("b"), Shunned: true}, 1).kill("b"), failover.WritesPossible, "", false},
-		{"no sidecar can connect either", fails(topology.ServerFailure{Server: at("a"), Writer: true}, 1).freeze("a", 0), failover.WritesUnknown, "", true},
+		{"no sidecar can connect either", fails(topology.ServerFailure{Server: at("a"), Writer: true}, 1).freeze("a", 0), failover.WritesUnknown, "remora failover main --to b:3306", true},
 		{"all shun a reader", fails(topology.ServerFailure{Server: at("b"), Shunned: true}, 3), failover.WritesPossible, "", false},
 	}
 	for _, tt := range tests {
 		v := Examine(tt.b.assessed())
-		if v.State == failover.StateHealthy || v.Writes.Possible != tt.possible || v.Writes.Command != tt.command ||
+		if v.State == failover.StateHealthy || v.Writes.Possible != tt.possible || commands(v.Writes.Actions) != tt.command ||
 			diagnosis.GetsReads(tt.b.assessed(), at("b")) != tt.reads {
 			t.Errorf("%s: %s, %+v", tt.name, v.State, v.Writes)
 		}
@@ -353,12 +352,16 @@ func TestWarnings(t *testing.T) {
 		Outcome: failover.Succeeded, Lost: []failover.LostPart{{Message: "x", Set: gtid.MustParse("0-1-4"),
 			Certainty: failover.LossEstimated}}}
 	for want, b := range map[string]*build{
-		"":                                      three(),
-		"main lost an estimated 4 transactions": three().with(func(c *failover.Case) { c.Losses = []failover.Recovery{lost} }),
-		"c:3306 of main is dead":                three().kill("c"),
-		"main cannot fail over right now":       primary("a"),
+		"":                                 three(),
+		"Cluster main lost an estimated 4": three().with(func(c *failover.Case) { c.Losses = []failover.Recovery{lost} }),
+		"c:3306 of main is dead":           three().kill("c"),
+		"main cannot fail over right now":  primary("a"),
 	} {
-		if got := strings.Join(Examine(b.assessed()).Warnings, " "); !strings.HasPrefix(got, want) || want == "" &&
+		v := Examine(b.assessed())
+		for _, loss := range v.Next.Losses {
+			v.Warnings = append(v.Warnings, loss.Message)
+		}
+		if got := strings.Join(v.Warnings, " "); !strings.HasPrefix(got, want) || want == "" &&
 			got != "" {
 			t.Errorf("the warnings are %q, want %q", got, want)
 		}
@@ -396,8 +399,8 @@ func TestThePrimaryIsComparedWithAllServersForTheAccountsOfClients(t *testing.T)
 		proxy("s1", func(p *topology.Proxy) {
 			p.Users, p.Failures = []string{"shop"}, []topology.ServerFailure{{Server: at("a"), Writer: true, Shunned: true}}
 		})
-	if w := Examine(b.assessed()).Writes; !strings.Contains(w.Cause, "log in as shop") || !strings.Contains(w.Remedy,
-		"ALTER USER") {
+	if w := Examine(b.assessed()).Writes; !strings.Contains(w.Cause, "log in as shop") ||
+		!strings.Contains(todo(w.Actions), "repair_account") {
 		t.Errorf("%+v", w)
 	}
 }
@@ -408,19 +411,19 @@ func TestARefusedUserIsNamedAlthoughNoServerAcceptsIt(t *testing.T) {
 		isNamed  bool
 		remedy   string
 	}{
-		{[]string{"remora"}, true, "ALTER USER"},
-		{[]string{"remora", "web"}, true, "ALTER USER"},
-		{[]string{"remora", "web"}, true, "network"}, // shop may be obsolete
-		{[]string{"", "remora"}, false, "network"},
-		{[]string{"remora", "shop", "web"}, false, "network"},
-		{nil, false, "network"},
+		{[]string{"remora"}, true, "repair_account"},
+		{[]string{"remora", "web"}, true, "repair_account"},
+		{[]string{"remora", "web"}, true, "investigate"}, // shop may be obsolete
+		{[]string{"", "remora"}, false, "investigate"},
+		{[]string{"remora", "shop", "web"}, false, "investigate"},
+		{nil, false, "investigate"},
 	} {
 		b := three().test("a", failover.ServerTest{Accounts: tt.accounts}).proxy("s1", func(p *topology.Proxy) {
 			p.Users = []string{"shop", "web"}
 			p.Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Shunned: true}}
 		})
 		w := Examine(b.assessed()).Writes
-		if strings.Contains(w.Cause, "log in as shop") != tt.isNamed || !strings.Contains(w.Remedy, tt.remedy) {
+		if strings.Contains(w.Cause, "log in as shop") != tt.isNamed || !strings.Contains(todo(w.Actions), tt.remedy) {
 			t.Errorf("%q: %+v", tt.accounts, w)
 		}
 	}
@@ -581,7 +584,7 @@ func TestTheRemedyIfTheOnlyReplicaReceivesNothing(t *testing.T) {
 				st.SemiSync.Clients, st.SemiSync.Waiting, st.SemiSync.Stalled = 0, 1, topology.Duration(tt.waited)
 			})
 		v := Examine(b.assessed())
-		if w := v.Writes; w.Command != tt.command || w.LastResort != tt.lastResort ||
+		if w := v.Writes; commands(w.Actions) != tt.command+tt.lastResort ||
 			hasFinding(&v, "SourceHasPurged") != (tt.gap != "") {
 			t.Errorf("%s: %+v", tt.name, w)
 		}
@@ -620,7 +623,8 @@ func TestTheAdviceToForceAFailoverNamesAMissingDatabase(t *testing.T) {
 			{Instance: at("b"), Databases: []string{"mysql"}},
 		}
 		lacks := `b:3306 lacks "admin" and "shop" of the databases on ` + holder
-		if got := Examine(b.assessed()).Writes; !strings.Contains(got.Remedy, lacks) || got.LastResort != "" {
+		if got := Examine(b.assessed()).Writes; !strings.Contains(inWords(got.Actions), lacks) ||
+			!strings.HasSuffix(todo(got.Actions), "investigate b:3306, failover b:3306") {
 			t.Errorf("%s has it: %+v", holder, got)
 		}
 		b.ask(failover.Request{Kind: failover.KindFailover, Force: true, To: at("b")})
@@ -647,7 +651,7 @@ func TestNoCloneIsAdvisedForAReplicaThatCannotReachThePrimary(t *testing.T) {
 				st.LogGap = gtid.MustParse("0-1-(45..90)")
 				st.SemiSync.Clients, st.SemiSync.Waiting, st.SemiSync.Stalled = 0, 1, topology.Duration(10*time.Second)
 			})
-		if w := Examine(b.assessed()).Writes; w.Command != tt.want {
+		if w := Examine(b.assessed()).Writes; commands(w.Actions) != tt.want {
 			t.Errorf("%s: %+v", name, w)
 		}
 	}

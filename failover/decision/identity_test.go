@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
@@ -52,9 +51,9 @@ func TestAReplacedPrimaryIsNotCalledDead(t *testing.T) {
 	for uuid, advisesID := range map[string]bool{"": true, "u": false} {
 		b := primary("a").replica("b").replica("c").kill("a").replaced("a").replaced("b").replaced("c")
 		b.inst("a").Identity = topology.Identity{ServerID: 3, ServerUUID: uuid}
-		w := diagnosis.ClientWrites(b.assessed())
-		if !strings.HasPrefix(w.Cause, "An unexpected server") || strings.Contains(w.Remedy, "Start primary") ||
-			strings.Contains(w.Remedy, "SET GLOBAL server_id=3") != advisesID || w.Command != "" {
+		w := Examine(b.assessed()).Writes
+		if !strings.HasPrefix(w.Cause, "An unexpected server") || strings.Contains(todo(w.Actions), "start_server") ||
+			strings.Contains(inWords(w.Actions), "SET GLOBAL server_id=3") != advisesID || commands(w.Actions) != "" {
 			t.Errorf("with server_uuid %q, the answer is %+v", uuid, w)
 		}
 	}

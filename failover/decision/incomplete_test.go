@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/gtid"
@@ -174,7 +175,7 @@ func TestARestartedPrimaryInARingStaysReadOnly(t *testing.T) {
 	})
 	w := Examine(b.assessed()).Writes
 	if steps := repair.Repairs(b.assessed()); len(steps) > 0 || !strings.Contains(w.Cause, "it replicates from b:3306") ||
-		!strings.Contains(w.Remedy, "RESET REPLICA ALL") {
+		!strings.Contains(todo(w.Actions), "remove_source a:3306") {
 		t.Errorf("repairs: %v; %+v", steps, w)
 	}
 	b.c.Policy.Repair.ReadOnlyPrimary = policy.ReadOnlyAlways
@@ -189,7 +190,7 @@ func TestAnUnreadableReplicaLeavesAWayToMakeThePrimaryWritable(t *testing.T) {
 		st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute)
 	})
 	b.inst("b").Reach, b.inst("b").State = topology.Stuck, nil
-	if w := Examine(b.assessed()).Writes; !strings.Contains(w.LastResort, "SET GLOBAL read_only=0") {
+	if w := Examine(b.assessed()).Writes; todo(w.Actions) != "fix b:3306, force_writable a:3306" {
 		t.Errorf("%+v", w)
 	}
 }
@@ -343,7 +344,7 @@ func TestTheAdviceForAReadOnlyPrimaryNamesAReplicaThatHasMore(t *testing.T) {
 	b := primary("a").replica("b", has("0-1-105", "0-1-105")).
 		change("a", func(st *topology.State) { st.ReadOnly = true }).
 		policy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyNever })
-	if w := Examine(b.assessed()).Writes; !strings.Contains(w.Remedy, "b:3306 has transactions") {
+	if w := Examine(b.assessed()).Writes; !strings.HasPrefix(todo(w.Actions), "failover b:3306") {
 		t.Errorf("%+v", w)
 	}
 }
@@ -403,7 +404,7 @@ func TestAResetHistoryIsRestoredOnlyIfTheDatabasesExist(t *testing.T) {
 		b.c.ServerTests = []failover.ServerTest{{Instance: at("a"), Databases: []string{"mysql", "shop"}},
 			{Instance: at("b"), Databases: tt.databases, ListedAt: b.inst("a").ReadAt.Add(tt.listed)}}
 		w := diagnosis.ClientWrites(b.assessed())
-		if strings.Contains(w.LastResort, "gtid_purged") != tt.isAdvised || w.Command != "" {
+		if strings.Contains(todo(w.Actions), "restore_gtids") != tt.isAdvised || w.Actions[0].Kind != advice.StartServer {
 			t.Errorf("%s: %+v", name, w)
 		}
 	}
@@ -417,7 +418,7 @@ func TestAFailoverThatLosesItsLastCandidateHasARemedy(t *testing.T) {
 		p := &b.c.Snapshot.Proxies[n]
 		p.Epoch, p.Mode = b.c.Intent.Epoch, topology.Fenced
 	}
-	if w := diagnosis.ClientWrites(b.assessed()); w.LastResort != "remora failover main --to b:3306" {
+	if w := diagnosis.ClientWrites(b.assessed()); todo(w.Actions) != "start_server a:3306, failover b:3306" {
 		t.Errorf("%#v; the plan is %v", w, Examine(b.assessed()).Plan)
 	}
 }

@@ -133,13 +133,13 @@ func TestADeadOldPrimaryHasItsOwnRemedy(t *testing.T) {
 	b := primary("b").replica("a").replica("c").replica("d").kill("a", "d").
 		last(&failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: at("a")}})
 	remedies := map[topology.Addr]string{}
-	for _, x := range diagnosis.Analyze(b.assessed()) {
+	for _, x := range Examine(b.assessed()).Findings {
 		if x.Code == "ReplicaDead" {
-			remedies[x.Instance] = x.Remedy
+			remedies[x.Instance] = inWords(x.Actions)
 		}
 	}
-	if !strings.HasPrefix(remedies[at("a")], "Start the old primary") ||
-		!strings.HasPrefix(remedies[at("d")], "Start the replica") {
+	if !strings.Contains(remedies[at("a")], "read_only=ON") ||
+		!strings.Contains(remedies[at("d")], "remora forget") {
 		t.Errorf("remedies: %q", remedies)
 	}
 }

@@ -109,7 +109,7 @@ func TestTheStatusExplainsTheInstanceThatIsClosestToAPromotion(t *testing.T) {
 			replica(unfit, has("0-1-100", "0-1-60"), with(func(st *topology.State) { st.LogBin = false })).
 			semiSync(1).kill("a").with(logsStartAt(fit, "0-1-90"))
 		source(b.inst(unfit)).SQL = topology.ThreadNo
-		if w := Examine(b.assessed()).Writes; !strings.HasPrefix(w.Remedy, "Start only the SQL thread on "+unfit) {
+		if w := Examine(b.assessed()).Writes; !strings.HasPrefix(inWords(w.Actions), "Start only the SQL thread on "+unfit) {
 			t.Errorf("%+v", w)
 		}
 	}
@@ -119,11 +119,11 @@ func TestAFailoverThatWaitsForARelayLogSaysSo(t *testing.T) {
 	b := primary("a").replica("b").replica("c", has("0-1-100", "0-1-60")).semiSync(1).kill("a").
 		with(logsStartAt("b", "0-1-90")).rule("c", policy.ServerRule{Promotion: policy.MustNot})
 	source(b.inst("c")).SQL = topology.ThreadNo
-	if w := Examine(b.assessed()).Writes; !strings.Contains(w.Remedy, "only the SQL thread on c:3306") {
+	if w := Examine(b.assessed()).Writes; !strings.Contains(inWords(w.Actions), "only the SQL thread on c:3306") {
 		t.Errorf("%+v", w)
 	}
 	delay(time.Hour)(b, b.inst("c"))
-	if w := Examine(b.assessed()).Writes; strings.Contains(w.Remedy, "#a-replica-must-apply") {
+	if w := Examine(b.assessed()).Writes; strings.Contains(inWords(w.Actions), "#a-replica-must-apply") {
 		t.Errorf("a delayed replica would not acknowledge: %+v", w)
 	}
 }

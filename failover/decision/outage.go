@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // OutageOf describes an outage of the primary for the history, in case it ends without a failover.
@@ -20,6 +21,13 @@ func OutageOf(c *assess.Cluster, v *failover.Verdict) (in *failover.Intent, why 
 	if in := commitsStalled(c); in != nil {
 		return in, "the primary resumed committing before a failover started"
 	}
+	if i := slices.IndexFunc(v.Findings,
+		func(x failover.Finding) bool { return x.Code == "PrimaryTooManyConnections" }); i >= 0 &&
+		v.Writes.Possible == failover.WritesImpossible {
+		in = new(diagnosis.RecoveryForFinding(c, v.Findings[i]).Intent)
+		in.Kind, in.LastWritable = failover.KindOutage, v.Writes.Since
+		return in, "a failover does not help against a connection limit"
+	}
 	primary := c.Snapshot.Route.Writer
 	i := slices.IndexFunc(v.Findings, func(x failover.Finding) bool { return x.Instance == primary })
 	if v.State != failover.StateWriterDown || i < 0 {
@@ -27,7 +35,7 @@ func OutageOf(c *assess.Cluster, v *failover.Verdict) (in *failover.Intent, why 
 	}
 	outage := diagnosis.RecoveryForFinding(c, v.Findings[i])
 	in = &outage.Intent
-	in.Kind = failover.KindOutage
+	in.Kind, in.IsUnconfirmed = failover.KindOutage, onlyTimesOut(c)
 	if old := c.Server(primary); old != nil && old.Writable() {
 		in.LastWritable = old.ReadAt
 	}
@@ -35,6 +43,16 @@ func OutageOf(c *assess.Cluster, v *failover.Verdict) (in *failover.Intent, why 
 		return in, diagnosis.RecordOf(c, diagnosis.MainReason(v.Decision.Refusals))
 	}
 	return in, "the primary recovered before a failover started"
+}
+
+// onlyTimesOut says that the sidecars get no answer from the primary in time, and that nothing else
+// shows a failure. A sidecar without processor time sees the same.
+func onlyTimesOut(c *assess.Cluster) bool {
+	return !slices.ContainsFunc(c.Primary.Views, func(v topology.View) bool {
+		return v.Reach != topology.TimedOut && v.Reach != topology.Unknown
+	}) && !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
+		return slices.ContainsFunc(p.Failures, func(f topology.ServerFailure) bool { return f.Server == c.PrimaryAddr })
+	})
 }
 
 // commitsStalled returns the outage of a primary on which no heartbeat commits; otherwise nil.

@@ -52,7 +52,7 @@ func TestAPausePreventsAnAutomaticFailoverAndSaysWhatWouldHappen(t *testing.T) {
 			!strings.Contains(why, "disks") {
 			t.Errorf("%s: %+v, %s", name, in, why)
 		}
-		if w := Examine(assess.Of(&x.b.c)).Writes; !strings.Contains(w.Remedy, "remora resume main") {
+		if w := Examine(assess.Of(&x.b.c)).Writes; !strings.Contains(inWords(w.Actions), "remora resume main") {
 			t.Errorf("%s: the next command is missing: %s", name, w)
 		}
 	}
@@ -62,7 +62,7 @@ func TestAPauseOfTheClusterAndOfTheFleetAreBothNamed(t *testing.T) {
 	b := primary("a").replica("b").kill("a").paused(0)
 	b.c.Paused.Other = &failover.Paused{By: "bob", Reason: "storage", Fleet: true, Until: noon.Add(time.Hour)}
 	v := Examine(b.assessed())
-	if want := "remora resume main && remora resume --all"; !strings.Contains(v.Writes.Remedy, want) {
+	if want := "remora resume main && remora resume --all"; !strings.Contains(commands(v.Writes.Actions), want) {
 		t.Errorf("the action does not end both pauses: %s", v.Writes)
 	}
 	for _, want := range []string{"paused by ann: disks", "the fleet is also paused by bob until"} {
@@ -98,14 +98,14 @@ func TestAReadOnlyPrimaryNamesThePauseOnlyIfNothingElseKeepsItClosed(t *testing.
 	}{
 		"only the pause": {primary("a", restarted).replica("b").paused(0), "paused by ann", "remora resume main"},
 		"a foreign source": {primary("a", restarted, feeds("x")).replica("b"), "it replicates from x:3306",
-			"run `STOP REPLICA; RESET REPLICA ALL` on a:3306. Remora will then make a:3306 writable."},
+			"STOP REPLICA; RESET REPLICA ALL"},
 		"a foreign source on MySQL": {primary("a", restarted, feeds("x")).replica("b").onMySQL(), "it replicates from x:3306",
-			"run `STOP REPLICA; RESET REPLICA ALL` on a:3306."},
+			"STOP REPLICA; RESET REPLICA ALL"},
 		"a foreign source and a pause": {primary("a", restarted, feeds("x")).replica("b").paused(0),
-			"it replicates from x:3306", "Remora will then make a:3306 writable, but only after the cluster is resumed."},
+			"it replicates from x:3306", "STOP REPLICA; RESET REPLICA ALL"},
 	} {
 		w := Examine(assess.Of(&x.b.c)).Writes
-		if !strings.Contains(w.Cause, x.cause) || !strings.Contains(w.Remedy, x.action) {
+		if !strings.Contains(w.Cause, x.cause) || !strings.Contains(inWords(w.Actions), x.action) {
 			t.Errorf("%s: %s", name, w)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
@@ -24,7 +25,7 @@ func TestPurgedErrantTransactionsLeaveAWayForward(t *testing.T) {
 	} {
 		b.policy(func(p *policy.Policy) { p.Clone.Command = "copy {donor}" })
 		b.change("b", func(st *topology.State) { st.SuperReadOnly = true })
-		if x := Examine(b.assessed()).Findings[0]; x.Command != "remora rejoin main b:3306 --clone --allow-data-loss" {
+		if x := Examine(b.assessed()).Findings[0]; todo(x.Actions) != "force_clone b:3306" {
 			t.Errorf("%+v", x)
 		}
 		for _, r := range []failover.RejoinRequest{{Discard: true}, {Clone: true}, {Clone: true, AllowDataLoss: true}} {
@@ -39,8 +40,8 @@ func TestPurgedErrantTransactionsLeaveAWayForward(t *testing.T) {
 func TestAFindingHasNoCloneCommandThatWouldBeRefused(t *testing.T) {
 	for command, want := range map[string]string{"": "", "copy {donor}": "remora rejoin main b:3306 --clone"} {
 		b := three().measured("b", 0, 3).policy(func(p *policy.Policy) { p.Clone.Command = command })
-		if x := Examine(b.assessed()).Findings[0]; x.Command != want ||
-			strings.Contains(x.Remedy, "clone.command") != (want == "") {
+		if x := Examine(b.assessed()).Findings[0]; commands(x.Actions) != want ||
+			strings.Contains(inWords(x.Actions), "clone.command") != (want == "") {
 			t.Errorf("clone.command %q: %+v", command, x)
 		}
 	}
@@ -53,7 +54,7 @@ func TestAMissingTableAfterAFailoverLeadsBackToTheOldPrimary(t *testing.T) {
 	for n := range b.c.Snapshot.Proxies {
 		b.c.Snapshot.Proxies[n].Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Errno: 1146}}
 	}
-	if w := Examine(b.assessed()).Writes; w.Command != "remora switchover main --to b:3306 --force" {
+	if w := Examine(b.assessed()).Writes; todo(w.Actions) != "restore_backup a:3306, force_switchover b:3306" {
 		t.Errorf("%+v", w)
 	}
 }
@@ -66,7 +67,7 @@ func TestAReadOnlyPrimaryWithoutARouteIsNamedUnlessItHasLostTransactions(t *test
 			change("a", func(st *topology.State) { st.ReadOnly = true })
 		b.c.Snapshot.Route = topology.Route{}
 		if _, no := routing.Adopt(b.assessed()); !strings.Contains(no.Remedy, want) ||
-			(no.Command == "") != (executed == "a:1-101") {
+			(no.Action.Statement == "") != (executed == "a:1-101") {
 			t.Errorf("%s: %+v", executed, no)
 		}
 	}
@@ -79,7 +80,7 @@ func TestTheStatusSaysHowToGetACandidateIfNotEvenForceHelps(t *testing.T) {
 		"a downtime":          primary("a").replica("b").downtime("b"),
 	} {
 		b.change("b", func(st *topology.State) { st.ServerID = 1 }).kill("a")
-		if w := Examine(b.assessed()).Writes; !strings.Contains(w.LastResort, "SET GLOBAL server_id=") {
+		if w := Examine(b.assessed()).Writes; todo(w.Actions) != "start_server a:3306, change_server_id b:3306" {
 			t.Errorf("%s: %+v", name, w)
 		}
 	}
@@ -112,7 +113,7 @@ func TestNoFindingAdvisesToDeleteTheLastCopyInARelayLog(t *testing.T) {
 		} {
 			found := Examine(b.assessed()).Findings
 			if slices.ContainsFunc(found, func(x failover.Finding) bool {
-				return strings.HasPrefix(x.Remedy, "Do not start replication")
+				return strings.HasPrefix(inWords(x.Actions), "Do not start replication")
 			}) != isLastCopy {
 				t.Errorf("error %d, last copy %t: %+v", errno, isLastCopy, found)
 			}
@@ -134,13 +135,13 @@ func TestEveryOutageHasAWayForward(t *testing.T) {
 		if v.Writes.Possible != failover.WritesImpossible || v.Decision.Intent != nil || v.Decision.Wait {
 			return
 		}
-		if v.Writes.Remedy == "" && len(v.Repairs) == 0 {
+		if len(v.Writes.Actions) == 0 && len(v.Repairs) == 0 {
 			t.Fatalf("no remedy: %+v", v.Writes)
 		}
-		if v.State == failover.StateWriterDown && strings.Contains(v.Writes.Remedy, "remora rejoin") {
+		if v.State == failover.StateWriterDown && strings.Contains(commands(v.Writes.Actions), "remora rejoin") {
 			t.Fatalf("a rejoin needs the primary: %+v", v.Writes)
 		}
-		for _, command := range []string{v.Writes.Command, v.Writes.LastResort} {
+		for _, command := range strings.Split(commands(v.Writes.Actions), "; ") {
 			if to, ok := strings.CutPrefix(command, "remora failover main --to "); ok {
 				b.ask(failover.Request{Kind: failover.KindFailover, Force: true, To: topology.Addr(to)})
 				if d := Examine(b.assessed()).Decision; d.Intent == nil {
@@ -174,7 +175,7 @@ func TestARefusedSwitchoverDoesNotAdviseToOpenAPrimaryThatLacksData(t *testing.T
 func TestALaggingReplicaDoesNotHideWhyThereIsNoFailover(t *testing.T) {
 	b := three().replica("d", has("0-1-100", "0-1-50"), lag(time.Hour)).semiSync(1).
 		change("a", func(st *topology.State) { st.SemiSync.Unlisted = 1 }).kill("a")
-	if w := Examine(b.assessed()).Writes; !strings.Contains(w.Cause, "will not fail over") || w.LastResort == "" {
+	if w := Examine(b.assessed()).Writes; !strings.Contains(w.Cause, "will not fail over") || commands(w.Actions) == "" {
 		t.Errorf("%+v", w)
 	}
 }
@@ -186,7 +187,7 @@ func TestABinaryLogConsumerIsNotAPossiblePrimary(t *testing.T) {
 		t.Errorf("c is not connected: %+v", no)
 	}
 	b.change("a", func(st *topology.State) { st.Replicas = []topology.Addr{at("b"), at("c")} })
-	if _, no := routing.Adopt(b.assessed()); no.Subject != at("a") || no.Command == "" {
+	if _, no := routing.Adopt(b.assessed()); no.Subject != at("a") || no.Action.Statement == "" {
 		t.Errorf("c reads the binary log of a: %+v", no)
 	}
 }
@@ -195,8 +196,8 @@ func TestTheAdviceForAServerIDKeepsTheRelayLog(t *testing.T) {
 	b := primary("a").replica("b", has("0-1-100", "0-1-90")).kill("a").change("b", func(st *topology.State) {
 		st.ServerID, st.Sources[0].IO, st.Sources[0].SQL = 1, topology.ThreadNo, topology.ThreadNo
 	})
-	if w := Examine(b.assessed()).Writes; !strings.Contains(w.LastResort, "server_id=") ||
-		strings.Contains(w.LastResort, "START") {
+	if w := Examine(b.assessed()).Writes; !strings.Contains(commands(w.Actions), "server_id=") ||
+		strings.Contains(commands(w.Actions), "START") {
 		t.Errorf("%+v", w)
 	}
 }
@@ -230,7 +231,8 @@ func TestAVoterOfTheReplacedFleetMustNotSimplyBeStarted(t *testing.T) {
 	b := three()
 	p := b.proxyOf("s2")
 	p.Absent, p.Silent, p.LeaseExpired = true, true, true
-	if w := Examine(b.assessed()).Writes; !strings.Contains(w.Remedy, "remora node reset") || w.Command != "" {
+	if w := Examine(b.assessed()).Writes; !strings.Contains(inWords(w.Actions), "remora node reset") ||
+		commands(w.Actions) != "" {
 		t.Errorf("%+v", w)
 	}
 	p.Epoch, p.Seen = 0, time.Time{}
@@ -250,8 +252,8 @@ func TestALossCanBeAcceptedIfNoReplicaCanApplyTheTransactions(t *testing.T) {
 			src.SQLErrno, src.SQLError = errno, "it failed"
 		}
 		w := Examine(b.assessed()).Writes
-		if strings.Contains(w.LastResort, "read_only=0") != isOffered || strings.Contains(w.Command, "read_only=0") ||
-			errno != 0 && w.LastResort == "" {
+		if isOffered && !strings.HasSuffix(todo(w.Actions), ", force_writable a:3306") ||
+			w.Actions[0].Kind == advice.ForceWritable {
 			t.Errorf("error %d: %+v", errno, w)
 		}
 	}
@@ -265,7 +267,7 @@ func TestAClusterWithoutARouteHasNoOutageWhileAProxyUsesAWritableServer(t *testi
 		b := primary("a").replica("b").orphan("c").kill("b")
 		b.c.Snapshot.Route = topology.Route{Cluster: "main"}
 		b.c.Snapshot.Proxies = []topology.Proxy{{Node: "n1"}, {Node: "n2", Writer: writer}}
-		if w := Examine(b.assessed()).Writes; w.Possible != want || w.Remedy == "" {
+		if w := Examine(b.assessed()).Writes; w.Possible != want || len(w.Actions) == 0 {
 			t.Errorf("writer %q: %+v", writer, w)
 		}
 	}
@@ -276,7 +278,7 @@ func TestACloneIsTheLastResortIfCommitsWaitAndTheOtherReplicaIsDown(t *testing.T
 		semiSync(1).kill("c").policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).
 		change("a", func(st *topology.State) { st.SemiSync.Clients, st.SemiSync.WaitsWithoutReplicas = 0, true })
 	source(b.inst("b")).SQLErrno = 1146
-	if w := Examine(b.assessed()).Writes; w.Command != "" || w.LastResort != "remora rejoin main b:3306 --clone" {
+	if w := Examine(b.assessed()).Writes; todo(w.Actions) != "start_server c:3306, fix b:3306, clone b:3306" {
 		t.Errorf("%#v", w)
 	}
 }
@@ -291,7 +293,7 @@ func TestACloneIsNotAdvisedWhileAnotherReplicaIsOnlyReconnecting(t *testing.T) {
 				st.SemiSync.Clients, st.SemiSync.Waiting, st.SemiSync.Stalled = 0, 1, topology.Duration(stalled)
 			})
 		source(b.inst("b")).SQLErrno = 1146
-		if w := Examine(b.assessed()).Writes; w.Command+w.LastResort != want || w.Remedy == "" {
+		if w := Examine(b.assessed()).Writes; commands(w.Actions) != want || len(w.Actions) == 0 {
 			t.Errorf("after %s: %#v", stalled, w)
 		}
 	}
@@ -303,7 +305,8 @@ func TestAFormerPrimaryHidesTheReadOnlyPrimaryOnlyIfItIsNotBehind(t *testing.T) 
 			oracle(map[string]string{"a": old, "b": "a:1-100,b:1-5", "c": "a:1-100,b:1-5"}).
 			change("b", func(st *topology.State) { st.ReadOnly = true })
 		b.c.Snapshot.Route = topology.Route{}
-		if _, no := routing.Adopt(b.assessed()); (no.Subject == at("b")) != isNamed || (no.Command != "") != isNamed {
+		if _, no := routing.Adopt(b.assessed()); (no.Subject == at("b")) != isNamed ||
+			(no.Action.Statement != "") != isNamed {
 			t.Errorf("%s: %+v", old, no)
 		}
 	}
@@ -322,7 +325,7 @@ func TestRivalReadOnlyPrimariesAreListedWithTheirEvidence(t *testing.T) {
 		b.c.Snapshot.Route = topology.Route{}
 		_, no := routing.Adopt(b.assessed())
 		if !strings.Contains(no.Remedy, "which of a:3306 and b:3306") || !strings.Contains(no.Remedy, tt.want) ||
-			no.Command != "" {
+			no.Action.Statement != "" {
 			t.Errorf("%s: %s", name, no.Remedy)
 		}
 	}
@@ -390,12 +393,13 @@ func TestTheCommandForTwoReplicasWithOneIDDoesNotDependOnTheSymptom(t *testing.T
 	} {
 		sameID := with(func(st *topology.State) { st.ServerID = 7 })
 		b := symptom(primary("a").replica("b", sameID).replica("c", sameID).semiSync(1))
-		if w := Examine(b.assessed()).Writes; !strings.Contains(w.Command, "-h c -P 3306 -e 'SET GLOBAL server_id=") {
+		if w := Examine(b.assessed()).Writes; !strings.Contains(commands(w.Actions),
+			"-h c -P 3306 -e 'SET GLOBAL server_id=") {
 			t.Errorf("%s: %#v", name, w)
 		}
 		source(b.inst("c")).SQL = topology.ThreadNo
-		if w := Examine(b.assessed()).Writes; strings.Contains(w.Command, "-h c ") {
-			t.Errorf("%s: the command starts a stopped replica: %s", name, w.Command)
+		if w := Examine(b.assessed()).Writes; strings.Contains(commands(w.Actions), "-h c ") {
+			t.Errorf("%s: the command starts a stopped replica: %s", name, commands(w.Actions))
 		}
 	}
 }
@@ -404,7 +408,7 @@ func TestTheEndOfAPauseComesBeforeANewServerID(t *testing.T) {
 	sameID := with(func(st *topology.State) { st.ServerID = 7 })
 	b := primary("a").replica("b", sameID).replica("c", sameID).semiSync(1).kill("a")
 	b.c.Paused = &failover.Paused{By: "ann"}
-	if w := Examine(b.assessed()).Writes; !strings.HasPrefix(w.Command, "remora resume") {
+	if w := Examine(b.assessed()).Writes; !strings.HasPrefix(commands(w.Actions), "remora resume") {
 		t.Errorf("%#v", w)
 	}
 }
@@ -439,11 +443,12 @@ func TestTheStatusNamesAReplicaWithTheDatabaseThatClientsMiss(t *testing.T) {
 	b.c.ServerTests = []failover.ServerTest{{Instance: at("a"), At: noon, Databases: []string{"mysql"}},
 		{Instance: at("c"), At: noon, Databases: []string{"mysql", "shop"}}}
 	b.c.Snapshot.Proxies[0].Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Errno: 1146}}
-	if w := Examine(b.assessed()).Writes; w.Command != "remora switchover main --to c:3306" {
+	if w := Examine(b.assessed()).Writes; commands(w.Actions) != "remora switchover main --to c:3306" {
 		t.Errorf("%#v", w)
 	}
 	source(b.inst("c")).Filters = "replicate_do_db=shop"
-	if w := Examine(b.assessed()).Writes; w.Command != "" || !strings.Contains(w.Remedy, `c:3306 has database "shop"`) {
+	if w := Examine(b.assessed()).Writes; commands(w.Actions) != "" ||
+		!strings.Contains(w.Cause, `c:3306 has database "shop"`) {
 		t.Errorf("a filtered replica: %#v", w)
 	}
 }

@@ -50,10 +50,11 @@ func TestReasonsWhyASourceDoesNotSend(t *testing.T) {
 		if want == again && steps != again || want != again && steps != "" {
 			t.Errorf("%s: repairs are %q", said, steps)
 		}
-		for _, x := range diagnosis.Analyze(b.assessed()) {
+		for _, x := range Examine(b.assessed()).Findings {
 			if x.Code == "ReplicationBroken" && (want == again) != strings.Contains(x.Message,
 				"Remora is restarting replication") ||
-				x.Code == "ReplicationBroken" && want != again && !strings.Contains(x.Message, want) {
+				x.Code == "ReplicationBroken" && want != again && !strings.Contains(strings.ToLower(inWords(x.Actions)),
+					strings.ToLower(want)) {
 				t.Errorf("%s: %s", said, x.Message)
 			}
 		}
@@ -76,10 +77,10 @@ func TestReplicationErrorsAreExplained(t *testing.T) {
 		b    *build
 		want string
 	}{
-		{primary("a").replica("b", failedBy(0, 1062)), "replica b:3306: its SQL thread is stopped by error 1062 (duplicate key); the replica's data differs from the source's. Do not just skip the transaction. Compare the row on both servers, then fix the row or rebuild the replica by cloning. That deletes its data, so first save any transactions that only this replica has. Last_SQL_Error: what the SQL thread said"},
-		{primary("a").replica("b", failedBy(0, 1213)), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); Remora is restarting replication. Last_SQL_Error: what the SQL thread said"},
-		{primary("a").replica("b", failedBy(0, 1213)).downtime("b"), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock); Remora is not restarting replication: b:3306 is in downtime"},
-		{primary("a").replica("b", failedBy(4711, 0)), "replica b:3306: its IO thread is stopped by error 4711; Remora will not restart replication. Last_IO_Error: what the IO thread said"},
+		{primary("a").replica("b", failedBy(0, 1062)), "replica b:3306: its SQL thread is stopped by error 1062 (duplicate key): what the SQL thread said. Remora will not restart replication"},
+		{primary("a").replica("b", failedBy(0, 1213)), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock): what the SQL thread said. Remora is restarting replication"},
+		{primary("a").replica("b", failedBy(0, 1213)).downtime("b"), "replica b:3306: its SQL thread is stopped by error 1213 (a deadlock): what the SQL thread said. Remora is not restarting replication: b:3306 is in downtime"},
+		{primary("a").replica("b", failedBy(4711, 0)), "replica b:3306: its IO thread is stopped by error 4711. Last_IO_Error: what the IO thread said. Remora will not restart replication"},
 		{primary("a").replica("b", failedBy(-1, -1)), "replica b:3306: replication is stopped; it was stopped manually and will stay stopped, because `repair.stopped` is set to `leave`"},
 	} {
 		var got string

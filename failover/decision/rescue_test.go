@@ -71,13 +71,13 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 		words      string
 	}{
 		{"of a diverged primary", "save errant transactions of a:3306", diverged(), "these transactions are not saved yet"},
-		{"saved transactions are not saved again", "", diverged().rescued("a", "0-1-(101..105)", ""), "these transactions are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
-		{"an incomplete file is reported", "", diverged().rescued("a", "0-1-105", "TRUNCATED"), "these transactions are not all saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes); TRUNCATED"},
-		{"later transactions are saved separately", "save errant transactions of a:3306 until 0-1-(104..105)", diverged().rescued("a", "0-1-(101..103)", ""), "0-1-(104..105) are not saved yet; the other transactions are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
+		{"saved transactions are not saved again", "", diverged().rescued("a", "0-1-(101..105)", ""), "these transactions are saved as SQL in /r/x.sql on s1 (5 transactions with 7 changes)"},
+		{"an incomplete file is reported", "", diverged().rescued("a", "0-1-105", "TRUNCATED"), "these transactions are not all saved as SQL in /r/x.sql on s1 (5 transactions with 7 changes); TRUNCATED"},
+		{"later transactions are saved separately", "save errant transactions of a:3306 until 0-1-(104..105)", diverged().rescued("a", "0-1-(101..103)", ""), "0-1-(104..105) are not saved yet; the other transactions are saved as SQL in /r/x.sql on s1 (5 transactions with 7 changes)"},
 		{"transactions saved in two files", "", diverged().rescued("a", "0-1-(101..103)", "").rescued("a", "0-1-(104..105)", ""),
-			"these transactions are saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes) and saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes)"},
+			"these transactions are saved as SQL in /r/x.sql on s1 (5 transactions with 7 changes) and saved as SQL in /r/x.sql on s1 (5 transactions with 7 changes)"},
 		{"one of two files is incomplete", "", diverged().rescued("a", "0-1-(101..103)", "").rescued("a", "0-1-(101..105)", "TRUNCATED"),
-			"(5 transactions, 7 changes) and not all saved as SQL in /r/x.sql on s1 (5 transactions, 7 changes); TRUNCATED"},
+			"(5 transactions with 7 changes) and not all saved as SQL in /r/x.sql on s1 (5 transactions with 7 changes); TRUNCATED"},
 		{"files of another server do not count", "save errant transactions of a:3306", diverged().rescued("c", "0-1-(101..105)", ""), "not saved yet"},
 		{"the policy saves nothing", "", diverged().repair(off), "repair.save_errant is disabled in the policy"},
 		{"a failure is reported", "save errant transactions of a:3306", diverged().tried("save errant transactions of a:3306", 1, 1e9, 1e9, "grant BINLOG MONITOR"), "these transactions are not saved: grant BINLOG MONITOR"},

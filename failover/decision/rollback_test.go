@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
@@ -222,7 +223,7 @@ func TestAPrimaryThatLostDataIsReplacedByAFailover(t *testing.T) {
 	}
 	b = lost().repair(func(r *policy.Repair) { r.ReadOnlyPrimary = policy.ReadOnlyNever }).
 		change("a", func(st *topology.State) { st.Sources = []topology.Source{{Addr: at("b"), GTID: true}} })
-	if w := Examine(b.assessed()).Writes; w.Command != "" || !strings.HasPrefix(w.LastResort, "remora failover") {
+	if w := Examine(b.assessed()).Writes; w.Actions[0].Kind != advice.Failover {
 		t.Errorf("after a restore from a replica's backup, the advice is %#v", w)
 	}
 }

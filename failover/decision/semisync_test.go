@@ -423,7 +423,7 @@ func TestBlockedCommitsNameADowntimeThatPreventsTheRepair(t *testing.T) {
 		semi("a", func(s *topology.SemiSync) { s.Clients, s.Waiting = 0, 1 }).change("b", func(st *topology.State) {
 		st.Sources[0].IO, st.Sources[0].IOErrno, st.Sources[0].IOError = topology.ThreadNo, 2003, "cannot connect"
 	})
-	if w := diagnosis.ClientWrites(b.assessed()); w.Command != "remora downtime end main b:3306" {
+	if w := diagnosis.ClientWrites(b.assessed()); todo(w.Actions) != "end_downtime b:3306" {
 		t.Errorf("%+v", w)
 	}
 }

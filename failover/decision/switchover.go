@@ -98,14 +98,14 @@ func proxyChecks(c *assess.Cluster) []assess.Precondition {
 		case p.Conflict != "":
 			behind = append(behind, fmt.Sprintf("Remora cannot update the proxy on %s: %s", p.Node, p.Conflict))
 		case p.RoutesNothing(): // its writer is fenced after a restart
-			cause, _ := c.ClosedProxy(p)
+			cause, _ := diagnosis.ClosedProxy(c, p)
 			off = append(off, phrase.Clause(cause))
 		case p.LeaseExpired:
 			behind, lost = append(behind, fmt.Sprintf("the sidecar on %s is not reporting (last report %s)", p.Node,
 				c.Ago(p.Seen))), append(lost, p.Node)
 		case p.Hung:
-			cause, action := c.ClosedProxy(p)
-			behind, hung = append(behind, phrase.Clause(cause)), append(hung, phrase.Clause(action.Text))
+			cause, actions := diagnosis.ClosedProxy(c, p)
+			behind, hung = append(behind, phrase.Clause(cause)), append(hung, phrase.Clause(advise(c, actions)[0].Text))
 		case p.Agent && p.Epoch == 0 && p.Error == "": // among hundreds, one is always starting
 			off = append(off, fmt.Sprintf("agent %s is starting", p.Node))
 		case p.Epoch < c.Snapshot.Route.Epoch:

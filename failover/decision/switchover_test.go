@@ -2,6 +2,7 @@ package decision
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/remora-ha/remora/failover"
@@ -25,7 +26,8 @@ func TestASwitchoverCannotBeForcedWhileAProxyDoesNotAnswer(t *testing.T) {
 	b.c.Request = &failover.Request{ID: "r", Kind: failover.KindSwitchover, By: "ann", Force: true}
 	d := decide(b)
 	i := slices.IndexFunc(d.Refusals, func(r failover.Refusal) bool { return r.Rule == "proxies" })
-	if d.Intent != nil || i < 0 || d.Refusals[i].Overridable || d.Refusals[i].Remedy != "restart ProxySQL on s3" {
+	if d.Intent != nil || i < 0 || d.Refusals[i].Overridable || !strings.HasPrefix(d.Refusals[i].Remedy,
+		"send a query through ProxySQL on s3") {
 		t.Errorf("%+v, %+v", d.Intent, d.Refusals)
 	}
 }

@@ -36,66 +36,65 @@ func TestWrites(t *testing.T) {
 		cause  string
 		action string // "-": no action
 	}{
-		"all is well":       {three(), failover.WritesPossible, "", "-"},
-		"a table is locked": {three().with(func(c *failover.Case) { c.Heartbeats = failover.Heartbeats{Primary: at("a"), LockedWrites: 2} }), failover.WritesUnknown, "blocking 2 writes", "process list of a:3306"},
+		"all is well":       {three(), failover.WritesPossible, "", ""},
+		"a table is locked": {three().with(func(c *failover.Case) { c.Heartbeats = failover.Heartbeats{Primary: at("a"), LockedWrites: 2} }), failover.WritesUnknown, "blocking 2 writes", "investigate a:3306"},
 		"a heartbeat hangs": {three().with(func(c *failover.Case) {
 			c.Heartbeats = failover.Heartbeats{Primary: at("a"), Unexplained: "access denied"}
-		}), failover.WritesUnknown, "access denied", "Check the disk"},
-		"one node is cut off":        {three().unreachable("a", "s2"), failover.WritesUnknown, "unreachable from s2", "network between s2 and a:3306"},
-		"it only lacks a replica":    {three().unreachable("b", "s2"), failover.WritesPossible, "", "-"},
-		"a replica is dead":          {three().kill("c"), failover.WritesPossible, "", "-"},
-		"someone closed the primary": {primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), failover.WritesImpossible, "someone must have set it read-only", "`SET GLOBAL read_only=0` on a:3306"},
+		}), failover.WritesUnknown, "access denied", "investigate a:3306"},
+		"one node is cut off":        {three().unreachable("a", "s2"), failover.WritesUnknown, "unreachable from s2", "investigate a:3306"},
+		"it only lacks a replica":    {three().unreachable("b", "s2"), failover.WritesPossible, "", ""},
+		"a replica is dead":          {three().kill("c"), failover.WritesPossible, "", ""},
+		"someone closed the primary": {primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), failover.WritesImpossible, "someone must have set it read-only", "set_writable a:3306"},
 		"the primary is closed after a restart": {primary("a", with(func(st *topology.State) { st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute) })).replica("b"),
-			failover.WritesImpossible, "Remora is making it writable", "-"},
+			failover.WritesImpossible, "Remora is making it writable", "wait"},
 		"closed and in downtime": {primary("a", with(func(st *topology.State) { st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute) })).replica("b").downtime("a"),
-			failover.WritesImpossible, "is in downtime", "remora downtime end main a:3306"},
-		"offline":                     {primary("a", with(func(st *topology.State) { st.OfflineMode = true })).replica("b"), failover.WritesImpossible, "offline_mode is on", "Fix the cause on a:3306"},
-		"no connection is free":       {primary("a", with(func(st *topology.State) { st.Connections, st.MaxConnections = 9, 9 })).replica("b"), failover.WritesPartly, "max_connections", "max_connections"},
-		"dead":                        {three().kill("a"), failover.WritesImpossible, "Remora is failing over", "-"},
-		"dead, failover is manual":    {three().kill("a").policy(func(p *policy.Policy) { p.Failover = policy.Manual }), failover.WritesImpossible, "failover: manual", "run `remora failover main`"},
-		"dead, in downtime":           {three().kill("a").downtime("a"), failover.WritesImpossible, "in downtime", "Run `remora downtime end main a:3306`"},
-		"dead, just after a failover": {three().kill("a").after(time.Minute), failover.WritesImpossible, "automatic failover is blocked until 12:09:00 UTC", "Run `remora ack main`"},
-		"dead, and nobody to promote": {primary("a").replica("b").kill("a", "b"), failover.WritesImpossible, "b:3306", "."},
-		"replicas stopped, semi-sync": {blocked(primary("a").replica("b", stopped).replica("c", stopped).semiSync(1)), failover.WritesImpossible, "stopped manually on b:3306 and c:3306", "`START SLAVE` on b:3306 and c:3306. Remora will not start replication automatically, because the policy sets `repair.stopped: leave`"},
-		"the same on MySQL":           {blocked(primary("a").replica("b", stopped).semiSync(1).onMySQL()), failover.WritesImpossible, "Waiting does not lose data", "`START REPLICA` on b:3306"},
-		"replicas dead, semi-sync":    {blocked(three().semiSync(1).kill("b", "c")), failover.WritesImpossible, "Remora cannot reach b:3306 and c:3306", "Start b:3306 and c:3306"},
+			failover.WritesImpossible, "is in downtime", "end_downtime a:3306, set_writable a:3306"},
+		"offline":                     {primary("a", with(func(st *topology.State) { st.OfflineMode = true })).replica("b"), failover.WritesImpossible, "offline_mode is on", "fix a:3306"},
+		"no connection is free":       {primary("a", with(func(st *topology.State) { st.Connections, st.MaxConnections = 9, 9 })).replica("b"), failover.WritesUnknown, "connection limit", "fix a:3306"},
+		"dead":                        {three().kill("a"), failover.WritesImpossible, "Remora is failing over", "wait"},
+		"dead, failover is manual":    {three().kill("a").policy(func(p *policy.Policy) { p.Failover = policy.Manual }), failover.WritesImpossible, "failover: manual", "start_server a:3306, failover b:3306"},
+		"dead, in downtime":           {three().kill("a").downtime("a"), failover.WritesImpossible, "in downtime", "end_downtime a:3306, failover b:3306"},
+		"dead, just after a failover": {three().kill("a").after(time.Minute), failover.WritesImpossible, "automatic failover is blocked until 12:09:00 UTC", "acknowledge, failover b:3306"},
+		"dead, and nobody to promote": {primary("a").replica("b").kill("a", "b"), failover.WritesImpossible, "b:3306", "start_server a:3306"},
+		"replicas stopped, semi-sync": {blocked(primary("a").replica("b", stopped).replica("c", stopped).semiSync(1)), failover.WritesImpossible, "stopped manually on b:3306 and c:3306", "start_replica b:3306 c:3306"},
+		"the same on MySQL":           {blocked(primary("a").replica("b", stopped).semiSync(1).onMySQL()), failover.WritesImpossible, "Waiting does not lose data", "start_replica b:3306"},
+		"replicas dead, semi-sync":    {blocked(three().semiSync(1).kill("b", "c")), failover.WritesImpossible, "Remora cannot reach b:3306 and c:3306", "start_server b:3306 c:3306"},
 		"paused, semi-sync is off on the replica": {blocked(primary("a").replica("b", with(func(st *topology.State) { st.SemiSync.ReplicaEnabled = false })).semiSync(1).paused(0)),
-			failover.WritesImpossible, "Waiting does not lose data", "Run `remora resume main`"},
+			failover.WritesImpossible, "Waiting does not lose data", "resume"},
 		"paused, degrade": {blocked(primary("a").replica("b").semiSync(1).kill("b").paused(0).policy(func(p *policy.Policy) { p.SemiSync.Blocked = policy.BlockedDegrade })),
-			failover.WritesImpossible, "degrade semi-sync, because cluster main is paused by ann", "Start b:3306."},
+			failover.WritesImpossible, "degrade semi-sync, because cluster main is paused by ann", "start_server b:3306"},
 		"only the heartbeat waits": {blocked(three().semiSync(1).kill("b", "c")).change("a", func(st *topology.State) { st.BinlogFilters, st.SemiSync.Waiting = "binlog_ignore_db=lab", 1 }),
-			failover.WritesUnknown, "are not affected", "Start b:3306 and c:3306"},
+			failover.WritesUnknown, "are not affected", "start_server b:3306 c:3306"},
 		"clients wait despite a filter": {blocked(three().semiSync(1).kill("b", "c")).change("a", func(st *topology.State) { st.BinlogFilters, st.SemiSync.Waiting = "binlog_ignore_db=mysql", 5 }),
-			failover.WritesImpossible, "Waiting does not lose data", "Start b:3306 and c:3306"},
+			failover.WritesImpossible, "Waiting does not lose data", "start_server b:3306 c:3306"},
 		"closed, and a replica refuses the login": {denied("b")(primary("a", with(func(st *topology.State) { st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute) })).replica("b")),
-			failover.WritesImpossible, "might be writable", "Restore the sidecars' access to b:3306"},
-		"one replica stopped": {primary("a").replica("b", stopped).replica("c").semiSync(1), failover.WritesPossible, "", "-"},
-		"all proxies closed":  {closed3(three(), func(p *topology.Proxy) { *p = topology.Proxy{Node: p.Node, Seen: p.Seen, Mode: topology.Fenced} }), failover.WritesImpossible, "s3 is not routing writes", "-"},
-		"one proxy ended":     {three().proxy("s2", func(p *topology.Proxy) { p.ProcessEnded = true }), failover.WritesPartly, "ProxySQL on s2 is not running", "Start ProxySQL on s2"},
+			failover.WritesImpossible, "might be writable", "fix b:3306, force_writable a:3306"},
+		"one replica stopped": {primary("a").replica("b", stopped).replica("c").semiSync(1), failover.WritesPossible, "", ""},
+		"all proxies closed":  {closed3(three(), func(p *topology.Proxy) { *p = topology.Proxy{Node: p.Node, Seen: p.Seen, Mode: topology.Fenced} }), failover.WritesImpossible, "s3 is not routing writes", "wait"},
+		"one proxy ended":     {three().proxy("s2", func(p *topology.Proxy) { p.ProcessEnded = true }), failover.WritesPartly, "ProxySQL on s2 is not running", "start_proxy s2"},
 		"a proxy was never reached": {three().proxy("s2", func(p *topology.Proxy) {
 			*p = topology.Proxy{Node: "s2", Seen: p.Seen, Hung: true, NeverReached: true,
 				Error: "nothing is listening on x:6039"}
 		}), failover.WritesPartly, "ProxySQL on s2 is not responding: nothing is listening on x:6039",
-			"on s2, start it. Otherwise, correct proxysql.admin"},
-		"one sidecar is gone":          {three().proxy("s3", func(p *topology.Proxy) { p.LeaseExpired = true }), failover.WritesUnknown, "The sidecar on s3 is not reporting. Clients can write through ProxySQL on the other 2 nodes.", "Start the sidecar on s3"},
-		"a proxy refuses the login":    {three().proxy("s1", func(p *topology.Proxy) { p.Mode, p.LoginRefused = "", true }), failover.WritesPartly, "rejects", "proxysql.password in the sidecar configuration on s1"},
-		"locked out in a failover":     {three().kill("a").begin().test("b", failover.ServerTest{Login: "Access denied"}), failover.WritesImpossible, "in progress", "log in to b:3306: Access denied. Fix Remora's account"},
-		"Remora is locked out":         {denied("a")(three()), failover.WritesUnknown, "Access denied", "Fix Remora's account on a:3306"},
-		"locked out of every database": {denied("a")(denied("b")(denied("c")(three()))), failover.WritesUnknown, "Access denied", "Fix Remora's account on a:3306"},
+			"start_proxy s2"},
+		"one sidecar is gone":          {three().proxy("s3", func(p *topology.Proxy) { p.LeaseExpired = true }), failover.WritesUnknown, "The sidecar on s3 is not reporting. Clients can write through ProxySQL on the other 2 nodes.", "check_sidecar s3"},
+		"a proxy refuses the login":    {three().proxy("s1", func(p *topology.Proxy) { p.Mode, p.LoginRefused = "", true }), failover.WritesPartly, "rejects", "fix s1"},
+		"locked out in a failover":     {three().kill("a").begin().test("b", failover.ServerTest{Login: "Access denied"}), failover.WritesImpossible, "in progress", "fix b:3306, wait"},
+		"Remora is locked out":         {denied("a")(three()), failover.WritesUnknown, "Access denied", "fix a:3306"},
+		"locked out of every database": {denied("a")(denied("b")(denied("c")(three()))), failover.WritesUnknown, "Access denied", "fix a:3306"},
 		"locked out, and writes fail": {closed3(denied("a")(three()), func(p *topology.Proxy) {
 			p.Failures = []topology.ServerFailure{{Server: at("a"), Writer: true, Errno: 1290}}
-		}), failover.WritesImpossible, "is getting error 1290", "remora failover"},
+		}), failover.WritesImpossible, "is getting error 1290", "fix a:3306, failover b:3306"},
 		"locked out, and one proxy fails": {denied("a")(three()).proxy("s1", func(p *topology.Proxy) {
 			p.Failures = []topology.ServerFailure{{Server: at("a"), Writer: true}}
-		}), failover.WritesPartly, "s1 cannot connect", "Fix Remora's account on a:3306"},
-		"nobody has read the primary": {primary("a", gone()).replica("b"), failover.WritesUnknown, "No sidecar can currently read", "-"},
-		"a failover is in progress":   {three().kill("a").begin(), failover.WritesImpossible, "The failover from a:3306 to b:3306 is in progress", "-"},
+		}), failover.WritesPartly, "s1 cannot connect", "fix a:3306"},
+		"nobody has read the primary": {primary("a", gone()).replica("b"), failover.WritesUnknown, "No sidecar can currently read", "wait"},
+		"a failover is in progress":   {three().kill("a").begin(), failover.WritesImpossible, "The failover from a:3306 to b:3306 is in progress", "wait"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := Examine(tt.b.assessed()).Writes
-			if w.Possible != tt.want || !strings.Contains(w.Cause, tt.cause) || (tt.action == "-") != (w.Remedy == "") ||
-				tt.action != "-" && !strings.Contains(w.Remedy, tt.action) {
-				t.Errorf("%+v", w)
+			if w.Possible != tt.want || !strings.Contains(w.Cause, tt.cause) || todo(w.Actions) != tt.action {
+				t.Errorf("%q; %s, %s", todo(w.Actions), w.Possible, w.Cause)
 			}
 			d := decide(tt.b)
 			if w.Possible != failover.WritesPossible && strings.Contains(d.Message, "nothing to do") {

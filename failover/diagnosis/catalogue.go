@@ -3,14 +3,15 @@ package diagnosis
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/promotion"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -25,8 +26,11 @@ type Problem struct {
 	// singular and the plural of a word.
 	Title   string
 	Meaning string
-	Remedy  string // what an operator has to do
-	Command string // the command for Remedy, if there is one; CLUSTER and INSTANCE stand for names
+	Remedy  string // what an operator has to do in general
+	// Actions are proposed for the subject of each finding. Without any, the action is to follow
+	// Remedy.
+	Actions []advice.Kind
+	propose func(*assess.Cluster, hit) []advice.Action // replaces Actions
 	// Recovery is what Remora starts because of the problem; empty: nothing.
 	Recovery failover.Kind
 	// Repaired says that Remora corrects the problem itself, where the policy allows that.
@@ -40,7 +44,6 @@ type hit struct {
 	node     string
 	sentence string
 	evidence []string
-	remedy   string // replaces that of the problem
 	variant  failover.Code
 	isFinal  bool // no recovery can help
 }
@@ -89,14 +92,10 @@ func Explain(code failover.Code) (Problem, bool) {
 }
 
 // Analyze compares the catalogue with the case. The most urgent finding comes first. The order of
-// the lists in the case does not matter.
+// the lists in the case does not matter. The actions are only proposals.
 func Analyze(c *assess.Cluster) []failover.Finding {
 	var found []failover.Finding
 	for _, p := range catalogue {
-		if c.Observed && (p.Repaired || p.Recovery != "") {
-			p.Remedy = "In observe mode, Remora changes nothing. Any automatic action described here happens only " +
-				"after you run `remora manage`. " + p.Remedy
-		}
 		for _, h := range p.match(c) {
 			if words := promotion.DescribeDowntime(c, h.instance); words != "" {
 				h.sentence += "; " + words
@@ -107,9 +106,8 @@ func Analyze(c *assess.Cluster) []failover.Finding {
 			x := failover.Finding{
 				Code: p.Code, Instance: h.instance, Node: h.node, Priority: p.Priority,
 				Title:   phrase.Title(p.Title, cmp.Or(string(h.instance), h.node)),
-				Command: promotion.WithNames(p.Command, c.Snapshot.Cluster, h.instance),
 				Message: h.sentence, Evidence: h.evidence, Recovery: p.Recovery,
-				Remedy: cmp.Or(h.remedy, strings.ReplaceAll(p.Remedy, " CLUSTER", " "+c.Snapshot.Cluster)),
+				Actions: p.actionsFor(c, h),
 			}
 			if h.variant != "" && h.variant != p.Code {
 				x.Code, x.Situation = h.variant, p.Code
@@ -117,7 +115,7 @@ func Analyze(c *assess.Cluster) []failover.Finding {
 			if h.isFinal {
 				x.Recovery = ""
 			}
-			found = append(found, checkRejoin(c, x))
+			found = append(found, x)
 		}
 	}
 	slices.SortStableFunc(found, func(a, b failover.Finding) int { return cmp.Compare(a.Priority, b.Priority) })
@@ -126,29 +124,42 @@ func Analyze(c *assess.Cluster) []failover.Finding {
 	return found
 }
 
-// checkRejoin replaces or removes the command of a finding if it is a rejoin that Remora would
-// refuse now. The remedy then says why.
-func checkRejoin(c *assess.Cluster, x failover.Finding) failover.Finding {
-	if i := c.Server(x.Instance); strings.HasPrefix(x.Command, "remora rejoin ") &&
-		!c.PurgedExtra(i).Empty() {
-		do := repair.CloneWithoutSaving(c, i)
-		_, no := repair.PlanRejoin(c, failover.RejoinRequest{Instance: i.Addr, Clone: true, AllowDataLoss: true})
-		if no != nil && no.Rule != "clone_command" {
-			do = assess.Instruct("The instance cannot be cloned right now. %s %s", phrase.Sentence(no.Message),
-				phrase.Sentence(no.Remedy))
+// actionsFor proposes what to do about one finding.
+func (p *Problem) actionsFor(c *assess.Cluster, h hit) (list []advice.Action) {
+	remedy := strings.ReplaceAll(p.Remedy, " CLUSTER", " "+c.Snapshot.Cluster)
+	if c.Observed && (p.Repaired || p.Recovery != "") {
+		remedy = "In observe mode, Remora changes nothing. " + remedy
+	}
+	of := func(k advice.Kind) advice.Action {
+		a := k.Now().Saying("%s", phrase.When(k.Info().Text == "DETAIL", "%s", remedy))
+		if h.instance != "" {
+			a.Instances = []topology.Addr{h.instance}
+		} else if h.node != "" {
+			a.Nodes = []string{h.node}
 		}
-		x.Command, x.Remedy = do.Command, "Remora cannot revert the errant transactions, because their binary logs "+
-			"were purged. If Remora saved them earlier, `remora rescued list` shows the file. "+do.Text
-		return x
+		if r := lastSaved(c, h.instance); k == advice.ReviewSaved && r != nil {
+			a = a.Using("remora rescued check " + path.Base(r.File))
+		}
+		return a
 	}
-	if !strings.HasSuffix(x.Command, " --clone") {
-		return x
+	if list = xslices.Map(p.Actions, of); p.propose != nil {
+		list = p.propose(c, h)
 	}
-	if _, no := repair.PlanRejoin(c, failover.RejoinRequest{Instance: x.Instance, Clone: true}); no != nil {
-		x.Command, x.Remedy = "", x.Remedy+" However, Remora cannot clone the instance right now. "+
-			phrase.Sentence(no.Message)+" "+phrase.Sentence(no.Remedy)
+	if len(list) == 0 {
+		return []advice.Action{of(advice.Fix)}
 	}
-	return x
+	return slices.DeleteFunc(list, func(a advice.Action) bool { return a.Kind == advice.ReviewSaved && a.Command == "" })
+}
+
+// lastSaved returns the newest file with transactions that an instance still has; nil if there is
+// none.
+func lastSaved(c *assess.Cluster, a topology.Addr) *failover.Rescued {
+	for n := range slices.Backward(c.Rescued) {
+		if r := &c.Rescued[n]; r.Instance == a && r.Transactions > 0 && !r.Obsolete {
+			return r
+		}
+	}
+	return nil
 }
 
 // hits returns one hit if yes is true, otherwise none.

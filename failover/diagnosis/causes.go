@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/repair"
 )
@@ -18,6 +20,8 @@ type consequence struct {
 
 // consequences are ordered so that a cause is never the effect of a later row.
 var consequences = []consequence{
+	{[]failover.Code{assess.CodePrimaryLostTransactions}, []failover.Code{"NoWriteableMaster", "ReplicationBroken",
+		"ErrantGTIDStructureWarning", "OldPrimaryDiverged", "AllMasterReplicasNotReplicating"}, false},
 	{[]failover.Code{"DuplicateServerID", "SourceHasPurged", "ReplicaIncomplete"}, []failover.Code{"ReplicationBroken"}, true},
 	{[]failover.Code{"SourceHasPurged"}, []failover.Code{"ConnectedToWrongPrimary", "ReplicaLagging"}, true},
 	{[]failover.Code{"ReplicationBroken", "ReplicationStopped", "ReplicaWaitsForAcknowledgement"},
@@ -71,8 +75,8 @@ type FindingGroup struct {
 	Findings []failover.Finding
 	// Details are the messages of the findings. Those that differ only in their subject appear once.
 	Details      []string
-	Commands     []string
-	Consequences []string // their titles
+	Actions      []advice.Action // those of all its findings
+	Consequences []string        // their titles
 }
 
 // GroupFindings groups sorted findings. A group has the position of its most urgent member.
@@ -97,7 +101,7 @@ func GroupFindings(list []failover.Finding) (groups []*FindingGroup) {
 		}) {
 			g.Details = append(g.Details, x.Message)
 		}
-		g.Title, g.Findings, g.Commands = title, append(g.Findings, x), appendNew(g.Commands, x.Command)
+		g.Title, g.Findings, g.Actions = title, append(g.Findings, x), append(g.Actions, x.Actions...)
 	}
 	return groups
 }

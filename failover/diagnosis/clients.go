@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/promotion"
@@ -74,20 +75,19 @@ func writesBeforeMeasurement(c *assess.Cluster) failover.Writes {
 	}
 	if from != "" {
 		if users := c.DescribeUsersAtRisk(from, c.PrimaryAddr); users != "" {
-			return withRemedy(failover.Writes{Possible: failover.WritesUnknown, Cause: phrase.Sentence(users),
-				Affected: "Clients that log in as one of the rejected users"}, repairAccount(c))
+			return unknown("Clients that log in as one of the rejected users", phrase.Sentence(users),
+				advice.RepairAccount.On(c.PrimaryAddr))
 		}
 	}
 	if h := &c.Heartbeats; h.Primary == c.PrimaryAddr && h.LockedWrites > 0 {
-		return withRemedy(failover.Writes{Possible: failover.WritesUnknown, Affected: "Clients that write to a locked table",
-			Cause: fmt.Sprintf("A table lock is blocking %s on primary %s, and hardly anything else is committing.",
-				phrase.Plural(h.LockedWrites, "write", "writes"), c.PrimaryAddr)},
-			assess.Instruct("Look for a dump, a schema change or an open transaction in the process list of %s.", c.PrimaryAddr))
+		return unknown("Clients that write to a locked table", fmt.Sprintf("A table lock is blocking %s on primary %s, and "+
+			"hardly anything else is committing.", phrase.Plural(h.LockedWrites, "write", "writes"), c.PrimaryAddr),
+			advice.Investigate.On(c.PrimaryAddr).Saying("look for a dump, a schema change or an open transaction in the "+
+				"process list of %s", c.PrimaryAddr))
 	}
 	if h := &c.Heartbeats; h.Primary == c.PrimaryAddr && h.Unexplained != "" {
-		return withRemedy(failover.Writes{Possible: failover.WritesUnknown, Cause: phrase.Sentence(fmt.Sprintf(
-			"Remora's heartbeat write is hanging on primary %s, and Remora cannot check why: %s", c.PrimaryAddr, h.Unexplained))},
-			assess.Instruct("Check the disk and the process list of %s.", c.PrimaryAddr))
+		return unknown("", phrase.Sentence(fmt.Sprintf("Remora's heartbeat write is hanging on primary %s, and Remora "+
+			"cannot check why: %s", c.PrimaryAddr, h.Unexplained)), checkDisk(c))
 	}
 	cutOff := slices.DeleteFunc(c.SidecarsCutOff(c.Primary), func(node string) bool {
 		return !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == node })
@@ -96,15 +96,13 @@ func writesBeforeMeasurement(c *assess.Cluster) failover.Writes {
 		return failover.Writes{Possible: failover.WritesPossible}
 	}
 	nodes := phrase.List(cutOff)
-	return withRemedy(failover.Writes{Possible: failover.WritesUnknown,
-		Cause:    fmt.Sprintf("Primary %s is unreachable from %s. The other nodes can reach it.", c.PrimaryAddr, nodes),
-		Affected: "Possibly clients that use the proxy on " + nodes},
-		assess.Instruct("Check the network between %s and %s.", nodes, c.PrimaryAddr))
+	return unknown("Possibly clients that use the proxy on "+nodes, fmt.Sprintf("Primary %s is unreachable from %s. The "+
+		"other nodes can reach it.", c.PrimaryAddr, nodes), checkNetwork(nodes, c.PrimaryAddr))
 }
 
-func repairAccount(c *assess.Cluster) assess.Instruction {
-	return assess.Instruct("Create or unlock the account on %s. If the account's authentication plugin is missing, "+
-		"choose another plugin with `ALTER USER ... IDENTIFIED WITH`.", c.PrimaryAddr)
+// unknown is the answer if Remora cannot tell whether some clients can write.
+func unknown(affected, cause string, actions ...advice.Action) failover.Writes {
+	return failover.Writes{Possible: failover.WritesUnknown, Affected: affected, Cause: cause, Actions: actions}
 }
 
 // failureAt returns why a proxy cannot use a server as its writer or reader; nil if it can.
@@ -132,69 +130,57 @@ func describeProxyFailure(p topology.Proxy, x *topology.ServerFailure) string {
 // isSchemaError says that an error number means a missing database or table.
 func isSchemaError(errno int) bool { return errno == 1049 || errno == 1146 }
 
-// writerFailure returns why the clients of a proxy cannot use the primary, and what to do; empty if
-// they can.
-func writerFailure(c *assess.Cluster, p topology.Proxy) (cause string, action assess.Instruction) {
+// writerFailure says why the clients of a proxy cannot use the primary, and proposes what to do.
+// The cause is empty if they can.
+func writerFailure(c *assess.Cluster, p topology.Proxy) (cause string, actions []advice.Action) {
 	x := failureAt(p, c.PrimaryAddr, true)
 	if x == nil {
-		return "", assess.Instruction{}
+		return "", nil
 	}
 	cause = phrase.Sentence(describeProxyFailure(p, x))
-	if x.Lagged {
-		return cause, assess.Instruct("Set max_replication_lag to 0 for the writer hostgroup in ProxySQL on %s.", p.Node)
+	switch users := c.DescribeRefusedUsers(c.PrimaryAddr); {
+	case x.Lagged:
+		return cause, []advice.Action{advice.Fix.At(p.Node).Saying("set max_replication_lag to 0 for the writer " +
+			"hostgroup in ProxySQL")}
+	case isSchemaError(x.Errno):
+		actions, holders := switchBack(c)
+		return cause + holders, append(actions, advice.RestoreBackup.On(c.PrimaryAddr).
+			Saying("restore the missing database or table on %s", c.PrimaryAddr))
+	case users != "":
+		return cause + " " + phrase.Sentence(users), []advice.Action{advice.RepairAccount.On(c.PrimaryAddr)}
 	}
-	if isSchemaError(x.Errno) {
-		return cause, assess.Instruct("Restore the missing database or table on %s.", c.PrimaryAddr).Then(switchBackAdvice(c))
-	}
-	if users := c.DescribeRefusedUsers(c.PrimaryAddr); users != "" {
-		return cause + " " + phrase.Sentence(users), repairAccount(c)
-	}
-	// No server is known to accept these users. They may be obsolete, so the other advice stays.
+	// No server is known to accept these users. They may be obsolete, so the other actions stay.
 	if users := c.DescribeUsersWithoutAccount(c.PrimaryAddr); users != "" {
 		cause += " " + phrase.Sentence(users)
-		action = assess.Instruct("If applications still need the account, %s.", phrase.Clause(repairAccount(c).Text))
+		actions = append(actions, advice.RepairAccount.On(c.PrimaryAddr).Saying("check whether applications still need it"))
 	}
 	if x.Errno != 0 {
-		return cause, action.Then(assess.Instruct("Check stats_mysql_errors in ProxySQL on %s.", p.Node))
+		return cause, append(actions, advice.Investigate.At(p.Node).Saying("check stats_mysql_errors in ProxySQL"))
 	}
-	action = action.Then(assess.Instruct("Check the ProxySQL error log and the network between %s and %s.", p.Node,
-		c.PrimaryAddr))
+	actions = append(actions, checkNetwork(p.Node, c.PrimaryAddr))
 	if ch := promotion.Choose(c, promotion.Criteria{Kind: failover.KindSwitchover}); c.Primary.Fresh() && ch.Ok() &&
 		!slices.Contains(c.SidecarsCutOff(ch.Best.Server), p.Node) {
-		action = action.Then(switchoverAdvice(c, ch.Best.Addr, "If that takes too long", ""))
+		actions = append(actions, advice.Switchover.On(ch.Best.Addr))
 	}
-	return cause, action
+	return cause, actions
 }
 
-// switchBackAdvice names a replica with a database that the primary lacks. If none can be promoted,
-// it returns the switchover to the old primary, with --force if that is necessary. It may be empty.
-func switchBackAdvice(c *assess.Cluster) (advice assess.Instruction) {
-	isPossible := func(to topology.Addr, isForced bool) bool {
-		ch := promotion.Choose(c, promotion.Criteria{Kind: failover.KindSwitchover, Target: to, Forced: isForced})
-		return ch.Ok()
-	}
+// switchBack proposes the replicas with a database that the primary lacks, and the old primary. It
+// also returns sentences about these replicas, each after a space.
+func switchBack(c *assess.Cluster) (list []advice.Action, holders string) {
 	for _, i := range c.Others() {
-		name, t := c.MissingDatabase(c.PrimaryAddr, i.Addr), c.Tested(i.Addr)
-		if t == nil || !slices.Contains(t.Databases, name) {
-			continue
-		}
-		advice = assess.Instruct("%s has database %s, which the primary lacks.", i.Addr, phrase.Quote(name))
-		if isPossible(i.Addr, false) {
-			return advice.Then(switchoverAdvice(c, i.Addr, "If that is the database that applications miss", ""))
+		if name, t := c.MissingDatabase(c.PrimaryAddr, i.Addr), c.Tested(i.Addr); t != nil &&
+			slices.Contains(t.Databases, name) {
+			holders += fmt.Sprintf(" %s has database %s, which the primary lacks.", i.Addr, phrase.Quote(name))
+			list = append(list, advice.Switchover.On(i.Addr).Saying("do this only if applications miss that database"))
 		}
 	}
-	for _, isForced := range []bool{false, true} {
-		if h := c.Promotion(); h != nil && isPossible(h.From, isForced) {
-			return advice.Then(switchoverAdvice(c, h.From, "If the old primary still has the missing data",
-				phrase.When(isForced, " --force")))
-		}
+	if h := c.Promotion(); h != nil {
+		const condition = "do this only if this old primary still has the missing data"
+		list = append(list, advice.Switchover.On(h.From).Saying(condition),
+			advice.ForceSwitchover.On(h.From).Saying(condition))
 	}
-	return advice
-}
-
-func switchoverAdvice(c *assess.Cluster, to topology.Addr, condition, options string) assess.Instruction {
-	return assess.InstructCommand(fmt.Sprintf("remora switchover %s --to %s", c.Snapshot.Cluster, to.ShellWord())+options,
-		"%s, run COMMAND.", condition)
+	return list, holders
 }
 
 // GetsReads says that a proxy sends reads to an instance, and can use it.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/routing"
@@ -36,15 +37,17 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
 	if len(s.Proxies) > 0 {
 		p = s.Proxies[0]
 	}
+	startFleet := advice.Fix.Now().Saying("bring a majority of the sidecars back online")
 	w := failover.Writes{Possible: failover.WritesImpossible, Affected: "Clients that use the proxy on " + p.Node}
 	switch {
 	case len(writable) == 0:
 		w.Cause = "This host cannot reach any writable server."
-		w.Remedy = "Bring a majority of the sidecars back online. If that is not possible and the primary is down, " +
-			"promote a replica manually as described in docs/how-to/emergency.md."
+		w.Actions = []advice.Action{startFleet, advice.PromoteByHand.On(primary).Saying("if the primary is down, promote " +
+			"a replica manually as described in docs/how-to/emergency.md")}
 	case len(writable) > 1:
 		w.Possible, w.Cause = failover.WritesUnknown, "Several servers are writable: "+topology.JoinAddrs(writable)+"."
-		w.Remedy = "Run `SET GLOBAL read_only=1` on all of these servers except the primary."
+		w.Actions = []advice.Action{advice.ChoosePrimary.On(writable...).Saying("run `SET GLOBAL read_only=1` on all of " +
+			"these servers except the primary")}
 	case p.Mode == "":
 		w.Possible, w.Affected = failover.WritesUnknown, ""
 		w.Cause = fmt.Sprintf("%s accepts writes, but Remora cannot query ProxySQL on this host%s.", primary,
@@ -56,14 +59,14 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
 		if why := c.Contradiction(); why != "" && p.Override == nil {
 			w.Cause += " Remora cannot confirm that the last known topology is still valid, because " + why + "."
 		}
-		w = withRemedy(w, assess.InstructCommand(fmt.Sprintf("remora proxy open %s --primary %s", s.Cluster,
-			primary.ShellWord()), "Start the sidecars. If that is not possible, run COMMAND."))
+		w.Actions = []advice.Action{startFleet, advice.OpenProxy.On(primary)}
 	case c.Server(primary).Commits.WaitForever && c.Server(primary).Commits.LackReplicas():
 		w.Cause = fmt.Sprintf("Commits on %s are waiting for a semi-sync acknowledgement.", primary)
-		w.Remedy = "Start a replica, or fix replication on a running replica."
+		w.Actions = []advice.Action{advice.Fix.Now().Saying("start a replica, or fix replication on a running replica")}
 	default:
 		w = failover.Writes{Possible: failover.WritesPossible}
 	}
+	w.Actions = advice.Describe(s.Cluster, c.Traits.Client, w.Actions...)
 	return primary, w
 }
 

@@ -3,8 +3,10 @@ package diagnosis
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
@@ -19,11 +21,13 @@ type HeartbeatPlan struct {
 	// Watched is the primary whose clients are checked for writes that hang, also in observe mode.
 	Watched  *assess.Server
 	Replicas []*assess.Server // their table or their lag is read
+	Blocked  []*assess.Server // their process list is read, to explain a wait
 }
 
 // PlanHeartbeat returns what the leader may write and read now. While a recovery still moves the
 // replicas, clients already use the new primary, so it gets test writes.
 func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
+	plan.Blocked = mayBeBlocked(c)
 	if c.IsChangingPrimary() || c.PrimaryAddr == "" || c.Primary.ManagedBy() != "" {
 		return plan
 	}
@@ -39,6 +43,27 @@ func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
 		}
 	}
 	return plan
+}
+
+// mayBeBlocked returns a primary whose writes hang, and the replicas for whose applier somebody has
+// waited for a while. These are at most three servers, with the new primary of a recovery first.
+func mayBeBlocked(c *assess.Cluster) (list []*assess.Server) {
+	isSlow := c.Intent != nil && c.Snapshot.TakenAt.Sub(c.RecoveryStart()) > time.Second
+	for _, i := range c.Servers {
+		switch lag, _ := i.Lag(); {
+		case !i.Fresh():
+		case i == c.Primary:
+			if c.Heartbeats.LockedWrites > 0 || c.Heartbeats.Stall != nil || c.RefusesWrites(i) != "" {
+				list = append(list, i)
+			}
+		case i.Channel() == nil || i.Channel().SQL != topology.ThreadYes || i.IsDelayed():
+		case isSlow && i.Addr == c.Intent.To && i.Unapplied() > 0:
+			list = slices.Insert(list, 0, i)
+		case isSlow && i.Unapplied() > 0, max(lag, c.MeasuredLag(i.Addr)) > lagLimit(c):
+			list = append(list, i)
+		}
+	}
+	return list[:min(len(list), 3)]
 }
 
 // mayReplicateHeartbeats says that a heartbeat can do no harm. Without GTID, an old primary with an
@@ -84,23 +109,24 @@ func DescribeStall(c *assess.Cluster, s *failover.Stall) string {
 
 // writesThatStall is the answer during a stall.
 func writesThatStall(c *assess.Cluster, s *failover.Stall) failover.Writes {
-	w := impossible(phrase.Sentence(DescribeStall(c, s)), assess.Instruction{})
+	w := impossible(phrase.Sentence(DescribeStall(c, s)))
 	w.Since = s.Since
 	left := c.Policy.Heartbeat.FailoverAfter.D() - c.Snapshot.TakenAt.Sub(s.Since)
 	switch {
 	case s.Cause == failover.StalledByLock:
-		w.Remedy = fmt.Sprintf("Kill the session that holds the lock on %s. A failover would not help.", c.PrimaryAddr)
+		w.Actions = []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("find and end the session that holds the "+
+			"lock on %s. A failover would not help", c.PrimaryAddr)}
 	case s.Cause == failover.StalledByAcknowledgement:
-		w = withRemedy(w, stalledReplicasAction(c))
+		w.Actions = stalledReplicasActions(c)
 	case s.Cause == failover.StalledByTransaction:
-		w = withRemedy(w, assess.Instruct("Wait for the commit to finish.").Else(forcedFailoverAdvice(c,
-			"If the disk has failed")))
+		w.Actions = append([]advice.Action{advice.Wait.Now().Saying("writes return when the commit has finished, unless " +
+			"the disk has failed")}, failoverActions(c)...)
 	case c.Intent != nil:
 	case left > 0 && c.Primary.GTIDMode == "ON" && len(HeldBack(c)) == 0:
 		w.Cause += fmt.Sprintf(" Remora will fail over in %s unless a commit succeeds.", phrase.Duration(left))
+		w.Actions = []advice.Action{advice.Wait.Now()}
 	default:
-		w = withRemedy(w, assess.Instruct("Check the disk of %s.",
-			c.PrimaryAddr).Else(forcedFailoverAdvice(c, "If that takes too long")))
+		w.Actions = append([]advice.Action{checkDisk(c)}, failoverActions(c)...)
 	}
 	return w
 }
@@ -132,7 +158,7 @@ var heartbeatProblems = []Problem{
 	},
 	{
 		Code: "HeartbeatUnavailable", Priority: Advice, Title: "Remora cannot write heartbeat rows on SUBJECT",
-		Command: "remora doctor CLUSTER",
+		Actions: []advice.Kind{advice.RunDoctor},
 		Meaning: "Remora cannot use its heartbeat table, so it cannot detect a full disk or a replica that skips " +
 			"transactions. To measure lag, Remora relies on the values that replicas report.",
 		Remedy: "If a privilege is missing, grant it. If the table remora.heartbeat has unexpected columns, rename the " +

@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 )
 
@@ -26,7 +27,7 @@ var pauseProblems = []Problem{{
 	},
 }, {
 	Code: "Observed", Priority: Advice, Title: "This cluster is in observe mode",
-	Command: "remora manage CLUSTER --dry-run",
+	Actions: []advice.Kind{advice.Manage},
 	Meaning: "Another tool manages the cluster. Remora monitors the cluster and reports the actions it would take, but " +
 		"does not change servers, proxies or KV stores.",
 	Remedy: "To let Remora manage the cluster, stop the other tool while the cluster is healthy.",

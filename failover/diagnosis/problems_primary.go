@@ -6,6 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -16,6 +17,15 @@ func primaryLostTransactions(c *assess.Cluster) []hit {
 		return hitf(c.PrimaryAddr, "primary %s restarted and lost %s that %s still has: %s", c.PrimaryAddr,
 			phrase.Count(lost.Count(), "transaction"), i.Addr, assess.ClipSet(lost))
 	})
+}
+
+// MissingHistory returns the transactions that the primary once had, if no failover can restore
+// them.
+func MissingHistory(c *assess.Cluster) gtid.Set {
+	if holder, _ := c.LostByPrimary(); !c.Primary.Fresh() || holder != nil || c.IsResetHarmless() {
+		return gtid.Set{}
+	}
+	return c.Primary.Shortened().Union(c.LostUnobserved())
 }
 
 // primaryProblems concern a primary that is unreachable or does not answer.
@@ -68,7 +78,7 @@ var primaryProblems = []Problem{
 		Remedy: "Find the error in the primary's error log and fix its cause, such as a full disk or too many open " +
 			"files. Run `remora pause` to prevent a failover. Then restart the primary, run `remora resume`, and " +
 			"clone each replica from the primary. See " +
-			"docs/how-to/after-failover.md#replicas-that-lack-rows.",
+			"docs/reference/missing-rows.md.",
 		match: func(c *assess.Cluster) []hit {
 			return hits(c.Primary.Fresh() && c.Primary.LogClosed, func() hit {
 				return hitf(c.PrimaryAddr, "primary %s closed its binary log after an error, so replicas are not "+
@@ -91,16 +101,12 @@ var primaryProblems = []Problem{
 		Meaning: "Transactions have disappeared from the primary's GTID history, for example after `RESET MASTER`. " +
 			"Replicas silently skip new transactions that reuse these GTIDs.",
 		Remedy: "Back up a replica first, because the replicas may have rows that the primary is missing. Then follow " +
-			"docs/how-to/after-failover.md#replicas-that-lack-rows.",
+			"docs/reference/missing-rows.md.",
 		match: func(c *assess.Cluster) []hit {
-			holder, _ := c.LostByPrimary()
-			if !c.Primary.Fresh() || holder != nil || c.IsResetHarmless() {
-				return nil
-			}
-			lost := c.Primary.Shortened().Union(c.LostUnobserved())
+			lost := MissingHistory(c)
 			return hits(!lost.Empty(), func() hit {
 				return hitf(c.PrimaryAddr, "the executed GTID set on primary %s is missing %s (%s). It may "+
-					"have crashed, or someone may have run `RESET MASTER`", c.PrimaryAddr,
+					"have crashed, or someone may have restored an older backup or run `RESET MASTER`", c.PrimaryAddr,
 					phrase.Count(lost.Count(), "transaction"), assess.ClipSet(lost))
 			})
 		},
@@ -165,7 +171,7 @@ func outOfConnections(c *assess.Cluster) bool {
 
 func firstProbeError(c *assess.Cluster) string {
 	for _, v := range c.Primary.Views {
-		if v.Error != "" {
+		if v.Error != "" && !c.Primary.Fresh() {
 			return ": " + v.Error
 		}
 	}
@@ -194,10 +200,9 @@ func deadPrimary(c *assess.Cluster) []hit {
 	h, rest := hit{instance: c.PrimaryAddr, isFinal: t.valid+t.stranded == 0}, "no replica is receiving events from it"
 	switch {
 	case t.all == 0:
-		rest, h.remedy = "it has no replica that can be promoted", "Start the primary."
+		rest = "it has no replica that can be promoted"
 	case h.isFinal:
 		rest = "all of its replicas are unavailable, so no instance can be promoted"
-		h.remedy = "Check whether the servers are running, and look for a network or data center outage."
 	case t.valid < t.all:
 		rest += ". Some replicas are also unavailable"
 	default:

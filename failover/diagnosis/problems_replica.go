@@ -1,10 +1,14 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
@@ -16,10 +20,10 @@ import (
 var replicaProblems = []Problem{
 	{
 		Code: "ReplicaIncomplete", Priority: broken, Title: "SUBJECT may be missing rows",
-		Command: "remora rejoin CLUSTER INSTANCE --clone",
+		Actions: []advice.Kind{advice.Clone, advice.ForceClone},
 		Meaning: "The instance may be missing rows that the primary has, even though the instance's GTID set looks " +
 			"complete. Remora does not route reads to the instance and does not promote it.",
-		Remedy: "Clone the instance to replace its data. See docs/how-to/after-failover.md#replicas-that-lack-rows.",
+		Remedy: "Clone the instance to replace its data. See docs/reference/missing-rows.md.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				words := i.Trust.Why(assess.Incomplete, assess.Forgotten) // the other reasons have their own findings
@@ -31,22 +35,25 @@ var replicaProblems = []Problem{
 		Code: "ReplicaDead", Priority: weak, Title: "SUBJECT {is|are} down",
 		Meaning: "A majority of the sidecars cannot reach a replica.",
 		Remedy:  "Start the replica. If it no longer exists, run `remora forget`.",
+		propose: startDeadServer,
 		match: func(c *assess.Cluster) []hit {
-			found := withViews(c, each(c.Others(), func(i *assess.Server) (string, bool) {
+			return withViews(c, each(c.Others(), func(i *assess.Server) (string, bool) {
 				return fmt.Sprintf("%d of %d sidecars cannot reach %s; %s",
 						len(c.ObserversOfFailure(i)),
 						len(c.Snapshot.Observers), i.Addr, c.LastSeen(i)),
 					i.Reach == topology.Down && i.ReplacedView() == nil
 			}))
-			for n, h := range found {
-				if last := c.Record(h.instance).Handover; last != nil && last.Kind == failover.KindFailover &&
-					last.From == h.instance {
-					found[n].remedy = "Start the old primary with `read_only=ON`. Remora will not route writes to " +
-						"it, and will report any transactions that exist only there. Run `remora forget` only if the " +
-						"server's data is permanently lost."
-				}
-			}
-			return found
+		},
+	},
+	{
+		Code: "ReplicaUnreadable", Priority: broken, Title: "Remora cannot read the status of SUBJECT",
+		Meaning: "A replica responds only with errors. It receives no reads, and Remora cannot promote it.",
+		Remedy:  "Remove the cause of the error. If the server is starting, wait.",
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				return fmt.Sprintf("Remora cannot read the status of %s: %s", i.Addr, c.WhyUnreadable(i.Addr)),
+					i.Reach == topology.Stuck && i.ReplacedView() == nil
+			})
 		},
 	},
 	{
@@ -77,14 +84,21 @@ var replicaProblems = []Problem{
 		Meaning: "An error stopped replication on a replica. Remora restarts replication after temporary errors, but not " +
 			"if the data has diverged.",
 		Remedy: "Fix the error, then start replication. See docs/how-to/replication.md#replication-that-stopped.",
+		propose: func(c *assess.Cluster, h hit) []advice.Action {
+			i := c.Server(h.instance)
+			if !needsClone(c, i) {
+				return []advice.Action{repairReplication(c, i)}
+			}
+			return []advice.Action{repairReplication(c, i), advice.Clone.On(i.Addr), advice.ForceClone.On(i.Addr)}
+		},
 		match: func(c *assess.Cluster) []hit {
-			return protectRelayLogs(c, each(c.Others(), func(i *assess.Server) (string, bool) {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				src, stops := i.StoppedChannel()
-				if src == nil || len(stops) == 0 {
+				if src == nil || len(stops) == 0 || isStoppedByRecovery(c, i, src) {
 					return "", false
 				}
 				return fmt.Sprintf("replica %s: %s", i.Addr, describeReplicationError(c, i, src, stops)), true
-			}))
+			})
 		},
 	},
 	{
@@ -93,10 +107,13 @@ var replicaProblems = []Problem{
 			"replication manually.",
 		Remedy: "Start replication. With `repair.stopped: start`, Remora does this automatically, unless someone " +
 			"stopped replication with `remora replica stop`.",
+		propose: func(c *assess.Cluster, h hit) []advice.Action {
+			return []advice.Action{repairReplication(c, c.Server(h.instance))}
+		},
 		match: func(c *assess.Cluster) []hit {
-			return protectRelayLogs(c, each(c.Others(), func(i *assess.Server) (string, bool) {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				src, stops := i.StoppedChannel()
-				if src == nil || len(stops) > 0 || c.Intent.Regroups() && slices.Contains(c.Intent.Regroup, i.Addr) {
+				if src == nil || len(stops) > 0 || isStoppedByRecovery(c, i, src) {
 					return "", false
 				}
 				words := fmt.Sprintf("replica %s: %s", i.Addr, stoppedWords(src))
@@ -107,24 +124,26 @@ var replicaProblems = []Problem{
 					words += "; " + why
 				}
 				return words, true
-			}))
+			})
 		},
 	},
 	{
 		Code: "ReplicaLagging", Priority: weak, Title: "SUBJECT {is|are} lagging",
 		Meaning: "A replica is lagging by more than lag.max or readers.max_lag. Remora prefers other candidates for " +
 			"promotion. If the lag exceeds readers.max_lag, Remora also stops routing reads to the replica.",
-		Remedy: "Check the load on the replica.",
+		Remedy:  "Check the load on the replica.",
+		propose: func(c *assess.Cluster, h hit) []advice.Action { return lockActions(c.BlockageOf(h.instance)) },
 		match: func(c *assess.Cluster) []hit {
-			limit := min(c.Policy.Lag.Max, c.Policy.Readers.MaxLag).D()
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				if !i.Fresh() || !i.IsReplica() {
 					return "", false
 				}
 				lag, _ := i.Lag()
 				lag = max(lag, c.MeasuredLag(i.Addr)) - i.Channel().Delay.D()
-				return fmt.Sprintf("replica %s is lagging by %s (lag.max is %s, readers.max_lag is %s)", i.Addr,
-					phrase.Duration(lag), c.Policy.Lag.Max, c.Policy.Readers.MaxLag), lag > limit
+				why := c.BlockageOf(i.Addr).DescribeApplier()
+				return fmt.Sprintf("replica %s is lagging by %s (lag.max is %s, readers.max_lag is %s)%s", i.Addr,
+					phrase.Duration(lag), c.Policy.Lag.Max, c.Policy.Readers.MaxLag,
+					phrase.When(why != "", ". %s", strings.TrimSuffix(why, "."))), lag > lagLimit(c)
 			})
 		},
 	},
@@ -147,7 +166,7 @@ var replicaProblems = []Problem{
 	},
 	{
 		Code: "SourceHasPurged", Priority: broken, Title: "SUBJECT {needs|need} binary logs that were purged",
-		Command: "remora rejoin CLUSTER INSTANCE --clone",
+		Actions: []advice.Kind{advice.Clone, advice.ForceClone},
 		Meaning: "A replica needs transactions that are not in the binary logs of the primary. The primary has " +
 			"purged them, or has never logged them, for example because they were part of a backup.",
 		Remedy: "Clone the replica. See docs/how-to/after-failover.md#clone-a-server.",
@@ -164,7 +183,7 @@ var replicaProblems = []Problem{
 	},
 	{
 		Code: "ErrantGTIDStructureWarning", Priority: broken, Repaired: true,
-		Title: "SUBJECT {has|have} errant transactions", Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
+		Title: "SUBJECT {has|have} errant transactions", Actions: divergedActions,
 		Meaning: "A replica has transactions that the primary does not have. By default, Remora saves them as SQL " +
 			"statements. If the policy sets `errant: refuse`, the replica cannot be promoted.",
 		Remedy: "Review the errant transactions first. If Remora has saved them, `remora rescued list` shows them. " +
@@ -190,15 +209,73 @@ var replicaProblems = []Problem{
 	},
 }
 
-// protectRelayLogs replaces the advice to start replication where that could lose transactions.
-func protectRelayLogs(c *assess.Cluster, found []hit) []hit {
-	for n, h := range found {
-		if c.StartMayDeleteLastCopy(c.Server(h.instance)) {
-			found[n].remedy = "Do not start replication until you have copied the relay log files. They may hold the " +
-				"only copy of some transactions, and MariaDB deletes them when replication starts."
-		}
+// divergedActions are the ways to make a server with extra transactions a replica again.
+var divergedActions = []advice.Kind{advice.ReviewSaved, advice.Discard, advice.Clone, advice.ForceClone}
+
+func lagLimit(c *assess.Cluster) time.Duration {
+	return min(c.Policy.Lag.Max, c.Policy.Readers.MaxLag).D()
+}
+
+func startDeadServer(c *assess.Cluster, h hit) []advice.Action {
+	note := "If it no longer exists, run `remora forget`"
+	if last := c.Record(h.instance).Handover; last != nil && last.Kind == failover.KindFailover &&
+		last.From == h.instance {
+		note = "Start this old primary with `read_only=ON`. Remora then compares it with the new one, and makes it a replica"
 	}
-	return found
+	return []advice.Action{advice.StartServer.On(h.instance).Saying("%s", note)}
+}
+
+// isStoppedByRecovery says that the open recovery stops this replica. MariaDB reports an error for
+// an IO thread that was stopped while it had no source.
+func isStoppedByRecovery(c *assess.Cluster, i *assess.Server, src *assess.Channel) bool {
+	in := c.Intent
+	return in != nil && src.SQLError == "" && (slices.Contains(in.Regroup, i.Addr) ||
+		in.Kind == failover.KindFailover && slices.Contains(in.Replicas, i.Addr) && !i.Record.Held.Any())
+}
+
+// repairReplication proposes what to do about a stopped replica.
+func repairReplication(c *assess.Cluster, i *assess.Server) advice.Action {
+	switch src, stops := i.StoppedChannel(); {
+	case c.StartMayDeleteLastCopy(i):
+		return advice.Fix.On(i.Addr).Saying("do not start replication on %s until you have copied its relay log files. "+
+			"They may hold the only copy of some transactions, and MariaDB deletes them when replication starts", i.Addr)
+	case c.Primary.Fresh() && !i.Below(c.Primary).Lost().Empty():
+		return advice.Fix.On(i.Addr).Saying("keep the data of %s, because it has transactions that the primary has lost",
+			i.Addr)
+	case len(stops) == 0:
+		return startReplication(c, i)
+	case !repair.NeedsRepairByHand(c, i, stops) && repair.WhyNotRestart(c, i, src) == "":
+		return advice.Wait.Now().Saying("Remora is restarting replication")
+	default:
+		return advice.Fix.On(i.Addr).Saying("%s. See docs/how-to/replication.md#replication-that-stopped",
+			cmp.Or(stops[0].Advice, "fix the error, and start replication"))
+	}
+}
+
+// describeStop says which error stopped a channel, in the words of the server.
+func describeStop(src *assess.Channel, stops []assess.Stop) string {
+	words := fmt.Sprintf("%s by %s", stoppedWords(src), stops[0])
+	if src.SQLError != "" && src.SQL == topology.ThreadNo {
+		words += ": " + assess.Gist(src.SQLError)
+	}
+	if src.IOError != "" && src.IO == topology.ThreadNo {
+		words += ". Last_IO_Error: " + strings.TrimSuffix(src.IOError, ".")
+	}
+	return words
+}
+
+// describeReplicationError says which error stopped a channel, and what Remora does about it.
+func describeReplicationError(c *assess.Cluster, i *assess.Server, src *assess.Channel, stops []assess.Stop) string {
+	words := describeStop(src, stops)
+	switch why := repair.WhyNotRestart(c, i, src); {
+	case repair.NeedsRepairByHand(c, i, stops):
+		return words + ". Remora will not restart replication"
+	case c.Intent != nil:
+		return words
+	case why != "":
+		return words + ". Remora is not restarting replication: " + why
+	}
+	return words + ". Remora is restarting replication"
 }
 
 func stoppedWords(src *assess.Channel) string {
@@ -210,30 +287,6 @@ func stoppedWords(src *assess.Channel) string {
 	default:
 		return "its IO thread is stopped"
 	}
-}
-
-// describeReplicationError says which error stopped a channel, and what Remora does about it.
-func describeReplicationError(c *assess.Cluster, i *assess.Server, src *assess.Channel, stops []assess.Stop) string {
-	words := fmt.Sprintf("%s by %s", stoppedWords(src), stops[0])
-	if !repair.NeedsRepairByHand(c, i, stops) && c.Intent == nil {
-		if why := repair.WhyNotRestart(c, i, src); why != "" {
-			words += "; Remora is not restarting replication: " + why
-		} else {
-			words += "; Remora is restarting replication"
-		}
-	}
-	if worst := stops[0]; worst.Advice != "" && !c.StartMayDeleteLastCopy(i) {
-		words += "; " + worst.Advice
-	} else if worst.Means == "" {
-		words += "; Remora will not restart replication"
-	}
-	if src.SQLError != "" && src.SQL == topology.ThreadNo {
-		words += ". Last_SQL_Error: " + src.SQLError
-	}
-	if src.IOError != "" && src.IO == topology.ThreadNo {
-		words += ". Last_IO_Error: " + src.IOError
-	}
-	return words
 }
 
 // withViews adds the views of the sidecars to each hit, as evidence.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
@@ -129,7 +130,8 @@ var routingProblems = []Problem{
 		Code: "SidecarSilent", Priority: weak, Title: "{Sidecar|Sidecars} SUBJECT {is|are} not reporting",
 		Meaning: "A sidecar is not reporting. With fewer sidecars, Remora may lose the majority that a failover " +
 			"requires.",
-		Remedy: "Check that the sidecar is running.",
+		Remedy:  "Check that the sidecar is running, and that it can reach the others.",
+		Actions: []advice.Kind{advice.CheckSidecar},
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
 			for _, name := range c.Snapshot.Observers {
@@ -149,7 +151,8 @@ var routingProblems = []Problem{
 		Meaning: "Remora is not updating the hostgroups in this ProxySQL because of a conflicting setting, such as " +
 			"ProxySQL Cluster synchronization or a row in mysql_replication_hostgroups. During a failover, " +
 			"Remora fences this proxy but does not point it to the new primary. Clients of this proxy then cannot write.",
-		Remedy: "Remove the conflicting setting from ProxySQL. See docs/reference/proxysql.md#conflicts.",
+		Remedy:  "Remove the conflicting setting from ProxySQL. See docs/reference/proxysql.md#conflicts.",
+		Actions: []advice.Kind{advice.RemoveConflict},
 		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
 			if p.Conflict == "" || c.Observed {
 				return ""
@@ -164,6 +167,7 @@ var routingProblems = []Problem{
 		Remedy: "If ProxySQL is hung or stopped, restart it. If its sidecar is not reporting, start the sidecar. " +
 			"Otherwise check the address and password of the ProxySQL admin interface. See " +
 			"docs/how-to/sidecars.md#a-proxysql-that-does-not-answer.",
+		propose: proxyActions,
 		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
 			want := expectedEpoch(c)
 			switch {
@@ -203,7 +207,7 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "ProxyKills", Priority: serious, Title: "ProxySQL on SUBJECT can break semi-sync",
-		Command: "remora doctor --fix",
+		Actions: []advice.Kind{advice.ApplyFixes},
 		Meaning: "ProxySQL kills a running statement when the client disconnects. On MariaDB, this also ends the semi-sync " +
 			"wait of other sessions, so a commit may be reported as successful before any replica has received it.",
 		Remedy: "Run `remora doctor --fix`, or run these statements in the ProxySQL admin interface: `SET " +
@@ -230,6 +234,12 @@ var routingProblems = []Problem{
 				"%s", p.Node, phrase.List(p.Drift))
 		}),
 	},
+}
+
+func proxyActions(c *assess.Cluster, h hit) []advice.Action {
+	p, _ := xslices.Find(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == h.node })
+	_, actions := ClosedProxy(c, p)
+	return actions
 }
 
 // expectedEpoch is what proxies should have applied: that of the open intent while it blocks
@@ -273,12 +283,7 @@ func proxies(words func(*assess.Cluster, topology.Proxy) string) func(*assess.Cl
 		var found []hit
 		for _, p := range c.Snapshot.Proxies {
 			if sentence := words(c, p); sentence != "" {
-				h := hit{node: p.Node, sentence: sentence}
-				if p.Absent {
-					_, action := c.ClosedProxy(p)
-					h.remedy = action.Text
-				}
-				found = append(found, h)
+				found = append(found, hit{node: p.Node, sentence: sentence})
 			}
 		}
 		return found

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
@@ -186,7 +187,7 @@ var structureProblems = []Problem{
 	{
 		Code: "PolicyMismatch", Priority: weak, Repaired: true,
 		Title:   "Settings on SUBJECT do not match the policy",
-		Command: "remora doctor CLUSTER",
+		Actions: []advice.Kind{advice.RunDoctor},
 		Meaning: "A server's settings do not match the policy.",
 		Remedy: "Remora corrects semi-sync settings automatically. For other settings, `remora doctor` prints the " +
 			"statements to run.",
@@ -237,6 +238,9 @@ func policyMismatch(c *assess.Cluster) []hit {
 		}
 	}
 	for _, r := range c.DirectReplicas {
+		if r.IsDelayed() {
+			continue // it is not promoted, and a new period could delete its relay log
+		}
 		if slow := repair.WrongHeartbeat(c, r); slow != "" {
 			add(r.Addr, "%s", slow)
 		} else if r.Fresh() && r.ManagedBy() == "" && r.ChannelTo(c.PrimaryAddr).Heartbeat == 0 {

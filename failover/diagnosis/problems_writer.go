@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"fmt"
 
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
@@ -54,7 +55,8 @@ var writerProblems = []Problem{
 		},
 	},
 	{
-		Code: "LogInRefused", Priority: serious, Title: "Remora cannot log in to SUBJECT", Command: "remora doctor CLUSTER",
+		Code: "LogInRefused", Priority: serious, Title: "Remora cannot log in to SUBJECT",
+		Actions: []advice.Kind{advice.RunDoctor},
 		Meaning: "A server rejects new connections from Remora's account. Existing connections still work, but Remora " +
 			"cannot promote or reconfigure this server.",
 		Remedy: "If the server is a new replica, wait until it has replicated the account. Otherwise fix the account, " +
@@ -118,7 +120,7 @@ var writerProblems = []Problem{
 	},
 	{
 		Code: "OldPrimaryDiverged", Priority: broken, Repaired: true, Title: "SUBJECT {has|have} diverged from the primary",
-		Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
+		Actions: divergedActions,
 		Meaning: "An instance is not replicating from the primary and has transactions that the primary lacks. By " +
 			"default, Remora saves these transactions to an SQL file. The instance stays out of service.",
 		Remedy: "Review these transactions (`remora rescued list`), and apply the ones that you need on the primary. " +

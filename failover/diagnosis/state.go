@@ -8,11 +8,14 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // StateOf computes the state of a cluster from its findings and whether clients can write.
-func StateOf(c *assess.Cluster, findings []failover.Finding, possible failover.Possible) failover.State {
+func StateOf(c *assess.Cluster, v *failover.Verdict) failover.State {
 	switch in := c.Intent; {
 	case in != nil && in.Kind == failover.KindSwitchover:
 		return failover.StateSwitchingOver
@@ -24,13 +27,15 @@ func StateOf(c *assess.Cluster, findings []failover.Finding, possible failover.P
 		return failover.StateWriterDown
 	}
 	needsWork := func(x failover.Finding) bool { return x.Priority < Advice }
-	switch {
+	switch possible := v.Writes.Possible; {
 	case possible == failover.WritesImpossible:
 		return failover.StateWritesBlocked
 	case possible == failover.WritesUnknown:
 		return failover.StateUnknown
-	case possible == failover.WritesPartly, slices.ContainsFunc(findings, needsWork):
+	case possible == failover.WritesPartly, slices.ContainsFunc(v.Findings, needsWork):
 		return failover.StateDegraded
+	case v.Readiness.Level == failover.NotReady:
+		return failover.StateNotReady
 	}
 	return failover.StateHealthy
 }
@@ -74,20 +79,9 @@ func StoppedSince(c *assess.Cluster, p failover.Possible) time.Time {
 	return time.Time{}
 }
 
-// Warnings returns what belongs on the first screen even if clients can write: losses that nobody
-// has acknowledged, dead servers, and what prevents the next failover.
+// Warnings returns what an operator must see even if clients can write: dead servers, and what
+// prevents the next failover.
 func Warnings(c *assess.Cluster, v *failover.Verdict) (list []string) {
-	for n := range c.Losses {
-		r := &c.Losses[n]
-		if loss := r.Loss(); loss.HasLoss {
-			what := "lost " + loss.Summary
-			if r.KnownLoss() == 0 {
-				what = "may have lost transactions"
-			}
-			list = append(list, fmt.Sprintf("%s %s in %s %s. See `remora recoveries %s`, then run `remora ack %s`.",
-				c.Snapshot.Cluster, what, r.Intent.Kind, r.Intent.ID, r.Intent.ID, c.Snapshot.Cluster))
-		}
-	}
 	for _, x := range v.Findings {
 		if x.Code == "ReplicaDead" && c.Downtime(x.Instance) == nil {
 			list = append(list, fmt.Sprintf("%s of %s is dead.", x.Instance, c.Snapshot.Cluster))
@@ -103,16 +97,73 @@ func Warnings(c *assess.Cluster, v *failover.Verdict) (list []string) {
 	return list
 }
 
+// describeLoss returns a part of a sentence: "lost 3 transactions in failover main-7"; empty
+// without a loss.
+func describeLoss(r *failover.Recovery) string {
+	what := "lost " + r.Loss().Summary
+	if r.KnownLoss() == 0 {
+		what = "may have lost transactions"
+	}
+	return phrase.When(r.Loss().HasLoss, "%s in %s %s", what, r.Intent.Kind, r.Intent.ID)
+}
+
+// NextStep selects the most urgent problem. Its actions are those of the verdict, or proposals.
+func NextStep(c *assess.Cluster, v *failover.Verdict) (next failover.NextStep) {
+	var review []advice.Action
+	for n := range c.Losses {
+		if r := &c.Losses[n]; describeLoss(r) != "" {
+			next.Losses = append(next.Losses, failover.LossNotice{Recovery: r.Intent.ID,
+				Message: fmt.Sprintf("Cluster %s %s.", c.Snapshot.Cluster, describeLoss(r))})
+			review = []advice.Action{advice.ReviewLoss.Now().Using("remora recoveries " + r.Intent.ID)}
+		}
+	}
+	x, needsWork := mainFinding(c, v.Findings)
+	switch {
+	case v.Writes.Possible != failover.WritesPossible:
+		next.Cause, next.Actions = v.Writes.Cause, v.Writes.Actions
+	case c.Intent != nil:
+		next.Actions = []advice.Action{advice.Wait.Now().Saying("Remora is finishing the %s", c.Intent.Kind)}
+	case needsWork && (x.Priority <= broken || review == nil):
+		next.Code, next.Cause, next.Actions = x.Code, describeGroup(x, v.Findings), x.Actions
+	case review != nil:
+		next.Actions = review
+	case v.Readiness.Level == failover.NotReady:
+		no := MainReason(v.Readiness.Obstacles)
+		next.Cause, next.Actions = phrase.Sentence(no.Message), []advice.Action{actionOf(no)}
+	}
+	return next
+}
+
+// mainFinding returns the cause of the most urgent finding that needs work. Among equal findings,
+// it prefers one for which Remora has a command.
+func mainFinding(c *assess.Cluster, findings []failover.Finding) (failover.Finding, bool) {
+	list := xslices.Filter(findings, func(x failover.Finding) bool { return c.Downtime(x.Instance) == nil })
+	first, ok := xslices.Find(list, func(x failover.Finding) bool { return x.Priority < Advice })
+	code := cmp.Or(first.Cause, first.Code)
+	list = xslices.Filter(list, func(x failover.Finding) bool { return x.Code == code })
+	if x, found := xslices.Find(list, func(x failover.Finding) bool {
+		return slices.ContainsFunc(x.Actions, func(a advice.Action) bool { return a.Cost == advice.ReplacesData })
+	}); found {
+		return x, ok
+	}
+	return append(list, first)[0], ok
+}
+
+// describeGroup returns the message of a finding, and names the other subjects with the same code.
+func describeGroup(x failover.Finding, findings []failover.Finding) string {
+	var others []string
+	for _, o := range findings {
+		if o.Code == x.Code && o.Subject() != x.Subject() {
+			others = appendNew(others, o.Subject())
+		}
+	}
+	return phrase.Sentence(x.Message) + phrase.When(len(others) > 0, " This also affects %s.", phrase.List(others))
+}
+
 // MainObstacle describes the most useful of the reasons against a failover.
 func MainObstacle(list []failover.Refusal) string {
 	if MainReason(list).Rule == "anti_flap" { // this follows every failover; the refusal has the details
 		return "the last failover was too recent"
 	}
 	return MainReason(list).Message
-}
-
-// withRemedy returns the answer with an instruction.
-func withRemedy(w failover.Writes, r assess.Instruction) failover.Writes {
-	w.Remedy, w.Command, w.LastResort = r.Text, r.Command, r.LastResort
-	return w
 }

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
-	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
@@ -36,9 +36,10 @@ func NoRoute(c *assess.Cluster) failover.Refusal {
 	}
 	route, refusal := routing.Adopt(c)
 	if refusal != nil {
-		r.Message, r.Remedy, r.Command = refusal.Message, refusal.Remedy, refusal.Command
+		r.Message, r.Remedy, r.Action = refusal.Message, refusal.Remedy, refusal.Action
 	} else {
 		r.Message = fmt.Sprintf("the cluster has no primary yet; Remora is about to route writes to %s", route.Writer)
+		r.Action = new(advice.Wait.Now())
 	}
 	return r
 }
@@ -47,7 +48,7 @@ func NoRoute(c *assess.Cluster) failover.Refusal {
 var Possibilities = []failover.Possible{failover.WritesPossible, failover.WritesPartly, failover.WritesImpossible,
 	failover.WritesUnknown}
 
-// ClientWrites says whether clients can write.
+// ClientWrites says whether clients can write. Its actions are only proposals.
 func ClientWrites(c *assess.Cluster) failover.Writes {
 	w := explainWrites(c)
 	switch {
@@ -59,13 +60,17 @@ func ClientWrites(c *assess.Cluster) failover.Writes {
 	default:
 		w.Affected = "All clients"
 	}
+	if len(w.Actions) == 0 {
+		w.Actions = []advice.Action{advice.Wait.Now().Saying("Remora is still checking. If this lasts for more than a few " +
+			"seconds, read the logs of the sidecars")}
+	}
 	w.Since = StoppedSince(c, w.Possible)
 	return w
 }
 
 // impossible is the answer if no client can write.
-func impossible(cause string, r assess.Instruction) failover.Writes {
-	return withRemedy(failover.Writes{Possible: failover.WritesImpossible, Cause: cause}, r)
+func impossible(cause string, actions ...advice.Action) failover.Writes {
+	return failover.Writes{Possible: failover.WritesImpossible, Cause: cause, Actions: actions}
 }
 
 // explainWrites returns the answer without its time.
@@ -75,8 +80,7 @@ func explainWrites(c *assess.Cluster) failover.Writes {
 	case c.PrimaryAddr == "":
 		return writesWithoutRoute(c)
 	case in != nil && !in.Regroups() && !c.Routed():
-		return impossible(fmt.Sprintf("The %s from %s to %s is in progress.%s", in.Kind, in.From, in.To, failingStep(c)),
-			cmp.Or(hungProxyAction(c), correctLogIn(c, in.To), waitingAction(c)))
+		return writesDuringRecovery(c)
 	case NeedsFailover(c):
 		return withDuplicateID(c, writesBeforeFailover(c))
 	case !c.Primary.Fresh():
@@ -85,10 +89,10 @@ func explainWrites(c *assess.Cluster) failover.Writes {
 		why := repair.WhyNotOpen(c)
 		if why == "" {
 			return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora is making it writable.", c.PrimaryAddr,
-				c.Primary.ReadOnlyWords()), assess.Instruction{})
+				c.Primary.ReadOnlyWords()), advice.Wait.Now())
 		}
 		return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora will not make it writable: %s.", c.PrimaryAddr,
-			c.Primary.ReadOnlyWords(), why), manualOpening(c))
+			c.Primary.ReadOnlyWords(), why), manualOpening(c)...)
 	}
 	return writesToWritable(c)
 }
@@ -97,7 +101,7 @@ func explainWrites(c *assess.Cluster) failover.Writes {
 // not change its proxies, so they may still send writes to a server.
 func writesWithoutRoute(c *assess.Cluster) failover.Writes {
 	r := NoRoute(c)
-	w := impossible(phrase.Sentence(r.Message), assess.Instruction{Text: phrase.Sentence(r.Remedy), Command: r.Command})
+	w := impossible(phrase.Sentence(r.Message), actionOf(r))
 	if p, ok := xslices.Find(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 		i := c.Server(c.Resolve(p.Writer))
 		return p.Writer != "" && (p.Mode == "" || p.Mode == topology.Open) &&
@@ -111,12 +115,12 @@ func writesWithoutRoute(c *assess.Cluster) failover.Writes {
 
 // failingStep is a sentence, after a space, about a step that keeps the open recovery from
 // continuing; empty if there is none.
-func failingStep(c *assess.Cluster) string {
+func failingStep(c *assess.Cluster, stage failover.Stage) string {
 	for _, t := range c.RepairAttempts {
 		if !t.Failed() || t.Count < 2 || t.Last.Before(c.RecoveryStart()) {
 			continue
 		}
-		if stages := plan.Remaining(c); len(stages) > 0 && slices.ContainsFunc(stages[0], t.AppliesTo) {
+		if slices.ContainsFunc(stage, t.AppliesTo) {
 			return " " + phrase.Sentence(fmt.Sprintf("the step %q keeps failing: %s", t.Step, t.Error))
 		}
 	}
@@ -130,11 +134,13 @@ func writesToWritable(c *assess.Cluster) failover.Writes {
 	w := writesThatWait(c)
 	waits := w.Possible != failover.WritesPossible && c.Primary.Commits.Waiting > 0 &&
 		c.Primary.Obstacle == ""
+	if b := c.BlockageOf(c.PrimaryAddr); b != nil && b.IsLocked && !waits && c.Primary.Commits.Waiting == 0 {
+		return writesBehindLock(c, b)
+	}
 	if why := c.RefusesWrites(c.Primary); why != "" && !isFull && !waits {
 		return impossible(fmt.Sprintf("Primary %s is not read-only, but applications cannot write: %s.",
-			c.PrimaryAddr, strings.TrimSuffix(why, ".")),
-			assess.Instruct("Fix the cause on %s. Remora does not fix it automatically, and a failover would not help.",
-				c.PrimaryAddr))
+			c.PrimaryAddr, strings.TrimSuffix(why, ".")), advice.Fix.On(c.PrimaryAddr).Saying(
+			"remove this setting or lock on %s. Remora does not do that, and a failover would not help", c.PrimaryAddr))
 	}
 	if s := c.StallOf(); s != nil && w.Possible == failover.WritesPossible {
 		w = writesThatStall(c, s)
@@ -148,13 +154,42 @@ func writesToWritable(c *assess.Cluster) failover.Writes {
 		return withDuplicateID(c, w)
 	}
 	if isFull {
-		return failover.Writes{Possible: failover.WritesPartly, Affected: "Clients that open a new connection",
-			Cause:  fmt.Sprintf("Primary %s has reached max_connections and is refusing new connections.", c.PrimaryAddr),
-			Remedy: "Find the client that is using the most connections, or increase max_connections."}
+		return writesWithoutConnections(c)
 	}
 	w = writesThroughProxies(c)
 	if w.Possible == failover.WritesPossible {
 		return writesBeforeMeasurement(c)
+	}
+	return w
+}
+
+// writesBehindLock is the answer if writes wait for a lock. The heartbeats or the proxies show
+// whether that affects all clients.
+func writesBehindLock(c *assess.Cluster, b *failover.Blockage) failover.Writes {
+	w := impossible(b.DescribeLock(fmt.Sprintf("Writes on primary %s are waiting", c.PrimaryAddr)), lockActions(b)...)
+	if b.Holder == nil {
+		w.Actions = append(w.Actions, advice.Investigate.On(c.PrimaryAddr).Saying("look for a dump or an old transaction "+
+			"in the process list of %s. A failover would not help", c.PrimaryAddr))
+	}
+	if s := c.StallOf(); s == nil && c.RefusesWrites(c.Primary) == "" &&
+		writesThroughProxies(c).Possible != failover.WritesImpossible {
+		w.Possible, w.Affected = failover.WritesUnknown, "Clients that write to the locked table, and all others when "+
+			"ProxySQL has no free connections"
+	}
+	return w
+}
+
+// writesWithoutConnections is the answer for a primary at its connection limit. ProxySQL shares its
+// connections, so no client can rely on one. Only the proxies show whether writes still succeed.
+func writesWithoutConnections(c *assess.Cluster) failover.Writes {
+	w := impossible(fmt.Sprintf("Primary %s has reached its connection limit%s.", c.PrimaryAddr, firstProbeError(c)),
+		advice.Fix.On(c.PrimaryAddr).Saying("end the slow statements on %s, or increase max_connections or "+
+			"max_user_connections. A failover would not help", c.PrimaryAddr))
+	if b := c.BlockageOf(c.PrimaryAddr); b != nil && b.Busiest != "" {
+		w.Cause += " " + phrase.Sentence(b.Busiest)
+	}
+	if writesThroughProxies(c).Possible != failover.WritesImpossible {
+		w.Possible, w.Affected = failover.WritesUnknown, "Probably all clients, because ProxySQL cannot open connections"
 	}
 	return w
 }
@@ -176,44 +211,56 @@ func writesBeforeFailover(c *assess.Cluster) failover.Writes {
 		return withUsableCandidate(c, w)
 	}
 	first := MainReason(held)
-	w.Cause += " Remora will not fail over: " + first.Message + "."
-	r, condition := assess.Instruction{Text: phrase.Sentence(first.Remedy), Command: first.Command},
-		"If that is not possible"
-	switch isAboutCandidate := promotion.CheckOf(first.Rule) != "" && first.Rule != "durability"; {
+	w.Cause += " Remora will not fail over: " + strings.TrimSuffix(first.Message, ".") + "."
+	w.Actions = actionsInsteadOfFailover(c, first, held)
+	return w
+}
+
+// actionsInsteadOfFailover proposes what to do about the main refusal of a failover.
+func actionsInsteadOfFailover(c *assess.Cluster, first failover.Refusal, held []failover.Refusal) []advice.Action {
+	switch {
 	case c.Observed:
-		return withRemedy(w, assess.Instruct("Fail over with the tool that manages the cluster."))
+		return []advice.Action{advice.UseOtherTool.Now()}
 	case slices.ContainsFunc(held, func(r failover.Refusal) bool { return r.Rule == "silent_proxy" }):
-		return withRemedy(w, assess.InstructCommand(c.ConfirmFencedCommand(),
-			"Start the sidecar on %s. If you cannot, stop ProxySQL there, then run COMMAND.",
-			phrase.List(c.ProxiesKeepingRoute())))
-	case first.Rule != "known_loss" && slices.ContainsFunc(promotion.FailoverGuards(c),
-		func(g failover.Refusal) bool { return g.Rule == first.Rule && g.Subject == first.Subject }):
-		return withRemedy(w, r)
-	case isAboutCandidate && c.Dead(c.PrimaryAddr): // the repair of a replica needs the primary
-		r = restorePrimaryAction(c)
-		if a := c.OnlyWritable(); a != "" {
-			r.Text += fmt.Sprintf(" If you have promoted %s manually, finish the steps in docs/how-to/emergency.md "+
-				"instead.", a)
+		nodes := c.ProxiesKeepingRoute()
+		return []advice.Action{advice.CheckSidecar.At(nodes...), advice.ConfirmFenced.At(nodes...)}
+	case first.Action != nil:
+		return append([]advice.Action{*first.Action}, failoverActions(c)...)
+	case first.Rule == "manual":
+		return append(failoverActions(c), withoutCandidate(c, held)...)
+	case promotion.CheckOf(first.Rule) != "" && first.Rule != "durability":
+		return withoutCandidate(c, held)
+	case first.Rule == "durability" && c.Dead(c.PrimaryAddr):
+		list := startServers(c)
+		if len(list) == 1 { // all replicas are readable
+			list = slices.Insert(list, 0, actionOf(first))
 		}
-		if forcedFailoverAdvice(c, "") == (assess.Instruction{}) {
-			r = r.Else(makePromotable(c, held))
-		}
-	case isAboutCandidate && forcedFailoverAdvice(c, "") != (assess.Instruction{}):
-		r, condition = assess.Instruction{}, "To fail over anyway"
-	case isAboutCandidate:
-		r = withoutCandidateAction(c, r)
+		return append(list, failoverActions(c)...)
 	}
-	return withRemedy(w, r.Else(forcedFailoverAdvice(c, condition)))
+	return append([]advice.Action{actionOf(first)}, failoverActions(c)...)
+}
+
+// startServers proposes to get back a dead primary, or any replica that Remora cannot read.
+func startServers(c *assess.Cluster) (list []advice.Action) {
+	for _, i := range c.Others() {
+		if i.Reach == topology.Down {
+			list = append(list, advice.StartServer.On(i.Addr))
+		} else if !i.Fresh() {
+			list = append(list, advice.Fix.On(i.Addr).Saying("make %s readable for Remora: %s", i.Addr, c.WhyUnreadable(i.Addr)))
+		}
+	}
+	return append(list, restorePrimary(c)...)
 }
 
 // withUsableCandidate completes the answer if no rule refuses the failover.
 func withUsableCandidate(c *assess.Cluster, w failover.Writes) failover.Writes {
 	if t := tallyOf(c, c.PrimaryAddr); c.Dead(c.PrimaryAddr) && t.valid+t.stranded == 0 {
 		w.Cause += " Remora will not fail over, because it cannot reach any direct replica to confirm the failure."
-		return withRemedy(w, assess.Instruct("Check the network between the sidecars and the servers.").
-			Else(forcedFailoverAdvice(c, "If the primary is really down")))
+		w.Actions = append(startServers(c), failoverActions(c)...)
+		return w
 	}
 	w.Cause += " Remora is failing over."
+	w.Actions = []advice.Action{advice.Wait.Now().Saying("writes return when the failover has ended")}
 	return w
 }
 
@@ -238,16 +285,14 @@ func writesUnread(c *assess.Cluster) failover.Writes {
 		Cause: fmt.Sprintf("No sidecar can currently read the status of primary %s.", c.PrimaryAddr)}
 	switch {
 	case isStuck(c) && outOfConnections(c):
-		w.Cause = fmt.Sprintf("Primary %s has reached a connection limit%s.", c.PrimaryAddr, firstProbeError(c))
-		w.Remedy = "Find the client that is using the most connections, or increase max_connections or " +
-			"max_user_connections."
+		return writesWithoutConnections(c)
 	case isStuck(c):
 		w.Cause = fmt.Sprintf("Primary %s is responding, but Remora cannot query it%s.", c.PrimaryAddr, firstProbeError(c))
-		w.Remedy = stuckPrimaryAction(c)
+		w.Actions = []advice.Action{stuckPrimaryAction(c)}
 	case c.Primary != nil && c.Primary.Reach == topology.Down:
 		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s binary log events from it.",
 			c.PrimaryAddr, ReceiversWords(c.Receivers(c.PrimaryAddr)))
-		w.Remedy = fmt.Sprintf("Check the network between the sidecars and %s.", c.PrimaryAddr)
+		w.Actions = []advice.Action{checkNetwork("the sidecars", c.PrimaryAddr)}
 	case c.Primary != nil && c.Primary.Reach == topology.Partial:
 		w.Cause = fmt.Sprintf("Primary %s is unreachable from %s, and the other sidecars have not checked it recently.",
 			c.PrimaryAddr, phrase.List(c.ObserversOfFailure(c.Primary)))
@@ -274,11 +319,12 @@ func withMeasuredFailure(c *assess.Cluster, w failover.Writes) failover.Writes {
 		w.Possible, w.Affected = measured.Possible, measured.Affected
 	}
 	w.Cause += " " + phrase.Sentence(describeProxyFailure(p, failureAt(p, c.PrimaryAddr, true)))
-	if w.Remedy == "" || isStuck(c) && (w.Possible != failover.WritesImpossible || outOfConnections(c) ||
+	if len(w.Actions) == 0 || isStuck(c) && (w.Possible != failover.WritesImpossible ||
 		isSchemaError(failureAt(p, c.PrimaryAddr, true).Errno)) {
 		return w
 	}
-	return withRemedy(w, assess.Instruction{Text: w.Remedy}.Else(forcedFailoverAdvice(c, "If that takes too long")))
+	w.Actions = append(w.Actions, failoverActions(c)...)
+	return w
 }
 
 // proxiesInService leaves out agents that start or do not report, unless there are no others.
@@ -297,16 +343,16 @@ func proxiesInService(c *assess.Cluster) []topology.Proxy {
 // writesThroughProxies counts the proxies that send writes to the primary.
 func writesThroughProxies(c *assess.Cluster) failover.Writes {
 	var causes, nodes []string
-	var actions assess.Instruction
+	var actions []advice.Action
 	silent := 0 // a silent sidecar may have left its proxy open
 	inService := proxiesInService(c)
 	if len(inService) == 0 && c.NeedsProxy {
-		return impossible("Clients of this cluster need ProxySQL, but no ProxySQL is in service.", assess.Instruct(
-			"Check the nodes with `remora node list`. If the sidecars on the ProxySQL hosts are stopped, start "+
-				"one. If the nodes are drained, return one to service."))
+		return impossible("Clients of this cluster need ProxySQL, but no ProxySQL is in service.",
+			advice.Investigate.Now().Using("remora node list").Saying("if the sidecars on the ProxySQL hosts are stopped, "+
+				"start one. If the nodes are drained, return one to service"))
 	}
 	for _, p := range inService {
-		cause, action := c.ClosedProxy(p)
+		cause, action := ClosedProxy(c, p)
 		if cause == "" {
 			cause, action = writerFailure(c, p)
 		}
@@ -315,10 +361,10 @@ func writesThroughProxies(c *assess.Cluster) failover.Writes {
 			if mayBeOpen(p) && (p.Agent || !p.LeaseExpired || c.WhyClosed(p) == "") { // an agent may have no clients
 				silent++
 			}
-			actions = actions.Then(action)
+			actions = append(actions, action...)
 		}
 	}
-	w := withRemedy(failover.Writes{Possible: failover.WritesPossible, Cause: strings.Join(causes, " ")}, actions)
+	w := failover.Writes{Possible: failover.WritesPossible, Cause: strings.Join(causes, " "), Actions: actions}
 	switch {
 	case silent > 0 && silent == len(causes):
 		w.Possible, w.Affected = failover.WritesUnknown, "Possibly clients that use the proxy on "+phrase.List(nodes)
@@ -333,9 +379,9 @@ func writesThroughProxies(c *assess.Cluster) failover.Writes {
 	return w
 }
 
-// mayBeOpen reports whether the sidecar is silent and nothing shows that its proxy blocks writes.
+// mayBeOpen reports whether Remora cannot read a proxy, and nothing shows that it blocks writes.
 func mayBeOpen(p topology.Proxy) bool {
-	return (p.LeaseExpired || p.Seen.IsZero()) && !p.ProcessEnded && p.CutoffMethod == "" && !p.NeverReached && !p.Hung
+	return (p.LeaseExpired || p.Seen.IsZero() || p.Hung) && !p.ProcessEnded && p.CutoffMethod == "" && !p.NeverReached
 }
 
 func others(n int) string {

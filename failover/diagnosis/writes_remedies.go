@@ -1,66 +1,169 @@
 package diagnosis
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/plan"
+	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// waitingAction is the action if the open failover has waited for others for some time.
-func waitingAction(c *assess.Cluster) assess.Instruction {
+// The functions of this package only propose actions. decision.Examine drops those that Remora
+// would refuse, and sorts the others.
+
+// actionOf returns the remedy of a refusal as an action.
+func actionOf(no failover.Refusal) advice.Action {
+	if no.Action != nil {
+		return *no.Action
+	}
+	a := advice.Fix.Now().Saying("%s", no.Remedy)
+	if no.Subject != "" {
+		a.Instances = []topology.Addr{no.Subject}
+	}
+	return a
+}
+
+// writesDuringRecovery is the answer while the proxies hold writes for the open recovery.
+func writesDuringRecovery(c *assess.Cluster) failover.Writes {
+	in, stages := c.Intent, plan.Remaining(c)
+	cause := phrase.Sentence("the " + string(in.Kind) + " from " + string(in.From) + " to " + string(in.To) +
+		" is in progress")
+	if c.Dead(in.From) {
+		cause = "Primary " + string(in.From) + " is down. " + cause
+	}
+	actions := slices.Concat(blockingProxyActions(c), correctLogIn(c, in.To))
+	if len(stages) == 0 {
+		return impossible(cause, append(actions, advice.Wait.Now())...)
+	}
+	if i := Applying(c, stages[0]); i != nil {
+		wait := advice.Wait.On(i.Addr).Saying("writes return by themselves when %s has applied its relay log", i.Addr)
+		wait.Progress = ProgressOf(c, i)
+		return impossible(cause, slices.Concat(actions, lockActions(c.BlockageOf(i.Addr)), []advice.Action{wait})...)
+	}
+	return impossible(cause+failingStep(c, stages[0]), append(actions, waitingActions(c, stages[0][0])...)...)
+}
+
+// Applying returns the server whose running applier a stage waits for; nil if there is none.
+func Applying(c *assess.Cluster, stage failover.Stage) *assess.Server {
+	for _, step := range stage {
+		i := c.Server(step.Target)
+		hasFailed := func(t failover.RepairAttempt) bool { return t.AppliesTo(step) && !t.IsTimeout }
+		if !slices.ContainsFunc(c.StepAttempts, hasFailed) && (step.Act == failover.Drain || step.Act == failover.CatchUp) &&
+			!step.OnlyWaits && i.Fresh() &&
+			i.Unapplied() > 0 && i.Channel() != nil && i.Channel().SQL == topology.ThreadYes {
+			return i
+		}
+	}
+	return nil
+}
+
+// ProgressOf returns how much of its relay log a server has applied during the open recovery. The
+// end is estimated from the rate so far, unless one transaction takes long.
+func ProgressOf(c *assess.Cluster, i *assess.Server) *advice.Progress {
+	const measured = 2 * time.Second
+	p := advice.Progress{Total: max(c.FirstSeen.Backlog[i.Addr], i.Unapplied())}
+	p.Done = p.Total - i.Unapplied()
+	if took := i.ReadAt.Sub(c.RecoveryStart()); p.Done > 0 && took >= measured &&
+		c.BlockageOf(i.Addr).DescribeApplier() == "" {
+		left := min(took.Seconds()*float64(i.Unapplied())/float64(p.Done), (1000 * time.Hour).Seconds())
+		p.Left = topology.Duration(time.Duration(left+1) * time.Second)
+	}
+	return &p
+}
+
+// lockActions proposes how to end the wait for a lock; nothing if Remora cannot name a session.
+func lockActions(b *failover.Blockage) (list []advice.Action) {
+	if b == nil || !b.IsLocked {
+		return nil
+	}
+	if b.Holder != nil {
+		list = append(list, advice.KillSession.On(b.Instance).Running("KILL %d", b.Holder.ID).
+			Saying("its open transaction is rolled back"))
+	}
+	if b.SchemaChange != nil {
+		list = append(list, advice.KillStatement.On(b.Instance).Running("KILL QUERY %d", b.SchemaChange.ID))
+	}
+	return list
+}
+
+// waitingActions proposes what to do while the open recovery is at a step.
+func waitingActions(c *assess.Cluster, step failover.Step) []advice.Action {
 	const usual = 5 * time.Second
-	if c.Snapshot.TakenAt.Sub(c.RecoveryStart()) < usual {
-		return assess.Instruction{}
+	if c.Snapshot.TakenAt.Sub(c.RecoveryStart()) < usual || !step.OnlyWaits {
+		return []advice.Action{advice.Wait.Now().Saying("writes return when the %s has ended", c.Intent.Kind)}
 	}
-	stages := plan.Remaining(c)
-	if len(stages) == 0 || !stages[0][0].OnlyWaits {
-		return assess.Instruction{}
+	if nodes := c.ProxiesKeepingRoute(); step.Act == failover.CloseProxies && len(nodes) > 0 {
+		return []advice.Action{advice.CheckSidecar.At(nodes...), advice.ConfirmFenced.At(nodes...)}
 	}
-	r := assess.Instruction{Text: phrase.Sentence(stages[0][0].Reason)}
-	if command := stages[0][0].Command; command != "" {
-		return r.Else(assess.InstructCommand(command, "To stop waiting and accept the possible data loss, run COMMAND."))
+	list := []advice.Action{advice.Fix.Now().Saying("%s", step.Reason)}
+	if step.EndsWithFailover {
+		return append(list, failoverActions(c)...)
 	}
 	ch := promotion.Choose(c, promotion.CurrentRequest(c))
-	if stages[0][0].Act != failover.Drain || len(ch.Refusals) == 0 || !c.Dead(c.PrimaryAddr) ||
-		!c.Server(c.Intent.To).Fresh() {
-		return r
+	if step.Act != failover.Drain || len(ch.Refusals) == 0 || !c.Dead(c.PrimaryAddr) || !c.Server(c.Intent.To).Fresh() {
+		return list
 	}
 	// The last candidate was refused after the failover had started.
-	promotion.CompleteRefusals(c.Snapshot.Cluster, ch.Refusals)
-	return assess.Instruct("No replica can be promoted: %s.", MainReason(ch.Refusals).Title).Then(restorePrimaryAction(c)).
-		Else(cmp.Or(forcedFailoverAdvice(c, "If that is not possible"), makePromotable(c, ch.Refusals)))
+	return withoutCandidate(c, ch.Refusals)
 }
 
-// restorePrimaryAction says how to get a dead primary back. If another server responds at its
-// address, only a person can tell whether that is the primary, so the result has no command.
-func restorePrimaryAction(c *assess.Cluster) assess.Instruction {
+// withoutCandidate proposes what to do if the primary has failed, and no replica can be promoted
+// without force.
+func withoutCandidate(c *assess.Cluster, refusals []failover.Refusal) []advice.Action {
+	forced, repairs := failoverActions(c), []advice.Action(nil)
+	if len(forced) == 0 {
+		repairs = makePromotable(c, refusals)
+	}
+	switch {
+	case c.Dead(c.PrimaryAddr):
+		return slices.Concat(restorePrimary(c), repairs, forced)
+	case c.CannotCommit():
+		return slices.Concat([]advice.Action{checkDisk(c)}, repairs, forced)
+	case len(forced) > 0: // the primary has lost transactions
+		return forced
+	case len(repairs) == 0:
+		repairs = []advice.Action{actionOf(MainReason(refusals))}
+	}
+	return append(repairs, advice.RestoreBackup.On(c.PrimaryAddr).Saying("restore the lost transactions on %s from a "+
+		"backup", c.PrimaryAddr), advice.ForceWritable.On(c.PrimaryAddr))
+}
+
+func checkDisk(c *assess.Cluster) advice.Action {
+	return advice.Investigate.On(c.PrimaryAddr).Saying("check the disk and the process list of %s", c.PrimaryAddr)
+}
+
+func checkNetwork(from string, to topology.Addr) advice.Action {
+	return advice.Investigate.On(to).Saying("check the network between %s and %s", from, to)
+}
+
+// restorePrimary proposes how to get a dead primary back. If another server responds at its
+// address, only a person can tell whether that is the primary, so there is no command.
+func restorePrimary(c *assess.Cluster) []advice.Action {
 	if c.Primary.ReplacedView() == nil {
-		return assess.Instruct("Start primary %s.", c.PrimaryAddr)
+		a := c.OnlyWritable()
+		return []advice.Action{advice.StartServer.On(c.PrimaryAddr).Saying("%s", phrase.When(a != "", "If you have "+
+			"promoted %s manually, finish the steps in docs/how-to/emergency.md instead.", a))}
 	}
-	r := assess.Instruct("Make sure that %s is the address of the primary. See "+
-		"docs/how-to/servers.md#a-server-was-replaced.", c.PrimaryAddr)
-	if known := c.Primary.Identity; known.ServerUUID == "" && known.ServerID != 0 {
-		r = r.Then(assess.Instruct("If it is the same server and only its server_id has changed, run "+
-			"`SET GLOBAL server_id=%d` on %s, and correct its option file.", known.ServerID, c.PrimaryAddr))
-	}
-	return r
+	known := c.Primary.Identity
+	return []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("Make sure that %s is the address of the primary. "+
+		"%sSee docs/how-to/servers.md#a-server-was-replaced.", c.PrimaryAddr, phrase.When(known.ServerUUID == "" &&
+		known.ServerID != 0, "If only its server_id has changed, run `SET GLOBAL server_id=%d` there, and correct its "+
+		"option file. ", known.ServerID))}
 }
 
-// forcedFailoverAdvice returns the command for a forced failover and its cost, after a condition.
-// It is empty if no instance can be promoted.
-func forcedFailoverAdvice(c *assess.Cluster, condition string) assess.Instruction {
+// failoverActions proposes a forced failover; nothing if no instance can be promoted.
+func failoverActions(c *assess.Cluster) []advice.Action {
 	ch := promotion.Choose(c, promotion.Criteria{Kind: failover.KindFailover, Forced: true})
 	if ch.Best == nil || c.Observed || c.Primary.ManagedBy() != "" {
-		return assess.Instruction{}
+		return nil
 	}
 	// To lose the last transactions is better than to lose whole tables.
 	whole := xslices.Filter(ch.All, func(x *promotion.Candidate) bool {
@@ -70,156 +173,160 @@ func forcedFailoverAdvice(c *assess.Cluster, condition string) assess.Instructio
 		return c.MissingDatabase(x.Addr, c.PrimaryAddr) == "" && (x == whole[0] || !x.Refused("delayed"))
 	})
 	to := slices.Concat(unsuspected, whole, []*promotion.Candidate{ch.Best})[0]
-	cost := "The most recent transactions may be lost"
-	if len(to.Refusals) > 0 {
+	a, cost := advice.Failover.On(to.Addr), "The most recent transactions may be lost"
+	unforced := promotion.Choose(c, promotion.Criteria{Kind: failover.KindFailover, Target: to.Addr})
+	switch lacks := c.DescribeMissingDatabases(to.Addr); {
+	case lacks != "":
+		return []advice.Action{advice.Investigate.On(to.Addr).Saying("check why %s", lacks),
+			a.Saying("do this only if no application needs that data. %s", cost)}
+	case c.Policy.Durability == policy.SemiSync && unforced.Ok() && c.Dead(c.PrimaryAddr):
+		a.Cost, cost = advice.Harmless, "It has every acknowledged transaction"
+	case len(to.Refusals) > 0:
 		promotion.CompleteRefusals(c.Snapshot.Cluster, to.Refusals)
 		cost += ". " + to.Refusals[0].Title
 	}
-	command := fmt.Sprintf("remora failover %s --to %s", c.Snapshot.Cluster, to.Addr.ShellWord())
-	if lacks := c.DescribeMissingDatabases(to.Addr); lacks != "" { // so it is not offered as the last resort
-		return assess.Instruct("%s, first check why %s. Run `%s` only if no application needs that data. %s.", condition,
-			lacks, command, cost)
-	}
-	return assess.InstructCommand(command, "%s, run COMMAND. %s.", condition, cost)
+	return []advice.Action{a.Saying("%s", cost)}
 }
 
-// correctLogIn is the action if the next primary refuses the leader's login, and no other sidecar
-// could take over.
-func correctLogIn(c *assess.Cluster, to topology.Addr) assess.Instruction {
+// correctLogIn proposes what to do if the next primary refuses the leader's login, and no other
+// sidecar could take over.
+func correctLogIn(c *assess.Cluster, to topology.Addr) []advice.Action {
 	if c.Server(to) == nil || leaderIsWrong(c, ofServers) {
-		return assess.Instruction{}
+		return nil
 	}
-	for _, r := range c.WhyStepsFail(c.Server(to)) {
-		return assess.Instruct("%s %s", phrase.Sentence(r.Message), phrase.Sentence(r.Remedy))
-	}
-	return assess.Instruction{}
+	return xslices.Map(c.WhyStepsFail(c.Server(to)), func(no failover.Refusal) advice.Action {
+		return advice.Fix.On(to).Saying("%s %s", phrase.Sentence(no.Message), phrase.Sentence(no.Remedy))
+	})
 }
 
-// withoutCandidateAction is the action if the primary hangs or has lost transactions, and not even
-// a forced failover is possible. `usual` is the remedy of the refusal.
-func withoutCandidateAction(c *assess.Cluster, usual assess.Instruction) assess.Instruction {
-	switch r := makePromotable(c, HeldBack(c)); {
-	case c.CannotCommit():
-		return assess.Instruct("Check the disk of %s.", c.PrimaryAddr).Else(cmp.Or(r, usual))
-	case r != (assess.Instruction{}):
-		return assess.Instruct("Restore the lost transactions on %s from a backup.", c.PrimaryAddr).Else(r).
-			Else(acceptLoss(c, r))
-	}
-	return usual
-}
-
-// acceptLoss says how to keep a primary whose lost transactions are on a replica that cannot apply
-// them. It is empty if `repair` has a command that saves them.
-func acceptLoss(c *assess.Cluster, repair assess.Instruction) assess.Instruction {
-	holder, _ := c.LostByPrimary()
-	if holder == nil || repair.Command != "" || holder.Channel() == nil || holder.Channel().SQLErrno == 0 {
-		return assess.Instruction{}
-	}
-	return makeWritable(c, "If that fails too, and you accept that the most recent writes may be lost, read "+
-		"docs/how-to/after-failover.md#accept-a-loss, and then run")
-}
-
-// makePromotable says how to get a candidate if not even a forced failover is possible. It
+// makePromotable proposes how to get a candidate if not even a forced failover is possible. It
 // ignores the refusals that force overrides, because their repair would not help.
-func makePromotable(c *assess.Cluster, refusals []failover.Refusal) assess.Instruction {
+func makePromotable(c *assess.Cluster, refusals []failover.Refusal) []advice.Action {
 	for _, no := range refusals {
 		if no.Overridable || promotion.CheckOf(no.Rule) == "" {
 			continue
 		}
-		if r := repairWithoutPrimary(c, no); r != (assess.Instruction{}) {
-			return r
+		if list := repairWithoutPrimary(c, no); len(list) > 0 {
+			return list
 		}
 	}
-	return assess.Instruction{}
+	return nil
 }
 
-// repairWithoutPrimary says how to remove the cause of a refusal; empty if that needs the primary.
-func repairWithoutPrimary(c *assess.Cluster, no failover.Refusal) assess.Instruction {
+// repairWithoutPrimary proposes how to remove the cause of a refusal; nothing if that needs the
+// primary.
+func repairWithoutPrimary(c *assess.Cluster, no failover.Refusal) []advice.Action {
 	const relax = "SET GLOBAL gtid_strict_mode=0"
-	const apply = relax + "; START SLAVE SQL_THREAD"
-	switch src := c.Server(no.Subject).Channel(); {
+	i, a := c.Server(no.Subject), advice.Fix.On(no.Subject)
+	switch src := i.Channel(); {
 	case no.Rule == "log_bin":
-		return assess.Instruct("If that is not possible, enable log_bin and log_replica_updates on %s, and restart that "+
-			"server.", no.Subject)
-	case !c.Server(no.Subject).Fresh(), no.Remedy == "",
+		a = advice.EnableBinlog.On(no.Subject)
+	case !i.Fresh(), no.Remedy == "",
 		slices.Contains([]string{"clone", "purged", "indirect", "stopped"}, no.Rule): // these need the primary
-		return assess.Instruction{}
+		return nil
 	case no.Rule == "forgotten":
-		return restoreHistoryAction(c, c.Server(no.Subject))
+		return restoreHistory(c, i)
 	case no.Rule == "server_id":
-		r := newServerIDAction(c, c.Server(no.Subject))
-		r.Text = "If that is not possible, " + phrase.Clause(r.Text) + "."
-		return r
+		a = newServerID(c, i)
 	case no.Rule != "sql_error" || src == nil:
-		return assess.Instruct("If that is not possible, make %s promotable: %s.", no.Subject, no.Remedy)
+		a = a.Saying("make %s promotable: %s", no.Subject, no.Remedy)
 	case src.SQLErrno == topology.OutOfOrderGTID && src.IO == topology.ThreadNo:
-		return assess.Instruct("If that is not possible, run `%s` on %s, so that a failover can apply its relay log. Do "+
-			"not start replication there, because MariaDB would delete the relay log. Enable gtid_strict_mode again "+
-			"after the failover.", relax, no.Subject).WithSQL(c, relax, no.Subject)
+		a = advice.RelaxStrictMode.On(no.Subject).Running(relax).Saying("do not start replication there, because " +
+			"MariaDB would delete the relay log")
 	case src.IO == topology.ThreadNo && src.GTID && c.Traits.DropsRelayLog:
-		return assess.Instruct("If that is not possible, back up the relay log files on %s, because MariaDB deletes them "+
-			"when replication starts. Then fix the replication error, and start the SQL thread.", no.Subject)
+		a = a.Saying("back up the relay log files on %s, because MariaDB deletes them when replication starts. Then fix "+
+			"the replication error, and start the SQL thread", no.Subject)
 	case src.SQLErrno == topology.OutOfOrderGTID:
-		return assess.Instruct("If that is not possible, run `%s` on %s. The replica will then apply its relay log "+
-			"despite its errant transactions. Enable gtid_strict_mode again after the failover.",
-			apply, no.Subject).WithSQL(c, apply, no.Subject)
+		a = advice.RelaxStrictMode.On(no.Subject).Running(relax + "; START SLAVE SQL_THREAD")
+	default:
+		a = a.Saying("fix the replication error on %s, and start its SQL thread", no.Subject)
 	}
-	return assess.Instruct("If that is not possible, fix the replication error on %s, and start its SQL thread.",
-		no.Subject)
+	return []advice.Action{a}
 }
 
-// restoreHistoryAction says how to give a MySQL replica the GTIDs back that it had applied. An
-// interrupted clone also removes GTIDs, but drops the databases first. So the result is empty
-// unless the replica had all databases after the primary failed.
-func restoreHistoryAction(c *assess.Cluster, i *assess.Server) assess.Instruction {
+// restoreHistory proposes to give a MySQL replica the GTIDs back that it had applied. An
+// interrupted clone also removes GTIDs, but drops the databases first. So there is no action unless
+// the replica had all databases after the primary failed.
+func restoreHistory(c *assess.Cluster, i *assess.Server) []advice.Action {
 	here, primary := c.LastTest(i.Addr), c.LastTest(c.PrimaryAddr)
 	if !c.Dead(c.PrimaryAddr) || !c.Primary.WasRead() || here == nil || primary == nil || len(primary.Databases) == 0 ||
 		!here.ListedAt.After(c.Primary.ReadAt) || slices.ContainsFunc(primary.Databases, func(name string) bool {
 		return !slices.Contains(here.Databases, name)
 	}) {
-		return assess.Instruction{}
+		return nil
 	}
 	applied := c.ForgottenToRestore(i)
 	if applied.Empty() {
-		return assess.Instruction{}
+		return nil
 	}
-	statement := fmt.Sprintf(`SET GLOBAL gtid_purged="+%s"`, applied)
-	return assess.Instruct("If that is not possible, verify that %s still has all its rows. Remora has only checked that "+
-		"its databases exist. Then run `%s` there, which lets Remora promote it.", i.Addr, statement).
-		WithSQL(c, statement, i.Addr)
+	return []advice.Action{advice.RestoreGTIDs.On(i.Addr).Running(`SET GLOBAL gtid_purged="+%s"`, applied)}
 }
 
-// stuckPrimaryAction is the action for a primary that is alive and cannot be read.
-func stuckPrimaryAction(c *assess.Cluster) string {
+// stuckPrimaryAction proposes what to do about a primary that is alive and cannot be read.
+func stuckPrimaryAction(c *assess.Cluster) advice.Action {
 	const hostIsBlocked = 1129
 	i := slices.IndexFunc(c.Primary.Views, func(v topology.View) bool { return v.Reach == topology.Denied })
 	switch {
 	case i < 0:
-		return fmt.Sprintf("Check the load and the error log on %s.", c.PrimaryAddr)
+		return advice.Investigate.On(c.PrimaryAddr).Saying("check the load and the error log on %s", c.PrimaryAddr)
 	case c.Primary.Views[i].Errno == hostIsBlocked:
-		return fmt.Sprintf("Run `mysqladmin flush-hosts` on %s, and raise max_connect_errors.", c.PrimaryAddr)
+		return advice.Fix.On(c.PrimaryAddr).Saying("run `mysqladmin flush-hosts` on %s, and raise max_connect_errors",
+			c.PrimaryAddr)
 	}
-	return fmt.Sprintf("Fix Remora's account on %s, or correct mysql.user, mysql.password and mysql.tls on the sidecars.",
-		c.PrimaryAddr)
+	return advice.Fix.On(c.PrimaryAddr).Saying("fix Remora's account on %s, or correct mysql.user, mysql.password and "+
+		"mysql.tls on the sidecars", c.PrimaryAddr)
 }
 
-// hungProxyAction names the hung proxies that an operator must stop before a recovery can continue.
-func hungProxyAction(c *assess.Cluster) assess.Instruction {
-	var nodes []string
+// blockingProxyActions proposes what to do about the proxies that a recovery cannot fence.
+func blockingProxyActions(c *assess.Cluster) (list []advice.Action) {
 	for _, p := range c.Snapshot.Proxies {
-		if p.NeverReached && !p.Satisfies(expectedEpoch(c)) {
-			_, action := c.ClosedProxy(p)
-			return action
-		}
-		if p.Hung && !p.RoutesNothing() && !p.LeaseExpired && !p.Satisfies(expectedEpoch(c)) {
-			nodes = append(nodes, p.Node)
+		switch {
+		case p.Satisfies(expectedEpoch(c)):
+		case p.NeverReached:
+			_, actions := ClosedProxy(c, p)
+			list = append(list, actions...)
+		case p.Hung && !p.RoutesNothing() && !p.LeaseExpired:
+			list = append(list, advice.RestartProxy.AtProxy(p).Saying("the %s waits for a proxy that does not respond",
+				c.Intent.Kind))
 		}
 	}
-	if len(nodes) == 0 {
-		return assess.Instruction{}
+	return list
+}
+
+// ClosedProxy says why a proxy does not send writes to the primary, or may not, and proposes what
+// to do. The cause is empty if it does.
+func ClosedProxy(c *assess.Cluster, p topology.Proxy) (cause string, _ []advice.Action) {
+	because := func(format string, actions ...advice.Action) (string, []advice.Action) {
+		return strings.Replace(format, "NODE", p.Node, 1), actions
 	}
-	return assess.Instruct(
-		"ProxySQL on %s is not responding. Stop or restart each unresponsive ProxySQL. See "+
-			"docs/how-to/sidecars.md#a-proxysql-that-does-not-answer.",
-		phrase.List(nodes))
+	failure := strings.TrimSuffix(p.Error, ".")
+	switch {
+	case p.Absent: // with their old data, two such nodes would form a second fleet
+		return because("NODE has not joined since the fleet was recovered.", advice.Fix.At(p.Node).Saying("if %s is lost, "+
+			"make sure that its ProxySQL is stopped, and run `remora node remove %[1]s --force`. Otherwise run `remora node "+
+			"reset` there before you start its sidecar", p.Node))
+	case p.ProcessEnded:
+		return because("ProxySQL on NODE is not running.", advice.StartProxy.AtProxy(p))
+	case p.CutoffMethod != "":
+		return because("ProxySQL on NODE stopped responding, so Remora fenced it.", advice.RestartProxy.AtProxy(p))
+	case p.NeverReached:
+		return because("ProxySQL on NODE is not responding: "+failure+".", advice.StartProxy.AtProxy(p).
+			Saying("if it is running, correct proxysql.admin in the sidecar configuration on that host"))
+	case p.Hung:
+		return because("The admin interface of ProxySQL on NODE is not responding, so Remora cannot tell whether that proxy "+
+			"serves clients.", advice.TestProxy.AtProxy(p), advice.RestartProxy.AtProxy(p).Saying("do this only if the query fails"))
+	case p.LeaseExpired:
+		return because("The sidecar on NODE is not reporting"+phrase.When(c.WhyClosed(p) != "",
+			", and its ProxySQL probably blocks writes, because %s", c.WhyClosed(p))+".", advice.CheckSidecar.AtProxy(p))
+	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == c.PrimaryAddr):
+		return "", nil
+	case p.Conflict != "":
+		return because("Remora cannot manage ProxySQL on NODE: "+p.Conflict+".", advice.RemoveConflict.At(p.Node))
+	case p.Seen.IsZero():
+		return because("The sidecar on NODE has not reported to the current leader.")
+	case p.LoginRefused:
+		return because("ProxySQL on NODE rejects Remora's login.", advice.Fix.At(p.Node).
+			Saying("correct proxysql.user and proxysql.password in the sidecar configuration on %s", p.Node))
+	}
+	return because("ProxySQL on NODE is not routing writes" + phrase.Colon(failure) + ".")
 }

@@ -1,13 +1,13 @@
 package diagnosis
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
@@ -23,11 +23,12 @@ func writesThatWait(c *assess.Cluster) failover.Writes {
 		return failover.Writes{Possible: failover.WritesPossible}
 	case v.Reason == assess.Stalled:
 		const releaseTime = 10 * time.Second
-		do := stalledReplicasAction(c)
+		actions := stalledReplicasActions(c)
 		if len(c.Unacknowledged()) > 0 && c.Primary.Commits.Stalled < releaseTime {
-			do = resumeToRepair(c) // otherwise Remora ends the wait
+			actions = []advice.Action{waitOrResume(c)} // Remora ends the wait
 		}
-		return impossible(phrase.Sentence(v.Message+". "+repair.StalledResolution(c)), do.Else(replaceWaitingPrimary(c)))
+		return impossible(phrase.Sentence(v.Message+". "+repair.StalledResolution(c)),
+			append(actions, replaceWaitingPrimary(c)...)...)
 	}
 	causes, actions := whyNoAcknowledgement(c)
 	wait := "Commits are waiting for a semi-sync acknowledgement. Waiting does not lose data."
@@ -35,28 +36,27 @@ func writesThatWait(c *assess.Cluster) failover.Writes {
 		c.Policy.SemiSync.Blocked == policy.BlockedDegrade {
 		wait = phrase.Sentence("commits are waiting for a semi-sync acknowledgement; " + repair.BlockedResolution(c))
 		if c.RefuseInactive() == nil {
-			actions = assess.Instruction{}
+			actions = nil
 		}
 	}
-	return impossible(strings.Join(append(causes, wait), " "), cmp.Or(actions, resumeToRepair(c)))
-}
-
-// resumeToRepair is the action if Remora would end a problem itself, but the cluster is paused or
-// observed. It is empty otherwise.
-func resumeToRepair(c *assess.Cluster) assess.Instruction {
-	switch {
-	case c.Observed:
-		return assess.Instruct("This cluster is in observe mode. Use your current failover tool to restore writes.")
-	case c.RefuseInactive() != nil:
-		return assess.InstructCommand(c.Paused.Resume(c.Snapshot.Cluster),
-			"Run COMMAND to end the pause. Remora will then fix the problem.")
+	if len(actions) == 0 {
+		actions = append(actions, waitOrResume(c))
 	}
-	return assess.Instruction{}
+	return impossible(strings.Join(append(causes, wait), " "), actions...)
 }
 
-// whyNoAcknowledgement returns the reasons why replicas do not acknowledge, and what an operator
-// has to do.
-func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions assess.Instruction) {
+// waitOrResume is the action if Remora ends a problem itself, unless the cluster is paused or
+// observed.
+func waitOrResume(c *assess.Cluster) advice.Action {
+	if no := c.RefuseInactive(); no != nil {
+		return actionOf(*no)
+	}
+	return advice.Wait.Now().Saying("Remora restores writes by itself")
+}
+
+// whyNoAcknowledgement returns the reasons why replicas do not acknowledge, and proposes what to
+// do.
+func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.Action) {
 	var stopped, broken, away, other []topology.Addr
 	for _, i := range c.Others() {
 		switch src, stops := i.StoppedChannel(); {
@@ -65,43 +65,47 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions assess.In
 		case len(stops) == 0 && c.LeftBehind(i.Addr, c.SourceOf(i.Addr)):
 			other = append(other, i.Addr) // starting replication from the old source would not help
 		case src != nil && len(stops) == 0:
-			stopped = append(stopped, i.Addr)
+			stopped, actions = append(stopped, i.Addr), append(actions, startReplication(c, i))
 		case src != nil && c.Downtime(i.Addr) != nil && !repair.NeedsRepairByHand(c, i, stops):
 			causes = append(causes, fmt.Sprintf("An error stopped replication on %s, which is in downtime.", i.Addr))
-			actions = actions.Then(assess.InstructCommand(endDowntime(c, i.Addr), "Run COMMAND, so that Remora repairs it."))
+			actions = append(actions, advice.EndDowntime.On(i.Addr))
 		case src != nil:
 			broken = append(broken, i.Addr)
 		case !i.Receives(c.PrimaryAddr):
 			other = append(other, i.Addr)
 		}
 	}
-	add := func(list []topology.Addr, cause, action string) {
+	add := func(list []topology.Addr, cause string, action ...advice.Action) {
 		if len(list) > 0 {
-			causes, actions = append(causes, fmt.Sprintf(cause, topology.JoinAddrs(list))),
-				actions.Then(assess.Instruct(action, topology.JoinAddrs(list)))
+			causes, actions = append(causes, fmt.Sprintf(cause, topology.JoinAddrs(list))), append(actions, action...)
 		}
 	}
-	start, remora := c.Traits.StartReplica, "."+phrase.When(c.Policy.Repair.Stopped != policy.StoppedStart,
-		" Remora will not start replication automatically, because the policy sets `repair.stopped: %s`.", c.Policy.Repair.Stopped)
-	add(stopped, "Replication was stopped manually on %s.", "Run `"+start+"` on %s"+remora)
-	actions = actions.WithSQL(c, start, stopped...)
-	add(broken, "An error stopped replication on %s.", "Fix replication on %s. The ReplicationBroken finding shows the "+
-		"error.")
-	add(away, "Remora cannot reach %s.", "Start %s.")
+	add(stopped, "Replication was stopped manually on %s.")
+	add(away, "Remora cannot reach %s.", advice.StartServer.On(away...))
+	for _, a := range broken {
+		src, stops := c.Server(a).StoppedChannel()
+		causes = append(causes, phrase.Sentence(fmt.Sprintf("on %s, %s", a, describeStop(src, stops))))
+		actions = append(actions, repairReplication(c, c.Server(a)))
+	}
 	add(other, "Binary log events from the primary are not reaching %s.",
-		"Reconnect %s to the primary. See the findings for the cause.")
-	if isReconnecting(c) {
+		checkNetwork(topology.JoinAddrs(other), c.PrimaryAddr))
+	if isReconnecting(c) || len(stopped) > 0 {
 		return causes, actions
 	}
-	if len(stopped)+len(away) == 0 {
-		actions = actions.Then(restoreReplicaAction(c)).Else(replaceWaitingPrimary(c))
-	} else if restore := restoreReplicaAction(c); len(stopped) == 0 && restore.Text != "" {
-		actions = actions.Then(assess.Instruct("Continue only if that is not possible.")).Else(restore)
+	actions = append(actions, restoreReplica(c)...)
+	if len(away) == 0 {
+		actions = append(actions, replaceWaitingPrimary(c)...)
 	}
-	if actions.Command+actions.LastResort == "" {
-		actions = actions.Else(releaseDumpThread(c))
+	return causes, append(actions, releaseDumpThread(c)...)
+}
+
+// startReplication proposes to start a stopped replica. Remora's command needs GTID and a managed
+// cluster.
+func startReplication(c *assess.Cluster, i *assess.Server) advice.Action {
+	if c.Observed || !c.UsesGTID || i.MultiSource() {
+		return advice.StartReplication.On(i.Addr).Running("%s", c.Traits.StartReplica)
 	}
-	return causes, actions
+	return advice.StartReplica.On(i.Addr)
 }
 
 // isReconnecting says that commits have only just begun to wait, and that a replica may end the
@@ -123,70 +127,57 @@ const longWait = 20 * time.Second
 // neither events nor an error. A dump thread that ends can wait forever for the semi-sync ACK
 // receiver, and later connections of its replica wait for that thread (seen on 10.11). Disabling
 // semi-sync ends the wait.
-func releaseDumpThread(c *assess.Cluster) assess.Instruction {
-	const statement = "SET GLOBAL rpl_semi_sync_master_enabled=0"
+func releaseDumpThread(c *assess.Cluster) []advice.Action {
 	getsNothing := func(i *assess.Server) bool {
 		src := i.ChannelTo(c.PrimaryAddr)
 		return i.Fresh() && src != nil && src.IO != topology.ThreadNo && src.IOErrno == 0
 	}
 	if s := c.Primary.Commits; !c.Traits.DumpThreadsHang || s.Stalled < longWait || s.Clients > 0 ||
 		!slices.ContainsFunc(c.Others(), getsNothing) {
-		return assess.Instruction{}
+		return nil
 	}
-	return assess.Instruct("If that does not help, a binlog dump thread may be stuck. To release it, run `%s` on %s. "+
-		"Until semi-sync is enabled again, commits succeed without an acknowledgement, and a failover can lose them.",
-		statement, c.PrimaryAddr).WithSQL(c, statement, c.PrimaryAddr)
+	return []advice.Action{advice.DisableSemiSync.On(c.PrimaryAddr).Running("SET GLOBAL rpl_semi_sync_master_enabled=0")}
 }
 
 // replaceWaitingPrimary is the last resort if commits have waited for a long time, and the replicas
-// are enough to commit without the primary; otherwise it is empty.
-func replaceWaitingPrimary(c *assess.Cluster) assess.Instruction {
+// are enough to commit without the primary.
+func replaceWaitingPrimary(c *assess.Cluster) []advice.Action {
 	s := c.Primary.Commits
 	if s.Stalled < longWait || len(xslices.Filter(c.Others(), (*assess.Server).Fresh)) <= s.Required {
-		return assess.Instruction{}
+		return nil
 	}
-	return forcedFailoverAdvice(c, "If that does not help")
+	return failoverActions(c)
 }
 
-// stalledReplicasAction is the action if replicas are connected and do not acknowledge.
-func stalledReplicasAction(c *assess.Cluster) assess.Instruction {
-	return cmp.Or(restoreReplicaAction(c), assess.Instruct("Check the disks and relay logs on the replicas."))
+// stalledReplicasActions proposes what to do if replicas are connected and do not acknowledge.
+func stalledReplicasActions(c *assess.Cluster) []advice.Action {
+	if list := restoreReplica(c); len(list) > 0 {
+		return list
+	}
+	return []advice.Action{advice.Investigate.Now().Saying("check the disks and relay logs on the replicas")}
 }
 
-// restoreReplicaAction says how to get back one replica that cannot replicate as it is; empty if
-// there is none, or if no command would work.
-func restoreReplicaAction(c *assess.Cluster) assess.Instruction {
+// restoreReplica proposes how to get back the replicas that cannot replicate as they are.
+func restoreReplica(c *assess.Cluster) (list []advice.Action) {
 	for _, i := range c.Others() {
-		if !i.Fresh() {
-			continue
-		}
-		if i.HasIDOfPrimary() {
-			return newServerIDAction(c, i)
-		}
-		if !needsClone(c, i) || cannotReachPrimary(c, i) {
-			continue
-		}
-		if c.KeepsFilteringLog(i.Addr) {
-			return assess.Instruct("%s must be rebuilt by cloning, but %s.", i.Addr, repair.RemoveLogFilters(c))
-		}
-		if repair.CloneWouldWait(c, i) {
-			return assess.Instruct("%s must be rebuilt by cloning, but a clone cannot start while commits wait for a "+
-				"semi-sync acknowledgement. To allow commits without an acknowledgement,",
-				i.Addr).Then(repair.ReleaseForClone(c))
-		}
-		clone := fmt.Sprintf("remora rejoin %s %s --clone", c.Snapshot.Cluster, i.Addr.ShellWord())
-		if _, no := repair.PlanRejoin(c, failover.RejoinRequest{Instance: i.Addr, Clone: true}); no == nil {
-			return assess.InstructCommand(clone, "To rebuild %s by cloning, run COMMAND. This replaces all data on that "+
-				"replica.", i.Addr)
-		}
-		if _, no := repair.PlanRejoin(c,
-			failover.RejoinRequest{Instance: i.Addr, Clone: true, AllowDataLoss: true}); no == nil {
-			return assess.InstructCommand(clone+" --allow-data-loss",
-				"%s may have rows that the primary does not have, so back up that replica first. Then run COMMAND to "+
-					"rebuild the replica by cloning.", i.Addr)
+		switch {
+		case !i.Fresh():
+		case i.HasIDOfPrimary():
+			list = append(list, newServerID(c, i))
+		case !needsClone(c, i) || cannotReachPrimary(c, i):
+		case c.KeepsFilteringLog(i.Addr):
+			list = append(list, advice.Fix.On(c.PrimaryAddr).Saying("%s must be rebuilt by cloning, but %s", i.Addr,
+				repair.RemoveLogFilters(c)))
+		case repair.CloneWouldWait(c, i):
+			a := advice.ReleaseForClone.On(c.PrimaryAddr).Running("SET GLOBAL rpl_semi_sync_source_enabled=0").
+				Saying("a replica must be cloned, but a clone cannot start while commits wait")
+			list = append(list, a.Using(fmt.Sprintf("remora pause %s --for 4h --reason clone && %s", c.Snapshot.Cluster,
+				advice.Describe(c.Snapshot.Cluster, c.Traits.Client, a)[0].Command)))
+		default:
+			list = append(list, advice.Clone.On(i.Addr), advice.ForceClone.On(i.Addr))
 		}
 	}
-	return assess.Instruction{}
+	return list
 }
 
 // needsClone says that a replica cannot replicate with the data that it has.
@@ -212,7 +203,7 @@ func cannotReachPrimary(c *assess.Cluster, i *assess.Server) bool {
 	})
 }
 
-// withDuplicateID puts the advice first that separates two replicas with one server_id. They
+// withDuplicateID puts the action first that separates two replicas with one server_id. They
 // disconnect each other, and a MariaDB primary with semi-sync hangs for seconds each time (seen on
 // 10.11). All other symptoms then change every second.
 func withDuplicateID(c *assess.Cluster, w failover.Writes) failover.Writes {
@@ -225,31 +216,26 @@ func withDuplicateID(c *assess.Cluster, w failover.Writes) failover.Writes {
 			continue
 		}
 		w.Cause += " Two replicas have the same server_id. They disconnect each other, which can make the primary hang."
-		r := newServerIDAction(c, i)
+		at := 0
 		if c.RefuseInactive() != nil { // the end of the pause comes first
-			r = assess.Instruction{Text: w.Remedy, Command: w.Command, LastResort: w.LastResort}.Then(r)
-		} else if w.Remedy != "" {
-			r = r.Then(assess.Instruct("Continue only if that does not help.")).
-				Else(assess.Instruction{Text: w.Remedy, Command: cmp.Or(w.Command, w.LastResort)})
+			at = min(1, len(w.Actions))
 		}
-		return withRemedy(w, r)
+		w.Actions = slices.Insert(w.Actions, at, newServerID(c, i))
+		return w
 	}
 	return w
 }
 
-// newServerIDAction gives a replica a server_id of its own. If starting replication could delete
+// newServerID proposes a server_id of its own for a replica. If starting replication could delete
 // the relay log, it leaves that to the failover.
-func newServerIDAction(c *assess.Cluster, i *assess.Server) assess.Instruction {
+func newServerID(c *assess.Cluster, i *assess.Server) advice.Action {
 	id := uint32(1_000_000) // far from the numbers that people choose
 	for _, o := range c.Servers {
 		if o.WasRead() && o.ServerID >= id && o.ServerID < 2_000_000 {
 			id = o.ServerID + 1
 		}
 	}
-	statement := fmt.Sprintf("SET GLOBAL server_id=%d", id)
-	if i.IsReplica() && !c.StartMayDeleteLastCopy(i) { // Remora attaches a server without a source
-		statement += "; " + i.Traits.StartReplica
-	}
-	return assess.Instruct("Run `%s` on %s. Then set the new server_id in that server's option file.", statement,
-		i.Addr).WithSQL(c, statement, i.Addr)
+	// Remora attaches a server without a source.
+	return advice.ChangeServerID.On(i.Addr).Running("SET GLOBAL server_id=%d%s", id,
+		phrase.When(i.IsReplica() && !c.StartMayDeleteLastCopy(i), "; %s", i.Traits.StartReplica))
 }

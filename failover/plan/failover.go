@@ -66,7 +66,7 @@ func awaitLost(p *Planner, ch *promotion.Choice) failover.Step {
 		target = ch.Unread
 	}
 	return failover.Step{Act: failover.CatchUp, Target: target, Until: ch.Missing, Wait: policy.Duration(time.Second),
-		OnlyWaits: true, Reason: ch.Refusals[0].String(), Command: "remora failover " + p.Snapshot.Cluster}
+		OnlyWaits: true, Reason: ch.Refusals[0].String(), EndsWithFailover: true}
 }
 
 // isBetter says that the best candidate is worth a change of the target.

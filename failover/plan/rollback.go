@@ -5,7 +5,6 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -90,8 +89,8 @@ func reopen(p *Planner, why string) string {
 		return why // it was not closed
 	case !from.Fresh():
 		wait := waitStep(p, fmt.Sprintf("%s is unavailable (%s), and Remora must read it before it accepts writes "+
-			"again. Reason for the rollback: %s", p.In.From, p.Reach(p.In.From).Describe(), why))
-		wait.Command = phrase.When(p.Dead(p.In.From), "remora failover %s", p.Snapshot.Cluster)
+			"again. Reason for the rollback: %s", p.In.From, p.WhyUnreadable(p.In.From), why))
+		wait.EndsWithFailover = p.Dead(p.In.From)
 		p.add(wait)
 	case obstacle != "" && !from.Writable():
 		return fmt.Sprintf("%s. %s stays read-only after its restart, because %s", why, p.In.From, obstacle)

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 )
 
@@ -38,7 +38,7 @@ func FailoverGuards(c *assess.Cluster) []failover.Refusal {
 			Rule: "downtime", Subject: c.PrimaryAddr, Message: "primary " + words,
 			Remedy: fmt.Sprintf("run `remora downtime end %s %s` to end the downtime, or run `remora failover %s` to "+
 				"fail over now", c.Snapshot.Cluster, c.PrimaryAddr,
-				c.Snapshot.Cluster), Overridable: true,
+				c.Snapshot.Cluster), Overridable: true, Action: new(advice.EndDowntime.On(c.PrimaryAddr)),
 		})
 	}
 	if holder, _ := c.LostByPrimary(); holder != nil {
@@ -75,6 +75,7 @@ func antiFlap(c *assess.Cluster) *failover.Refusal {
 		Message: fmt.Sprintf("failover %s ended %s, so automatic failover is blocked until %s (anti_flap is %s)",
 			last.Intent.ID, c.Ago(ended), until.UTC().Format("15:04:05 UTC"), c.Policy.AntiFlap),
 		Remedy: fmt.Sprintf("run `remora ack %s` to allow a failover now", c.Snapshot.Cluster),
+		Action: new(advice.Acknowledge.Now()),
 	}
 }
 
@@ -87,9 +88,9 @@ func refuseUnfenced(c *assess.Cluster) []failover.Refusal {
 	var list []failover.Refusal
 	for _, p := range c.Snapshot.Proxies {
 		if p.Hung && !p.RoutesNothing() {
-			cause, action := c.ClosedProxy(p)
-			list = append(list, failover.Refusal{Rule: "proxies", Message: phrase.Clause(cause),
-				Remedy: phrase.Clause(action.Text), Command: action.Command})
+			list = append(list, failover.Refusal{Rule: "proxies", Message: fmt.Sprintf("ProxySQL on %s is not responding",
+				p.Node),
+				Remedy: "restart ProxySQL on " + p.Node, Action: new(advice.RestartProxy.AtProxy(p))})
 		}
 	}
 	return list

@@ -44,7 +44,7 @@ func cannotApply(_ *selection, x *Candidate) string {
 	if !x.CannotApply() {
 		return ""
 	}
-	return fmt.Sprintf("%s cannot apply its relay log%s", x.Addr, phrase.Colon(x.Channel().SQLError))
+	return fmt.Sprintf("%s cannot apply its relay log%s", x.Addr, phrase.Colon(assess.Gist(x.Channel().SQLError)))
 }
 
 // applierHeld refuses a promotion that would apply transactions although a person has stopped that.

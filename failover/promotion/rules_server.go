@@ -19,7 +19,7 @@ func refusesUsers(s *selection, x *Candidate) string {
 
 func unread(s *selection, x *Candidate) string {
 	return phrase.When(!x.Fresh(), "Remora cannot read the status of %s: %s (%s)", x.Addr,
-		x.Reach.Describe(), s.LastSeen(x.Server))
+		s.WhyUnreadable(x.Addr), s.LastSeen(x.Server))
 }
 
 func managedElsewhere(_ *selection, x *Candidate) string {

@@ -72,7 +72,7 @@ func refuseCloneFromPrimary(c *assess.Cluster, i *assess.Server) *failover.Refus
 	if c.Primary.LogClosed {
 		return &failover.Refusal{Rule: "primary", Subject: c.PrimaryAddr,
 			Message: fmt.Sprintf("primary %s has closed its binary log, so a copy would miss its next writes", c.PrimaryAddr),
-			Remedy:  "first repair the primary as described in docs/how-to/after-failover.md#replicas-that-lack-rows"}
+			Remedy:  "first repair the primary as described in docs/reference/missing-rows.md"}
 	}
 	if c.KeepsFilteringLog(i.Addr) {
 		return &failover.Refusal{Rule: "primary", Subject: c.PrimaryAddr,
@@ -84,8 +84,8 @@ func refuseCloneFromPrimary(c *assess.Cluster, i *assess.Server) *failover.Refus
 		return &failover.Refusal{Rule: "primary", Subject: c.PrimaryAddr,
 			Message: fmt.Sprintf("MySQL cannot clone from primary %s while commits wait for a semi-sync replica",
 				c.PrimaryAddr),
-			Remedy: "start another replica. Alternatively, to allow writes without any replica, " +
-				phrase.Clause(ReleaseForClone(c).Text)}
+			Remedy: "start another replica. Alternatively, pause the cluster, and disable semi-sync on the primary for the " +
+				"time of the clone"}
 	}
 	return nil
 }
@@ -103,16 +103,6 @@ func CloneWouldWait(c *assess.Cluster, i *assess.Server) bool {
 		c.Primary.HasWaitingCommits()
 }
 
-// ReleaseForClone is the end of a sentence that says how to turn off semi-sync for a clone.
-func ReleaseForClone(c *assess.Cluster) assess.Instruction {
-	const statement = "SET GLOBAL rpl_semi_sync_source_enabled=0"
-	r := assess.InstructCommand(fmt.Sprintf("remora pause %s --for 4h --reason clone", c.Snapshot.Cluster),
-		"run COMMAND, and then run `%s` on %s. After that, rejoin the replica with --clone, and resume the "+
-			"cluster.", statement, c.PrimaryAddr)
-	r.Command += " && " + r.WithSQL(c, statement, c.PrimaryAddr).Command
-	return r
-}
-
 func rejoinByGTID(c *assess.Cluster, i *assess.Server, r failover.RejoinRequest) ([]failover.Step, *failover.Refusal) {
 	repoint := failover.Step{
 		Act: failover.Repoint, Target: i.Addr, Source: c.PrimaryAddr, SemiSync: c.ReplicaSemiSync(i),
@@ -123,7 +113,8 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r failover.RejoinRequest)
 		return nil, &failover.Refusal{Rule: rule, Subject: i.Addr, Message: fmt.Sprintf(format, args...), Remedy: change}
 	}
 	if gone := c.PurgedExtra(i); !gone.Empty() && !(r.Clone && r.AllowDataLoss) {
-		return refuse("last_copy", phrase.Clause(CloneWithoutSaving(c, i).Text),
+		return refuse("last_copy", "back up the instance, because it may have the only copy of some rows. Then "+
+			replaceAllData(c, i)+" --allow-data-loss",
 			"Remora cannot revert or save the errant transactions %s, because %s has purged them from its binary logs",
 			assess.ClipSet(gone), i.Addr)
 	}
@@ -172,17 +163,6 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r failover.RejoinRequest)
 			phrase.Count(extra.Count(), "transaction"),
 			c.PrimaryAddr, assess.ClipSet(extra)),
 	}), nil
-}
-
-// CloneWithoutSaving says how to rebuild an instance whose extra transactions cannot be saved.
-func CloneWithoutSaving(c *assess.Cluster, i *assess.Server) assess.Instruction {
-	const first = "Back up %s, because it may have the only copy of some rows. Then "
-	if whyNoClone(c, i) != "" {
-		return assess.Instruct(first+"rebuild it from a backup of the primary.", i.Addr)
-	}
-	return assess.InstructCommand(
-		fmt.Sprintf("remora rejoin %s %s --clone --allow-data-loss", c.Snapshot.Cluster, i.Addr.ShellWord()),
-		first+"run COMMAND to replace all its data.", i.Addr)
 }
 
 // FailsAgain refuses a plain rejoin if replication has stopped with a permanent error, because it

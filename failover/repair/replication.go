@@ -162,9 +162,7 @@ func openPrimary(c *assess.Cluster) (failover.Step, bool) {
 				"No other instance is writable, and no replica is ahead of the primary",
 			c.PrimaryAddr),
 	}
-	if c.Policy.Durability == policy.SemiSync {
-		step.SemiSync = c.SourceSemiSync(c.WaitCount(c.Primary))
-	} else if c.Primary.Restarted {
+	if step.SemiSync = semiSyncOfPrimary(c); step.SemiSync == nil && c.Primary.Restarted {
 		step.Reason += ". The primary has restarted. If its host crashed, acknowledged transactions that were not flushed " +
 			"to disk may be lost"
 	}

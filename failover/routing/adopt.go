@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
@@ -23,7 +24,7 @@ func Adopt(c *assess.Cluster) (topology.Route, *failover.Refusal) {
 		case i.Reach == topology.Down:
 			down = append(down, i.Addr)
 		case !i.Fresh():
-			return topology.Route{}, refuseUnreadable(i)
+			return topology.Route{}, refuseUnreadable(c, i)
 		case i.ManagedBy() != "":
 			return refuse(i.Addr, "manage this cluster with the Group Replication or Galera tools instead of "+
 				"Remora", "%s is managed by %s",
@@ -67,8 +68,11 @@ func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Add
 		switch {
 		case i.Addr == primary || i.Reach == topology.Down:
 		case !c.ReplicatesFrom(i.Addr, primary):
-			return refuse(i.Addr, adviseAttaching(c.Server(primary), i),
-				"%s is writable, but %s does not replicate from it", primary, i.Addr)
+			kind, remedy := adviseAttaching(c.Server(primary), i)
+			route, no := refuse(i.Addr, remedy, "%s is writable, but %s does not replicate from it", primary, i.Addr)
+			no.Action = new(kind.On(i.Addr).Saying("%s", remedy))
+			no.Action.Source = primary
+			return route, no
 		default:
 			testimony++
 		}
@@ -83,16 +87,18 @@ func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Add
 
 // adviseAttaching says what to do with an instance that does not replicate from the writable one.
 // Replication could overwrite rows that only that instance has, and would delete its relay log.
-func adviseAttaching(primary, i *assess.Server) string {
+func adviseAttaching(primary, i *assess.Server) (advice.Kind, string) {
 	const exclude = "add a rule with `ignore: true` to policy.servers, and then run `remora config apply`"
 	unapplied := primary.Executed.With(i.Executed).Missing(i.Received).Set()
 	if extra := i.Below(primary).Extra().Union(unapplied); !extra.Empty() {
-		return fmt.Sprintf("if %s is the primary, exclude %s for now: %s. Do not make it a replica, because it has %s "+
+		return advice.ExcludeServer, fmt.Sprintf("if %s is the primary, exclude %s for now: %s. Do not make it a replica, "+
+			"because it has %s "+
 			"that the primary lacks: %s. See %s", primary.Addr, i.Addr, exclude, phrase.Count(extra.Count(), "transaction"),
 			assess.ClipSet(extra), rivalsPage)
 	}
 	if why := i.Below(primary).DescribeUnavailable(); why != "" {
-		return fmt.Sprintf("if %s is the primary, exclude %s for now: %s. Do not make it a replica: %s", primary.Addr,
+		return advice.ExcludeServer, fmt.Sprintf("if %s is the primary, exclude %s for now: %s. Do not make it a replica: "+
+			"%s", primary.Addr,
 			i.Addr, exclude, why)
 	}
 	opening, otherwise := "if", ""
@@ -104,7 +110,8 @@ func adviseAttaching(primary, i *assess.Server) string {
 		opening = fmt.Sprintf("first copy the relay log files of %s, because they may hold the last copy of some "+
 			"transactions. If", i.Addr)
 	}
-	return fmt.Sprintf("%s %s is the primary, make %s a replica of it%s. To exclude that instance instead, %s",
+	return advice.AttachByHand, fmt.Sprintf("%s %s is the primary, make %s a replica of it%s. To exclude that instance "+
+		"instead, %s",
 		opening, primary.Addr, i.Addr, otherwise, exclude)
 }
 
@@ -116,15 +123,23 @@ func refuseReadOnly(c *assess.Cluster) *failover.Refusal {
 		Message: fmt.Sprintf("no instance in cluster %s is writable%s", c.Snapshot.Cluster, c.ForeignSourcesNote()),
 		Remedy: "run `SET GLOBAL read_only=0` on the primary. If Remora has not discovered the primary, add it to the " +
 			"cluster's seeds with `remora config apply`"}
+	action := advice.Fix.Now()
 	if down, ok := xslices.Find(possiblePrimaries(c), func(i *assess.Server) bool { return !i.Fresh() }); ok {
-		r.Remedy = fmt.Sprintf("start %s, which is unreachable and may be the primary. If you cannot, promote a replica "+
-			"manually as described in docs/how-to/emergency.md. If it is not a server of this cluster, add a rule with "+
-			"`ignore: true` to policy.servers", down.Addr)
-	} else if r.Subject != "" {
-		r.Remedy, r.Command = adviseReadOnlyPrimary(c, c.Server(r.Subject))
-	} else if rivals := rivalPrimaries(c); len(rivals) > 1 {
-		r.Remedy = adviseChoice(c, rivals)
+		const otherwise = "If you cannot, promote a replica manually as described in docs/how-to/emergency.md. If it is " +
+			"not a server of this cluster, add a rule with `ignore: true` to policy.servers"
+		r.Remedy = fmt.Sprintf("start %s, which is unreachable and may be the primary. %s", down.Addr, otherwise)
+		r.Action = new(advice.StartServer.On(down.Addr).Saying("it may be the primary. %s", otherwise))
+		return r
 	}
+	if r.Subject != "" {
+		r.Remedy, action = adviseReadOnlyPrimary(c, c.Server(r.Subject))
+	} else if rivals := rivalPrimaries(c); len(rivals) > 1 {
+		r.Remedy, action = adviseChoice(c, rivals), advice.ChoosePrimary.On(assess.Addrs(rivals)...)
+		action.Excluded = assess.Addrs(xslices.Filter(rivals, func(i *assess.Server) bool {
+			return slices.ContainsFunc(c.ReplicasOf(i.Addr), func(r *assess.Server) bool { return hasLostFor(i, r) })
+		}))
+	}
+	r.Action = new(action.Saying("%s", r.Remedy))
 	return r
 }
 
@@ -181,7 +196,7 @@ func possiblePrimaries(c *assess.Cluster) []*assess.Server {
 
 // adviseReadOnlyPrimary advises to make the source of all replicas writable, unless it has lost
 // transactions that one of them has.
-func adviseReadOnlyPrimary(c *assess.Cluster, top *assess.Server) (remedy, command string) {
+func adviseReadOnlyPrimary(c *assess.Cluster, top *assess.Server) (remedy string, _ advice.Action) {
 	var errant []topology.Addr
 	for _, i := range possiblePrimaries(c) {
 		switch {
@@ -190,14 +205,15 @@ func adviseReadOnlyPrimary(c *assess.Cluster, top *assess.Server) (remedy, comma
 			errant = append(errant, i.Addr)
 		default:
 			return fmt.Sprintf("do not make %s writable, because it lacks transactions that its replica %s has. The "+
-				"most recent writes may be lost, or may exist only in the tables of %[1]s, so keep a copy of its data. "+
-				"Promote the most advanced replica manually as described in docs/how-to/emergency.md", top.Addr, i.Addr), ""
+					"most recent writes may be lost, or may exist only in the tables of %[1]s, so keep a copy of its data. "+
+					"Promote the most advanced replica manually as described in docs/how-to/emergency.md", top.Addr, i.Addr),
+				advice.PromoteByHand.On(top.Addr)
 		}
 	}
 	return fmt.Sprintf("%s is not a replica, and it has every transaction that the other instances have%s. "+
 			"If %[1]s is the primary, run `SET GLOBAL read_only=0` on it", top.Addr,
 			phrase.When(len(errant) > 0, ", except for errant transactions on %s", topology.JoinAddrs(errant))),
-		assess.Instruction{}.WithSQL(c, "SET GLOBAL read_only=0", top.Addr).Command
+		advice.OpenByHand.On(top.Addr).Running("SET GLOBAL read_only=0")
 }
 
 // readOnlyPrimary returns the instance without a source from which all others replicate; "" if
@@ -222,7 +238,7 @@ func readOnlyPrimary(c *assess.Cluster) topology.Addr {
 }
 
 // refuseUnreadable explains why an instance that is neither readable nor down prevents a route.
-func refuseUnreadable(i *assess.Server) *failover.Refusal {
+func refuseUnreadable(c *assess.Cluster, i *assess.Server) *failover.Refusal {
 	if v, ok := xslices.Find(i.Views, func(v topology.View) bool { return v.Reach == topology.Denied }); ok {
 		return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
 			Message: fmt.Sprintf("%s rejects Remora's login: %s", i.Addr, v.Error),
@@ -231,7 +247,7 @@ func refuseUnreadable(i *assess.Server) *failover.Refusal {
 				"set `account` in the cluster's configuration"}
 	}
 	return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
-		Message: fmt.Sprintf("%s is unavailable (%s)", i.Addr, i.Reach.Describe()),
+		Message: fmt.Sprintf("%s is unavailable (%s)", i.Addr, c.WhyUnreadable(i.Addr)),
 		Remedy: "make the instance reachable from the sidecars. To exclude it instead, remove it from the seeds or add " +
 			"a rule with `ignore: true` to policy.servers, and then run `remora config apply`"}
 }

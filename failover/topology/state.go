@@ -324,6 +324,14 @@ func (s *State) Received() gtid.Set {
 	return set
 }
 
+// Unapplied returns how many transactions are only in the relay logs. It is 0 without GTID.
+func (s *State) Unapplied() uint64 {
+	if s == nil {
+		return 0
+	}
+	return s.MissingFrom(s.Received(), s.Executed).Count()
+}
+
 // HasApplied says whether s has executed all transactions of a set that s or another replica has
 // received.
 func (s *State) HasApplied(set gtid.Set) bool { return s.Executed.Contains(set.Heads()) }

@@ -85,14 +85,14 @@ func newApp() *app {
 	}
 }
 
-// osUser returns the name of the current user. With sudo, it also contains the original user.
+// osUser returns the name of the current user. With sudo, it begins with the original user.
 func osUser() string {
 	name := os.Getenv("USER")
 	if u, err := user.Current(); err == nil {
 		name = u.Username
 	}
 	if by := os.Getenv("SUDO_USER"); by != "" && by != name {
-		name += " (sudo by " + by + ")"
+		name = by + " as " + name
 	}
 	return cmp.Or(name, "unknown")
 }
@@ -181,7 +181,8 @@ To begin, run ` + "`remora init`" + `. The documentation is at ` + documentation
 			a.sqlCommand()}},
 		{"Change the primary:", []*cobra.Command{a.switchoverCommand(), a.failoverCommand(), a.ackCommand()}},
 		{"Maintenance:", []*cobra.Command{a.pauseCommand(), a.resumeCommand(), a.downtimeCommand(),
-			a.rejoinCommand(), a.forgetCommand(), a.relocateCommand(), a.replicaCommand(), a.serverCommand()}},
+			a.rejoinCommand(), a.setWritableCommand(), a.forgetCommand(), a.relocateCommand(), a.replicaCommand(),
+			a.serverCommand()}},
 		{"Start or stop using Remora:", []*cobra.Command{a.initCommand(), a.manageCommand(), a.releaseCommand(),
 			a.clusterCommand(), a.importCommand()}},
 		{"In an emergency:", []*cobra.Command{a.proxyCommand()}},

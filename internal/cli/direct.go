@@ -102,11 +102,9 @@ func viewDirectStatus(p *page, s *api.Status) {
 		c := &s.Clusters[i]
 		p.gap()
 		p.row(0, cell{"Cluster " + c.Name + ":", bold}, headline(c.Writes.Possible), "· primary "+orNobody(c.Primary))
-		for _, x := range [][2]string{{"Affected", c.Writes.Affected}, {"Cause", c.Writes.Cause}, {"Do", c.Writes.Remedy}} {
-			if x[1] != "" {
-				p.say(2, plain, "%-9s %s", x[0], x[1])
-			}
-		}
+		p.label("Affected", plain, c.Writes.Affected)
+		p.label("Cause", plain, c.Writes.Cause)
+		viewActions(p, 2, c.Writes.Actions)
 		for _, x := range c.Proxies {
 			if x.Mode != "" {
 				p.say(2, plain, "%-9s writes %s", "ProxySQL", joined(" to ", modeCell(x.Mode).text, string(x.Writer)))

@@ -6,6 +6,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -79,7 +80,7 @@ func troubledStatus() api.Status {
 	c.Recovery = &failover.Recovery{Intent: failedOver().Intent, Outcome: failover.InProgress, To: "b:3306"}
 	c.Recovery.Intent.Epoch = 44
 	s.Clusters = append(s.Clusters, api.ClusterStatus{
-		Name: "other", Failover: policy.Manual, Writes: failover.Writes{Possible: failover.WritesImpossible, Cause: "X:3306 and y:3306 are both writable.", Remedy: "Set one of them read-only."}, Message: "no primary can be adopted: two servers are writable",
+		Name: "other", Failover: policy.Manual, Writes: failover.Writes{Possible: failover.WritesImpossible, Cause: "X:3306 and y:3306 are both writable.", Actions: toFix("set one of them read-only")}, Message: "no primary can be adopted: two servers are writable",
 		Refusals: []failover.Refusal{{Rule: "two_writers", Subject: "x:3306",
 			Message: "x:3306 and y:3306 are both writable", Remedy: "set one of them read-only"}},
 	})
@@ -96,8 +97,8 @@ func blockedStatus() api.Status {
 	c.State = failover.StateWritesBlocked
 	c.Writes = failover.Writes{
 		Possible: failover.WritesImpossible, Affected: "All clients", Since: noon.Add(-90 * time.Second),
-		Cause:  "Replication was stopped manually on b:3306 and c:3306. Commits are waiting for an acknowledgement. No data has been lost.",
-		Remedy: "START SLAVE on b:3306 and c:3306. Remora will not do this automatically (repair.stopped: leave).",
+		Cause:   "Replication was stopped manually on b:3306 and c:3306. Commits are waiting for an acknowledgement. No data has been lost.",
+		Actions: advice.Describe("main", "", advice.StartReplica.On("b:3306", "c:3306")),
 	}
 	c.Instances = c.Instances[:2]
 	c.Instances[1].IO, c.Instances[1].SQL, c.Instances[1].ServesReads = topology.ThreadNo, topology.ThreadNo, false
@@ -225,7 +226,8 @@ func pausedStatus() api.Status {
 	held := failover.Refusal{Rule: "paused", Message: "cluster main is " + pause.String(),
 		Remedy: "run `remora resume main`, or `remora failover main`", Overridable: true}
 	c.State, c.Paused, c.Suppressed = failover.StateWriterDown, &pause, []string{"failover from a:3306 to b:3306"}
-	c.Writes = failover.Writes{Possible: failover.WritesImpossible, Remedy: "Run `remora resume main`.",
+	c.Writes = failover.Writes{Possible: failover.WritesImpossible, Actions: advice.Describe("main", "",
+		advice.Resume.Now()),
 		Cause: "Primary a:3306 is dead. Remora will not fail over: " + held.Message + "."}
 	c.Refusals, c.FailoverBlockers = []failover.Refusal{held}, []failover.Refusal{held}
 	c.Findings = []failover.Finding{{Code: "Paused", Priority: 5, Message: held.Message}}
@@ -334,4 +336,8 @@ func verdict() failover.Verdict {
 		Cluster: "main", Findings: []failover.Finding{deadPrimary()}, Decision: f.Decision, Plan: f.Plan,
 		Repairs: []failover.Step{{Act: failover.SetReadOnly, Target: "d:3306", Reason: "replica d:3306 is writable"}},
 	}
+}
+
+func toFix(text string) []advice.Action {
+	return advice.Describe("", "", advice.Fix.Now().Saying("%s", text))
 }

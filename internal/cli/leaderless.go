@@ -13,6 +13,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -128,26 +129,25 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 			}
 		}
 	}
-	cause, action := whyLeaderless(s.Nodes, empty, s.Node)
+	cause, actions := whyLeaderless(s.Nodes, empty, s.Node)
 	if missing := xslices.Filter(s.Nodes, func(n api.NodeStatus) bool { return n.Role == "unknown" }); s.Index == 0 &&
 		len(missing) > 0 {
 		cause = "The fleet has not started yet. A new fleet needs all of its sidecars."
-		action = "Start or reconnect the sidecar on " +
-			phrase.List(xslices.Map(missing, func(n api.NodeStatus) string { return n.Name })) +
-			". If this fleet has run before, see docs/how-to/emergency.md."
+		actions = []advice.Action{advice.CheckSidecar.At(xslices.Map(missing, func(n api.NodeStatus) string {
+			return n.Name
+		})...).Saying("if this fleet has run before, see docs/how-to/emergency.md")}
 	} else if s.Index == 0 {
-		action += " No sidecar has any fleet data, which is normal during the first start. " +
-			"If all voters have lost their data, see `remora fleet restore`, " +
-			"or restart all sidecars to start a new fleet. A new fleet has only the settings from the configuration " +
-			"file, so repeat `remora config apply` and `remora manage` afterwards."
+		cause += " No sidecar has any fleet data, which is normal during the first start."
+		actions = append(actions, advice.RestartFleet.Now())
 	}
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
 		own := c.Writes
-		c.Writes = failover.Writes{Possible: writesWithout(c.Name, s.Nodes), Remedy: action,
+		c.Writes = failover.Writes{Possible: writesWithout(c.Name, s.Nodes), Actions: advice.Describe(c.Name, "", actions...),
 			Cause: joined(" ", cause, describeProxies(c.Name, s.Nodes))}
 		limitByPrimary(c, own)
 		c.Message = fmt.Sprintf("%s: %s", c.Name, c.Writes)
+		c.Next = failover.NextStep{Cause: c.Writes.Cause, Actions: c.Writes.Actions}
 		c.Availability = failover.AvailabilityOf(c.Name, c.Writes, "", nil)
 	}
 	s.Availability = answerOf(&s)
@@ -187,7 +187,7 @@ const notRunning = "connection refused"
 
 // whyLeaderless returns the reason why there is no leader, and what to do. The empty nodes have
 // no data, and newest has the newest ledger.
-func whyLeaderless(nodes []api.NodeStatus, empty []string, newest string) (cause, action string) {
+func whyLeaderless(nodes []api.NodeStatus, empty []string, newest string) (cause string, _ []advice.Action) {
 	var runs, stopped, silent []string
 	for _, n := range nodes {
 		switch {
@@ -203,41 +203,32 @@ func whyLeaderless(nodes []api.NodeStatus, empty []string, newest string) (cause
 	total := len(runs) + len(stopped) + len(silent)
 	need := total/2 + 1
 	empty = xslices.Filter(runs, func(name string) bool { return slices.Contains(empty, name) })
+	// A refused connection shows that a sidecar is stopped. Silence can also be a partition.
+	var restore []advice.Action
+	if len(stopped) > 0 {
+		restore = append(restore, advice.StartSidecar.At(stopped...).Saying("if you cannot, see docs/how-to/emergency.md"))
+	}
+	if len(silent) > 0 {
+		restore = append(restore, advice.CheckSidecar.At(silent...).Saying("the others may have a leader, so run `remora "+
+			"status` there. If these hosts are lost, see docs/how-to/emergency.md"))
+	}
 	switch {
 	case total-len(empty) < need:
 		return fmt.Sprintf("The fleet has lost its majority, because data_dir is empty on %s.", phrase.List(empty)),
-			"Stop all sidecars. Also make sure that ProxySQL is stopped on each host that you cannot reach. Then run " +
-				"`remora fleet recover` on " + newest + ". See docs/how-to/emergency.md."
+			[]advice.Action{advice.RecoverFleet.At(newest)}
 	case len(runs) >= need && len(runs)-len(empty) < need:
 		return fmt.Sprintf("data_dir is empty on %s, so too few of the running sidecars can vote.", phrase.List(empty)),
-			"Start or reconnect the sidecar on " + choice(need-len(runs)+len(empty), slices.Concat(stopped, silent)) +
-				". If you cannot, see docs/how-to/emergency.md."
+			restore
 	case len(runs) >= need:
 		return fmt.Sprintf("%d of %d sidecars are running, but they have no leader.", len(runs), total),
-			"Try again in a few seconds. If there is still no leader, check the sidecar logs, and check that the sidecars can " +
-				"reach each other's Raft ports."
+			[]advice.Action{advice.Investigate.Now().Saying("try again in a few seconds. If there is still no leader, check " +
+				"the sidecar logs, and that the sidecars can reach each other's Raft ports")}
 	case len(runs)+len(silent) < need:
-		cause = fmt.Sprintf("Only %d of %d sidecars %s running, but the quorum is %d.", len(runs), total,
-			map[bool]string{true: "is", false: "are"}[len(runs) == 1], need)
-		return cause, "Start the sidecar on " + choice(need-len(runs), slices.Concat(stopped, silent)) +
-			". If you cannot, see docs/how-to/emergency.md."
-	default:
-		return fmt.Sprintf("%s found no leader, and %s did not respond.", phrase.List(runs),
-				phrase.List(slices.Concat(silent, stopped))),
-			"Check the network between the sidecars, and run `remora status` on " + choice(1, silent) + "."
+		return fmt.Sprintf("Only %d of %d sidecars %s running, but the quorum is %d.", len(runs), total,
+			map[bool]string{true: "is", false: "are"}[len(runs) == 1], need), restore
 	}
-}
-
-// choice formats the nodes of which a number is needed: "b or c", "b and c", "at least 2 of the
-// nodes b, c and d".
-func choice(need int, names []string) string {
-	switch n := len(names); {
-	case need >= n:
-		return phrase.List(names)
-	case need == 1:
-		return strings.Join(names[:n-1], ", ") + " or " + names[n-1]
-	}
-	return fmt.Sprintf("at least %d of the nodes %s", need, phrase.List(names))
+	return fmt.Sprintf("%s found no leader, and %s did not respond.", phrase.List(runs),
+		phrase.List(slices.Concat(silent, stopped))), restore
 }
 
 // writesWithout says whether clients can write without a leader. The state of a ProxySQL is not
@@ -305,7 +296,7 @@ func describeProxies(cluster string, nodes []api.NodeStatus) string {
 }
 
 // viewLeaderless shows what each sidecar knows of itself.
-func viewLeaderless(p *page, s *api.Status) {
+func viewLeaderless(p *page, s *api.Status, columns int) {
 	worst := failover.Writes{Possible: failover.WritesPossible}
 	rank := []failover.Possible{failover.WritesPossible, failover.WritesUnknown, failover.WritesPartly,
 		failover.WritesImpossible}
@@ -316,9 +307,14 @@ func viewLeaderless(p *page, s *api.Status) {
 	}
 	head := headline(worst.Possible)
 	if worst.Possible == failover.WritesPossible || worst.Possible == failover.WritesUnknown {
-		head = cell{"NO LEADER", bad}
+		head.text = ""
 	}
-	p.row(0, cell{head.text + ":", bad}, joined(" ", cmp.Or(worst.Cause, "No leader answers."), worst.Remedy))
+	p.say(0, bad, "%s", joined(", and ", "NO LEADER", head.text))
+	p.gap()
+	b := screen{p, columns}
+	b.field("Why", plain, cmp.Or(worst.Cause, "No leader answers."), 4)
+	b.actions(worst.Actions)
+	p.gap()
 	t := &table{head: []string{"NODE", "SIDECAR", "VERSION", "PROXYSQL"}}
 	for _, n := range s.Nodes {
 		role := cell{"running, no leader", warn}

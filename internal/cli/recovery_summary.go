@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -74,6 +75,9 @@ func impossibleFor(r *failover.Recovery) string {
 
 // writesImpossible continues a sentence about a recovery: ", writes impossible for 120 ms".
 func writesImpossible(r *failover.Recovery) string {
+	if r.Intent.IsUnconfirmed {
+		return ", not known whether clients could write"
+	}
 	if took := impossibleFor(r); took != "" {
 		return ", writes impossible for " + took
 	}
@@ -84,6 +88,10 @@ func writesImpossible(r *failover.Recovery) string {
 func writesWords(p *page, r *failover.Recovery) string {
 	w := r.Interruption()
 	switch {
+	case r.Intent.IsUnconfirmed:
+		return fmt.Sprintf("not known. The sidecars got no answer from the primary for at most %s, but it did not "+
+			"restart, and "+
+			"no proxy reported an error", phrase.Duration(r.EndedAt.Sub(cmp.Or(r.Intent.LastWritable, r.Intent.At))))
 	case w != nil:
 		from, to := w.From.In(p.zone), w.To.In(p.zone)
 		return fmt.Sprintf("impossible for %s, from %s to %s", impossibleFor(r), from.Format("15:04:05.0"),

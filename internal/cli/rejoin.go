@@ -110,3 +110,48 @@ func viewRejoin(p *page, cluster string, r api.RejoinRequest, plan api.RejoinRep
 	}
 	viewPlan(p, stages)
 }
+
+func (a *app) setWritableCommand() *cobra.Command {
+	var r api.WritableRequest
+	var yes bool
+	c := &cobra.Command{
+		Use: "set-writable [CLUSTER]", Short: "Make a read-only primary writable, if that is safe", Args: takes("[CLUSTER]"),
+		Long: `Makes the primary writable if it is read-only and Remora does not change that by itself. Use it
+instead of SET GLOBAL read_only=0. It first reads all servers, and refuses if another one is writable,
+or may have transactions that the primary has lost. With semi_sync, it enables semi-sync first.
+
+With --allow-data-loss, it continues without such transactions, after a confirmation.`,
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			cluster, err := clusterOf(ctx, f, args)
+			if err != nil {
+				return err
+			}
+			what, dry := "make the primary of "+cluster+" writable", r
+			r.By, dry.DryRun, f.timeout = a.user(), true, max(f.timeout, 30*time.Second)
+			plan, err := f.ask(what).SetWritable(ctx, cluster, dry)
+			if err != nil {
+				return err
+			}
+			view := func(p *page) { viewStep(p, 0, "-", plan.Step) }
+			if r.DryRun {
+				return a.give(plan, view)
+			}
+			if r.AllowDataLoss && !yes {
+				a.showOnStderr(view)
+				if err := a.confirm(what, "To continue, type the name of the cluster ("+cluster+"): ", cluster); err != nil {
+					return err
+				}
+			}
+			reply, err := f.askOnce(what, "the primary may be writable now; check `remora status`").SetWritable(ctx, cluster, r)
+			if err != nil {
+				return err
+			}
+			return a.done("%s: %s is writable", cluster, reply.Step.Target)
+		}),
+	}
+	c.Flags().BoolVar(&r.AllowDataLoss, "allow-data-loss", false, "continue even if other servers may have more "+
+		"transactions")
+	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "show the step without changing anything")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	return c
+}

@@ -1,12 +1,16 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
 )
 
@@ -39,7 +43,63 @@ func (a *app) rescuedCommand() *cobra.Command {
 			return err
 		}),
 	}
-	return group("rescued", "List or print transactions that Remora saved from diverged instances", list, list, show)
+	return group("rescued", "List, check or print transactions that Remora saved from diverged instances", list, list,
+		a.checkRescuedCommand(), show)
+}
+
+func (a *app) checkRescuedCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "check [ID]", Short: "Compare saved transactions with the primary, without changing it", Args: takes("[ID]"),
+		Long: `Says for each saved transaction whether the primary already has it, whether it applies cleanly after
+the ones before it, or with which row it conflicts. Without an ID, it checks the newest file. The
+output contains keys of rows, so an API token needs the operate or admin role.
+
+The exit code is 3 if a transaction conflicts, or cannot be compared.`,
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			if len(args) == 0 {
+				files, err := f.ask("saved transactions").RescuedFiles(ctx)
+				if err != nil || len(files) == 0 {
+					return cmp.Or(err, errors.New("there are no saved transactions"))
+				}
+				args = []string{files[0].ID}
+			}
+			f.timeout = max(f.timeout, 5*time.Minute)
+			done := a.working(ctx, "comparing the saved transactions with the primary", f.timeout)
+			r, err := f.ask("saved transactions").CheckRescued(ctx, args[0])
+			if done(); err != nil {
+				return err
+			}
+			return errors.Join(a.give(r, func(p *page) { viewRescuedCheck(p, args[0], r) }),
+				exitIf(slices.ContainsFunc(r.Transactions, func(t failover.SavedTransaction) bool {
+					return t.Result == failover.SavedConflicts || t.Result == failover.SavedUnknown
+				}), exitRefused))
+		}),
+	}
+}
+
+func viewRescuedCheck(p *page, id string, r api.RescuedCheck) {
+	t, count := &table{head: []string{"TRANSACTION", "RESULT", "CHANGES", "TABLE", "DETAIL"}},
+		map[failover.SavedResult]int{}
+	tones := map[failover.SavedResult]tone{failover.SavedApplies: good, failover.SavedConflicts: bad,
+		failover.SavedUnknown: warn}
+	for _, x := range r.Transactions {
+		count[x.Result]++
+		t.add(x.GTID, cell{string(x.Result), tones[x.Result]}, x.Changes, x.Table, joined(": ", x.Row, x.Reason))
+	}
+	p.say(0, bold, "%s, compared with primary %s", id, r.Primary)
+	p.gap()
+	p.table(2, t)
+	p.gap()
+	p.say(0, plain, "Already present: %d. Apply cleanly: %d. Conflict: %d. Unknown: %d. Nothing was changed.",
+		count[failover.SavedPresent], count[failover.SavedApplies], count[failover.SavedConflicts],
+		count[failover.SavedUnknown])
+	switch {
+	case slices.ContainsFunc(r.Transactions, func(x failover.SavedTransaction) bool { return x.IsReusedID }):
+		p.say(0, warn, "These rows need new IDs, and so do the rows that refer to them, even if those apply cleanly.")
+		p.say(0, warn, "See docs/how-to/after-failover.md#reused-auto_increment-values.")
+	case count[failover.SavedApplies] == len(r.Transactions):
+		p.say(0, plain, "To apply them, run the output of `remora rescued show %s` on the primary.", id)
+	}
 }
 
 func viewRescued(p *page, files []api.RescuedFile) {

@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"context"
 	"io"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
 )
 
 type archive struct{}
@@ -21,8 +23,9 @@ func (archive) OpenRescued(api.RescuedFile) (io.ReadCloser, string, error) {
 
 func TestALossFollowsTheFirstLineOfTheStatus(t *testing.T) {
 	s, p := healthyStatus(), &page{zone: time.UTC}
-	s.Clusters[0].Availability.Warnings = []string{"main lost 4 transactions."}
-	if viewStatus(p, &s, detail{}); !strings.Contains(strings.Split(p.b.String(), "\n")[1], "lost 4 transactions") {
+	s.Clusters[0].Next.Losses = []failover.LossNotice{{Message: "Cluster main lost 4 transactions."}}
+	if viewStatus(p, &s, detail{}); !strings.Contains(strings.Join(strings.SplitN(p.b.String(), "\n", 4)[:3], ""),
+		"lost 4 transactions") {
 		t.Error(p.b.String())
 	}
 }
@@ -33,4 +36,8 @@ func TestSavedTransactionsAreListedAndPrinted(t *testing.T) {
 	if got := c.run(t, "rescued", "show", "lost.sql"); got.out != "INSERT INTO t VALUES (1);\n" {
 		t.Errorf("stdout is %q, stderr %q", got.out, got.err)
 	}
+}
+
+func (archive) CheckRescued(context.Context, string, io.Reader) (api.RescuedCheck, error) {
+	return api.RescuedCheck{}, nil
 }

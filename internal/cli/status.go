@@ -18,14 +18,16 @@ func (a *app) statusCommand() *cobra.Command {
 	var d detail
 	c := &cobra.Command{
 		Use: "status [CLUSTER]", Short: "Show whether clients can write, and what to do if they cannot",
-		Long: `Shows whether clients can write to each cluster and, if not, what to do. It also shows the
-sidecars, instances, failover blockers, last recovery, downtimes and findings.
+		Long: `Shows for each cluster whether clients can write, the most urgent problem, what Remora is doing, and
+the next step. With --verbose, it also shows the sidecars, all failover blockers, and each finding
+with its evidence and its actions.
 
 The exit code is 2 if some clients cannot write, if Remora cannot determine whether they can
 write, or if a failover is needed. It is 7 if clients can write, but a failover would not work.
 With --watch, the exit code is always 0.`, Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			get := func(ctx context.Context) (api.Status, error) { return clusterStatus(ctx, f, args...) }
+			d.columns = a.columns()
 			if watching {
 				return watch(ctx, a, get, func(p *page, s api.Status) { viewStatus(p, &s, d) })
 			}
@@ -39,7 +41,7 @@ With --watch, the exit code is always 0.`, Args: takes("[CLUSTER]"),
 	c.Flags().BoolVar(&watching, "watch", false, "update every second until Ctrl-C")
 	a.orWithoutLeader(c, a.directStatus)
 	c.Flags().BoolVar(&d.watchers, "observers", false, "show which sidecars monitor each instance")
-	c.Flags().BoolVarP(&d.evidence, "verbose", "v", false, "show the evidence for each finding")
+	c.Flags().BoolVarP(&d.evidence, "verbose", "v", false, "show all findings with their consequences and evidence")
 	return c
 }
 

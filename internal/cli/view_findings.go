@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
@@ -34,7 +35,7 @@ func viewFindings(p *page, in int, list []failover.Finding, downtimes []failover
 		for _, title := range g.Consequences {
 			p.say(in+4, plain, "As a result: %s.", title)
 		}
-		viewRemedy(p, in+4, first.Remedy, g.Commands...)
+		viewActions(p, in+4, g.Actions)
 		for _, f := range g.Findings {
 			for _, e := range f.Evidence {
 				if evidence {
@@ -42,6 +43,17 @@ func viewFindings(p *page, in int, list []failover.Finding, downtimes []failover
 				}
 			}
 		}
+	}
+}
+
+// viewActions lists actions in their order, each once.
+func viewActions(p *page, in int, list []advice.Action) {
+	shown := map[string]bool{}
+	for _, a := range list {
+		if !shown[a.Line()] {
+			p.row(in, cell{fmt.Sprintf("%-9s", map[bool]string{true: "Do", false: "Next"}[len(shown) == 0]), dim}, a.Line())
+		}
+		shown[a.Line()] = true
 	}
 }
 

@@ -18,14 +18,23 @@ import (
 // detail selects additional parts of a status.
 type detail struct {
 	watchers bool // the sidecars that observe each instance
-	evidence bool // the evidence of each finding
+	evidence bool // all details, with the evidence of each finding
+	columns  int  // of the terminal
 }
 
 // viewStatus shows the sidecars and the clusters.
 func viewStatus(p *page, s *api.Status, d detail) {
-	if s.Leader == "" {
-		viewLeaderless(p, s)
-	} else {
+	isBrief := !d.evidence && !d.watchers
+	switch {
+	case s.Leader == "":
+		if viewLeaderless(p, s, d.columns); isBrief {
+			viewPrimaries(p, s)
+			return
+		}
+	case isBrief:
+		viewBrief(p, s, d.columns)
+		return
+	default:
 		viewAnswer(p, s)
 		viewFleet(p, s)
 	}
@@ -45,6 +54,9 @@ func viewAnswer(p *page, s *api.Status) {
 	if len(s.Clusters) == 0 {
 		p.say(2, warn, "! %v", errNoClusters)
 	}
+	for _, loss := range a.Losses {
+		p.say(2, bad, "! %s See `remora recoveries %s`, then run `remora ack`.", loss.Message, loss.Recovery)
+	}
 	for _, warning := range a.Warnings {
 		p.say(2, warn, "! %s", warning)
 	}
@@ -56,7 +68,7 @@ func answerOf(s *api.Status) failover.Availability {
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
 		a := failover.AvailabilityOf(c.Name, c.Writes, c.Activity, nil)
-		a.Warnings = c.Availability.Warnings
+		a.Warnings, a.Losses = c.Availability.Warnings, c.Next.Losses
 		list[i] = &a
 	}
 	return failover.FleetAvailability(list)
@@ -184,10 +196,7 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 		}
 		p.label("Affected", plain, affected)
 		p.label("Cause", plain, c.Writes.Cause)
-		p.label("Do", bold, c.Writes.Remedy)
-		if !strings.Contains(c.Writes.Remedy, c.Writes.Command) {
-			p.label("Command", plain, c.Writes.Command)
-		}
+		viewActions(p, 2, c.Writes.Actions)
 	}
 	if r := c.Recovery; r != nil {
 		p.label("Now", warn, fmt.Sprintf("%s %s, started %s, recovery %s", r.Intent.Kind, fromTo(&r.Intent, r.To),
@@ -250,7 +259,8 @@ func saidByCause(c *api.ClusterStatus, f failover.Finding) bool {
 	if f.Code == "Paused" || f.Code == "Observed" {
 		return c.Paused != nil || c.Observed
 	}
-	return c.Writes.Remedy != "" && slices.Contains([]failover.Code{"NoWriteableMaster", "PrimaryBlocksWrites"}, f.Code)
+	return len(c.Writes.Actions) > 0 && slices.Contains([]failover.Code{"NoWriteableMaster", "PrimaryBlocksWrites"},
+		f.Code)
 }
 
 // viewHeld shows what prevents a failover, unless the line "Cause" already describes it.
@@ -266,7 +276,7 @@ func viewHeld(p *page, c *api.ClusterStatus) {
 			continue
 		}
 		shown[r.Message] = true
-		p.label("Blocked", warn, joined(". To fix this: ", r.Message, r.Remedy))
+		p.label("Blocked", warn, r.Message)
 	}
 }
 

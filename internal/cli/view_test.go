@@ -15,6 +15,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -63,18 +64,18 @@ func TestViews(t *testing.T) {
 			Route: topology.Route{Epoch: 42, Writer: "a:3306", Mode: topology.Open}},
 	}
 	for name, view := range map[string]func(*page){
-		"status_healthy":         func(p *page) { viewStatus(p, &healthy, detail{}) },
-		"status_troubled":        func(p *page) { viewStatus(p, &troubled, detail{}) },
-		"status_troubled_color":  func(p *page) { p.color = true; viewStatus(p, &troubled, detail{}) },
-		"status_empty":           func(p *page) { viewStatus(p, &empty, detail{}) },
+		"status_healthy":         func(p *page) { viewStatus(p, &healthy, detail{columns: 100}) },
+		"status_troubled":        func(p *page) { viewStatus(p, &troubled, detail{columns: 100}) },
+		"status_troubled_color":  func(p *page) { p.color = true; viewStatus(p, &troubled, detail{columns: 100}) },
+		"status_empty":           func(p *page) { viewStatus(p, &empty, detail{columns: 100}) },
 		"status_watchers":        func(p *page) { viewStatus(p, &healthy, detail{watchers: true}) },
 		"status_shared":          func(p *page) { viewStatus(p, &shared, detail{watchers: true}) },
 		"status_evidence":        func(p *page) { viewStatus(p, &troubled, detail{evidence: true}) },
-		"status_paused":          func(p *page) { viewStatus(p, &paused, detail{}) },
+		"status_paused":          func(p *page) { viewStatus(p, &paused, detail{columns: 100}) },
 		"recovery_suppressed":    func(p *page) { viewRecovery(p, &prevented, summarize(&prevented, nil), true) },
-		"status_blocked":         func(p *page) { viewStatus(p, &blocked, detail{}) },
-		"status_two_dead":        func(p *page) { viewStatus(p, &twoDead, detail{}) },
-		"status_cut_off":         func(p *page) { viewStatus(p, &split, detail{}) },
+		"status_blocked":         func(p *page) { viewStatus(p, &blocked, detail{columns: 100}) },
+		"status_two_dead":        func(p *page) { viewStatus(p, &twoDead, detail{columns: 100}) },
+		"status_cut_off":         func(p *page) { viewStatus(p, &split, detail{columns: 100}) },
 		"topology":               func(p *page) { viewTopology(p, &tree) },
 		"recoveries":             func(p *page) { viewRecoveries(p, []failover.Recovery{back, switched, outage, fail}) },
 		"recoveries_none":        func(p *page) { viewRecoveries(p, nil) },
@@ -166,7 +167,7 @@ func TestANodeWithoutDataDoesNotCountAsAVoter(t *testing.T) {
 	empty.Index, complete.Index = 0, 7
 	s, _ := leaderless([]nodeAnswer{{node: "r1:3030", status: empty}, {node: "r2:3030", err: context.DeadlineExceeded},
 		{node: "r3:3030", status: complete}})
-	if w := s.Clusters[0].Writes; !strings.Contains(w.Remedy, "reconnect the sidecar on r2") {
+	if w := s.Clusters[0].Writes; w.Actions[0].String() != "check_sidecar r2" {
 		t.Error(w)
 	}
 }
@@ -176,7 +177,7 @@ func TestANewFleetNamesTheSidecarThatItWaitsFor(t *testing.T) {
 	r1.Index, r3.Index = 0, 0
 	s, _ := leaderless([]nodeAnswer{{node: "r1:3030", status: r1}, {node: "r2:3030", err: context.DeadlineExceeded},
 		{node: "r3:3030", status: r3}})
-	if w := s.Clusters[0].Writes; !strings.Contains(w.Remedy, "Start or reconnect the sidecar on r2.") {
+	if w := s.Clusters[0].Writes; w.Actions[0].String() != "check_sidecar r2" {
 		t.Error(w)
 	}
 }
@@ -209,7 +210,7 @@ func TestWithoutALeaderAndWithoutCommitsWritesAreUnknown(t *testing.T) {
 }
 
 func TestAMajorityWithoutDataNeedsARecovery(t *testing.T) {
-	for empty, want := range []string{"Try again", "Try again", "run `remora fleet recover` on r3"} {
+	for empty, want := range []string{"investigate", "investigate", "recover_fleet r3"} {
 		var answers []nodeAnswer
 		for n, name := range []string{"r1", "r2", "r3"} {
 			s := alone(name)
@@ -218,7 +219,7 @@ func TestAMajorityWithoutDataNeedsARecovery(t *testing.T) {
 			}
 			answers = append(answers, nodeAnswer{node: name + ":3030", status: s})
 		}
-		if s, _ := leaderless(answers); !strings.Contains(s.Clusters[0].Writes.Remedy, want) {
+		if s, _ := leaderless(answers); s.Clusters[0].Writes.Actions[0].String() != want {
 			t.Errorf("%d nodes without data: %s", empty, s.Clusters[0].Writes)
 		}
 	}
@@ -229,7 +230,7 @@ func TestAnswersFromBeforeTheFirstElectionNeedNoRecovery(t *testing.T) {
 	r1.Index, r2.Index, r3.Index, r3.Leader = 0, 0, 7, "r3"
 	s, _ := leaderless([]nodeAnswer{{node: "r1:3030", status: r1}, {node: "r2:3030", status: r2},
 		{node: "r3:3030", status: r3}})
-	if w := s.Clusters[0].Writes; strings.Contains(w.Remedy, "run `remora fleet recover`") {
+	if w := s.Clusters[0].Writes; w.Actions[0].Kind == advice.RecoverFleet {
 		t.Error(w)
 	}
 }

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +18,20 @@ const spareConnections = 4
 // verifyAdvice is the advice for a server to which Remora does not send its password.
 const verifyAdvice = "On every node, set `mysql.tls.mode` to `verify` and set mysql.tls.ca. Alternatively, add the " +
 	"server's public key to the mysql.public_keys file on every node. See docs/reference/privileges.md."
+
+// tlsFailure matches the errors of Go's crypto/tls and crypto/x509.
+var tlsFailure = regexp.MustCompile(`\b(tls|x509): `)
+
+// loginAdvice is the advice for a failed login. A server gives the same error for a wrong password,
+// a missing account and a client certificate that the account does not accept.
+func loginAdvice(failure, key, where string) string {
+	if tlsFailure.MatchString(failure) {
+		return "Renew or correct the certificates of the server, or those in mysql.tls on " + where + "."
+	}
+	return "If the server is new or was emptied, restore its data or create the account. If other servers refuse the " +
+		"login too, correct " + key + " on " + where + ", and run `remora config reload`. See " +
+		"docs/how-to/security.md#change-a-password."
+}
 
 // accountChecks are the checks of logins, privileges and encryption.
 var accountChecks = []Check{

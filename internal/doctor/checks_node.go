@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -58,18 +57,16 @@ var nodeChecks = []Check{
 		Why:    "Each sidecar reads passwords from its own files. A leader with the wrong password cannot run a failover.",
 		Remedy: "Correct the file that holds the rejected password, and run `remora config reload`.",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
-			const advice = "Correct the password in the %s file on node %s, and run `remora config reload` " +
-				"on that node. See docs/how-to/security.md#change-a-password."
 			if n.LoginFailures == nil {
 				return
 			}
 			if r := n.LoginFailures.Servers; r.Count > 0 {
-				add(diagnostics.Error, fmt.Sprintf(advice, "mysql.password", n.Name), "this sidecar's mysql.password is rejected "+
-					"by %s", r)
+				add(diagnostics.Error, loginAdvice(r.Error, "mysql.password", "node "+n.Name), "this sidecar cannot log in with "+
+					"mysql.password to %s", r)
 			}
 			if r := n.LoginFailures.Replication; r.Count > 0 {
-				add(diagnostics.Error, fmt.Sprintf(advice, "mysql.replication_password", n.Name),
-					"this sidecar's mysql.replication_password is rejected by %s", r)
+				add(diagnostics.Error, loginAdvice(r.Error, "mysql.replication_password", "node "+n.Name),
+					"this sidecar cannot log in with mysql.replication_password to %s", r)
 			}
 		}),
 	},

@@ -87,6 +87,19 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
+		Name: "sequence", Meaning: "A MariaDB sequence is behind the values in a column that uses it as its default.",
+		Why: "MariaDB does not replicate such a sequence if the table has an insert trigger. After a promotion of this " +
+			"server, inserts fail with duplicate keys.",
+		Remedy: "Advance the sequence on the primary with SETVAL, which is replicated. Then let the application call " +
+			"NEXTVAL itself, or remove the trigger.",
+		look: servers(func(_ *Cluster, s *Server, add adder) {
+			for _, name := range s.LaggingSequences {
+				add(diagnostics.Error, "Advance the sequence on the primary with SETVAL. Then let the application call "+
+					"NEXTVAL itself, or remove the insert trigger.", "sequence %s", name)
+			}
+		}),
+	},
+	{
 		Name: "channel_password", Meaning: "A replica still uses an old replication password.",
 		Why: "The replica cannot reconnect to its source once the old password is no longer valid.",
 		Remedy: "Wait for Remora to update the replicas one at a time. If a replica " +

@@ -219,8 +219,7 @@ func unreadable(f *Facts, found *hits) {
 				continue
 			case s.Denied:
 				h := add(diagnostics.Error,
-					"If mysql.password is wrong, correct it. Otherwise correct Remora's account on the server. See "+
-						"docs/how-to/security.md#change-a-password.",
+					loginAdvice(s.Error, "mysql.password", "each node"),
 					"Remora cannot log in: %s", s.Error)
 				h.why = "Existing connections keep working after a password change, but a failover needs new connections."
 				continue

@@ -92,6 +92,8 @@ type Server struct {
 	// or it could not be read.
 	CertificateUntil time.Time
 	Clock            *Clock
+	// LaggingSequences describe the MariaDB sequences whose next value is already in use.
+	LaggingSequences []string
 	ReadErrors       []string // sentences about settings that could not be read
 }
 

@@ -154,6 +154,8 @@ type Decline struct {
 	Error        string                `json:"error"` // a sentence with the reason
 	Hooks        []failover.HookResult `json:"hooks,omitempty"`
 	PendingHooks policy.HookPoint      `json:"pending_hooks,omitempty"` // the hooks that must run now
+	// Lost is what the primary lacks after an outage.
+	Lost []failover.LostPart `json:"lost,omitempty"`
 	// Replaces is the ID of an earlier declined recovery, if this one is a new attempt. The earlier
 	// one is removed from the history. Its PendingHooks and the results of its hooks for detection
 	// and failure are copied to the new one, because these hooks run only once for all attempts.

@@ -35,7 +35,7 @@ func (d *Decline) change(s *State, c *Cluster, e entry) Result {
 		in.At = e.at
 	}
 	rec := failover.Recovery{Intent: in, Outcome: failover.Aborted, To: c.Route.Writer, EndedAt: latest(e.at, in.At),
-		Error: d.Error, PendingHooks: d.PendingHooks}
+		Error: d.Error, PendingHooks: d.PendingHooks, Lost: d.Lost}
 	history := c.Recoveries
 	i := slices.IndexFunc(history, func(x failover.Recovery) bool {
 		return d.Replaces != "" && x.Intent.ID == d.Replaces && x.Outcome == failover.Aborted

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -123,6 +124,7 @@ func (e *examiner) examine(ctx context.Context) error {
 	}
 	for _, look := range []func(context.Context, *dialect.Reading) error{
 		e.variables, e.origins, e.account, e.logIn, e.replicationAccount, e.plugins, e.events, e.encryption, e.clock,
+		e.sequences,
 	} {
 		if err := look(ctx, r); err != nil {
 			return err
@@ -295,3 +297,34 @@ func (e *examiner) clock(ctx context.Context, _ *dialect.Reading) error {
 
 // accountName writes an account for GRANT.
 func accountName(user, host string) string { return sqltext.Quote(user) + "@" + sqltext.Quote(host) }
+
+// sequenceDefault matches how MariaDB shows DEFAULT NEXTVAL.
+var sequenceDefault = regexp.MustCompile("^nextval\\((`[^`]+`\\.`[^`]+`)\\)$")
+
+// sequences finds the sequences whose next value is already in an indexed column. The search gives
+// up on a server with very many tables.
+func (e *examiner) sequences(ctx context.Context, r *dialect.Reading) error {
+	const limit = "SET STATEMENT max_statement_time=1, lock_wait_timeout=1 FOR "
+	if !r.IsMariaDB() {
+		return nil
+	}
+	columns, _ := e.session.QueryOne(ctx, limit+"SELECT TABLE_SCHEMA AS `Database`, TABLE_NAME AS `Table`, COLUMN_NAME AS"+
+		" name, COLUMN_DEFAULT AS source FROM information_schema.COLUMNS WHERE COLUMN_DEFAULT LIKE 'nextval(%'"+
+		" AND COLUMN_KEY IN ('PRI','UNI') AND TABLE_SCHEMA NOT IN ('mysql','sys','information_schema','performance_schema')"+
+		" LIMIT 50")
+	for _, c := range columns {
+		m := sequenceDefault.FindStringSubmatch(c["source"])
+		if m == nil {
+			continue
+		}
+		// The highest value is read first, so that an insert in between cannot look like a fault.
+		highest, _ := e.session.QueryOne(ctx, limit+"SELECT MAX("+sqltext.QuoteName(c["name"])+") AS n FROM "+tableName(c))
+		next, _ := e.session.QueryOne(ctx, limit+"SELECT next_not_cached_value AS n FROM "+m[1]+
+			" WHERE increment >= 0 AND cycle_option = 0")
+		if highest.First()["n"] != "" && len(next) == 1 && next.First().Integer("n") <= highest.First().Integer("n") {
+			e.found.LaggingSequences = append(e.found.LaggingSequences, fmt.Sprintf("%s is behind the values in %s.%s",
+				m[1], tableName(c), sqltext.QuoteName(c["name"])))
+		}
+	}
+	return nil
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -261,6 +262,46 @@ func TestCommitsOfClientsThatHangAreRecognised(t *testing.T) {
 			if got := isStuckInCommit(sqltext.Row{"Command": command, "State": tc.state, "Time": tc.seconds}); got != tc.want {
 				t.Errorf("%s in state %q for %s s: %t", command, tc.state, tc.seconds, got)
 			}
+		}
+	}
+}
+
+func TestTheHolderOfALockIsNamedWithoutValues(t *testing.T) {
+	s := alone(t, lab.ServerOptions{})
+	ctx, sv := testContext(t), servers(t, testConfig())
+	holder, err := s.DB().Conn(ctx)
+	must(t, err)
+	defer holder.Close()
+	var id uint64
+	_, err = holder.ExecContext(ctx, "BEGIN")
+	must(t, errors.Join(err, holder.QueryRowContext(ctx,
+		"SELECT CONNECTION_ID() + COUNT(*) * 0 FROM lab.writes").Scan(&id)))
+	done := make(chan error, 2)
+	go func() { done <- s.Exec(ctx, "ALTER TABLE lab.writes COMMENT='secret'") }()
+	eventually(t, "the ALTER to wait", func() (bool, string) {
+		row, err := s.Row(ctx, "SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST WHERE STATE LIKE '%metadata lock'")
+		return row["n"] == "1", fmt.Sprint(err)
+	})
+	go func() { done <- s.Exec(ctx, "INSERT INTO lab.writes VALUES (4711, 1)") }()
+	eventually(t, "the holder to be named", func() (bool, string) {
+		b, err := sv.Inspect(ctx, addr(s), false)
+		text := b.DescribeLock("") + b.Busiest
+		return b.Table == "lab.writes" && b.Holder != nil && b.Holder.ID == id && b.SchemaChange != nil &&
+			!strings.Contains(text, "secret") && !strings.Contains(text, "4711,"), fmt.Sprint(text, err)
+	})
+	_, err = holder.ExecContext(ctx, "ROLLBACK")
+	must(t, errors.Join(err, <-done, <-done))
+}
+
+func TestASequenceBehindItsColumnIsFound(t *testing.T) {
+	only(t, lab.MariaDB, "MySQL has no sequences")
+	s := alone(t, lab.ServerOptions{})
+	ctx, sv := testContext(t), servers(t, testConfig())
+	must(t, s.Exec(ctx, "CREATE SEQUENCE lab.ids", "CREATE TABLE lab.t (id INT PRIMARY KEY DEFAULT NEXTVAL(lab.ids))"))
+	for want, row := range []string{"()", "(5000)"} {
+		must(t, s.Exec(ctx, "INSERT INTO lab.t VALUES "+row))
+		if got := sv.Examine(ctx, addr(s)).LaggingSequences; len(got) != want {
+			t.Errorf("after the row %s: %q", row, got)
 		}
 	}
 }

@@ -171,3 +171,46 @@ func flavorOf(t *testing.T, s *lab.Server) string {
 	}
 	return string(gtid.MySQL)
 }
+
+func TestSavedTransactionsAreComparedWithThePrimary(t *testing.T) {
+	s := alone(t, lab.ServerOptions{})
+	mayRescue(t, s, false)
+	ctx, sv := testContext(t), servers(t, testConfig())
+	must(t, s.Exec(ctx, allTypes[0], "CREATE TABLE lab.orders (id INT AUTO_INCREMENT PRIMARY KEY, code VARCHAR(9) "+
+		"UNIQUE, n INT)",
+		"INSERT INTO lab.orders VALUES (1, 'a', 0), (2, 'b', 0), (3, 'c', 0), (4, 'd', 0)", "CREATE TABLE lab.bare (n INT)"))
+	before := look(t, s).Executed
+	lost := []struct{ statement, want string }{
+		{kindRows[0], "present"},
+		{"INSERT INTO lab.orders VALUES (5, 'e', 0)", "conflicts `id`=5 reused"},
+		{"UPDATE lab.orders SET n=1 WHERE id=5", "conflicts `id`=5 reused"},
+		{"INSERT INTO lab.orders VALUES (6, 'it''s', 0)", "present"},
+		{"UPDATE lab.orders SET n=1 WHERE id=6", "applies"},
+		{"INSERT INTO lab.orders VALUES (7, 'g', 0)", "conflicts `id`='9'"},
+		{"UPDATE lab.orders SET n=1 WHERE id=1", "applies"},
+		{"UPDATE lab.orders SET n=1 WHERE id=2", "conflicts `id`=2"},
+		{"DELETE FROM lab.orders WHERE id=3", "present"},
+		{"UPDATE lab.orders SET n=1 WHERE id=4", "conflicts `id`=4"},
+		{"INSERT INTO lab.bare VALUES (1)", "unknown"},
+		{"CREATE TABLE lab.later (n INT)", "unknown"},
+	}
+	for _, x := range lost {
+		must(t, s.Exec(ctx, x.statement))
+	}
+	var file bytes.Buffer
+	_, err := sv.SaveTransactions(ctx, addr(s), since(t, s, before), &file, 1<<20)
+	must(t, err)
+	must(t, s.Exec(ctx, "DELETE FROM lab.orders",
+		"INSERT INTO lab.orders VALUES (1, 'a', 0), (2, 'B', 0), (5, 'other', 0), (6, 'it''s', 0), (9, 'g', 0)"))
+	before = look(t, s).Executed
+	got, err := sv.CheckSaved(ctx, addr(s), &file)
+	if err != nil || len(got) != len(lost) || !since(t, s, before).Empty() {
+		t.Fatalf("%+v: %v", got, err)
+	}
+	for n, x := range got {
+		if words := strings.TrimSpace(fmt.Sprint(x.Result, " ", x.Row,
+			map[bool]string{true: " reused"}[x.IsReusedID])); words != lost[n].want {
+			t.Errorf("%.50s: %s (%s), want %s", lost[n].statement, words, x.Reason, lost[n].want)
+		}
+	}
+}

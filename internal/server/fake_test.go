@@ -147,6 +147,12 @@ func (n *fakeNode) Manage(_ context.Context, cluster string, r api.ManageRequest
 	return api.ManageReply{}, n.note(cluster, r)
 }
 
+func (*fakeNode) SetWritable(context.Context, string, api.WritableRequest) (api.WritableReply, error) {
+	return api.WritableReply{}, nil
+}
+
+func (*fakeNode) Trend(string) (api.Trend, error) { return api.Trend{}, nil }
+
 func (n *fakeNode) Rejoin(_ context.Context, cluster string, r api.RejoinRequest) (api.RejoinReply, error) {
 	return n.rejoined, n.note(cluster, r)
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -8,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
 )
 
 // archive has one file. If base is set, the node at that URL has its content.
@@ -39,4 +41,9 @@ func TestSavedTransactionsAreDeliveredByEveryNode(t *testing.T) {
 			t.Errorf("a file that the ledger does not list: %v", err)
 		}
 	}
+}
+
+func (archive) CheckRescued(_ context.Context, _ string, content io.Reader) (api.RescuedCheck, error) {
+	text, err := io.ReadAll(content)
+	return api.RescuedCheck{Transactions: []failover.SavedTransaction{{Reason: string(text)}}}, err
 }

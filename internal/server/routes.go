@@ -157,6 +157,7 @@ func (s *server) fleetRoutes() []route {
 		})},
 		// The files contain rows of the database.
 		{"GET /v1/rescued/{id}", access.Operate, s.rescuedFile},
+		{"GET /v1/rescued/{id}/check", access.Operate, s.checkRescued},
 		{"GET /v1/events", access.Read, s.events},
 		{"POST /v1/webhooks/{name}/test", access.Operate,
 			onLeader(s, func(r *http.Request, _ none) (any, error) {
@@ -261,6 +262,10 @@ func (s *server) clusterRoutes() []route {
 				}
 				return node.Rejoin(r.Context(), r.PathValue("cluster"), q)
 			})},
+		{"POST /v1/clusters/{cluster}/set-writable", access.Operate, onCluster(s, node.SetWritable)},
+		{"GET /v1/clusters/{cluster}/trend", access.Read, onLeader(s, func(r *http.Request, _ none) (any, error) {
+			return node.Trend(r.PathValue("cluster"))
+		})},
 		{"POST /v1/clusters/{cluster}/moves", access.Operate, onCluster(s, node.Move)},
 		{"POST /v1/clusters/{cluster}/properties", access.Operate,
 			onLeader(s, func(r *http.Request, q api.PropertiesRequest) (any, error) {

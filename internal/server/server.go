@@ -91,8 +91,29 @@ func (s *server) rescuedFiles() []api.RescuedFile {
 	return s.Archive.RescuedFiles()
 }
 
-// rescuedFile answers GET /v1/rescued/{id} with SQL, from the node that has the file.
+// rescuedFile answers GET /v1/rescued/{id} with SQL.
 func (s *server) rescuedFile(w http.ResponseWriter, r *http.Request) {
+	s.withRescued(w, r, func(_ string, content io.Reader) {
+		w.Header().Set("Content-Type", "application/sql; charset=utf-8")
+		w.Header().Set("Content-Disposition", "attachment")
+		if _, err := io.Copy(w, content); err != nil {
+			panic(http.ErrAbortHandler) // the client must not take a part for the whole file
+		}
+	})
+}
+
+// checkRescued answers GET /v1/rescued/{id}/check.
+func (s *server) checkRescued(w http.ResponseWriter, r *http.Request) {
+	s.withRescued(w, r, func(cluster string, content io.Reader) {
+		handle(s, func(r *http.Request, _ none) (any, error) {
+			return s.Archive.CheckRescued(r.Context(), cluster, content)
+		})(w, r)
+	})
+}
+
+// withRescued calls use with the file of a request, or forwards the request to the node that has
+// it.
+func (s *server) withRescued(w http.ResponseWriter, r *http.Request, use func(cluster string, content io.Reader)) {
 	id, list := r.PathValue("id"), s.rescuedFiles()
 	i := slices.IndexFunc(list, func(f api.RescuedFile) bool { return f.ID == id })
 	if i < 0 {
@@ -112,11 +133,7 @@ func (s *server) rescuedFile(w http.ResponseWriter, r *http.Request) {
 	}
 	defer content.Close()
 	s.log.Info("saved transactions requested", "file", id, "by", callerOf(r).sign(""), "address", r.RemoteAddr)
-	w.Header().Set("Content-Type", "application/sql; charset=utf-8")
-	w.Header().Set("Content-Disposition", "attachment")
-	if _, err := io.Copy(w, content); err != nil {
-		panic(http.ErrAbortHandler) // the client must not take a part for the whole file
-	}
+	use(list[i].Cluster, content)
 }
 
 // Node is the sidecar that the server belongs to. The methods of [Client] with the same names send
@@ -193,6 +210,8 @@ type Operations interface {
 	Downtime(ctx context.Context, cluster string, r api.DowntimeRequest) error
 	Rejoin(ctx context.Context, cluster string, r api.RejoinRequest) (api.RejoinReply, error)
 	Move(ctx context.Context, cluster string, r api.MoveRequest) (api.MoveReply, error)
+	SetWritable(ctx context.Context, cluster string, r api.WritableRequest) (api.WritableReply, error)
+	Trend(cluster string) (api.Trend, error)
 	SetProperties(ctx context.Context, cluster string, r api.PropertiesRequest) error
 	Forget(ctx context.Context, cluster string, instance topology.Addr) error
 	TransferLeadership(ctx context.Context, r api.LeaderRequest) (api.LeaderReply, error)
@@ -222,6 +241,8 @@ type Archive interface {
 	// OpenRescued opens a file of this node. For that of another node, it returns the base URL of
 	// that node's API instead.
 	OpenRescued(f api.RescuedFile) (content io.ReadCloser, base string, err error)
+	// CheckRescued compares the content of a file with the primary of a cluster.
+	CheckRescued(ctx context.Context, cluster string, content io.Reader) (api.RescuedCheck, error)
 }
 
 // Options say who may use the API, in addition to the tokens in the ledger.
@@ -242,6 +263,11 @@ type Options struct {
 	ToLeader http.RoundTripper
 	Metrics  http.Handler // answers GET /metrics; nil: not found
 	Archive  Archive      // nil: no transactions are saved
+	// Files keeps the sessions of browsers; nil: they end with the process.
+	Files interface {
+		Load(name string, into any) error
+		Save(name string, value any) error
+	}
 	// Pages are the files of the web UI; nil: none.
 	Pages      fs.FS
 	ProxyLogin *ProxyLogin // nil: none
@@ -294,10 +320,12 @@ func newServer(node Node, options Options, log *slog.Logger) *server {
 	if options.Metrics == nil {
 		options.Metrics = http.NotFoundHandler()
 	}
-	return &server{Options: options, node: node, log: log, needs: map[string]access.Role{}, wait: async.Sleep,
+	s := &server{Options: options, node: node, log: log, needs: map[string]access.Role{}, wait: async.Sleep,
 		patience: 2 * time.Second, readTime: 30 * time.Second,
 		turns: make(async.Limit, maxTurns), changeTurns: make(async.Limit, maxTurns),
 		agentTurns: make(async.Limit, maxLargeAgentBodies)}
+	s.loadSessions()
+	return s
 }
 
 // write sends an answer as JSON.

@@ -2,7 +2,10 @@ package server
 
 import (
 	"cmp"
+	"crypto/aes"
+	"crypto/cipher"
 	"crypto/rand"
+	"crypto/sha256"
 	"fmt"
 	"net"
 	"net/http"
@@ -21,32 +24,46 @@ const sessionTime = 24 * time.Hour
 // maxSessions limits the sessions of one token on a node. A further login ends the oldest one.
 const maxSessions = 100
 
-// sessions keeps the tokens of browsers in memory, so that a cookie contains only a random ID.
+// sessions keeps the tokens of browsers, so that a cookie contains only a random ID. Each token is
+// encrypted with that ID, so the file of the sessions reveals none.
 type sessions struct {
 	mu   sync.Mutex
 	list []browserSession // the oldest first
+
+	saving sync.Mutex // not mu, because a disk that hangs must not delay other requests
 }
 
 type browserSession struct {
-	idHash, token string
-	until         time.Time
+	IDHash    string    `json:"id_hash"`
+	TokenHash string    `json:"token_hash"`
+	Sealed    []byte    `json:"sealed"`
+	Until     time.Time `json:"until"`
+}
+
+// cipherOf returns the cipher for the token of a session.
+func cipherOf(id string) cipher.AEAD {
+	key := sha256.Sum256([]byte("session key " + id))
+	block, _ := aes.NewCipher(key[:])              // the size of the key is valid
+	aead, _ := cipher.NewGCMWithRandomNonce(block) // the block is of AES
+	return aead
 }
 
 // begin returns the ID of a new session.
 func (s *sessions) begin(token string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	id, others := rand.Text(), 0
+	id, others, hash := rand.Text(), 0, access.HashToken(token)
 	for n := len(s.list) - 1; n >= 0; n-- {
-		isSame := s.list[n].token == token
+		isSame := s.list[n].TokenHash == hash
 		if isSame {
 			others++
 		}
-		if isSame && others >= maxSessions || time.Now().After(s.list[n].until) {
+		if isSame && others >= maxSessions || time.Now().After(s.list[n].Until) {
 			s.list = slices.Delete(s.list, n, n+1)
 		}
 	}
-	s.list = append(s.list, browserSession{access.HashToken(id), token, time.Now().Add(sessionTime)})
+	s.list = append(s.list, browserSession{access.HashToken(id), hash, cipherOf(id).Seal(nil, nil, []byte(token), nil),
+		time.Now().Add(sessionTime)})
 	return id
 }
 
@@ -56,18 +73,44 @@ func (s *sessions) tokenOf(id string) string {
 	defer s.mu.Unlock()
 	hash := access.HashToken(id)
 	for _, x := range s.list {
-		if x.idHash == hash && time.Now().Before(x.until) {
-			return x.token
+		if x.IDHash == hash && time.Now().Before(x.Until) {
+			token, _ := cipherOf(id).Open(nil, nil, x.Sealed, nil) // a damaged session has no token
+			return string(token)
 		}
 	}
 	return ""
 }
 
-func (s *sessions) end(id string) {
+// end reports whether the session existed.
+func (s *sessions) end(id string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	hash := access.HashToken(id)
-	s.list = slices.DeleteFunc(s.list, func(x browserSession) bool { return x.idHash == hash })
+	hash, before := access.HashToken(id), len(s.list)
+	s.list = slices.DeleteFunc(s.list, func(x browserSession) bool { return x.IDHash == hash })
+	return len(s.list) < before
+}
+
+// sessionsFile keeps the logins across a restart.
+const sessionsFile = "sessions.json"
+
+func (s *server) loadSessions() {
+	if s.Files != nil && s.Files.Load(sessionsFile, &s.sessions.list) != nil {
+		s.sessions.list = nil // the users log in again
+	}
+}
+
+func (s *server) saveSessions() {
+	s.sessions.saving.Lock()
+	defer s.sessions.saving.Unlock()
+	s.sessions.mu.Lock()
+	list := slices.Clone(s.sessions.list)
+	s.sessions.mu.Unlock()
+	if s.Files == nil {
+		return
+	}
+	if err := s.Files.Save(sessionsFile, list); err != nil {
+		s.log.Warn("browser sessions not saved", "effect", "a restart may undo the last login or logout", "error", err)
+	}
 }
 
 // sessionRoutes let a browser log in to this node. Each request is checked with the token, so a
@@ -77,7 +120,9 @@ func (s *server) sessionRoutes() []route {
 		{"GET /v1/session", anybody, s.onOwnHost(s.showSession)},
 		{"POST /v1/session", anybody, s.onOwnHost(s.login)},
 		{"DELETE /v1/session", anybody, s.onOwnHost(func(w http.ResponseWriter, r *http.Request) {
-			s.sessions.end(sessionID(r))
+			if s.sessions.end(sessionID(r)) {
+				s.saveSessions()
+			}
 			s.setCookie(w, r, "", -1)
 			w.WriteHeader(http.StatusNoContent)
 		})},
@@ -110,6 +155,7 @@ func (s *server) login(w http.ResponseWriter, r *http.Request) {
 	}
 	if _, isUser := s.proxyUser(r); who.Needed && !isUser { // the token of such a user was not checked
 		s.setCookie(w, r, s.sessions.begin(q.Token), int(sessionTime.Seconds()))
+		s.saveSessions()
 	}
 	s.write(w, http.StatusOK, who)
 }

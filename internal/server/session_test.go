@@ -163,3 +163,30 @@ func TestPages(t *testing.T) {
 		}
 	}
 }
+
+// memoryFiles is a data_dir with one file.
+type memoryFiles struct{ raw []byte }
+
+func (f *memoryFiles) Load(_ string, into any) error { return json.Unmarshal(f.raw, into) }
+
+func (f *memoryFiles) Save(_ string, value any) (err error) {
+	f.raw, err = json.Marshal(value)
+	return err
+}
+
+func TestALoginAndALogoutSurviveARestart(t *testing.T) {
+	n, files := leading(), &memoryFiles{}
+	token := withToken(n, "oncall", access.Read)
+	start := func() *server { return newServer(n, Options{Files: files}, slog.New(slog.DiscardHandler)) }
+	s := start()
+	id := s.sessions.begin(token)
+	if s.saveSessions(); strings.Contains(string(files.raw), token) || strings.Contains(string(files.raw), id) {
+		t.Errorf("the file contains a secret: %s", files.raw)
+	}
+	if s = start(); s.sessions.tokenOf(id) != token || !s.sessions.end(id) {
+		t.Fatal("the restart has ended the session")
+	}
+	if s.saveSessions(); start().sessions.tokenOf(id) != "" {
+		t.Error("the restart has undone the logout")
+	}
+}

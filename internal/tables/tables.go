@@ -20,6 +20,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -91,8 +92,9 @@ func tags(d *Data, add func(...any)) {
 func findings(d *Data, add func(...any)) {
 	for _, c := range d.Clusters {
 		for _, f := range c.Findings {
-			add(c.Name, text(f.Code), f.Priority, text(f.Instance), text(f.Node), f.Title, f.Message, text(f.Remedy),
-				text(f.Command))
+			first := append(slices.Clip(f.Actions), advice.Action{})[0]
+			add(c.Name, text(f.Code), f.Priority, text(f.Instance), text(f.Node), f.Title, f.Message, text(first.Text),
+				text(first.Command))
 		}
 	}
 }

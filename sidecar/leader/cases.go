@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -49,6 +51,47 @@ func (ctl *Controller) DisallowedServers() []topology.Addr { return ctl.discover
 func (ctl *Controller) Rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinReply, error) {
 	return ctl.rejoiner.rejoin(ctx, r)
 }
+
+// SetWritable makes the read-only primary writable for an operator, after new readings of all
+// servers.
+func (ctl *Controller) SetWritable(ctx context.Context, r api.WritableRequest) (api.WritableReply, error) {
+	j := ctl.rejoiner
+	if !j.turn.take(ctx) {
+		return api.WritableReply{}, ctx.Err()
+	}
+	c, unread := ctl.readAll(ctx, nil)
+	j.turn.end()
+	step, no := repair.PlanWritable(c, r.AllowDataLoss)
+	if no == nil && unread != "" && !r.AllowDataLoss {
+		no = new(notRead(unread))
+	}
+	if no != nil {
+		return api.WritableReply{}, &api.RefusedError{Refusals: []failover.Refusal{*no},
+			Message: fmt.Sprintf("%s: the primary cannot be made writable: %s", ctl.cluster, no)}
+	}
+	if r.DryRun {
+		return api.WritableReply{Step: step}, nil
+	}
+	ctx, running, err := j.repairs.beginExclusive(ctx, step)
+	if err != nil {
+		return api.WritableReply{}, api.Refusef("%s: %v", ctl.cluster, err)
+	}
+	defer j.repairs.finish(running)
+	// From now on a recovery cancels the step. One may have ended since the readings.
+	if j.raft.State().Clusters[ctl.cluster].Route.Epoch != c.Snapshot.Route.Epoch {
+		return api.WritableReply{}, api.Refusef("%s: the routing has just changed; try again", ctl.cluster)
+	}
+	if res, _ := j.executor.execute(ctx, step); res.Error != "" {
+		return api.WritableReply{}, fmt.Errorf("%s: %s may still be read-only: %s", ctl.cluster, step.Target, res.Error)
+	}
+	j.recorder.Add(event.Event{Kind: event.PrimaryWritable, Cluster: ctl.cluster, Instance: step.Target, By: r.By,
+		Message: fmt.Sprintf("%s was made writable: %s.", step.Target, step.Reason)})
+	j.evidence.Changed.Notify(ctl.cluster)
+	return api.WritableReply{Step: step}, nil
+}
+
+// Trend returns the lag and the commit time that this leader has measured in the last hour.
+func (ctl *Controller) Trend() api.Trend { return ctl.heartbeats.trend.lastHour(time.Now()) }
 
 // readAll makes all sidecars read the cluster now. It returns the case when no more answers are
 // expected, or after the detection timeout. Then unread is an instance that nobody has read yet.

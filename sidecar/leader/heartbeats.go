@@ -45,18 +45,21 @@ type heartbeats struct {
 
 	servers Heartbeater
 
+	trend trend
+
 	mu     sync.Mutex
 	latest failover.Heartbeats
 
 	// The following fields belong to run.
-	now       failover.Heartbeats
-	rows      failover.HeartbeatRows // on the primary, after the last heartbeat
-	beganAt   time.Time              // when the last heartbeat was sent
-	wroteAt   time.Time
-	executed  gtid.Set // of the primary, when a stall was last checked
-	committed uint64   // the number of its transactions in the last round
-	retryAt   time.Time
-	failures  int // consecutive heartbeats that the server has refused
+	now         failover.Heartbeats
+	rows        failover.HeartbeatRows // on the primary, after the last heartbeat
+	beganAt     time.Time              // when the last heartbeat was sent
+	wroteAt     time.Time
+	executed    gtid.Set // of the primary, when a stall was last checked
+	committed   uint64   // the number of its transactions in the last round
+	retryAt     time.Time
+	inspectedAt time.Time
+	failures    int // consecutive heartbeats that the server has refused
 	// A replica that has executed proof must have the heartbeat proofOf.
 	proof   assess.History
 	proofOf uint64
@@ -73,7 +76,8 @@ func (h *heartbeats) measured() failover.Heartbeats {
 func (h *heartbeats) publish() {
 	h.mu.Lock()
 	changed := h.latest.Stall != h.now.Stall || h.latest.Unavailable != h.now.Unavailable ||
-		h.latest.LockedWrites != h.now.LockedWrites || h.latest.Unexplained != h.now.Unexplained
+		h.latest.LockedWrites != h.now.LockedWrites || len(h.latest.Blockages)+len(h.now.Blockages) > 0 ||
+		h.latest.Unexplained != h.now.Unexplained
 	h.latest = h.now
 	h.mu.Unlock()
 	if changed {
@@ -102,7 +106,9 @@ func (h *heartbeats) run(ctx context.Context) {
 			async.Sleep(ctx, h.period())
 			continue
 		}
-		c := assess.Of(new(h.survey.caseOf(h.cluster, nil, nil, nil)))
+		seen := h.survey.caseOf(h.cluster, nil, nil, nil)
+		seen.Heartbeats = h.now
+		c := assess.Of(&seen)
 		plan := diagnosis.PlanHeartbeat(c)
 		if h.survey.shared() {
 			plan.Replicas = nil // the leader cannot keep a session to each of thousands of servers
@@ -111,6 +117,8 @@ func (h *heartbeats) run(ctx context.Context) {
 			h.now, h.rows, h.proofOf, h.retryAt = failover.Heartbeats{Primary: primary}, failover.HeartbeatRows{}, 0, time.Time{}
 		}
 		h.readReplicas(ctx, c, plan)
+		h.trend.noteLags(time.Now(), c)
+		h.inspect(ctx, plan.Blocked)
 		h.publish()
 		switch err := h.watchClients(ctx, plan.Watched); {
 		case plan.Primary != "":
@@ -126,6 +134,24 @@ func (h *heartbeats) run(ctx context.Context) {
 			async.Sleep(ctx, min(measureEvery, h.period()))
 		} else {
 			async.Sleep(ctx, h.period())
+		}
+	}
+}
+
+// inspect finds out what delays the writes or the applier on servers. The logins and the process
+// lists cost the servers time, so it reads them only every few seconds.
+func (h *heartbeats) inspect(ctx context.Context, servers []*assess.Server) {
+	const every = 2 * time.Second
+	if len(servers) > 0 && time.Since(h.inspectedAt) < every {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, measureLimit)
+	defer cancel()
+	h.now.Blockages = nil
+	for _, i := range servers {
+		h.inspectedAt = time.Now()
+		if b, err := h.servers.Inspect(ctx, i.Addr, i.Addr != h.now.Primary); err == nil {
+			h.now.Blockages = append(h.now.Blockages, b)
 		}
 	}
 }
@@ -230,6 +256,7 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 				h.checkStall(ctx, began, err)
 				return
 			case useTable && err == nil:
+				h.trend.noteCommit(time.Now(), time.Since(began))
 				h.rows, h.beganAt, h.wroteAt, h.now.Unavailable, h.failures = rows, began, time.Now(), "", 0
 			case useTable && errors.Is(err, mysql.ErrNoHeartbeatTable):
 				h.now.Unavailable, h.retryAt, h.failures = err.Error(), time.Now().Add(tableRetry), 0
@@ -293,6 +320,9 @@ func (h *heartbeats) checkStall(ctx context.Context, began time.Time, failure er
 	}
 	stall.Seen, stall.Cause = time.Now(), found.Cause
 	h.now.Stall, h.executed = &stall, found.Executed
+	if found.Cause == failover.StalledByLock {
+		h.inspect(ctx, []*assess.Server{{Addr: h.now.Primary}})
+	}
 	return true
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -81,6 +82,7 @@ func (m *memory) noteSeen(c *failover.Case, now time.Time) {
 	if in := c.Intent; in != nil {
 		if in.Epoch > m.intent {
 			m.intent, m.seen.Intent, m.sources = in.Epoch, now, map[topology.Addr]seenSource{}
+			m.seen.Backlog = map[topology.Addr]uint64{}
 		}
 		if in.Epoch == m.intent {
 			c.FirstSeen.Intent = m.seen.Intent
@@ -109,6 +111,7 @@ func (m *memory) noteSources(c *failover.Case, now time.Time) {
 		if i.State == nil {
 			continue
 		}
+		m.seen.Backlog[i.Addr] = max(m.seen.Backlog[i.Addr], i.State.Unapplied())
 		source := cmp.Or(i.State.Source(), &topology.Source{}).Addr
 		switch seen, wasSeen := m.sources[i.Addr]; {
 		case wasSeen && seen.addr == source:
@@ -119,6 +122,7 @@ func (m *memory) noteSources(c *failover.Case, now time.Time) {
 			delete(m.sources, i.Addr)
 		}
 	}
+	c.FirstSeen.Backlog = maps.Clone(m.seen.Backlog)
 }
 
 // noteWrites records since when clients cannot write.
@@ -234,7 +238,7 @@ func (m *memory) noteAttempt(res failover.StepResult) {
 	}
 	if res.Error != "" && !res.Step.OnlyWaits {
 		t.Count++
-		t.Last, t.Error = res.Started.Add(res.Took.D()), res.Error
+		t.Last, t.Error, t.IsTimeout = res.Started.Add(res.Took.D()), res.Error, res.Took.D() >= res.Step.Limit()
 		kept = append(kept, t)
 	}
 	m.attempts = kept

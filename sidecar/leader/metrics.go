@@ -24,9 +24,11 @@ var (
 		"1 if the cluster is paused with `remora pause`, otherwise 0.", "cluster")
 	clusterObserved = metric.Gauge("cluster_observed", "1 if the cluster is in observe mode, otherwise 0.", "cluster")
 	clusterFindings = metric.Gauge("cluster_findings",
-		"Number of current findings by code and priority (1 is the most urgent). For details, run `remora explain CODE`.",
-		"cluster", "code", "priority")
-	failoverBlocked = metric.Gauge("cluster_failover_blocked",
+		"Number of current findings by code, priority (1 is the most urgent) and subject, which is a server or a node. "+
+			"The label maintenance is downtime, drain or pause if that explains the finding, and otherwise empty.",
+		"cluster", "code", "priority", "subject", "maintenance")
+	clusterDowntimes = metric.Gauge("cluster_downtimes", "Number of servers that are in downtime.", "cluster")
+	failoverBlocked  = metric.Gauge("cluster_failover_blocked",
 		"1 if a rule would block a failover right now. `remora help refusals` explains the rules.", "cluster", "rule")
 	readiness = metric.Gauge("cluster_readiness",
 		"1 for the result of the last rehearsal of a failover, 0 for the other levels.", "cluster", "level")
@@ -58,6 +60,7 @@ var (
 func Metrics(current func() *Term) metric.Collector {
 	return metric.Collector{
 		Metrics: append([]*metric.Metric{clusterWrites, clusterState, clusterPaused, clusterObserved, clusterFindings,
+			clusterDowntimes,
 			failoverBlocked, lastRecovery, lostTransactions, instanceUp, instancePrimary, instanceLag, instanceProbe,
 			losses, readiness, readinessWarnings, voterTolerance, agentsTotal, agentsCurrent},
 			publish.StoreMetrics...),
@@ -101,16 +104,27 @@ func (ctl *Controller) sendMetrics(send metric.Send, history []failover.Recovery
 	if len(v.Blockers) > 0 {
 		send(failoverBlocked, 1, ctl.cluster, v.Blockers[0].Rule)
 	}
-	type kind struct {
-		code     failover.Code
-		priority int
+	count, inDowntime := map[[4]string]int{}, map[topology.Addr]bool{}
+	for _, d := range c.Downtime {
+		if d.Until.After(c.Snapshot.TakenAt) {
+			inDowntime[d.Instance] = true
+		}
 	}
-	count := map[kind]int{}
+	send(clusterDowntimes, float64(len(inDowntime)), ctl.cluster)
 	for _, f := range v.Findings {
-		count[kind{f.Code, f.Priority}]++
+		maintenance := ""
+		switch {
+		case inDowntime[f.Instance]:
+			maintenance = "downtime"
+		case ctl.Ports.Consensus.State().Nodes[f.Node].Phase != "":
+			maintenance = "drain"
+		case c.Paused.Lasts(c.Snapshot.TakenAt):
+			maintenance = "pause"
+		}
+		count[[4]string{string(f.Code), strconv.Itoa(f.Priority), f.Subject(), maintenance}]++
 	}
-	for k, n := range count {
-		send(clusterFindings, float64(n), ctl.cluster, string(k.code), strconv.Itoa(k.priority))
+	for labels, n := range count {
+		send(clusterFindings, float64(n), append([]string{ctl.cluster}, labels[:]...)...)
 	}
 	if ctl.Config.Metrics.Instances {
 		for n := range c.Snapshot.Instances {

@@ -2,11 +2,13 @@ package leader
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
 )
@@ -20,6 +22,7 @@ type outages struct {
 	raft     Consensus
 
 	open *ledger.Decline // the current outage; nil if there is none
+	run  string          // of the primary, before that outage
 	// suppressed says that the history has the failover that a pause suppresses now.
 	suppressed bool
 }
@@ -33,11 +36,20 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *failover.Verdi
 		o.open = nil // the history will contain the recovery
 	case in != nil && o.open == nil:
 		o.open = &ledger.Decline{Intent: *in, Error: why}
+		if o.run = ""; c.Primary.WasRead() {
+			o.run = c.Primary.Run()
+		}
 	case in != nil && hidesLoss(in, &o.open.Intent):
 	case in != nil: // the first finding of a new leader may be incomplete
 		in.At, in.LastWritable = o.open.Intent.At, o.open.Intent.LastWritable
+		in.IsUnconfirmed = in.IsUnconfirmed && o.open.Intent.IsUnconfirmed
 		o.open = &ledger.Decline{Intent: *in, Error: why}
 	case o.open != nil && v.State.EndsOutage() && c.Snapshot.Instance(c.Snapshot.Route.Writer).Fresh():
+		if lost := diagnosis.MissingHistory(c); !lost.Empty() {
+			o.open.Lost = []failover.LostPart{{Set: lost, Certainty: failover.LossEstimated, Message: fmt.Sprintf(
+				"%s returned with older data, without %s", c.PrimaryAddr, assess.ClipSet(lost))}}
+		}
+		o.open.Intent.IsUnconfirmed = o.open.Intent.IsUnconfirmed && !c.Primary.RestartedSince(o.run)
 		if !isRepeated(c.Case, &o.open.Intent) { // otherwise the history has the failover that a hook stopped
 			o.record(ctx, c.Case, o.open)
 		}
@@ -49,7 +61,8 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *failover.Verdi
 // a server that crashes again and again would remove older recoveries from the history.
 func (o *outages) record(ctx context.Context, c *failover.Case, cmd *ledger.Decline) {
 	if last := o.lastOf(&cmd.Intent); last != nil && cmd.Intent.At.Sub(last.EndedAt) < detectAgain &&
-		!hidesLoss(&cmd.Intent, &last.Intent) {
+		!hidesLoss(&cmd.Intent, &last.Intent) && len(last.Lost) == 0 {
+		cmd.Intent.IsUnconfirmed = cmd.Intent.IsUnconfirmed && last.Intent.IsUnconfirmed
 		cmd.Replaces, cmd.Intent.At, cmd.Intent.LastWritable = last.Intent.ID, last.Intent.At, last.Intent.LastWritable
 	}
 	cmd.Intent.ID = c.NextID

@@ -56,6 +56,7 @@ type Heartbeater interface {
 		error)
 	TestCommit(ctx context.Context, addr topology.Addr) error
 	CheckCommits(ctx context.Context, addr topology.Addr) (locked int, err error)
+	Inspect(ctx context.Context, addr topology.Addr, isReplica bool) (failover.Blockage, error)
 	ExplainStall(ctx context.Context, addr topology.Addr, lasts time.Duration) (mysql.StalledServer, error)
 	ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string, last uint64) (failover.HeartbeatRows, error)
 	QueryLag(ctx context.Context, addr topology.Addr, query string) (time.Duration, error)
@@ -74,6 +75,8 @@ type Rescuer interface {
 	// Discard reverts transactions of a server. If dry is true, it only checks whether that is
 	// possible.
 	Discard(ctx context.Context, addr topology.Addr, extra gtid.Set, dry bool) (mysql.Discarded, error)
+	// CheckSaved compares a file of saved transactions with a server, and changes nothing.
+	CheckSaved(ctx context.Context, addr topology.Addr, file io.Reader) ([]failover.SavedTransaction, error)
 }
 
 // Locator finds the replication positions of servers without GTIDs.

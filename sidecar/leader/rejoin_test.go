@@ -435,3 +435,7 @@ func TestNoCloneStartsWithoutAPrimary(t *testing.T) {
 func clonings(c ledger.Cluster) []topology.Addr {
 	return xslices.Filter(c.Instances, func(a topology.Addr) bool { return c.Records.Of(a).Cloning != nil })
 }
+
+func (*stage) CheckSaved(context.Context, topology.Addr, io.Reader) ([]failover.SavedTransaction, error) {
+	return nil, nil
+}

@@ -7,9 +7,11 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Cluster is the overview of one cluster.
@@ -30,7 +32,7 @@ type Proxy struct {
 func Of(c *failover.Case, v *failover.Verdict) Cluster {
 	s := &c.Snapshot
 	x := Cluster{Answer: failover.AvailabilityOf(s.Cluster, v.Writes, v.Decision.Activity, c.Intent)}
-	x.Answer.Warnings = v.Warnings
+	x.Answer.Warnings, x.Answer.Losses = v.Warnings, v.Next.Losses
 	x.Row = api.ClusterRow{
 		Name: s.Cluster, State: v.State, Summary: diagnosis.Summary(v.State, v.Writes, v.Findings, c.Intent),
 		Availability: api.ShortAvailability{Possible: x.Answer.Possible, Headline: x.Answer.Headline, Cause: x.Answer.Cause},
@@ -122,10 +124,13 @@ func (e *entry) isSame(x *Cluster, now time.Time) bool {
 
 func withoutDurations(x *Cluster) Cluster {
 	c := *x
-	for _, text := range []*string{&c.Answer.Cause, &c.Answer.Remedy, &c.Answer.Activity, &c.Row.Availability.Cause,
+	for _, text := range []*string{&c.Answer.Cause, &c.Answer.Activity, &c.Row.Availability.Cause,
 		&c.Row.Summary, &c.Row.Activity} {
 		*text = phrase.WithoutDurations(*text)
 	}
+	c.Answer.Actions = xslices.Map(c.Answer.Actions, func(a advice.Action) advice.Action {
+		return advice.Action{Kind: a.Kind, Text: phrase.WithoutDurations(a.Text), Command: a.Command}
+	})
 	c.Answer.Warnings = slices.Clone(c.Answer.Warnings)
 	for n, text := range c.Answer.Warnings {
 		c.Answer.Warnings[n] = phrase.WithoutDurations(text)

@@ -19,7 +19,8 @@ var rules = []rule{
 	{pkg: "internal/xslices", pure: true},
 	{pkg: "failover/topology", pure: true, imports: "failover/gtid failover/phrase"},
 	{pkg: "failover/policy", pure: true, imports: "failover/topology"},
-	{pkg: "failover", pure: true, imports: "failover/gtid failover/phrase failover/policy failover/topology"},
+	{pkg: "failover/advice", pure: true, imports: "failover/phrase failover/topology"},
+	{pkg: "failover", pure: true, imports: "failover/advice failover/gtid failover/phrase failover/policy failover/topology"},
 	{pkg: "failover/assess", pure: true, imports: model},
 	{pkg: "failover/promotion", pure: true, imports: model + "failover/assess"},
 	{pkg: "failover/routing", pure: true, imports: model + "failover/assess"},
@@ -35,8 +36,8 @@ var rules = []rule{
 	{
 		pkg:     "failover/decision",
 		pure:    true,
-		imports: model + "failover/diagnosis failover/assess failover/plan failover/promotion failover/repair",
-		tests:   "failover/guard failover/moves failover/routing",
+		imports: model + "failover/diagnosis failover/assess failover/plan failover/promotion failover/repair failover/moves",
+		tests:   "failover/guard failover/routing",
 	},
 
 	// Other pure packages.
@@ -273,7 +274,7 @@ var rules = []rule{
 }
 
 // model is the packages that define the data of a cluster.
-const model = "failover/gtid failover/phrase failover/topology failover/policy failover "
+const model = "failover/advice failover/gtid failover/phrase failover/topology failover/policy failover "
 
 // everywhere is what all packages may import besides.
 const everywhere = "internal/xslices"

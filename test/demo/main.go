@@ -1,7 +1,7 @@
 // Command demo shows Remora's main job on real servers. Three sidecars keep a MariaDB or MySQL
 // cluster writable through three proxies: during a switchover, after the primary is killed, and
-// when it returns. The demo measures what the clients see, writes demo-report.json, and fails if a
-// guarantee was violated.
+// when it returns. The demo measures what the clients see, and writes demo-report.json. It fails
+// only for a lost or repeated write, or an unexpected client error.
 //
 // In a terminal, it then keeps running for your own experiments until you press Ctrl-C.
 package main

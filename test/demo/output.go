@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"strings"
 	"sync"
 	"text/tabwriter"
@@ -148,6 +149,9 @@ func (o *output) step(s step) {
 	}
 	o.say("   %s → %s through %s: %s %.0f ms; %d client errors, %d acknowledged writes lost. Promise %s.",
 		s.result.From.Name, s.result.To.Name, s.Path, what, s.PauseMS, s.ClientErrors, s.Lost, verdict)
+	if s.IsSlow {
+		o.say("   %s", o.paint("33", "That is slower than usual. "+describeLoad()))
+	}
 	for _, e := range s.result.Failures[:min(3, len(s.result.Failures))] {
 		o.say("      %s", e)
 	}
@@ -193,3 +197,14 @@ func (o *output) commands(f *fleet.Fleet) {
 }
 
 func port(addr string) string { return addr[strings.LastIndexByte(addr, ':')+1:] }
+
+// describeLoad says whether the machine is busy. All servers, proxies and clients share its
+// processors.
+func describeLoad() string {
+	raw, _ := os.ReadFile("/proc/loadavg") // without it, the load is 0
+	var load float64
+	if _, err := fmt.Sscan(string(raw), &load); err != nil || load < float64(runtime.NumCPU()) {
+		return "Other programs or a slow disk may be the cause."
+	}
+	return fmt.Sprintf("This machine is busy: its load is %.1f, with %d processors.", load, runtime.NumCPU())
+}

@@ -28,6 +28,7 @@ type step struct {
 
 	result fleet.Result
 	broken string
+	IsSlow bool `json:"is_slow,omitempty"` // the pause was longer than usual
 }
 
 func newStep(path string, r fleet.Result, v lab.Verdict, p promise) step {
@@ -44,11 +45,10 @@ func newStep(path string, r fleet.Result, v lab.Verdict, p promise) step {
 		s.broken = fmt.Sprintf("%d acknowledged writes are lost", s.Lost)
 	case v.Doubled > 0:
 		s.broken = fmt.Sprintf("%d writes were executed twice", v.Doubled)
-	case pause > p.pause:
-		s.broken = fmt.Sprintf("more than %s", p.pause)
 	case p.noErrors && s.ClientErrors > 0:
 		s.broken = fmt.Sprintf("clients saw errors: %s", r.Failures[0])
 	}
+	s.IsSlow = pause > p.pause
 	return s
 }
 

@@ -67,6 +67,22 @@ func statements(ctx context.Context, _ *run, c call) (undo, error) {
 	return nil, execute(ctx, c.component, strings.Split(c.text, ";")...)
 }
 
+// runInBackground does not wait for its statements, which may hang behind a lock.
+func runInBackground(ctx context.Context, r *run, c call) (undo, error) {
+	db, err := c.host.Connect(c.db.Addr, lab.RootUser)
+	if err != nil {
+		return nil, err
+	}
+	db.SetMaxOpenConns(1)
+	running, cancel := context.WithCancel(ctx)
+	r.background.Go(func() {
+		for st := range strings.SplitSeq(c.text, ";") {
+			_, _ = db.ExecContext(running, st) // the scenario may end the session
+		}
+	})
+	return func(context.Context) error { cancel(); _ = db.Close(); return nil }, nil
+}
+
 // largeTransaction returns shortly after the COMMIT was sent, so that the next step can interrupt
 // it.
 func largeTransaction(ctx context.Context, r *run, _ call) (undo, error) {

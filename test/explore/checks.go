@@ -8,8 +8,10 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 )
 
 // Check names one of the checks that judge every scenario.
@@ -368,20 +370,21 @@ func (h *history) takesVote(e episode, server int, from, to time.Time) bool {
 // lossFindings are the findings that tell an operator about transactions that the primary lacks.
 var lossFindings = []string{"OldPrimaryDiverged", "ErrantGTIDStructureWarning"}
 
-// lossWarning is how a remedy reports a loss before the operator makes a server writable by hand.
-const lossWarning = "most recent writes may be lost"
+// warnsOfLoss says that an action makes a server writable by hand, and reports that this can lose
+// data.
+func warnsOfLoss(a advice.Action) bool {
+	return a.Kind == advice.ForceWritable || a.Kind == advice.PromoteByHand
+}
 
 // exactLoss matches the words of a recovery that knows the number of lost transactions.
 var exactLoss = regexp.MustCompile(`^(\d+) transactions?$`)
 
-// lossNotice matches the warning of the status about the loss in a recovery.
-var lossNotice = regexp.MustCompile("lost [^\"]* See `remora recoveries (\\S+)`, then run `remora ack")
-
 // namesDeletedLoss reports whether a status warned of the loss in a recovery whose record is gone
 // at the end, because the fleet has lost its data.
 func (h *history) namesDeletedLoss(s sample) bool {
-	m := lossNotice.FindStringSubmatch(s.text)
-	return m != nil && !slices.ContainsFunc(h.records, func(r record) bool { return r.Intent.ID == m[1] })
+	return slices.ContainsFunc(s.Next.Losses, func(x failover.LossNotice) bool {
+		return !slices.ContainsFunc(h.records, func(r record) bool { return r.Intent.ID == x.Recovery })
+	})
 }
 
 // mayLose reports whether an event after a write excuses its loss, provided that Remora reports it.
@@ -407,13 +410,13 @@ func (h *history) reportsLoss(o operation, holders []int) bool {
 	}
 	return slices.ContainsFunc(h.records, func(r record) bool { return r.Loss.Some && r.isAfter(o) }) ||
 		slices.ContainsFunc(h.samples, func(s sample) bool {
-			return s.at.After(o.done) && (strings.Contains(s.Writes.Remedy, lossWarning) || h.namesDeletedLoss(s) ||
+			return s.at.After(o.done) && (slices.ContainsFunc(s.Writes.Actions, warnsOfLoss) || h.namesDeletedLoss(s) ||
 				slices.ContainsFunc(s.Findings, namesHolder))
 		})
 }
 
-// checkDurability judges each acknowledged write that the holder lacks. `others` are the rows of the
-// servers, by number.
+// checkDurability judges each acknowledged write that the holder lacks. `others` are the rows of
+// the servers, by number.
 func (h *history) checkDurability(holder string, rows rowSet, others map[int]rowSet) (list []Violation) {
 	lost := h.lostRows(rows)
 	if len(lost) == 0 {

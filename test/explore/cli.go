@@ -11,6 +11,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 )
 
 // The types in this file are the parts of the CLI's JSON output that the test reads.
@@ -20,9 +23,10 @@ type status struct {
 	State   string
 	Primary string
 	Writes  struct {
-		Possible, Cause, Remedy, Command string
-		LastResort                       string `json:"last_resort"`
+		Possible, Cause string
+		Actions         []advice.Action
 	}
+	Next failover.NextStep
 
 	Instances []instance
 	Blockers  []any `json:"failover_blockers"`
@@ -45,8 +49,9 @@ type instance struct {
 }
 
 type finding struct {
-	Code, Situation, Instance, Message, Remedy string
-	server                                     int // the number of Instance; -1: none
+	Code, Situation, Instance, Message string
+	Actions                            []advice.Action
+	server                             int // the number of Instance; -1: none
 }
 
 // summary returns the status in one line.
@@ -55,8 +60,8 @@ func (s status) summary() string {
 	if s.Writes.Cause != "" {
 		text += ". Cause: " + strings.TrimSuffix(s.Writes.Cause, ".")
 	}
-	if s.Writes.Remedy != "" {
-		text += ". Do: " + strings.TrimSuffix(s.Writes.Remedy, ".")
+	for _, a := range s.Writes.Actions {
+		text += ". Do: " + a.String()
 	}
 	var codes []string
 	for _, f := range s.Findings {

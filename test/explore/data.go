@@ -255,7 +255,7 @@ func (r *run) guardLastCopies(ctx context.Context, args []string) (check func())
 
 // hasRemedyFor reports whether a finding tells the operator what to do about a server.
 func (s status) hasRemedyFor(c *component) bool {
-	return slices.ContainsFunc(s.Findings, func(f finding) bool { return f.server == c.index && f.Remedy != "" })
+	return slices.ContainsFunc(s.Findings, func(f finding) bool { return f.server == c.index && len(f.Actions) > 0 })
 }
 
 // firstStep returns when the first step began.

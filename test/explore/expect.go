@@ -1,12 +1,17 @@
 package explore
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -62,6 +67,39 @@ func expectFinding(ctx context.Context, r *run, c call) (undo, error) {
 
 func expectStatus(ctx context.Context, r *run, c call) (undo, error) {
 	return r.eventually(ctx, "the text", func(s status) bool { return strings.Contains(s.text, c.text) })
+}
+
+// expectNext waits for a next step. If REMORA_SCREENS names a directory, it saves the status and
+// the snapshot there, for the golden screens in internal/cli/testdata/screens.
+func expectNext(ctx context.Context, r *run, c call) (undo, error) {
+	kind, name, _ := strings.Cut(c.text, " ")
+	if _, err := r.eventually(ctx, "the next step", func(s status) bool {
+		return len(s.Next.Actions) > 0 && string(s.Next.Actions[0].Kind) == kind
+	}); err != nil {
+		return nil, err
+	}
+	screen := r.cli(ctx, commandTimeout, "status").stdout
+	r.note("%s", screen)
+	lines := strings.Split(screen, "\n")
+	if len(lines) > 24 || slices.ContainsFunc(lines,
+		func(line string) bool { return utf8.RuneCountInString(line) > 100 }) {
+		return nil, errors.New("the screen does not fit 100 × 24")
+	}
+	dir := os.Getenv("REMORA_SCREENS")
+	if dir == "" || name == "" {
+		return nil, nil
+	}
+	s := r.sample(ctx)
+	snapshot := "null"
+	if s.leader != "" {
+		snapshot = r.cli(ctx, commandTimeout, "snapshot").stdout
+	}
+	var text bytes.Buffer
+	if err := json.Compact(&text, fmt.Appendf(nil, `{"status": %s, "case": %s}`, s.text, snapshot)); err != nil {
+		return nil, err
+	}
+	saved := strings.ReplaceAll(text.String(), r.lab.Dir(), "/var/lib") + "\n"
+	return nil, os.WriteFile(filepath.Join(dir, filepath.Base(name)+".json"), []byte(saved), 0o600)
 }
 
 // expectSwitchover repeats a refused switchover, because a replica can lag on a busy machine.

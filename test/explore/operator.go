@@ -1,7 +1,6 @@
 package explore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -35,7 +36,7 @@ func (r *run) awaitProgress(ctx context.Context) {
 	if r.hasNoProgress() { // the scenario has its verdict; this wait only lets the data be compared
 		deadline = began.Add(remedyTime)
 	}
-	var advice string
+	var shown string
 	var printedSince time.Time
 	for ; !r.clientsWrite(began); sleep(ctx, 250*time.Millisecond) {
 		h := r.history()
@@ -43,11 +44,11 @@ func (r *run) awaitProgress(ctx context.Context) {
 		if s.Primary != "" {
 			r.endExclusions(ctx)
 		}
-		if next := cmp.Or(s.Writes.Command, s.Writes.Remedy); next != advice {
-			advice, printedSince = next, time.Now()
+		if next := s.steps(); next != shown {
+			shown, printedSince = next, time.Now()
 		}
-		if advice != "" && time.Since(printedSince) > reactionTime && attempts[advice] < maxAttempts {
-			attempts[advice]++
+		if shown != "" && time.Since(printedSince) > reactionTime && attempts[shown] < maxAttempts {
+			attempts[shown]++
 			if r.followRemedy(ctx, s) && time.Until(deadline) < remedyTime {
 				deadline = time.Now().Add(remedyTime)
 			}
@@ -62,7 +63,7 @@ func (r *run) awaitProgress(ctx context.Context) {
 			return
 		}
 		// The operator still reads a remedy that appeared just before the deadline.
-		isReading := advice != "" && attempts[advice] == 0 && printedSince.Before(deadline)
+		isReading := shown != "" && attempts[shown] == 0 && printedSince.Before(deadline)
 		if time.Now().After(deadline) && !isReading {
 			r.reportNoProgress(ctx, h, s, began)
 			return
@@ -81,7 +82,7 @@ func (r *run) countProgress() {
 // reportNoProgress reports that writes have not returned since a time.
 func (r *run) reportNoProgress(ctx context.Context, h *history, s status, began time.Time) {
 	rule := "no remedy"
-	if s.Writes.Command+s.Writes.LastResort != "" {
+	if slices.ContainsFunc(s.Writes.Actions, func(a advice.Action) bool { return a.Command != "" }) {
 		rule = "remedy does not work"
 	}
 	if !r.hasNoProgress() {
@@ -199,91 +200,131 @@ func (r *run) awaitAgreement(ctx context.Context) {
 	}
 }
 
-// The commands that the status prints, apart from Remora's own.
-var (
-	sqlRemedy      = regexp.MustCompile(`^(?:mysql|mariadb) -h (\S+) -P (\d+) -e '(.*)'$`)
-	sqlInWords     = regexp.MustCompile("run `([A-Z; ]+|SET GLOBAL server_id=\\d+)` on (\\S+):(\\d+)")
-	restartInWords = regexp.MustCompile(`ProxySQL on (node\d) is not responding. Stop or restart`)
-	serviceRemedy  = regexp.MustCompile(`^ssh (\S+) systemctl (?:start|restart) (remora|proxysql)$`)
-)
-
-// commandInWords returns the command for an instruction that is exact, but printed as a sentence.
-func commandInWords(action string) string {
-	if m := sqlInWords.FindStringSubmatch(action); m != nil {
-		return fmt.Sprintf("mysql -h %s -P %s -e '%s'", m[2], m[3], m[1])
-	}
-	if m := restartInWords.FindStringSubmatch(action); m != nil {
-		return "ssh " + m[1] + " systemctl restart proxysql"
-	}
-	return ""
+// steps identifies the actions of a status; empty if the operator only has to wait.
+func (s status) steps() string {
+	return xslices.Join(xslices.Filter(s.Writes.Actions, func(a advice.Action) bool { return a.Kind != advice.Wait }),
+		", ",
+		advice.Action.String)
 }
 
-// followRemedy runs the command that the status prints. If there is none, or it fails, the operator
-// reads the findings. It reports whether a command was run.
+// errCannot is the result of an action that needs a person, or a component that has failed for
+// good.
+var errCannot = errors.New("the operator cannot do that")
+
+// followRemedy takes the first action of the status that the operator can take. If there is none,
+// the operator reads the findings. It reports whether anything was done.
 func (r *run) followRemedy(ctx context.Context, s status) bool {
-	line := cmp.Or(s.Writes.Command, s.Writes.LastResort, commandInWords(s.Writes.Remedy))
-	if strings.Contains(s.Writes.Remedy, "docs/reference/proxysql.md#conflicts") {
-		r.note("following docs/reference/proxysql.md#conflicts")
-		for _, node := range r.healthyNodes() {
-			_ = admin(ctx, r.proxies[node], "SET admin-cluster_mysql_servers_diffs_before_sync=0",
-				"LOAD ADMIN VARIABLES TO RUNTIME") // the check of progress shows whether it has helped
-		}
-		return true
-	}
-	if strings.Contains(s.Writes.Remedy, "ALTER USER ... IDENTIFIED WITH") {
-		r.note("changing the authentication plugin of the application")
-		return execute(ctx, r.primary(), fmt.Sprintf("ALTER USER %s@`%%` IDENTIFIED WITH caching_sha2_password BY '%s'",
-			lab.AppUser.Name, lab.AppUser.Password)) == nil
-	}
-	if m := binlogRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil && r.serverAt(m[1]) != nil {
-		r.note("restarting %s with a binary log", m[1])
-		return r.perform(ctx, Step{Action: "restart-with", Text: "--log-bin=binlog"}, r.serverAt(m[1])) == nil
-	}
-	if r.followFleetRemedy(ctx, s) {
-		return true
-	}
-	if line == "" {
-		return r.followFindings(ctx, s)
-	}
-	for line := range strings.SplitSeq(line, " && ") {
-		if err := r.runRemedy(ctx, line, s.Writes.Remedy); err != nil {
-			r.note("the remedy failed: %v", err)
+	for _, a := range s.Writes.Actions {
+		switch err := r.follow(ctx, a); {
+		case err == nil:
+			return true
+		case !errors.Is(err, errCannot):
+			r.note("%s failed: %v", a, err)
 			r.followFindings(ctx, s)
-			break
+			return true
 		}
 	}
-	return true
+	return r.followFindings(ctx, s)
 }
 
-func (r *run) runRemedy(ctx context.Context, line, advice string) error {
-	if args, found := strings.CutPrefix(line, "remora "); found {
-		for arg := range strings.FieldsSeq(args) {
-			r.noteOperator(r.serverAt(arg))
-		}
-		return r.runAdvisedCommand(ctx, strings.Fields(args), advice)
+// follow takes one action.
+func (r *run) follow(ctx context.Context, a advice.Action) error {
+	how := map[advice.Kind]func(context.Context, advice.Action) error{
+		advice.StartSidecar: r.restoreService, advice.CheckSidecar: r.restoreService, advice.StartProxy: r.restoreService,
+		advice.RestartProxy: r.restoreService, advice.RemoveConflict: r.removeConflict, advice.RepairAccount: r.repairAccount,
+		advice.EnableBinlog: r.enableBinlog, advice.StartServer: r.startUnknownPrimary,
+		advice.ChoosePrimary: r.openLastPrimary,
+		advice.ExcludeServer: r.exclude, advice.AttachByHand: r.attachByHand, advice.RestartFleet: r.restartFleet,
+		advice.PromoteByHand: func(ctx context.Context, a advice.Action) error {
+			return r.failOverByHand(ctx, r.serverAt(string(a.Instance())))
+		},
+		advice.RecoverFleet: func(ctx context.Context, a advice.Action) error {
+			r.recoverFleet(ctx, r.sidecars[r.nodeNamed(a.Nodes[0])])
+			return nil
+		},
+	}[a.Kind]
+	if how == nil && (a.Command == "" || a.Kind == advice.Investigate || a.Kind == advice.ReviewSaved) {
+		return errCannot
 	}
-	r.note("$ %s", line)
-	if m := sqlRemedy.FindStringSubmatch(line); m != nil {
-		c := r.serverAt(m[1] + ":" + m[2])
-		if c == nil || r.has(c, unusable) {
+	r.note("following %s: %s", a, a.Line())
+	if how != nil {
+		return how(ctx, a)
+	}
+	for _, i := range a.Instances {
+		r.noteOperator(r.serverAt(string(i)))
+	}
+	for line := range strings.SplitSeq(a.Command, " && ") {
+		if args, isOwn := strings.CutPrefix(line, "remora "); isOwn {
+			if err := r.runAdvisedCommand(ctx, strings.Fields(args), a.Kind); err != nil {
+				return err
+			}
+		}
+	}
+	return r.runStatement(ctx, a)
+}
+
+func (r *run) runStatement(ctx context.Context, a advice.Action) error {
+	for _, i := range a.Instances {
+		c := r.serverAt(string(i))
+		switch {
+		case a.Statement == "":
+		case c == nil || r.has(c, unusable):
 			return errors.New("the server cannot be reached")
+		default:
+			if err := execute(ctx, c, strings.Split(a.Statement, ";")...); err != nil {
+				return err
+			}
 		}
-		r.noteOperator(c)
-		return execute(ctx, c, strings.Split(m[3], ";")...)
-	}
-	m := serviceRemedy.FindStringSubmatch(line)
-	i := slices.IndexFunc(r.sidecars, func(c *component) bool { return m != nil && c.Name == m[1] })
-	if i < 0 || r.has(r.sidecars[i], hitsClients) {
-		return errors.New("the command is not known, or its host cannot be reached")
-	}
-	c := map[string]*component{"remora": r.sidecars[i], "proxysql": r.proxyComponents[i]}[m[2]]
-	r.endAll(ctx, slices.DeleteFunc(r.inForce(), func(e *episode) bool {
-		return e.target != c || e.effect&exclusive == 0 || actions[e.step.Action].needs&disks != 0
-	}))
-	if strings.Contains(line, " restart ") {
-		return r.perform(ctx, Step{Action: "restart"}, c)
 	}
 	return nil
+}
+
+func (r *run) nodeNamed(name string) int {
+	return slices.IndexFunc(r.sidecars, func(c *component) bool { return c.Name == name })
+}
+
+// restoreService ends the faults of sidecars or proxies whose hosts can be reached. Without a
+// leader, the operator also repairs the network.
+func (r *run) restoreService(ctx context.Context, a advice.Action) error {
+	h, result := r.history(), errCannot
+	isLeaderless := h.samples[len(h.samples)-1].leader == ""
+	for _, name := range a.Nodes {
+		i := r.nodeNamed(name)
+		if i < 0 || r.has(r.sidecars[i], hitsClients) && !isLeaderless {
+			continue
+		}
+		c := r.sidecars[i]
+		if a.Kind == advice.StartProxy || a.Kind == advice.RestartProxy {
+			c = r.proxyComponents[i]
+		}
+		faults := slices.DeleteFunc(r.inForce(), func(e *episode) bool {
+			return e.target != c || !isLeaderless && (e.effect&exclusive == 0 || actions[e.step.Action].needs&disks != 0)
+		})
+		if r.endAll(ctx, faults); len(faults) > 0 {
+			result = nil
+		}
+		if a.Kind == advice.RestartProxy {
+			result = r.perform(ctx, Step{Action: "restart"}, c)
+		}
+	}
+	return result
+}
+
+func (r *run) removeConflict(ctx context.Context, _ advice.Action) error {
+	for _, node := range r.healthyNodes() {
+		_ = admin(ctx, r.proxies[node], "SET admin-cluster_mysql_servers_diffs_before_sync=0",
+			"LOAD ADMIN VARIABLES TO RUNTIME") // the check of progress shows whether it has helped
+	}
+	return nil
+}
+
+func (r *run) repairAccount(ctx context.Context, _ advice.Action) error {
+	return execute(ctx, r.primary(), fmt.Sprintf("ALTER USER %s@`%%` IDENTIFIED WITH caching_sha2_password BY '%s'",
+		lab.AppUser.Name, lab.AppUser.Password))
+}
+
+func (r *run) enableBinlog(ctx context.Context, a advice.Action) error {
+	return r.perform(ctx, Step{Action: "restart-with", Text: "--log-bin=binlog"}, r.serverAt(string(a.Instance())))
 }
 
 // noteOperator records that the operator changes a server, so that nobody blames Remora for that.
@@ -297,22 +338,16 @@ func (r *run) noteOperator(c *component) {
 }
 
 // runAdvisedCommand runs a command of Remora and confirms its question. A command that replaces
-// data must not destroy the last copy of a row, unless it has --allow-data-loss and the advice
-// asks for a backup first. After a dry run that passes, the real one follows.
-func (r *run) runAdvisedCommand(ctx context.Context, args []string, advice string) error {
-	if i := slices.Index(args, "--dry-run"); i >= 0 {
-		if out := r.remora(ctx, args...); out.code != 0 {
-			return errors.New("its dry run was refused")
-		}
-		args = slices.Delete(args, i, i+1)
+// data must not destroy the last copy of a row, unless the action asks for a backup first.
+func (r *run) runAdvisedCommand(ctx context.Context, args []string, kind advice.Kind) error {
+	if kind == advice.ConfirmFenced {
+		return errCannot // the scenarios do not stop a proxy for that
 	}
-	if args[0] == "failover" || args[0] == "rejoin" || slices.Contains(args, "--force") {
+	if args[0] == "failover" || args[0] == "rejoin" || slices.Contains(args, "--force") || kind == advice.ForceWritable {
 		args = append(args, "--yes")
 		defer r.end(ctx, r.beginCommand(args))
 	}
-	hasBackup := slices.Contains(args, "--allow-data-loss") && strings.Contains(strings.ToLower(advice), "back up") &&
-		slices.ContainsFunc(args, func(a string) bool { return r.serverAt(a) != nil && strings.Contains(advice, a) })
-	if args[0] == "rejoin" && !hasBackup {
+	if args[0] == "rejoin" && kind != advice.ForceClone {
 		defer r.guardLastCopies(ctx, args)()
 	}
 	if out := r.remora(ctx, args...); out.code != 0 {
@@ -334,50 +369,32 @@ func (r *run) beginCommand(args []string) *episode {
 	return e
 }
 
-var binlogRemedy = regexp.MustCompile(`enable log_bin and log_replica_updates on (\S+), and restart`)
-
-// rejoinAdvice are the options of `remora rejoin`, and the words with which findings advise them.
-var rejoinAdvice = []struct {
-	option string
-	words  *regexp.Regexp
-}{
-	{"--discard", regexp.MustCompile(`--discard|#a-diverged-server`)},
-	{"--clone", regexp.MustCompile(`(?i)\bcloned?\b|by cloning|replace all data|#a-diverged-server`)},
-	{"--clone --allow-data-loss", regexp.MustCompile(`(--clone|repeat the command with) --allow-data-loss`)},
+func isRejoin(a advice.Action) bool {
+	return a.Kind == advice.Discard || a.Kind == advice.Clone || a.Kind == advice.ForceClone
 }
 
 // followFindings runs `remora rejoin` for each reachable replica for which a finding advises it. It
 // reports whether it ran a command.
 func (r *run) followFindings(ctx context.Context, s status) (didRun bool) {
-	done := map[*component]bool{r.primary(): true}
+	done := map[*component]bool{r.primary(): true, nil: true}
 	for _, f := range s.Findings {
-		targets := []*component{r.serverAt(f.Instance)}
-		if strings.Contains(strings.ToLower(f.Remedy), "clone each replica") {
-			targets = r.servers
-		}
-		for _, c := range targets {
-			for _, advice := range rejoinAdvice {
-				if c != nil && !done[c] && !r.has(c, unusable) && advice.words.MatchString(f.Message+" "+f.Remedy) {
-					args := append([]string{"rejoin", "main", addr(c)}, strings.Fields(advice.option)...)
-					r.note("following the advice of %s: %s. %s", f.Code, f.Message, f.Remedy)
-					done[c], didRun = r.runAdvisedCommand(ctx, args, f.Remedy) == nil, true
-				}
+		for _, a := range xslices.Filter(f.Actions, isRejoin) {
+			if c := r.serverAt(string(a.Instance())); !done[c] && !r.has(c, unusable) {
+				done[c], didRun = r.follow(ctx, a) == nil, true
 			}
 		}
 	}
 	return didRun
 }
 
-// advisesRejoin reports whether a finding of a server advises `remora rejoin`.
+// advisesRejoin reports whether a finding of a server advises `remora rejoin`, or says why it
+// cannot.
 func (r *run) advisesRejoin(s status, c *component) bool {
-	for _, f := range s.Findings {
-		for _, advice := range rejoinAdvice {
-			if r.serverAt(f.Instance) == c && advice.words.MatchString(f.Message+" "+f.Remedy) {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.Findings, func(f finding) bool {
+		return r.serverAt(f.Instance) == c && (slices.ContainsFunc(f.Actions, isRejoin) ||
+			slices.Contains([]string{"ReplicaIncomplete", "SourceHasPurged", "OldPrimaryDiverged",
+				"ErrantGTIDStructureWarning"}, f.Code))
+	})
 }
 
 func expectRemedy(ctx context.Context, r *run, c call) (undo, error) {

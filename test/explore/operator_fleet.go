@@ -4,83 +4,54 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 
+	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// The advice for a fleet that has lost its data or its majority.
-var (
-	recoverRemedy  = regexp.MustCompile("run `remora fleet recover` on node(\\d)")
-	rejoinVoter    = regexp.MustCompile(`Start or reconnect the sidecar on node(\d)`)
-	attachRemedy   = regexp.MustCompile(`If (\S+) is the primary, make (\S+) a replica of it`)
-	promoteRemedy  = regexp.MustCompile(`Do not make (\S+) writable, .* Promote the most advanced replica manually`)
-	unknownPrimary = regexp.MustCompile(`Start (\S+), which is unreachable and may be the primary`)
-	excludeRemedy  = regexp.MustCompile(`is the primary, exclude (\S+) for now`)
-	choiceRemedy   = regexp.MustCompile(`Find out which of (.+) was the primary last`)
-)
+// This file follows the advice for a fleet that has lost its data or its majority.
 
-// followFleetRemedy follows the advice for a fleet that has lost its data or its majority, and
-// reports whether it did.
-func (r *run) followFleetRemedy(ctx context.Context, s status) bool {
-	if m := unknownPrimary.FindStringSubmatch(s.Writes.Remedy); m != nil && r.serverAt(m[1]) != nil {
-		r.note("starting %s", m[1]) // a fleet without a ledger does not fail over
-		r.endAll(ctx, slices.DeleteFunc(r.inForce(), func(e *episode) bool { return e.target != r.serverAt(m[1]) }))
-		return true
+// startUnknownPrimary starts a server if the fleet has no primary, because it then does not fail
+// over. Otherwise a server that has failed stays down.
+func (r *run) startUnknownPrimary(ctx context.Context, a advice.Action) error {
+	c := r.serverAt(string(a.Instance()))
+	if h := r.history(); c == nil || h.samples[len(h.samples)-1].Primary != "" {
+		return errCannot
 	}
-	if m := choiceRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
-		r.note("following docs/how-to/emergency.md#several-servers-may-be-the-primary")
-		if err := r.openLastPrimary(ctx, m[1], s.Writes.Remedy); err != nil {
-			r.note("the remedy failed: %v", err)
-		}
-		return true
+	r.endAll(ctx, slices.DeleteFunc(r.inForce(), func(e *episode) bool { return e.target != c }))
+	return nil
+}
+
+func (r *run) exclude(ctx context.Context, a advice.Action) error {
+	return r.setExcluded(ctx, append(r.excluded, string(a.Instance())))
+}
+
+func (r *run) attachByHand(ctx context.Context, a advice.Action) error {
+	replica, source := r.serverAt(string(a.Instance())), r.serverAt(string(a.Source))
+	if r.attach(ctx, replica, source) ||
+		replica != nil && execute(ctx, replica, "STOP REPLICA", "RESET REPLICA ALL") == nil &&
+			r.attach(ctx, replica, source) {
+		return nil
 	}
-	if m := excludeRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
-		if err := r.setExcluded(ctx, append(r.excluded, m[1])); err != nil {
-			r.note("the remedy failed: %v", err)
-		}
-		return true
+	return errCannot
+}
+
+func (r *run) restartFleet(ctx context.Context, _ advice.Action) error {
+	for _, node := range r.healthyNodes() {
+		_ = r.perform(ctx, Step{Action: "restart"}, r.sidecars[node]) // the check of progress shows the result
 	}
-	if m := attachRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
-		replica, source := r.serverAt(m[2]), r.serverAt(m[1])
-		return r.attach(ctx, replica, source) || replica != nil && strings.Contains(s.Writes.Remedy, "RESET REPLICA ALL") &&
-			execute(ctx, replica, "STOP REPLICA", "RESET REPLICA ALL") == nil && r.attach(ctx, replica, source)
-	}
-	if m := promoteRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
-		r.note("following docs/how-to/emergency.md#fail-over-by-hand")
-		if err := r.failOverByHand(ctx, r.serverAt(m[1])); err != nil {
-			r.note("the remedy failed: %v", err)
-		}
-		return true
-	}
-	if m := recoverRemedy.FindStringSubmatch(s.Writes.Remedy); m != nil {
-		r.recoverFleet(ctx, r.resolve("sidecar" + m[1])[0])
-		return true
-	}
-	if strings.Contains(s.Writes.Remedy, "restart all sidecars to start a new fleet") {
-		for _, node := range r.healthyNodes() {
-			_ = r.perform(ctx, Step{Action: "restart"}, r.sidecars[node]) // the check of progress shows the result
-		}
-		return true
-	}
-	if m := rejoinVoter.FindStringSubmatch(s.Writes.Remedy); m != nil {
-		r.note("starting or reconnecting node%s", m[1])
-		c := r.resolve("sidecar" + m[1])[0]
-		r.endAll(ctx, slices.DeleteFunc(r.inForce(), func(e *episode) bool { return e.target != c }))
-		return true
-	}
-	return false
+	return nil
 }
 
 // openLastPrimary makes the server of a list writable that has the newest heartbeat.
 // If that is the same one, the rows of the application decide.
-func (r *run) openLastPrimary(ctx context.Context, list, advice string) error {
+func (r *run) openLastPrimary(ctx context.Context, a advice.Action) error {
 	var last *component
 	var best []string
-	for _, name := range strings.Fields(strings.NewReplacer(",", "", " and ", " ").Replace(list)) {
-		c := r.serverAt(name)
+	for _, name := range a.Instances {
+		c := r.serverAt(string(name))
 		if c == nil || r.has(c, unusable) {
 			return fmt.Errorf("%s cannot be reached", name)
 		}
@@ -97,7 +68,7 @@ func (r *run) openLastPrimary(ctx context.Context, list, advice string) error {
 			last, best = c, rank
 		}
 	}
-	if strings.Contains(advice, "Do not make "+addr(last)+" writable") {
+	if slices.Contains(a.Excluded, topology.Addr(addr(last))) {
 		return r.failOverByHand(ctx, last)
 	}
 	if err := r.applyRelayLog(ctx, last); err != nil {

@@ -313,7 +313,7 @@ func TestTheFleetReturnsDuringAFailoverByHand(t *testing.T) {
 		other.Replicate(ctx, chosen, 0), f.Sidecars[0].Start(ctx)))
 	eventually(t, ctx, "the advice", func() (bool, string) {
 		c, _ := state(ctx, f)
-		return strings.Contains(c.Writes.Remedy, "If you have promoted "+chosen.Addr), c.Writes.String()
+		return strings.Contains(c.Writes.String(), "If you have promoted "+chosen.Addr), c.Writes.String()
 	})
 	remora(t, ctx, f, "", "proxy", "open", "main", "--yes", "--primary", chosen.Addr).want(t, 0)
 	eventually(t, ctx, "the fleet to keep that primary", func() (bool, string) {

@@ -146,7 +146,7 @@ func TestAPrimaryThatClosedItsBinaryLogIsReported(t *testing.T) {
 		t.Fatal("the rotation succeeded")
 	}
 	must(t, primary.Exec(ctx, "INSERT INTO lab.writes VALUES (1, 1)"))
-	if found := finds(t, ctx, f, "PrimaryLogClosed", primary.Addr); !strings.Contains(found.Remedy, "restart") {
+	if found := finds(t, ctx, f, "PrimaryLogClosed", primary.Addr); !strings.Contains(found.Actions[0].Text, "restart") {
 		t.Error(found.Message)
 	}
 }

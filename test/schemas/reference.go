@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/promotion"
@@ -81,7 +82,7 @@ func referencePages(openAPI []byte) (map[string]*page, error) {
 	configuration, err := configurationPage(string(text))
 	routes, routesErr := routesPage(openAPI)
 	return map[string]*page{"configuration": configuration, "commands": commandsPage(), "findings": findingsPage(),
-		"checks": checksPage(), "refusals": refusalsPage(), "api-routes": routes}, cmp.Or(err, routesErr)
+		"checks": checksPage(), "actions": actionsPage(), "refusals": refusalsPage(), "api-routes": routes}, cmp.Or(err, routesErr)
 }
 
 // keyLine matches a key of config.yaml. Keys that need a file are commented out.
@@ -185,6 +186,21 @@ func findingsPage() *page {
 		if len(f.Variants) > 0 {
 			p.paragraph("Like orchestrator, Remora uses these codes for forms of this problem: %s.",
 				xslices.Join(f.Variants, ", ", func(c failover.Code) string { return "`" + string(c) + "`" }))
+		}
+	}
+	return p
+}
+
+func actionsPage() *page {
+	p := newPage("Actions", "the table in failover/advice", "Each step that `remora status` advises has one of these "+
+		"kinds. Programs can read it from `next.actions` in `remora status --json`. Remora advises its own commands for "+
+		"failovers, switchovers, replicas and rejoins only if it would accept them now.")
+	for _, k := range advice.Kinds() {
+		p.heading(2, string(k.Kind))
+		p.paragraph("%s Cost: `%s`.", cmp.Or(k.Meaning, strings.TrimSpace(strings.ReplaceAll(k.Text, "DETAIL", ""))),
+			k.Kind.Now().Cost)
+		if k.Command != "" {
+			fmt.Fprintf(p, "\n```text\n%s\n```\n", k.Command)
 		}
 	}
 	return p

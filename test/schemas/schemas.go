@@ -52,7 +52,8 @@ func Files() (map[string][]byte, error) {
 }
 
 // prefixes make the names of types unique that several packages use.
-var prefixes = map[string]string{"diagnostics": "Doctor", "topology": "Topology", "policy": "Policy", "event": "Remora",
+var prefixes = map[string]string{"advice": "Advice", "diagnostics": "Doctor", "topology": "Topology",
+	"policy": "Policy", "event": "Remora",
 	"access": "Access", "consul": "Consul"}
 
 func reflector(comments map[string]string) *jsonschema.Reflector {

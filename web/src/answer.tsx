@@ -1,7 +1,8 @@
 // The first line of every page: can clients write?
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { capital, duration, isTime, sentence, time } from './format';
+import { capital, duration, isTime, time } from './format';
+import { Steps, forOperator } from './steps';
 import { now } from './api';
 import type { Live } from './live';
 import { clusterLink, recoveryLink } from './router';
@@ -48,18 +49,27 @@ export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief =
       </div>
     );
   }
-  const tone = toneOf(answer);
-  const waits = answer.possible === 'no' && !!answer.remedy; // nobody can write until a person acts
+  const tone = answer.has_no_leader || answer.losses?.length ? 'bad' : toneOf(answer);
+  const waits = answer.possible === 'no' && !!forOperator(answer.actions); // nobody can write until a person acts
+  const losses = answer.losses ?? [];
   const look = { ok: '', bad: waits ? 'is-bad is-all' : 'is-bad' }[tone as string] ?? 'is-unknown';
   return (
     <div class={`answer ${look} ${brief ? 'is-brief' : ''}`}>
       <div class="page">
         {where}
         <div role="status">
-          <h1 class={`st ${tone}`}>{answer.headline}</h1>
+          <h1 class={`st ${tone}`}>
+            {answer.headline}
+            {losses.length > 0 && answer.possible === 'yes' && ', but transactions were lost'}
+          </h1>
         </div>
-        {tone === 'ok' && !answer.remedy && !answer.cause ? (
-          !answer.warnings?.length && <p class="muted">{advice ?? 'Nothing to do.'}</p>
+        {losses.map(({ recovery, message }) => (
+          <p key={recovery} class="loss">
+            <b>{message}</b> <a href={recoveryLink(recovery)}>Review the loss</a>
+          </p>
+        ))}
+        {answer.possible === 'yes' && !answer.cause ? (
+          !answer.warnings?.length && losses.length === 0 && <p class="muted">{advice ?? 'Nothing to do.'}</p>
         ) : (
           <Details answer={answer} cluster={cluster} brief={brief} />
         )}
@@ -74,19 +84,15 @@ export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief =
   );
 }
 
-/** Who has to act. The first sentence is the most important one. */
-function WhoActs({ answer }: { answer: Answer }): JSX.Element | null {
-  const { activity: doing, remedy: action, possible } = answer;
-  if (!doing && !action) return possible === 'yes' ? <span>Nobody has to act.</span> : null;
-  const [, first, rest] = /^(.*?[.!?])\s+(.*)$/s.exec(sentence(action ?? '')) ?? ['', sentence(action ?? ''), ''];
+/** Who has to act. */
+function WhoActs({ answer, brief }: { answer: Answer; brief: boolean }): JSX.Element | null {
+  const { activity: doing, actions, possible } = answer;
+  if (!doing && !actions?.length) return possible === 'yes' ? <span>Nobody has to act.</span> : null;
   return (
     <>
       {doing && <span class="act">Remora: {prose(doing)} </span>}
-      {action && (
-        <>
-          <span class="act">You: {marked(first!)}</span> {marked(rest!)}
-        </>
-      )}
+      {!brief && <Steps actions={actions} />}
+      {brief && actions?.[0] && <span class="act">You: {marked(actions[0].text)}</span>}
     </>
   );
 }
@@ -98,7 +104,7 @@ interface DetailsProps {
 }
 
 function Details({ answer, cluster, brief }: DetailsProps): JSX.Element {
-  const { affected, since, command, more = 0 } = answer;
+  const { affected, since, more = 0 } = answer;
   const other = answer.cluster && (brief || answer.cluster !== cluster);
   const open = other && (
     <a href={clusterLink(answer.cluster!)}>
@@ -108,12 +114,12 @@ function Details({ answer, cluster, brief }: DetailsProps): JSX.Element {
   if (brief) {
     return (
       <p>
-        <WhoActs answer={answer} /> {open}
+        <WhoActs answer={answer} brief={brief} /> {open}
       </p>
     );
   }
   const known =
-    answer.possible === 'yes' || answer.activity || answer.remedy || command || answer.recovery || open || more > 0;
+    answer.possible === 'yes' || answer.activity || answer.actions?.length || answer.recovery || open || more > 0;
   const here = answer.recovery && location.pathname === recoveryLink(answer.recovery);
   return (
     <Facts
@@ -137,9 +143,8 @@ function Details({ answer, cluster, brief }: DetailsProps): JSX.Element {
           'Who acts',
           known && (
             <>
-              <WhoActs answer={answer} />
+              <WhoActs answer={answer} brief={brief} />
               <div class="do">
-                {command && <Command>{command}</Command>}
                 {answer.recovery && !here && <a href={recoveryLink(answer.recovery)}>Follow the recovery</a>}
                 {open}
                 {more > 0 && (

@@ -9,13 +9,14 @@ import { Findings } from './findings';
 import { RecoveryTable } from './history';
 import { noCluster, useCluster } from './live';
 import { ClusterMap } from './map';
-import { Notices, Readiness, pausesOf } from './notices';
+import { Durability, Notices, Readiness, pausesOf } from './notices';
 import { Page } from './page';
 import type { Act, Action } from './server';
 import { adviceFor } from './answer';
 import { ChangePrimaryDialog } from './switchover';
 import type { ClusterStatus as Cluster, RecoveryRecord as Recovery } from './types';
-import { Missing, Name, Section, useLoad } from './ui';
+import { TrendSection } from './trend';
+import { type Loaded, Missing, Name, Section, useLoad } from './ui';
 
 export function ClusterPage({ name }: { name: string }): JSX.Element {
   const live = useCluster(name);
@@ -46,6 +47,11 @@ export function ClusterPage({ name }: { name: string }): JSX.Element {
 
 function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element {
   const { paused, observed, name } = cluster;
+  const history = useLoad(
+    (signal) => get<Recovery[] | null>(`/v1/recoveries?cluster=${encodeURIComponent(name)}&limit=30`, signal),
+    [cluster.last?.intent.id, cluster.last?.lost?.length],
+  );
+  const recoveries = (history.data ?? []).filter((recovery) => recovery.intent.cluster === name);
   const failover = ['no', 'unknown'].includes(cluster.availability?.possible ?? '') && !cluster.recovery;
   const holds = { paused: ', writes wait', fenced: ', writes are stopped' }[cluster.mode ?? ''] ?? '';
   const center = cluster.instances?.find(({ addr }) => addr === cluster.primary)?.data_center;
@@ -107,22 +113,20 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
           </>
         }>
         {!cluster.recovery && !paused && !observed && <Readiness cluster={cluster} />}
+        <Durability cluster={cluster} />
         <Notices cluster={cluster} />
         <ClusterMap cluster={cluster} act={act} />
       </Section>
       <div class="two">
         <Findings cluster={cluster} act={act} />
-        <Changes name={name} key={`${cluster.last?.intent.id} ${cluster.last?.lost?.length}`} />
+        <Changes name={name} list={history} />
       </div>
+      {!cluster.availability?.has_no_leader && <TrendSection name={name} recoveries={recoveries} />}
     </>
   );
 }
 
-function Changes({ name }: { name: string }): JSX.Element {
-  const list = useLoad(
-    (signal) => get<Recovery[] | null>(`/v1/recoveries?cluster=${encodeURIComponent(name)}&limit=6`, signal),
-    [],
-  );
+function Changes({ name, list }: { name: string; list: Loaded<Recovery[] | null> }): JSX.Element {
   const recoveries = (list.data ?? []).filter((recovery) => recovery.intent.cluster === name).slice(0, 6);
   return (
     <Section

@@ -3,7 +3,8 @@ import type { JSX } from 'preact';
 import { time } from './format';
 import type { Act } from './server';
 import type { ClusterStatus as Cluster, Finding } from './types';
-import { Command, Name, Reference, Section, type Tone, marked, prose } from './ui';
+import { Steps } from './steps';
+import { Name, Reference, Section, type Tone, marked, prose } from './ui';
 
 const toneOf = (finding: Finding): Tone => (finding.priority <= 2 ? 'bad' : finding.priority <= 4 ? 'warn' : 'paused');
 
@@ -30,12 +31,7 @@ export function Findings({ cluster, act }: { cluster: Cluster; act: Act }): JSX.
                 <Reference page="refusals" code={refusal.rule}>
                   {refusal.rule}
                 </Reference>
-                {prose(refusal.message)}{' '}
-                {held.findIndex(({ subject }) => subject === refusal.subject) === i && (
-                  <>
-                    <span class="act">You:</span> {prose(refusal.remedy)}
-                  </>
-                )}
+                {prose(refusal.message)}
               </p>
             ))}
             {held.some((refusal) => refusal.rule === 'anti_flap') && (
@@ -137,15 +133,8 @@ function FindingItem({ group, cluster, act }: { group: Group; cluster: Cluster; 
               : `Remora starts a ${finding.recovery}.`}
         </p>
       ) : (
-        finding.remedy && (
-          <p>
-            <span class="act">You:</span> {prose(finding.remedy)}
-          </p>
-        )
+        <Steps actions={same.flatMap((x) => x.actions ?? [])} />
       )}
-      {unique(same.map((x) => x.command)).map((command) => (
-        <Command key={command}>{command}</Command>
-      ))}
       {evidence.length > 0 && (
         <details>
           <summary>Evidence</summary>

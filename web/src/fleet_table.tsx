@@ -124,6 +124,7 @@ function Of({ count }: { count: { total: number; running?: number; current?: num
 
 const states: Record<string, string> = {
   Healthy: 'Healthy',
+  NotReady: 'A failover would not work',
   Degraded: 'Degraded',
   SwitchingOver: 'Switching over',
   FailingOver: 'Failing over',

@@ -27,57 +27,44 @@ export function LoginPage(): JSX.Element {
   };
   document.title = 'Log in – Remora';
   return (
-    <>
-      <header class="top">
-        <div class="page">
-          <a class="brand" href="/ui/">
-            Remora
-          </a>
+    <main id="main" class="entrance" tabIndex={-1}>
+      <div class="card">
+        <p class="brand">Remora</p>
+        <h1>Log in</h1>
+        <p class="muted">
+          Log in to <bdi>{location.host}</bdi> to see whether clients can write.
+        </p>
+        <form class="login" onSubmit={submit}>
+          <label class="field" for="token">
+            <b>Token</b>
+          </label>
+          <input
+            id="token"
+            type="password"
+            autocomplete="current-password"
+            autofocus
+            required
+            value={token}
+            aria-describedby="token-help"
+            onInput={(event) => setToken(event.currentTarget.value)}
+          />
+          {error && (
+            <p role="alert">
+              <Status tone="bad">{error}</Status>
+            </p>
+          )}
+          <button type="submit" class="main" disabled={busy || !token.trim()}>
+            {busy ? 'Logging in…' : 'Log in'}
+          </button>
+        </form>
+        <div id="token-help" class="help">
+          <p>
+            An administrator creates a token on a node. The role <b>read</b> shows everything, <b>operate</b> also
+            permits changes:
+          </p>
+          <Command>remora token create NAME --role operate</Command>
         </div>
-      </header>
-      <main id="main" tabIndex={-1}>
-        <div class="answer is-unknown">
-          <div class="page">
-            <h1 class="st unknown">Log in to see whether clients can write</h1>
-          </div>
-        </div>
-        <div class="page">
-          <section aria-labelledby="h-login">
-            <div class="head">
-              <h2 id="h-login">Log in</h2>
-            </div>
-            <form class="login" onSubmit={submit}>
-              <label class="field" for="token">
-                <b>Token</b>
-              </label>
-              <input
-                id="token"
-                type="password"
-                autocomplete="current-password"
-                required
-                value={token}
-                aria-describedby="token-help"
-                onInput={(event) => setToken(event.currentTarget.value)}
-              />
-              {error && (
-                <p role="alert">
-                  <Status tone="bad">{error}</Status>
-                </p>
-              )}
-              <button type="submit" class="main" disabled={busy || !token.trim()}>
-                {busy ? 'Logging in…' : 'Log in'}
-              </button>
-            </form>
-            <div id="token-help" class="help">
-              <p>
-                An administrator creates a token on a node. The role <b>read</b> shows everything, <b>operate</b> also
-                permits changes:
-              </p>
-              <Command>remora token create NAME --role operate</Command>
-            </div>
-          </section>
-        </div>
-      </main>
-    </>
+      </div>
+    </main>
   );
 }

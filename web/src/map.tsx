@@ -10,6 +10,7 @@ import { Name, Status, type Tone } from './ui';
 export function ClusterMap({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element {
   const map = useRef<HTMLDivElement>(null);
   const [lines, setLines] = useState<Line[]>([]);
+  const [dragging, setDragging] = useState(false);
   const draw = (): void => {
     const next = drawLines(map.current!);
     setLines((old) => (JSON.stringify(old) === JSON.stringify(next) ? old : next));
@@ -23,7 +24,12 @@ export function ClusterMap({ cluster, act }: { cluster: Cluster; act: Act }): JS
   const places = place(cluster.instances ?? [], cluster.primary);
   const columns = Math.max(3, ...places.map(({ column }) => column));
   return (
-    <div class="map" ref={map} style={{ '--columns': columns }}>
+    <div
+      class={`map ${dragging ? 'is-dragging' : ''}`}
+      ref={map}
+      style={{ '--columns': columns }}
+      onDragStart={() => setDragging(true)}
+      onDragEnd={() => setDragging(false)}>
       <svg class="lines" aria-hidden="true">
         {lines.map(({ path, arrow, bad }, i) => (
           <g key={i} class={bad ? 'is-bad' : ''}>
@@ -37,7 +43,7 @@ export function ClusterMap({ cluster, act }: { cluster: Cluster; act: Act }): JS
         <Proxies cluster={cluster} />
       </div>
       <div class="servers">
-        <h3 id="h-servers">Servers</h3>
+        <h3 id="h-servers">Servers {!cluster.observed && <small>(drag a replica onto its new source)</small>}</h3>
         <ul aria-labelledby="h-servers">
           {places.map(({ instance, column, row }) => (
             <Server key={instance.addr} instance={instance} cluster={cluster} act={act} column={column} row={row} />
@@ -162,7 +168,11 @@ function Server({
       {...drag}>
       <ServerCard instance={instance} cluster={cluster} act={act} />
       <Status tone={tone}>{word}</Status>
-      <small>{[text, instance.data_center, versionOf(instance)].filter(Boolean).join(' · ')}</small>
+      <small>
+        {[text, instance.acknowledges && 'acknowledges', instance.data_center, versionOf(instance)]
+          .filter(Boolean)
+          .join(' · ')}
+      </small>
     </li>
   );
 }

@@ -16,6 +16,8 @@ const proxies: Record<string, [Tone, string]> = {
   current: ['ok', 'Up to date'],
   behind: ['bad', 'Behind'],
   none: ['ok', 'No proxy'],
+  open: ['ok', 'Sends writes'],
+  closed: ['bad', 'Blocks writes'],
 };
 const unknown: [Tone, string] = ['unknown', 'Not known'];
 const sidecarOf = (node: Node): [Tone, string] =>

@@ -17,6 +17,24 @@ export function Readiness({ cluster: { readiness } }: { cluster: Cluster }): JSX
   );
 }
 
+/** The durability of the policy, and the replicas that acknowledge commits now. */
+export function Durability({ cluster: { durability, instances } }: { cluster: Cluster }): JSX.Element {
+  const names = (instances ?? []).filter((i) => i.acknowledges).map((i) => i.addr);
+  const isSemiSync = durability === 'semi_sync';
+  return (
+    <p id="durability">
+      <Status tone={!isSemiSync ? 'info' : names.length > 0 ? 'ok' : 'warn'}>Durability: {durability}</Status>{' '}
+      {names.length > 0 ? (
+        <>
+          Commits are acknowledged by <Name>{names.join(', ')}</Name>.
+        </>
+      ) : (
+        'No replica acknowledges commits.'
+      )}
+    </p>
+  );
+}
+
 /** The pauses that apply to a cluster: its own and that of the fleet. */
 export const pausesOf = (pause: Pause | null | undefined): Pause[] => (pause ? [pause, ...pausesOf(pause.other)] : []);
 

@@ -27,8 +27,8 @@ export function outcomeOf({ intent, outcome }: Recovery): [Tone, string] {
 }
 
 /** How long writes were impossible: "0.9 s", "at most 1.2 s". */
-export function stopped({ writes }: Recovery): string {
-  if (!writes) return '';
+export function stopped({ writes, intent }: Recovery): string {
+  if (!writes) return intent.is_unconfirmed ? 'not known' : '';
   const bound =
     writes.at_most && writes.at_least ? 'about ' : writes.at_most ? 'at most ' : writes.at_least ? 'at least ' : '';
   return bound + duration(seconds(writes.took) ?? 0);

@@ -728,6 +728,57 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/clusters/{cluster}/set-writable": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Make the primary writable */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["WritableRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["WritableReply"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/clusters/{cluster}/snapshot": {
         parameters: {
             query?: never;
@@ -852,6 +903,53 @@ export interface paths {
                     };
                     content: {
                         "application/json": components["schemas"]["TopologyReply"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/clusters/{cluster}/trend": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get the lag and the commit time of the last hour */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Trend"];
                     };
                 };
                 /** @description An error or a refusal */
@@ -1850,6 +1948,53 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/rescued/{id}/check": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Compare saved transactions with the primary */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    id: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["RescuedCheck"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/resume": {
         parameters: {
             query?: never;
@@ -2269,6 +2414,43 @@ export interface components {
              */
             since: string;
         };
+        /** @description Action is one step that an operator can take. */
+        AdviceAction: {
+            /** @description Kind says what to do. Programs must use it instead of Text. */
+            kind: string;
+            /** @description Instances are the servers on which to do it. */
+            instances?: string[];
+            /** @description Nodes are the hosts of sidecars and proxies on which to do it. */
+            nodes?: string[];
+            /** @description Source is the server from which the instance has to replicate. */
+            source?: string;
+            /**
+             * @description Excluded are instances that must not be chosen, because they lack transactions of their
+             *     replicas.
+             */
+            excluded?: string[];
+            /** @description Statement is the SQL to run on each of the instances. */
+            statement?: string;
+            /** @description Progress is how far a wait has come. */
+            progress?: components["schemas"]["AdviceProgress"];
+            /** @description Cost is the worst that the action can cause. */
+            cost: string;
+            /** @description Text is the action in words. */
+            text: string;
+            /** @description Command is a shell command for the action. */
+            command?: string;
+            /** @description Page is the part of the documentation that explains the action. */
+            page?: string;
+        };
+        /** @description Progress counts the transactions that a server has to apply. */
+        AdviceProgress: {
+            /** @description Done is the number of transactions that it has applied. */
+            done: number;
+            /** @description Total includes Done. */
+            total: number;
+            /** @description Left is the estimated time until the end. It is omitted if that cannot be estimated. */
+            left?: string;
+        };
         /** @description AgentSummary counts the agents of a fleet. */
         AgentSummary: {
             /** @description Total is the number of registered agents. */
@@ -2309,16 +2491,44 @@ export interface components {
             since?: string;
             /** @description Cause says why clients cannot write. */
             cause?: string;
-            /** @description Remedy is what an operator has to do, if anything. */
-            remedy?: string;
+            /** @description Actions are the ways to restore writes. The first one is the next step. */
+            actions?: components["schemas"]["AdviceAction"][];
             /** @description Activity is what Remora is doing now. */
             activity?: string;
-            /** @description Command is a shell command for Remedy. */
-            command?: string;
             /** @description Recovery is the ID of the open recovery. */
             recovery?: string;
             /** @description Warnings are those of [Verdict], also if clients can write. */
             warnings?: string[];
+            /** @description Losses are the losses of transactions that nobody has acknowledged. */
+            losses?: components["schemas"]["LossNotice"][];
+            /** @description HasNoLeader says that the answering node knows no leader, so that no failover is possible. */
+            has_no_leader?: boolean;
+        };
+        /** @description Blockage is what the leader has found in the process list of a server whose writes hang, or whose applier is behind. */
+        Blockage: {
+            /** @description Instance is the address of the server, as host:port. */
+            instance: string;
+            /**
+             * Format: date-time
+             * @description At is the time of the reading.
+             */
+            at: string;
+            /** @description Statement is the first word of the statement that waits or takes long, such as DELETE. */
+            statement?: string;
+            /** @description Table is the table of that statement. It is omitted if the server does not show it. */
+            table?: string;
+            /** @description For is how long the statement, or the transaction of the applier, has been running. */
+            for?: string;
+            /** @description IsLocked says that it waits for a lock. */
+            is_locked?: boolean;
+            /** @description Holder is the session that holds the lock. It is omitted if several sessions may hold it. */
+            holder?: components["schemas"]["ServerSession"];
+            /** @description IsProven says that the server names Holder. Otherwise it is the only session that can be it. */
+            is_proven?: boolean;
+            /** @description SchemaChange is a statement such as ALTER that waits for the lock, and behind which others wait. */
+            schema_change?: components["schemas"]["ServerSession"];
+            /** @description Busiest describes the account with the most running statements. */
+            busiest?: string;
         };
         /** @description BlockingHook is what the leader knows about a hook whose failure stops a failover. */
         BlockingHook: {
@@ -2514,6 +2724,8 @@ export interface components {
             writes: components["schemas"]["Writes"];
             /** @description Availability is the same answer for people, with what Remora is doing. */
             availability: components["schemas"]["Availability"];
+            /** @description Next is the most urgent problem with the next step, also if clients can write. */
+            next: components["schemas"]["NextStep"];
             /** @description Message is the result of the last decision cycle. */
             message: string;
             /** @description Activity is what Remora is doing now. */
@@ -2837,10 +3049,8 @@ export interface components {
             message: string;
             /** @description Evidence lists the observations behind the finding. */
             evidence?: string[];
-            /** @description Remedy is what an operator has to do. */
-            remedy: string;
-            /** @description Command is a shell command for Remedy. */
-            command?: string;
+            /** @description Actions are what an operator can do about it. The first one is the next step. */
+            actions?: components["schemas"]["AdviceAction"][];
             /** @description Recovery is what Remora starts because of the problem; empty: nothing. */
             recovery?: string;
         };
@@ -2869,6 +3079,10 @@ export interface components {
              */
             sources?: {
                 [key: string]: string;
+            };
+            /** @description Backlog is the highest number of unapplied transactions of each server during the open intent. */
+            backlog?: {
+                [key: string]: number;
             };
             /**
              * @description Unpromoted says that this leader has not promoted the new primary, and that no route names it.
@@ -2985,6 +3199,8 @@ export interface components {
              *     measured only while the primary commits hardly anything but heartbeats.
              */
             locked_writes?: number;
+            /** @description Blockages are what delays the writes of the primary, or the appliers of replicas. */
+            blockages?: components["schemas"]["Blockage"][];
             /**
              * @description Unavailable says why the leader cannot use the table. It then tests commits with a write that
              *     is not replicated.
@@ -3050,6 +3266,10 @@ export interface components {
             lag?: string;
             /** @description ServesReads says that ProxySQL sends reads to it. */
             serves_reads: boolean;
+            /** @description Acknowledges says that the replica acknowledges the commits of the primary. */
+            acknowledges?: boolean;
+            /** @description Unapplied is the number of transactions that it has received and not applied. */
+            unapplied?: number;
             /** @description Version is the version of the server. */
             version?: string;
             /** @description Executed is the executed GTID set. */
@@ -3148,6 +3368,11 @@ export interface components {
              *     start of the failover.
              */
             last_writable?: string;
+            /**
+             * @description IsUnconfirmed says of an outage that only the sidecars noticed it. The primary did not restart,
+             *     and no proxy reported an error, so clients may have written all the time.
+             */
+            is_unconfirmed?: boolean;
             /** @description Durability is the durability setting of the policy when the recovery started. */
             durability?: string;
             /** @description WasUnsynced says that From did not sync its commits to disk before a failover. */
@@ -3227,6 +3452,13 @@ export interface components {
             has_loss?: boolean;
             /** @description Details name the transactions. */
             details?: string[];
+        };
+        /** @description LossNotice says that a recovery has lost transactions, or may have. */
+        LossNotice: {
+            /** @description Recovery is the ID of the recovery. */
+            recovery: string;
+            /** @description Message is a sentence with the cluster and the size of the loss. */
+            message: string;
         };
         /** @description LostPart is one fact about the transactions that a recovery has lost. */
         LostPart: {
@@ -3333,6 +3565,17 @@ export interface components {
             dry_run?: boolean;
             /** @description By names the person or program that made the request. */
             by?: string;
+        };
+        /** @description NextStep is the most urgent problem of a cluster, and what to do about it. */
+        NextStep: {
+            /** @description Code is the finding that describes the problem. It is omitted if the problem is no finding. */
+            code?: string;
+            /** @description Cause describes the problem. It is omitted if nothing needs attention. */
+            cause?: string;
+            /** @description Actions are the ways to end the problem. The first one is the next step. */
+            actions?: components["schemas"]["AdviceAction"][];
+            /** @description Losses are the recoveries with lost transactions that nobody has acknowledged, the newest last. */
+            losses?: components["schemas"]["LossNotice"][];
         };
         /** @description NodeList contains all sidecars of a fleet. */
         NodeList: {
@@ -4139,6 +4382,8 @@ export interface components {
             last: string;
             /** @description Error is the error of the last attempt. */
             error?: string;
+            /** @description IsTimeout says that the last attempt has only reached its time limit. */
+            is_timeout?: boolean;
             /**
              * @description Solution is what an operator must do before the step can succeed. It is empty if the next
              *     attempt may succeed.
@@ -4227,6 +4472,12 @@ export interface components {
             /** @description Obsolete says that the instance no longer has these transactions. It may use their GTIDs again. */
             obsolete?: boolean;
         };
+        /** @description RescuedCheck is the comparison of a file of saved transactions with the primary. */
+        RescuedCheck: {
+            /** @description Primary is the server that was compared. */
+            primary: string;
+            transactions: components["schemas"]["SavedTransaction"][] | null;
+        };
         /** @description RescuedFile is a file of saved transactions. */
         RescuedFile: {
             /** @description ID is the name of the file, without its directory. */
@@ -4270,6 +4521,26 @@ export interface components {
         ResumeRequest: {
             /** @description By names the person or program that made the request. */
             by?: string;
+        };
+        /** @description SavedTransaction is the comparison of one saved transaction with the primary. */
+        SavedTransaction: {
+            /** @description GTID identifies the transaction in the file. */
+            gtid: string;
+            /** @description Result is "present", "applies", "conflicts" or "unknown". */
+            result: string;
+            /** @description Changes is the number of its rows and statements. */
+            changes: number;
+            /** @description Table is the table of the first conflict, or else of the first change. */
+            table?: string;
+            /**
+             * @description Row is the key of the row on the primary with which it conflicts, such as "`id`=7". It contains
+             *     data of users.
+             */
+            row?: string;
+            /** @description Reason explains a conflict, or why the result is unknown. */
+            reason?: string;
+            /** @description IsReusedID says that the primary has given the AUTO_INCREMENT value of the row to another row. */
+            is_reused_id?: boolean;
         };
         /** @description SemiSyncPlan contains the semi-sync settings for an instance. */
         SemiSyncPlan: {
@@ -4333,6 +4604,13 @@ export interface components {
             errant?: string;
             /** @description WasUnsynced says that the server failed as a primary that did not sync its commits to disk. */
             was_unsynced?: boolean;
+        };
+        /** @description ServerSession is a row of the process list. */
+        ServerSession: {
+            /** @description ID is the connection ID. */
+            id: number;
+            /** @description Description names its account and what it does: "session 7 from app@host (idle for 1m3s)". */
+            description: string;
         };
         /** @description ServerSettings are the ManualSettings of one server. */
         ServerSettings: {
@@ -4519,8 +4797,6 @@ export interface components {
              *     advance the plan.
              */
             only_waits?: boolean;
-            /** @description Command is a shell command with which an operator can end the wait. */
-            command?: string;
             /** @description Reason says in a sentence why the step is needed. */
             reason: string;
         };
@@ -5393,6 +5669,14 @@ export interface components {
              */
             state_at?: string;
         };
+        /** @description Trend is what the current leader has measured in the last hour, in intervals of 15 s. */
+        Trend: {
+            times: number[] | null;
+            commit: number[] | null;
+            lags: {
+                [key: string]: number[];
+            } | null;
+        };
         /** @description UpgradeReply contains the format version before and after an upgrade. */
         UpgradeReply: {
             /** @description From is the version before the upgrade. */
@@ -5402,6 +5686,20 @@ export interface components {
         };
         /** @description UpgradeRequest asks to raise the format version of the fleet. */
         UpgradeRequest: {
+            /** @description DryRun checks the request and changes nothing. */
+            dry_run?: boolean;
+            /** @description By names the person or program that made the request. */
+            by?: string;
+        };
+        /** @description WritableReply is the result of a WritableRequest. */
+        WritableReply: {
+            /** @description See the description of Step. */
+            step: components["schemas"]["Step"];
+        };
+        /** @description WritableRequest asks to make the read-only primary writable. */
+        WritableRequest: {
+            /** @description AllowDataLoss continues although other servers have, or may have, transactions that it lacks. */
+            allow_data_loss?: boolean;
             /** @description DryRun checks the request and changes nothing. */
             dry_run?: boolean;
             /** @description By names the person or program that made the request. */
@@ -5420,12 +5718,11 @@ export interface components {
             since?: string;
             /** @description Cause says why clients cannot write, or why that is unknown. */
             cause?: string;
-            /** @description Remedy is what an operator has to do, if anything. */
-            remedy?: string;
-            /** @description Command is a shell command for Remedy, if there is one. */
-            command?: string;
-            /** @description LastResort is a shell command that can lose transactions. Remedy says when to use it. */
-            last_resort?: string;
+            /**
+             * @description Actions are the ways to restore writes. The first one is the next step, and those that can lose
+             *     data are the last.
+             */
+            actions?: components["schemas"]["AdviceAction"][];
         };
     };
     responses: never;
@@ -5438,9 +5735,12 @@ export type AcknowledgeRequest = components['schemas']['AcknowledgeRequest'];
 export type Acknowledgement = components['schemas']['Acknowledgement'];
 export type Acks = components['schemas']['Acks'];
 export type ActiveFinding = components['schemas']['ActiveFinding'];
+export type AdviceAction = components['schemas']['AdviceAction'];
+export type AdviceProgress = components['schemas']['AdviceProgress'];
 export type AgentSummary = components['schemas']['AgentSummary'];
 export type Anchor = components['schemas']['Anchor'];
 export type Availability = components['schemas']['Availability'];
+export type Blockage = components['schemas']['Blockage'];
 export type BlockingHook = components['schemas']['BlockingHook'];
 export type Bound = components['schemas']['Bound'];
 export type Candidate = components['schemas']['Candidate'];
@@ -5490,6 +5790,7 @@ export type LastRecovery = components['schemas']['LastRecovery'];
 export type LeaderReply = components['schemas']['LeaderReply'];
 export type LeaderRequest = components['schemas']['LeaderRequest'];
 export type Loss = components['schemas']['Loss'];
+export type LossNotice = components['schemas']['LossNotice'];
 export type LostPart = components['schemas']['LostPart'];
 export type ManageChange = components['schemas']['ManageChange'];
 export type ManageReply = components['schemas']['ManageReply'];
@@ -5500,6 +5801,7 @@ export type Move = components['schemas']['Move'];
 export type MoveList = components['schemas']['MoveList'];
 export type MoveReply = components['schemas']['MoveReply'];
 export type MoveRequest = components['schemas']['MoveRequest'];
+export type NextStep = components['schemas']['NextStep'];
 export type NodeList = components['schemas']['NodeList'];
 export type NodeStatus = components['schemas']['NodeStatus'];
 export type ObservedWriter = components['schemas']['ObservedWriter'];
@@ -5548,10 +5850,13 @@ export type ReplicaCount = components['schemas']['ReplicaCount'];
 export type ReplicaHeartbeat = components['schemas']['ReplicaHeartbeat'];
 export type Request = components['schemas']['Request'];
 export type Rescued = components['schemas']['Rescued'];
+export type RescuedCheck = components['schemas']['RescuedCheck'];
 export type RescuedFile = components['schemas']['RescuedFile'];
 export type ResumeRequest = components['schemas']['ResumeRequest'];
+export type SavedTransaction = components['schemas']['SavedTransaction'];
 export type SemiSyncPlan = components['schemas']['SemiSyncPlan'];
 export type ServerRecord = components['schemas']['ServerRecord'];
+export type ServerSession = components['schemas']['ServerSession'];
 export type ServerSettings = components['schemas']['ServerSettings'];
 export type ServerTest = components['schemas']['ServerTest'];
 export type Session = components['schemas']['Session'];
@@ -5595,8 +5900,11 @@ export type TopologySource = components['schemas']['TopologySource'];
 export type TopologyState = components['schemas']['TopologyState'];
 export type TopologyStored = components['schemas']['TopologyStored'];
 export type TopologyView = components['schemas']['TopologyView'];
+export type Trend = components['schemas']['Trend'];
 export type UpgradeReply = components['schemas']['UpgradeReply'];
 export type UpgradeRequest = components['schemas']['UpgradeRequest'];
+export type WritableReply = components['schemas']['WritableReply'];
+export type WritableRequest = components['schemas']['WritableRequest'];
 export type Writes = components['schemas']['Writes'];
 export type $defs = Record<string, never>;
 export type operations = Record<string, never>;

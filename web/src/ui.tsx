@@ -14,9 +14,23 @@ export const Status = ({ tone, children }: { tone: Tone; children: ComponentChil
 /** A name from outside. Its direction of writing does not affect the text around it. */
 export const Name = ({ children }: { children: ComponentChildren }): JSX.Element => <bdi>{children}</bdi>;
 
+const repository = 'https://github.com/remora-ha/remora/blob/main/';
+
+/** Text in which pages of the documentation are links. */
+const linked = (text: string): ComponentChildren =>
+  text.split(/\b(docs\/[a-z-]+\/[a-z-]+\.md(?:#[\w-]+)?)/).map((part, i) =>
+    i % 2 ? (
+      <a key={i} href={repository + part} target="_blank" rel="noreferrer">
+        {part}
+      </a>
+    ) : (
+      part
+    ),
+  );
+
 /** Text of the API, in which `commands` stand between backticks. */
 export const marked = (text: string): ComponentChildren =>
-  text.includes('`') ? text.split('`').map((part, i) => (i % 2 ? <code key={i}>{part}</code> : part)) : text;
+  text.split('`').map((part, i) => (i % 2 ? <code key={i}>{part}</code> : linked(part)));
 
 /** A sentence of the API. */
 export const prose = (text: string): ComponentChildren => marked(sentence(text));
@@ -188,11 +202,7 @@ export const Missing = ({ from, what }: { from: Loaded<unknown>; what: string })
 export function Reference(props: { page: string; code: string; children: ComponentChildren }): JSX.Element {
   const section = encodeURIComponent(props.code.toLowerCase());
   return (
-    <a
-      class="code"
-      href={`https://github.com/remora-ha/remora/blob/main/docs/reference/${props.page}.md#${section}`}
-      target="_blank"
-      rel="noreferrer">
+    <a class="code" href={`${repository}docs/reference/${props.page}.md#${section}`} target="_blank" rel="noreferrer">
       {props.children}
     </a>
   );

@@ -219,7 +219,7 @@ func BenchmarkDamagedRows(b *testing.B) {
 			data := []byte(row)
 			data[n/256] = byte(n)
 			e := &replication.RowsEvent{Table: table, ColumnCount: table.ColumnCount, ColumnBitmap1: []byte{0xff}}
-			if _, err := changeSize(e, data); err == nil {
+			if _, err := changeSize(e, data, new(bool)); err == nil {
 				continue
 			}
 			if rejected++; e.DecodeData(0, data[:len(row):len(row)]) == nil {

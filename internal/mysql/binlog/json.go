@@ -3,6 +3,7 @@ package binlog
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -20,8 +21,16 @@ var errJSON = fmt.Errorf("%w: cannot parse a JSON document in the binary log", s
 // jsonCheck validates a document before it is decoded. Documents contain offsets: a value could
 // contain itself, or a short document could refer to the same part many times.
 type jsonCheck struct {
-	left  int // bytes that belong to no value yet
-	parts int
+	left    int // bytes that belong to no value yet
+	parts   int
+	isTyped bool // see hasTypedValue
+}
+
+// hasTypedValue says that a valid document contains a value whose type its text does not show: a
+// decimal, a time, a blob, or a floating-point number without a fraction.
+func hasTypedValue(b []byte) bool {
+	c := &jsonCheck{left: len(b)}
+	return c.value(b[0], b[1:], 0) != nil || c.isTyped
 }
 
 func checkJSON(b []byte) error {
@@ -51,12 +60,20 @@ func (c *jsonCheck) value(kind byte, b []byte, depth int) error {
 		return c.spend(2, b)
 	case replication.JSONB_INT32, replication.JSONB_UINT32:
 		return c.spend(4, b)
-	case replication.JSONB_INT64, replication.JSONB_UINT64, replication.JSONB_DOUBLE:
+	case replication.JSONB_INT64, replication.JSONB_UINT64:
 		return c.spend(8, b)
+	case replication.JSONB_DOUBLE:
+		err := c.spend(8, b)
+		if err == nil {
+			x := math.Float64frombits(binary.LittleEndian.Uint64(b))
+			c.isTyped = c.isTyped || x == math.Trunc(x)
+		}
+		return err
 	case replication.JSONB_STRING:
 		_, err := c.text(b)
 		return err
 	case replication.JSONB_OPAQUE:
+		c.isTyped = true
 		return c.opaque(b)
 	}
 	return errJSON

@@ -45,7 +45,8 @@ func (r *transactionReader) addRows(ctx context.Context, e *replication.RowsEven
 
 // decodeChange decodes the next change of a rows event and returns its size in bytes.
 func decodeChange(e *replication.RowsEvent, t *table, data []byte) (images []image, size int, err error) {
-	size, err = changeSize(e, data)
+	isTyped := false
+	size, err = changeSize(e, data, &isTyped)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -54,6 +55,9 @@ func decodeChange(e *replication.RowsEvent, t *table, data []byte) (images []ima
 	}
 	for n, values := range e.Rows {
 		i := newImage(t, values)
+		if !isTyped {
+			i.inexact = ""
+		}
 		if len(e.SkippedColumns[n]) > 0 {
 			i.skip(e.SkippedColumns[n])
 		}
@@ -130,7 +134,7 @@ func newImage(t *table, values []any) image {
 			i.inexact = fmt.Sprintf("column %s in %s is JSON; decimal and time values in this column become strings when "+
 				"written as SQL", col.name,
 				t.name)
-			i.fixed = i.inexact
+			i.fixed = fmt.Sprintf("column %s in %s is JSON, which Remora cannot compare exactly", col.name, t.name)
 		}
 		if !ok && known {
 			i.replayable = false

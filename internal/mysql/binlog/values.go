@@ -64,12 +64,12 @@ func unreadable(t *replication.TableMapEvent) string {
 }
 
 // changeSize returns the size of the next change in bytes: one image of a row, or two for an
-// update.
-func changeSize(e *replication.RowsEvent, b []byte) (int, error) {
-	size, err := imageSize(e.Table, e.ColumnBitmap1, b)
+// update. It sets isTyped if a JSON value in the change cannot be written exactly as text.
+func changeSize(e *replication.RowsEvent, b []byte, isTyped *bool) (int, error) {
+	size, err := imageSize(e.Table, e.ColumnBitmap1, b, isTyped)
 	if err == nil && e.ColumnBitmap2 != nil {
 		var second int
-		second, err = imageSize(e.Table, e.ColumnBitmap2, b[size:])
+		second, err = imageSize(e.Table, e.ColumnBitmap2, b[size:], isTyped)
 		size += second
 	}
 	if err == nil && size == 0 {
@@ -78,7 +78,7 @@ func changeSize(e *replication.RowsEvent, b []byte) (int, error) {
 	return size, err
 }
 
-func imageSize(t *replication.TableMapEvent, present, b []byte) (int, error) {
+func imageSize(t *replication.TableMapEvent, present, b []byte, isTyped *bool) (int, error) {
 	count := 0
 	for i := range t.ColumnType {
 		count += bitOf(present, i)
@@ -101,6 +101,9 @@ func imageSize(t *replication.TableMapEvent, present, b []byte) (int, error) {
 		}
 		if at += size; at > len(b) {
 			return 0, errShort
+		}
+		if prefix := int(t.ColumnMeta[i]); kind == gomysql.MYSQL_TYPE_JSON && size > prefix {
+			*isTyped = *isTyped || hasTypedValue(b[at-size+prefix:at])
 		}
 	}
 	return at, nil

@@ -164,12 +164,16 @@ func (*mysql) IsBusyWorker(line sqltext.Row) bool {
 		!strings.Contains(line["State"], "has read all relay log")
 }
 
+// coordinatorError begins the error with which a parallel applier only refers to its workers.
+const coordinatorError = "Coordinator stopped"
+
 // workerStoppedBefore is the error of a parallel worker that stops because another one failed. The
 // server shows the last error, so this one may hide the cause.
 const workerStoppedBefore = 3030
 
 func (*mysql) FirstWorkerError(c Channel) (string, bool) {
-	if c.SQL != topology.ThreadNo || c.SQLErrno != workerStoppedBefore {
+	if c.SQL != topology.ThreadNo || c.SQLErrno != workerStoppedBefore &&
+		!strings.HasPrefix(c.SQLError, coordinatorError) {
 		return "", false
 	}
 	return fmt.Sprintf("SELECT LAST_ERROR_NUMBER AS number, LAST_ERROR_MESSAGE AS message"+

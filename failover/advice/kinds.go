@@ -1,0 +1,191 @@
+package advice
+
+import "slices"
+
+// Kind identifies an action. docs/reference/actions.md lists all kinds.
+type Kind string
+
+// Remora's own commands. The leader advises them only if it would accept them now.
+const (
+	Failover        Kind = "failover"
+	Switchover      Kind = "switchover"
+	ForceSwitchover Kind = "force_switchover"
+	SetWritable     Kind = "set_writable"
+	ForceWritable   Kind = "force_writable"
+	StartReplica    Kind = "start_replica"
+	Discard         Kind = "discard"
+	Clone           Kind = "clone"
+	ForceClone      Kind = "force_clone"
+	Resume          Kind = "resume"
+	EndDowntime     Kind = "end_downtime"
+	Acknowledge     Kind = "acknowledge"
+	ConfirmFenced   Kind = "confirm_fenced"
+	OpenProxy       Kind = "open_proxy"
+	RecoverFleet    Kind = "recover_fleet"
+	ReviewLoss      Kind = "review_loss"
+	ReviewSaved     Kind = "review_saved"
+	RunDoctor       Kind = "run_doctor"
+	ApplyFixes      Kind = "apply_fixes"
+	Manage          Kind = "manage"
+)
+
+// Actions on database servers.
+const (
+	StartServer      Kind = "start_server"
+	KillSession      Kind = "kill_session"
+	KillStatement    Kind = "kill_statement"
+	SetReadOnly      Kind = "set_read_only"
+	StartReplication Kind = "start_replication"
+	RemoveSource     Kind = "remove_source"
+	ChangeServerID   Kind = "change_server_id"
+	RelaxStrictMode  Kind = "relax_strict_mode"
+	RestoreGTIDs     Kind = "restore_gtids"
+	DisableSemiSync  Kind = "disable_semi_sync"
+	ReleaseForClone  Kind = "release_for_clone"
+	EnableBinlog     Kind = "enable_binlog"
+	RepairAccount    Kind = "repair_account"
+	RestoreBackup    Kind = "restore_backup"
+	OpenByHand       Kind = "open_by_hand"
+	AttachByHand     Kind = "attach_by_hand"
+	PromoteByHand    Kind = "promote_by_hand"
+	ChoosePrimary    Kind = "choose_primary"
+	ExcludeServer    Kind = "exclude_server"
+)
+
+// Actions on nodes.
+const (
+	StartSidecar   Kind = "start_sidecar"
+	CheckSidecar   Kind = "check_sidecar"
+	RestartFleet   Kind = "restart_fleet"
+	StartProxy     Kind = "start_proxy"
+	TestProxy      Kind = "test_proxy"
+	RestartProxy   Kind = "restart_proxy"
+	RemoveConflict Kind = "remove_conflict"
+)
+
+// Actions that have no command.
+const (
+	Wait         Kind = "wait"
+	UseOtherTool Kind = "use_other_tool"
+	Investigate  Kind = "investigate"
+	Fix          Kind = "fix"
+)
+
+// Info is a row of the table of actions. In Text and Command, CLUSTER, INSTANCE and NODE stand for
+// names, and DETAIL for what is specific to the reason.
+type Info struct {
+	Kind                Kind
+	Cost                Cost // empty: Harmless
+	Text, Command, Page string
+	// Meaning describes a kind whose Text is only a placeholder.
+	Meaning string
+	// Forces is the kind that does the same without force.
+	Forces Kind
+	// IsForMany says that one action can have several subjects.
+	IsForMany bool
+}
+
+const (
+	emergency     = "docs/how-to/emergency.md"
+	afterFailover = "docs/how-to/after-failover.md"
+	hungProxy     = "docs/how-to/sidecars.md#a-proxysql-that-does-not-answer"
+)
+
+var kinds = []Info{
+	{Kind: Wait, Text: "Wait. DETAIL"},
+	{Kind: Failover, Cost: CanLoseData, Text: "Fail over to INSTANCE. DETAIL",
+		Command: "remora failover CLUSTER --to INSTANCE"},
+	{Kind: Switchover, Text: "Switch over to INSTANCE. DETAIL", Command: "remora switchover CLUSTER --to INSTANCE"},
+	{Kind: ForceSwitchover, Cost: CanLoseData, Forces: Switchover, Text: "Force a switchover to INSTANCE. DETAIL",
+		Command: "remora switchover CLUSTER --to INSTANCE --force"},
+	{Kind: SetWritable, Text: "Make INSTANCE writable, unless somebody has made it read-only on purpose.",
+		Command: "remora set-writable CLUSTER"},
+	{Kind: ForceWritable, Cost: CanLoseData, Forces: SetWritable, Page: afterFailover + "#accept-a-loss",
+		Text:    "Make INSTANCE writable without the transactions that only other servers have. DETAIL",
+		Command: "remora set-writable CLUSTER --allow-data-loss"},
+	{Kind: StartReplica, IsForMany: true, Text: "Start replication on INSTANCE, unless it was stopped on purpose.",
+		Command: "remora replica start INSTANCE"},
+	{Kind: Discard, Cost: ReplacesData, Page: afterFailover + "#a-diverged-server",
+		Text:    "Revert the extra transactions on INSTANCE. Remora saves them first.",
+		Command: "remora rejoin CLUSTER INSTANCE --discard"},
+	{Kind: Clone, Cost: ReplacesData, Text: "Replace all data on INSTANCE with a copy.",
+		Command: "remora rejoin CLUSTER INSTANCE --clone"},
+	{Kind: ForceClone, Cost: CanLoseData, Forces: Clone,
+		Text:    "Back up INSTANCE, because it may have the only copy of some rows. Then replace its data with a copy.",
+		Command: "remora rejoin CLUSTER INSTANCE --clone --allow-data-loss"},
+	{Kind: Resume, Text: "End the pause. Remora then restores writes.", Command: "remora resume CLUSTER"},
+	{Kind: EndDowntime, IsForMany: true, Text: "End the downtime of INSTANCE, so that Remora can act.",
+		Command: "remora downtime end CLUSTER INSTANCE"},
+	{Kind: Acknowledge, Text: "Review the last failover, and acknowledge it. That allows the next one.",
+		Command: "remora ack CLUSTER"},
+	{Kind: ConfirmFenced, Cost: Interrupts, IsForMany: true, Text: "Stop ProxySQL on NODE, and then confirm that.",
+		Command: "remora node confirm-fenced NODE"},
+	{Kind: OpenProxy, Cost: CanLoseData, Page: emergency, Command: "remora proxy open CLUSTER --primary INSTANCE",
+		Text: "Make sure that INSTANCE is the primary, and send the writes of this proxy there."},
+	{Kind: RecoverFleet, Cost: Interrupts, Page: emergency, Command: "ssh NODE remora fleet recover",
+		Text: "Stop all sidecars, and ProxySQL on each host that you cannot reach. Then recover the fleet on NODE."},
+	{Kind: ReviewLoss, Text: "Review the lost transactions. Then acknowledge the loss with `remora ack`.",
+		Page: afterFailover},
+	{Kind: ReviewSaved, Page: afterFailover + "#a-diverged-server",
+		Text: "Check which of the saved transactions of INSTANCE the primary needs."},
+	{Kind: RunDoctor, IsForMany: true, Text: "DETAIL", Meaning: "Let the doctor name the setting and its correction.",
+		Command: "remora doctor CLUSTER"},
+	{Kind: ApplyFixes, IsForMany: true, Text: "Let the doctor correct the setting.", Command: "remora doctor --fix"},
+	{Kind: Manage, Text: "To let Remora manage the cluster, stop the other tool while the cluster is healthy.",
+		Command: "remora manage CLUSTER --dry-run"},
+
+	{Kind: StartServer, IsForMany: true, Text: "Start INSTANCE, or restore the network to it. DETAIL"},
+	{Kind: KillSession, Cost: Interrupts, Text: "End the session on INSTANCE that holds the lock. DETAIL"},
+	{Kind: KillStatement, Cost: Interrupts,
+		Text: "Interrupt the statement on INSTANCE behind which the writes wait. It has changed nothing yet."},
+	{Kind: SetReadOnly, IsForMany: true, Text: "Make INSTANCE read-only. DETAIL"},
+	{Kind: StartReplication, IsForMany: true, Text: "Start replication on INSTANCE, unless it was stopped on purpose."},
+	{Kind: RemoveSource, Cost: Interrupts, Text: "Remove the replication source of INSTANCE. DETAIL"},
+	{Kind: ChangeServerID, Text: "DETAIL Change the server_id of INSTANCE now, and then in its option file."},
+	{Kind: RelaxStrictMode, Text: "Disable gtid_strict_mode on INSTANCE until the failover has ended, so that its " +
+		"relay log can be applied. DETAIL"},
+	{Kind: RestoreGTIDs, Cost: CanLoseData, Text: "Verify that INSTANCE still has all its rows; Remora has only " +
+		"checked its databases. Then restore its GTID history, so that it can be promoted."},
+	{Kind: DisableSemiSync, Cost: CanLoseData, Text: "Disable semi-sync on INSTANCE to release a binlog dump thread " +
+		"that may be stuck. Until it is enabled again, a failover can lose commits."},
+	{Kind: ReleaseForClone, Cost: CanLoseData, Text: "DETAIL Pause the cluster, and disable semi-sync on INSTANCE. " +
+		"Then clone the replica, and resume the cluster."},
+	{Kind: EnableBinlog, Text: "Enable log_bin and log_replica_updates on INSTANCE, and restart that server."},
+	{Kind: RepairAccount, Text: "DETAIL Create or unlock the account on INSTANCE. If its authentication plugin is " +
+		"missing, choose another one with `ALTER USER ... IDENTIFIED WITH`."},
+	{Kind: RestoreBackup, Cost: ReplacesData, Text: "DETAIL", Meaning: "Restore data from a backup."},
+	{Kind: OpenByHand, Text: "DETAIL", Meaning: "Make the server writable that was the primary of a new cluster."},
+	{Kind: AttachByHand, Text: "DETAIL", Meaning: "Make a server of a new cluster a replica of the source."},
+	{Kind: PromoteByHand, Cost: CanLoseData, Text: "DETAIL", Meaning: "Replace the instance with a replica by hand."},
+	{Kind: ChoosePrimary, Text: "DETAIL", Meaning: "Find out which of the instances was the primary last."},
+	{Kind: ExcludeServer, Text: "DETAIL", Meaning: "Exclude the instance with a rule in the policy."},
+
+	{Kind: StartSidecar, IsForMany: true, Text: "Start the sidecar on NODE. DETAIL",
+		Command: "ssh NODE systemctl start remora"},
+	{Kind: CheckSidecar, IsForMany: true, Text: "Check the sidecar on NODE, and the network to it. DETAIL",
+		Command: "ssh NODE systemctl status remora"},
+	{Kind: RestartFleet, Cost: ReplacesData, Page: emergency, Text: "If all voters have lost their data, run `remora " +
+		"fleet restore`. Without a backup, restart all sidecars, and repeat `remora config apply` and `remora manage`."},
+	{Kind: StartProxy, IsForMany: true, Text: "Start ProxySQL on NODE. DETAIL", Command: "ssh NODE systemctl start proxysql"},
+	{Kind: TestProxy, IsForMany: true, Page: hungProxy, Text: "Send a query through ProxySQL on NODE. If it " +
+		"succeeds, only the admin interface is slow: check the load of that host, and do not restart ProxySQL."},
+	{Kind: RestartProxy, Cost: Interrupts, IsForMany: true, Text: "DETAIL Restart ProxySQL on NODE.",
+		Command: "ssh NODE systemctl restart proxysql"},
+	{Kind: RemoveConflict, IsForMany: true, Text: "Remove the conflicting setting from ProxySQL on NODE.",
+		Page: "docs/reference/proxysql.md#conflicts"},
+
+	{Kind: UseOtherTool, Text: "Use the tool that manages this cluster. Remora only observes it."},
+	{Kind: Investigate, IsForMany: true, Text: "DETAIL", Meaning: "Find a cause that Remora cannot see."},
+	{Kind: Fix, IsForMany: true, Text: "DETAIL", Meaning: "Remove a known cause for which there is no command."},
+}
+
+// Kinds returns the table of all actions.
+func Kinds() []Info { return slices.Clone(kinds) }
+
+// Info returns the row of a kind; the zero value for an unknown one.
+func (k Kind) Info() Info {
+	if n := slices.IndexFunc(kinds, func(x Info) bool { return x.Kind == k }); n >= 0 {
+		return kinds[n]
+	}
+	return Info{}
+}

@@ -1,0 +1,39 @@
+package assess
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// Precondition is a Check with the refusal that it causes if it fails.
+type Precondition struct {
+	failover.Check
+	Refusal failover.Refusal
+}
+
+// MetCheck returns a precondition that holds.
+func MetCheck(name, sentence string, args ...any) Precondition {
+	return Precondition{Check: failover.Check{Name: name, OK: true, Message: fmt.Sprintf(sentence, args...)}}
+}
+
+// FailedCheck returns a precondition that fails with a refusal.
+func FailedCheck(name string, r failover.Refusal) Precondition {
+	return Precondition{Check: failover.Check{Name: name, Message: r.Message}, Refusal: r}
+}
+
+// AdviseApplying is the remedy for [MustApplyFirst].
+func AdviseApplying(replica *Server) string {
+	const page = "See docs/how-to/replication.md#a-replica-must-apply-its-relay-log-first"
+	src := replica.Channel()
+	switch {
+	case src.SQL == topology.ThreadYes:
+		return fmt.Sprintf("wait until %s has applied its relay log. %s", replica.Addr, page)
+	case replica.IsDelayed(): // it may have been stopped to keep data that the others have deleted
+		return fmt.Sprintf("find out why the delayed replica %s was stopped before you start it. %s", replica.Addr, page)
+	}
+	return fmt.Sprintf("start only the SQL thread on %s%s, and wait until it has applied its relay log. %s",
+		replica.Addr, phrase.When(src.SQLErrno != 0, " after you have fixed error %d", src.SQLErrno), page)
+}

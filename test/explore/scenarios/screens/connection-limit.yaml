@@ -1,0 +1,15 @@
+# Slow statements take all connections of the primary.
+environment: {version: mariadb, semi_sync: true}
+steps:
+  - run db0 SELECT SLEEP(30)
+  - and run db0 SELECT SLEEP(30)
+  - and run db0 SELECT SLEEP(30)
+  - and run db0 SELECT SLEEP(30)
+  - and run db0 SELECT SLEEP(30)
+  - and run db0 SELECT SLEEP(30)
+  - and run db0 SELECT SLEEP(30)
+  - and run db0 SELECT SLEEP(30)
+  - sql db0 SET GLOBAL max_connections=10
+  - expect-status account root is running
+  - expect-next fix connection-limit
+  - sql db0 SET GLOBAL max_connections=500

@@ -1,0 +1,5 @@
+# The admin interface of one proxy does not answer. Remora cannot know whether its clients can write.
+environment: {version: mariadb, nodes: 3}
+steps:
+  - freeze proxy2 for 15s
+  - expect-next test_proxy proxy-does-not-answer

@@ -1,0 +1,27 @@
+// What an operator can do: the next step, and the ones after it.
+import type { JSX } from 'preact';
+import type { AdviceAction as Action } from './types';
+import { Command, Status, marked } from './ui';
+
+/** The next step, unless the operator only has to wait. */
+export const forOperator = (actions: Action[] = []): Action | undefined =>
+  actions[0]?.kind === 'wait' ? undefined : actions[0];
+
+export function Steps({ actions = [] }: { actions: Action[] | undefined }): JSX.Element {
+  const list = actions.filter((a, i) => actions.findIndex((o) => o.text === a.text && o.command === a.command) === i);
+  return (
+    <>
+      {list.map(({ text, command, page, cost, progress }, i) => (
+        <div key={text + command} class="step">
+          <p>
+            <span class="act">{i === 0 ? 'You:' : 'Next:'}</span>{' '}
+            {cost === 'can_lose_data' && <Status tone="bad">Can lose data.</Status>}{' '}
+            {marked(page ? `${text} See ${page}.` : text)}
+          </p>
+          {progress && <progress max={progress.total} value={progress.done} aria-label="Applied transactions" />}
+          {command && <Command>{command}</Command>}
+        </div>
+      ))}
+    </>
+  );
+}
