@@ -18,6 +18,9 @@ type Heartbeats struct {
 	// LockedWrites counts the writes of clients that have waited seconds for a lock on a table. It is
 	// measured only while the primary commits hardly anything but heartbeats.
 	LockedWrites int `json:"locked_writes,omitempty"`
+	// ClientsCommit says that the primary has committed more than heartbeats since the last
+	// measurement.
+	ClientsCommit bool `json:"clients_commit,omitempty"`
 	// Blockages are what delays the writes of the primary, or the appliers of replicas.
 	Blockages []Blockage `json:"blockages,omitempty"`
 	// Unavailable says why the leader cannot use the table. It then tests commits with a write that

@@ -17,8 +17,8 @@ import (
 
 func TestARestartedSidecarLeavesItsProxyOpenWhileTheWatchdogsConfirmationLasts(t *testing.T) {
 	for confirmed, fencedAfter := range map[time.Duration]time.Duration{
-		time.Second: time.Second,
-		time.Minute: 2 * time.Second, // after one lease, the sidecar needs a permission of its own
+		time.Second:     time.Second,
+		5 * time.Second: 5 * time.Second, // the watchdog repeats it while a part of the sidecar hangs
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFollower()

@@ -134,7 +134,7 @@ var kinds = []Info{
 	{Kind: Manage, Text: "To let Remora manage the cluster, stop the other tool while the cluster is healthy.",
 		Command: "remora manage CLUSTER --dry-run"},
 
-	{Kind: StartServer, IsForMany: true, Text: "Start INSTANCE, or restore the network to it. DETAIL"},
+	{Kind: StartServer, IsForMany: true, Text: "Start INSTANCE, or repair the network. DETAIL"},
 	{Kind: KillSession, Cost: Interrupts, Text: "End the session on INSTANCE that holds the lock. DETAIL"},
 	{Kind: KillStatement, Cost: Interrupts,
 		Text: "Interrupt the statement on INSTANCE behind which the writes wait. It has changed nothing yet."},
@@ -169,7 +169,7 @@ var kinds = []Info{
 	{Kind: StartProxy, IsForMany: true, Text: "Start ProxySQL on NODE. DETAIL", Command: "ssh NODE systemctl start proxysql"},
 	{Kind: TestProxy, IsForMany: true, Page: hungProxy, Text: "Send a query through ProxySQL on NODE. If it " +
 		"succeeds, only the admin interface is slow: check the load of that host, and do not restart ProxySQL."},
-	{Kind: RestartProxy, Cost: Interrupts, IsForMany: true, Text: "DETAIL Restart ProxySQL on NODE.",
+	{Kind: RestartProxy, Cost: Interrupts, IsForMany: true, Text: "Restart ProxySQL on NODE. DETAIL",
 		Command: "ssh NODE systemctl restart proxysql"},
 	{Kind: RemoveConflict, IsForMany: true, Text: "Remove the conflicting setting from ProxySQL on NODE.",
 		Page: "docs/reference/proxysql.md#conflicts"},

@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -186,8 +187,10 @@ func tooManyConnections(c *assess.Cluster) []hit {
 		return []hit{hitAt(c.PrimaryAddr, sentence, c.ObserverEvidence(c.Primary)...)}
 	case c.Primary.Fresh() && c.Primary.MaxConnections > 0 &&
 		c.Primary.Connections >= c.Primary.MaxConnections:
-		return []hit{hitf(c.PrimaryAddr, "clients are using %d of %d connections on primary %s",
-			c.Primary.Connections, c.Primary.MaxConnections, c.PrimaryAddr)}
+		b := cmp.Or(c.BlockageOf(c.PrimaryAddr), &failover.Blockage{})
+		return []hit{hitf(c.PrimaryAddr, "clients are using %d of %d connections on primary %s, so new connections fail%s",
+			c.Primary.Connections, c.Primary.MaxConnections, c.PrimaryAddr,
+			phrase.When(b.Busiest != "", ". %s", phrase.Capitalize(b.Busiest)))}
 	}
 	return nil
 }

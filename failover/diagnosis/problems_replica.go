@@ -38,9 +38,8 @@ var replicaProblems = []Problem{
 		propose: startDeadServer,
 		match: func(c *assess.Cluster) []hit {
 			return withViews(c, each(c.Others(), func(i *assess.Server) (string, bool) {
-				return fmt.Sprintf("%d of %d sidecars cannot reach %s; %s",
-						len(c.ObserversOfFailure(i)),
-						len(c.Snapshot.Observers), i.Addr, c.LastSeen(i)),
+				return fmt.Sprintf("%s is down: %d of %d sidecars cannot reach it; %s", i.Addr,
+						len(c.ObserversOfFailure(i)), len(c.Snapshot.Observers), c.LastSeen(i)),
 					i.Reach == topology.Down && i.ReplacedView() == nil
 			}))
 		},
@@ -220,7 +219,8 @@ func startDeadServer(c *assess.Cluster, h hit) []advice.Action {
 	note := "If it no longer exists, run `remora forget`"
 	if last := c.Record(h.instance).Handover; last != nil && last.Kind == failover.KindFailover &&
 		last.From == h.instance {
-		note = "Start this old primary with `read_only=ON`. Remora then compares it with the new one, and makes it a replica"
+		note = "This old primary must start with `read_only=ON`. Remora then compares it with the new one, and makes it a " +
+			"replica"
 	}
 	return []advice.Action{advice.StartServer.On(h.instance).Saying("%s", note)}
 }
@@ -247,8 +247,8 @@ func repairReplication(c *assess.Cluster, i *assess.Server) advice.Action {
 	case !repair.NeedsRepairByHand(c, i, stops) && repair.WhyNotRestart(c, i, src) == "":
 		return advice.Wait.Now().Saying("Remora is restarting replication")
 	default:
-		return advice.Fix.On(i.Addr).Saying("%s. See docs/how-to/replication.md#replication-that-stopped",
-			cmp.Or(stops[0].Advice, "fix the error, and start replication"))
+		return advice.Fix.On(i.Addr).Saying("%s", cmp.Or(stops[0].Advice, "fix the error, and start replication. See "+
+			"docs/how-to/replication.md#replication-that-stopped"))
 	}
 }
 

@@ -153,7 +153,7 @@ func writesToWritable(c *assess.Cluster) failover.Writes {
 		}
 		return withDuplicateID(c, w)
 	}
-	if isFull {
+	if isFull && !c.Heartbeats.ClientsCommit {
 		return writesWithoutConnections(c)
 	}
 	w = writesThroughProxies(c)
@@ -173,8 +173,8 @@ func writesBehindLock(c *assess.Cluster, b *failover.Blockage) failover.Writes {
 	}
 	if s := c.StallOf(); s == nil && c.RefusesWrites(c.Primary) == "" &&
 		writesThroughProxies(c).Possible != failover.WritesImpossible {
-		w.Possible, w.Affected = failover.WritesUnknown, "Clients that write to the locked table, and all others when "+
-			"ProxySQL has no free connections"
+		w.Possible, w.Affected = failover.WritesUnknown, "Clients of the locked table, and all others once ProxySQL's "+
+			"pool is full"
 	}
 	return w
 }

@@ -84,7 +84,7 @@ func troubledStatus() api.Status {
 		Refusals: []failover.Refusal{{Rule: "two_writers", Subject: "x:3306",
 			Message: "x:3306 and y:3306 are both writable", Remedy: "set one of them read-only"}},
 	})
-	return s
+	return withNextSteps(s)
 }
 
 func modes(m topology.Mode) map[string]topology.Mode { return map[string]topology.Mode{"main": m} }
@@ -109,7 +109,7 @@ func blockedStatus() api.Status {
 	c.FailoverBlockers = refusals()[:1]
 	c.Findings = []failover.Finding{{Code: "ReplicationStopped", Instance: "b:3306", Priority: 4,
 		Message: "replica b:3306: replication is stopped"}}
-	return s
+	return withNextSteps(s)
 }
 
 // alone is the status from a node that reaches no other node. others are the addresses of those
@@ -233,7 +233,7 @@ func pausedStatus() api.Status {
 	c.Findings = []failover.Finding{{Code: "Paused", Priority: 5, Message: held.Message}}
 	last := suppressed()
 	c.Last = &last
-	return s
+	return withNextSteps(s)
 }
 
 // suppressed is a failover that a pause prevented.
@@ -340,4 +340,13 @@ func verdict() failover.Verdict {
 
 func toFix(text string) []advice.Action {
 	return advice.Describe("", "", advice.Fix.Now().Saying("%s", text))
+}
+
+// withNextSteps adds what the leader derives from the answer about writes.
+func withNextSteps(s api.Status) api.Status {
+	for n := range s.Clusters {
+		c := &s.Clusters[n]
+		c.Next = failover.NextStep{Cause: c.Writes.Cause, Actions: c.Writes.Actions}
+	}
+	return s
 }

@@ -77,7 +77,8 @@ func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 	b.table(briefIndent, serversInBrief(c))
 	b.gap()
 	// The rest is the least important, and gets the lines that are left. Two are for the footer.
-	for _, x := range [][2]string{{"Failover", readinessInBrief(c)}, {"Also", othersInBrief(s, c)},
+	for _, x := range [][2]string{{"Paused", pauseWords(b.page, c, s.TakenAt)}, {"Failover", readinessInBrief(c)},
+		{"Also", othersInBrief(s, c)},
 		{"Last", b.last(s, c)}} {
 		used := strings.Count(b.b.String(), "\n") - start - max(0, len(c.Instances)-3)
 		b.field(x[0], plain, x[1], min(2, briefLines-2-used))
@@ -103,7 +104,7 @@ func (b screen) actions(list []advice.Action) {
 	for n, a := range list {
 		label, look, lines := "Do", bold, 3
 		if n > 0 {
-			label, look, lines = "Next", plain, 2
+			label, look, lines = map[bool]string{true: "Then", false: "Otherwise"}[list[0].Kind == advice.ReviewSaved], plain, 2
 		}
 		if n > 0 && a.Command == "" {
 			continue
@@ -190,7 +191,7 @@ func stateInBrief(c *api.ClusterStatus, i *api.InstanceStatus) (state cell) {
 // readinessInBrief is empty during an outage, because the cause already says why there is no
 // failover.
 func readinessInBrief(c *api.ClusterStatus) string {
-	if c.Recovery != nil || c.Writes.Possible == failover.WritesImpossible {
+	if c.Recovery != nil || c.Writes.Possible == failover.WritesImpossible || c.Paused != nil {
 		return ""
 	}
 	text := c.Readiness.Message
@@ -198,7 +199,7 @@ func readinessInBrief(c *api.ClusterStatus) string {
 		strings.ToLower(why)) {
 		text = level
 	}
-	return text + phrase.When(c.Durability == policy.SemiSync, " (semi_sync)")
+	return text + phrase.When(c.Durability == policy.SemiSync && c.Readiness.IsReady(), " (semi_sync)")
 }
 
 // othersInBrief names the problems that the first screen does not explain.
@@ -207,7 +208,9 @@ func othersInBrief(s *api.Status, c *api.ClusterStatus) string {
 	for _, g := range diagnosis.GroupFindings(c.Findings) {
 		x := g.Findings[0]
 		isExplained := x.Code == c.Next.Code || c.Writes.Possible != failover.WritesPossible && x.Instance == c.Primary ||
-			c.Recovery != nil && x.Instance == c.Recovery.Intent.From
+			c.Recovery != nil && x.Instance == c.Recovery.Intent.From || x.Code == "Paused" ||
+			x.Instance != "" && c.Writes.Possible == failover.WritesImpossible && len(c.Next.Actions) > 0 &&
+				slices.Contains(c.Next.Actions[0].Instances, x.Instance)
 		if !isExplained && (x.Priority < diagnosis.Advice || c.Writes.Possible == failover.WritesPossible) {
 			list = append(list, g.Title)
 		}

@@ -51,7 +51,7 @@ func viewActions(p *page, in int, list []advice.Action) {
 	shown := map[string]bool{}
 	for _, a := range list {
 		if !shown[a.Line()] {
-			p.row(in, cell{fmt.Sprintf("%-9s", map[bool]string{true: "Do", false: "Next"}[len(shown) == 0]), dim}, a.Line())
+			p.row(in, cell{fmt.Sprintf("%-9s", map[bool]string{true: "Do", false: "Or"}[len(shown) == 0]), dim}, a.Line())
 		}
 		shown[a.Line()] = true
 	}

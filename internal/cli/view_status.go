@@ -232,8 +232,8 @@ func viewReadiness(p *page, r failover.Readiness) {
 	p.label("Failover", look, r.Message)
 }
 
-// viewPause shows who has paused the cluster, and what Remora would do without the pause.
-func viewPause(p *page, c *api.ClusterStatus, now time.Time) {
+// pauseWords say who has paused the cluster, and how to end that; empty without a pause.
+func pauseWords(p *page, c *api.ClusterStatus, now time.Time) string {
 	var pauses []string
 	for _, x := range c.Paused.All() {
 		words := "by " + joined(": ", x.By, x.Reason)
@@ -245,9 +245,12 @@ func viewPause(p *page, c *api.ClusterStatus, now time.Time) {
 		}
 		pauses = append(pauses, words)
 	}
-	if len(pauses) > 0 {
-		p.label("Paused", warn, fmt.Sprintf("%s. To end it: %s", strings.Join(pauses, "; "), c.Paused.Resume(c.Name)))
-	}
+	return phrase.When(len(pauses) > 0, "%s. To end it: %s", strings.Join(pauses, "; "), c.Paused.Resume(c.Name))
+}
+
+// viewPause shows a pause, and what Remora would do without it.
+func viewPause(p *page, c *api.ClusterStatus, now time.Time) {
+	p.label("Paused", warn, pauseWords(p, c, now))
 	if c.Observed {
 		p.label("Observed", warn, "This cluster is in observe mode. To let Remora manage it, run: remora manage "+c.Name)
 	}

@@ -54,7 +54,7 @@ func (s *Servers) withOwnSession(ctx context.Context, op string, addr topology.A
 // Inspect reads what delays the applier of a replica, or the writes on a primary. It changes
 // nothing, and returns no text of a statement.
 func (s *Servers) Inspect(ctx context.Context, addr topology.Addr, isReplica bool) (b failover.Blockage, err error) {
-	err = s.withOwnSession(ctx, "inspect", addr, func(a *actor) error {
+	inspect := func(a *actor) error {
 		list, err := a.ask(ctx, "SHOW FULL PROCESSLIST")
 		if err != nil {
 			return err
@@ -64,7 +64,14 @@ func (s *Servers) Inspect(ctx context.Context, addr topology.Addr, isReplica boo
 			sessions: lockHolders(list, open, a.cfg.User, a.cfg.ReplicationUser)}
 		b = x.inspect(ctx, isReplica)
 		return nil
-	})
+	}
+	// A server without free connections can be read only through the idle session of the heartbeats.
+	if kept := s.kept.take(addr); kept != nil {
+		s.kept.put(addr, kept)
+		err = s.withKeptSession(ctx, addr, inspect)
+	} else {
+		err = s.withOwnSession(ctx, "inspect", addr, inspect)
+	}
 	b.Instance, b.At = addr, time.Now()
 	return b, err
 }

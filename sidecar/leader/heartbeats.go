@@ -275,11 +275,12 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 // expensive, so it is read only if the GTIDs show hardly any commits since the last round.
 func (h *heartbeats) watchClients(ctx context.Context, primary *assess.Server) (err error) {
 	const ownTransactions = 3 // two heartbeats between two probes, and the deletion of old ones
-	if h.now.LockedWrites = 0; primary == nil || primary.GTIDMode != "ON" {
+	if h.now.LockedWrites, h.now.ClientsCommit = 0, false; primary == nil || primary.GTIDMode != "ON" {
 		return nil
 	}
 	before := h.committed
 	if h.committed = primary.Executed.Set().Count(); h.committed > before+ownTransactions {
+		h.now.ClientsCommit = before > 0
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, measureLimit)

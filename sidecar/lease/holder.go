@@ -168,14 +168,6 @@ func (l *Holder) confirmedUntil() (until map[string]time.Duration) {
 	return until
 }
 
-// SinceResume returns for how long this process has run without an interruption.
-func (l *Holder) SinceResume() time.Duration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	now := l.readClocks()
-	return now - l.resumedAt
-}
-
 // TimeToAsk returns how long a hard fence may wait, because this process has just started or got no
 // CPU time, and has not asked the servers yet. `over` is how long ago its permission ended. After a
 // stall beyond the fence time, the result is 0: the whole host may have been paused, and another

@@ -206,12 +206,12 @@ func (k *reconciler) withoutLeader(ctx context.Context, want topology.Route, ove
 	return max(0, min(left, time.Until(k.nextLook)))
 }
 
-// guardedByWatchdog returns for how long a process that has just started or continued may leave the
-// proxy as it is. The watchdog has kept the route meanwhile, and this process needs some time for
-// its own first confirmation. The result is negative if that time is over, and 0 if there was none.
+// guardedByWatchdog returns for how long this process may leave the proxy as it is, because the
+// servers have confirmed the route to the watchdog. That happens while the process starts or hangs.
+// The result is negative if that time is over, and 0 if there was none.
 func (k *reconciler) guardedByWatchdog(want topology.Route) time.Duration {
 	isReplaced := want.Epoch > k.Acknowledged.Route(k.cluster).Epoch && want.Mode != topology.Open
-	if k.fenced != notFenced || isReplaced || k.Lease.SinceResume() > k.Config.Lease.TTL.D() {
+	if k.fenced != notFenced || isReplaced {
 		return 0
 	}
 	return k.WatchdogLeft(k.cluster)

@@ -14,7 +14,7 @@ export function Steps({ actions = [] }: { actions: Action[] | undefined }): JSX.
       {list.map(({ text, command, page, cost, progress }, i) => (
         <div key={text + command} class="step">
           <p>
-            <span class="act">{i === 0 ? 'You:' : 'Next:'}</span>{' '}
+            <span class="act">{i === 0 ? 'You:' : list[i - 1]!.kind === 'review_saved' ? 'Then:' : 'Otherwise:'}</span>{' '}
             {cost === 'can_lose_data' && <Status tone="bad">Can lose data.</Status>}{' '}
             {marked(page ? `${text} See ${page}.` : text)}
           </p>

@@ -3199,6 +3199,11 @@ export interface components {
              *     measured only while the primary commits hardly anything but heartbeats.
              */
             locked_writes?: number;
+            /**
+             * @description ClientsCommit says that the primary has committed more than heartbeats since the last
+             *     measurement.
+             */
+            clients_commit?: boolean;
             /** @description Blockages are what delays the writes of the primary, or the appliers of replicas. */
             blockages?: components["schemas"]["Blockage"][];
             /**

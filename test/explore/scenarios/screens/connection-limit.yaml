@@ -10,6 +10,6 @@ steps:
   - and run db0 SELECT SLEEP(30)
   - and run db0 SELECT SLEEP(30)
   - sql db0 SET GLOBAL max_connections=10
-  - expect-status account root is running
+  - expect-status root is running
   - expect-next fix connection-limit
   - sql db0 SET GLOBAL max_connections=500
