@@ -294,7 +294,7 @@ func TestEveryCycleYieldsOneSentence(t *testing.T) {
 		want string
 	}{
 		{primary("a").replica("b").replica("c"), "main: a:3306 is the primary (epoch 12); 2 of 2 replicas are replicating; nothing to do"},
-		{primary("a").replica("b").replica("c").kill("c"), "main: a:3306 is the primary (epoch 12); 1 of 2 replicas is replicating; 3 of 3 sidecars cannot reach c:3306; last seen 300 ms ago; nothing to do"},
+		{primary("a").replica("b").replica("c").kill("c"), "main: a:3306 is the primary (epoch 12); 1 of 2 replicas is replicating; c:3306 is down: 3 of 3 sidecars cannot reach it; last seen 300 ms ago; nothing to do"},
 		{primary("a").replica("b").orphan("c"), "main: a:3306 is the primary (epoch 12); 1 of 1 replica is replicating; repairing: repoint c:3306 to a:3306"},
 		{primary("a").replica("b").kill("a"), "main: primary a:3306 is dead: 3 of 3 sidecars cannot reach it, and no replica is receiving events from it, although all replicas are reachable; failing over to b:3306"},
 		{primary("a").replica("b").kill("a").begin(), "main: failover main-12 from a:3306 to b:3306 is in progress; next: proxies: writer fenced"},

@@ -38,7 +38,7 @@ func TestEqualFindingsAppearOnceAndConsequencesBelowTheirCause(t *testing.T) {
 		}
 	}
 	if diff := cmp.Diff([][]string{{
-		"b:3306 and c:3306 are down", "3 of 3 sidecars cannot reach b:3306; last seen 300 ms ago",
+		"b:3306 and c:3306 are down", "b:3306 is down: 3 of 3 sidecars cannot reach it; last seen 300 ms ago",
 		"a:3306 has too few semi-sync replicas",
 	}}, got); diff != "" {
 		t.Error(diff)

@@ -32,13 +32,13 @@ func TestExitCodes(t *testing.T) {
 	}{
 		"healthy":           {args: "status", code: exitOK, text: "clients can write"},
 		"primary is dead":   {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "status", code: exitUnhealthy, text: "NOBODY CAN WRITE"},
-		"no primary":        {node: func(n *fakeNode) { n.status.Clusters[0].Primary = "" }, args: "status", code: exitUnhealthy, text: "primary none"},
+		"no primary":        {node: func(n *fakeNode) { n.status.Clusters[0].Primary = "" }, args: "status -v", code: exitUnhealthy, text: "primary none"},
 		"no leader":         {node: func(n *fakeNode) { n.leads, n.status = false, alone("r1", "127.0.0.1:1", "127.0.0.1:2") }, args: "status", code: exitUnhealthy, text: "1 of 3 sidecars is running, but the quorum is 2"},
 		"unhealthy as JSON": {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "status --json", code: exitUnhealthy, text: `"code": "DeadMaster"`},
-		"writes will wait":  {node: func(n *fakeNode) { n.status = blockedStatus() }, args: "status", code: exitUnhealthy, text: "START SLAVE on b:3306"},
+		"writes will wait":  {node: func(n *fakeNode) { n.status = blockedStatus() }, args: "status", code: exitUnhealthy, text: "remora replica start b:3306"},
 		"writes are not known": {node: func(n *fakeNode) { n.status.Clusters[0].Writes.Possible = failover.WritesUnknown }, args: "status --json", code: exitUnhealthy,
 			text: `"possible": "unknown"`},
-		"one cluster, healthy":       {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "status other", code: exitUnhealthy, text: "Cluster other"},
+		"one cluster, healthy":       {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "status other", code: exitUnhealthy, text: "other: NOBODY CAN WRITE"},
 		"one cluster, unknown":       {args: "status mian", code: exitError, text: `cluster "mian" does not exist; use one of these clusters: main`},
 		"the only topology":          {args: "topology", code: exitOK, text: "primary a:3306"},
 		"one topology of two":        {node: func(n *fakeNode) { n.status = troubledStatus() }, args: "topology", code: exitError, text: "specify one of them: main, other"},
@@ -170,7 +170,7 @@ func TestAFleetWithoutClustersIsNotHealthy(t *testing.T) {
 	node := leading()
 	node.status.Clusters = nil
 	c := cli{env: map[string]string{"REMORA_NODES": node.serve(t)}}
-	c.run(t, "status").want(t, exitUnhealthy, "the fleet has no clusters", "remora config apply")
+	c.run(t, "status").want(t, exitUnhealthy, "The fleet has no clusters", "remora config apply")
 }
 
 func TestPauseAndResume(t *testing.T) {
@@ -182,7 +182,7 @@ func TestPauseAndResume(t *testing.T) {
 	node.status.Clusters[0].Paused = &failover.Paused{By: "bob", Reason: "storage", Fleet: true}
 	c.run(t, "resume", "main").want(t, exitOK, "all clusters are paused by bob: storage. To end that pause, run: remora resume --all")
 	node.status.Clusters[0].Paused.Other = &failover.Paused{By: "ann", Reason: "disks"}
-	c.run(t, "status", "main").want(t, exitOK,
+	c.run(t, "status", "main", "-v").want(t, exitOK,
 		"all clusters, by bob: storage; by ann: disks. To end it: remora resume --all && remora resume main")
 	c.run(t, "resume", "--all").want(t, exitOK, "Resumed all clusters except", "remora resume main")
 	want := []string{"pause main for 2h0m0s: disks, alice (without login)", "pause  for 0s: disks, alice (without login)",

@@ -89,7 +89,8 @@ func (b screen) headline(s *api.Status, c *api.ClusterStatus) {
 	head, rest := headline(c.Writes.Possible), ""
 	switch since := c.Writes.Since; {
 	case c.Writes.Possible == failover.WritesPossible:
-		rest = "· " + string(c.State) + phrase.When(len(c.Next.Losses) > 0, " · TRANSACTIONS WERE LOST")
+		rest = "· " + string(c.State) + phrase.When(c.Observed, " · Observed only") + phrase.When(len(c.Next.Losses) > 0,
+			" · TRANSACTIONS WERE LOST")
 		if len(c.Next.Losses) > 0 {
 			head.tone = warn
 		}

@@ -27,8 +27,10 @@ var sicknesses = []sick{
 	{"server_unreadable", diagnostics.Error, "b:3306", "because it does not send its password to an unverified server: its key is not configured", "", main(1, func(s *Server) {
 		s.State, s.Error, s.Denied, s.SessionsRefused = nil, "refused", true, "its key is not configured"
 	})},
-	{"node_login", diagnostics.Error, "n2", "sidecar's mysql.password is rejected by a:3306 and 2 more: denied", "", logIns(topology.LoginFailures{Servers: topology.Refusals{Count: 3, First: "a:3306", Error: "denied"}})},
-	{"node_login", diagnostics.Error, "n2", "sidecar's mysql.replication_password is rejected by a:3306: denied", "", logIns(topology.LoginFailures{Replication: topology.Refusals{Count: 1, First: "a:3306", Error: "denied"}})},
+	{"sequence", diagnostics.Error, "b:3306", "sequence s is behind", "", main(1, func(s *Server) { s.LaggingSequences = []string{"s is behind"} })},
+	{"node_login", diagnostics.Error, "n2", "x509: certificate has expired", "", logIns(topology.LoginFailures{Servers: topology.Refusals{Count: 1, First: "a:3306", Error: "x509: certificate has expired"}})},
+	{"node_login", diagnostics.Error, "n2", "cannot log in with mysql.password to a:3306 and 2 more: denied", "", logIns(topology.LoginFailures{Servers: topology.Refusals{Count: 3, First: "a:3306", Error: "denied"}})},
+	{"node_login", diagnostics.Error, "n2", "cannot log in with mysql.replication_password to a:3306: denied", "", logIns(topology.LoginFailures{Replication: topology.Refusals{Count: 1, First: "a:3306", Error: "denied"}})},
 	{"proxy_login", diagnostics.Error, "n2's proxy", "cannot open a new connection to this proxy: denied", "", func(f *Facts) { f.Nodes[1].Proxy.LoginError = "denied" }},
 	{"server_unreadable", diagnostics.Unknown, "b:3306", "cannot read the status", "", main(1, func(s *Server) { s.ReadErrors = []string{"cannot read the status"} })},
 	{"server_unreadable", diagnostics.Unknown, "cluster shop", "Remora has not discovered any servers in this cluster", "", func(f *Facts) { f.Clusters[1].Servers = nil }},

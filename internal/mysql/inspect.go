@@ -14,28 +14,13 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// The queries of Inspect. Each may fail: the flavors have different tables, and MariaDB records
-// metadata locks only if that is configured.
-const (
-	transactionAges = "SELECT trx_mysql_thread_id AS id, trx_state AS state," +
-		" TIMESTAMPDIFF(SECOND, trx_started, NOW()) AS age FROM information_schema.INNODB_TRX"
-	tableOfSession = "SELECT CONCAT(l.OBJECT_SCHEMA, '.', l.OBJECT_NAME) AS name FROM " +
-		"performance_schema.metadata_locks l" +
-		" JOIN performance_schema.threads t ON t.THREAD_ID = l.OWNER_THREAD_ID WHERE t.PROCESSLIST_ID = %d" +
-		" AND l.OBJECT_TYPE = 'TABLE' AND l.OBJECT_SCHEMA <> 'mysql' ORDER BY l.LOCK_STATUS = 'PENDING' DESC LIMIT 1"
-	metadataLockHolders = "SELECT DISTINCT o.PROCESSLIST_ID AS id FROM performance_schema.threads t" +
-		" JOIN performance_schema.metadata_locks w ON w.OWNER_THREAD_ID = t.THREAD_ID AND w.LOCK_STATUS = 'PENDING'" +
-		" JOIN performance_schema.metadata_locks g ON g.OBJECT_TYPE = w.OBJECT_TYPE AND g.LOCK_STATUS = 'GRANTED'" +
-		" AND g.OBJECT_SCHEMA <=> w.OBJECT_SCHEMA AND g.OBJECT_NAME <=> w.OBJECT_NAME AND g.LOCK_TYPE <> w.LOCK_TYPE" +
-		" JOIN performance_schema.threads o ON o.THREAD_ID = g.OWNER_THREAD_ID WHERE t.PROCESSLIST_ID = %d"
-	rowLockHolders = "SELECT b.trx_mysql_thread_id AS id FROM %s w" +
-		" JOIN information_schema.INNODB_TRX b ON b.trx_id = w.blocking_%[2]s" +
-		" JOIN information_schema.INNODB_TRX r ON r.trx_id = w.requesting_%[2]s WHERE r.trx_mysql_thread_id = %d"
-)
+const transactionAges = "SELECT trx_mysql_thread_id AS id, trx_state AS state," +
+	" TIMESTAMPDIFF(SECOND, trx_started, NOW()) AS age FROM information_schema.INNODB_TRX"
 
 // withOwnSession calls act with a new session that changes nothing. It does not take the session
 // that waits for the next step of a recovery.
@@ -169,7 +154,7 @@ func (x *inspection) tableOf(ctx context.Context, line sqltext.Row) string {
 	if serverLockState.MatchString(line["State"]) {
 		return ""
 	}
-	if rows, _ := x.session.QueryOne(ctx, fmt.Sprintf(tableOfSession, line.Integer("Id"))); len(rows) > 0 {
+	if rows, _ := x.session.QueryOne(ctx, fmt.Sprintf(dialect.TableOfSession, line.Integer("Id"))); len(rows) > 0 {
 		return rows.First()["name"]
 	}
 	used, _ := x.session.QueryOne(ctx, tablesInUse) // the names in the process list remain
@@ -190,10 +175,10 @@ func (x *inspection) tableOf(ctx context.Context, line sqltext.Row) string {
 // holder returns the session that holds the lock for which another one has waited for some time. If the
 // server does not name it, there must be exactly one older transaction or statement.
 func (x *inspection) holder(ctx context.Context, waiter uint64, waited time.Duration) (_ *failover.ServerSession, isProven bool) {
-	named := slices.Concat(sessionIDs(ctx, x.session, fmt.Sprintf(metadataLockHolders, waiter)),
-		sessionIDs(ctx, x.session, fmt.Sprintf(rowLockHolders, "information_schema.INNODB_LOCK_WAITS", "trx_id", waiter)),
-		sessionIDs(ctx, x.session, fmt.Sprintf(rowLockHolders, "performance_schema.data_lock_waits",
-			"engine_transaction_id", waiter)))
+	var named []uint64
+	for _, query := range dialect.LockHolders {
+		named = append(named, sessionIDs(ctx, x.session, fmt.Sprintf(query, waiter))...)
+	}
 	others := xslices.Filter(x.sessions, func(p process) bool { return p.id != waiter && !p.waits })
 	if p, ok := xslices.Find(others, func(p process) bool { return slices.Contains(named, p.id) }); ok {
 		return describeSession(p), true

@@ -327,7 +327,7 @@ func fill(v reflect.Value) {
 		for i := range v.NumField() {
 			f := v.Type().Field(i)
 			recursive := f.Type == reflect.PointerTo(v.Type())
-			if f.Tag.Get("json") != "-" && !recursive { // "-": not part of the message
+			if f.IsExported() && f.Tag.Get("json") != "-" && !recursive { // "-": not part of the message
 				fill(v.Field(i))
 			}
 		}

@@ -64,7 +64,7 @@ hooks:
 	status := func(code int, text string) {
 		t.Helper()
 		eventually(t, ctx, text, func() (bool, string) {
-			out := remora(t, ctx, f, "", "status")
+			out := remora(t, ctx, f, "", "status", "-v")
 			return out.code == code && strings.Contains(out.stdout, text), out.stdout
 		})
 	}

@@ -174,7 +174,7 @@ func TestAClusterWithoutProxySQLFailsOver(t *testing.T) {
 	}
 	must(t, second.Kill())
 	third := m.primary(t, f, second)
-	m.run(t, "status").want(t, 7, "primary "+third.Addr, "the last failover was too recent")
+	m.run(t, "status", "-v").want(t, 7, "primary "+third.Addr, "the last failover was too recent")
 	if conn != nil {
 		must(t, zoo.Start(ctx))
 		znode("", third.Addr)

@@ -107,8 +107,8 @@ func fleetFaults(t *testing.T, ctx context.Context, f guarded) []fleetFault {
 	return []fleetFault{
 		{"two sidecars killed", 10 * time.Minute, func() error { return forAll(all[1:], (*lab.Process).Kill) },
 			func() error {
-				remora(t, ctx, f.Fleet, "", "status").want(t, 2, "No failover is possible",
-					"ProxySQL on node1 still sends writes", "Start the sidecar on node2 or node3")
+				remora(t, ctx, f.Fleet, "", "status", "-v").want(t, 2, "NO LEADER",
+					"writes open", "Start the sidecar on node2 and node3")
 				return forAll(all[1:], start)
 			}},
 		{"all links cut", 30 * time.Second,
@@ -125,7 +125,7 @@ func fleetFaults(t *testing.T, ctx context.Context, f guarded) []fleetFault {
 					forAll(all, func(p *lab.Process) error { return p.Stop(ctx) }), forAll(all, start))
 			},
 			func() error {
-				remora(t, ctx, f.Fleet, "", "status").want(t, 0, "last valid configuration", "clusters.main.seed")
+				remora(t, ctx, f.Fleet, "", "status", "-v").want(t, 0, "last valid configuration", "clusters.main.seed")
 				remora(t, ctx, f.Fleet, "", "config", "check").want(t, 1, "clusters.main.seed")
 				return forAll(all, func(p *lab.Process) error {
 					return errors.Join(editConfig(p, "seed:", "seeds:"),
@@ -295,7 +295,7 @@ func TestASidecarThatCannotStartUsesItsLastConfiguration(t *testing.T) {
 	for right, wrong := range map[string]string{"writer: 10": "writer: 11", "  main:": "  mian:"} {
 		must(t, errors.Join(editConfig(node, right, wrong), node.Restart(ctx), f.Converged(ctx)))
 		eventually(t, ctx, "the report of "+wrong, func() (bool, string) {
-			out := remora(t, ctx, f, "", "status").stdout
+			out := remora(t, ctx, f, "", "status", "-v").stdout
 			return strings.Contains(out, "config diff"), out
 		})
 		must(t, editConfig(node, wrong, right))

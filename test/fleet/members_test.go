@@ -230,7 +230,7 @@ func changeEverything(t *testing.T, limit time.Duration, disturb func(c *changin
 		}
 		c.run("config apply "+file, "policy.readers.max_lag", "45s")
 		c.run("config apply "+file, "No changes")
-		if out := remoraOn(t, ctx, f, 1, "", "status").stdout; strings.Contains(out, "config diff") {
+		if out := remoraOn(t, ctx, f, 1, "", "status", "-v").stdout; strings.Contains(out, "config diff") {
 			t.Errorf("nobody has edited the files of the nodes, but they are reported:\n%s", out)
 		}
 	})
@@ -441,14 +441,14 @@ func TestAgents(t *testing.T) {
 			return strings.Contains(out.stdout, words), out.stdout
 		})
 	}
-	says("2 of 2 up to date", "status")
+	says("2 of 2 agents up to date", "status")
 	token := filepath.Join(f.Lab.Dir(), "agent-token")
 	remora(t, ctx, f, "", "switchover", "main", "--yes", "--token-file", token).want(t, 1, "agent role")
 
 	began := time.Now()
 	must(t, second.Kill())
 	remora(t, ctx, f, "", "switchover", "main", "--yes").want(t, 0)
-	says("1 of 2 up to date", "status")
+	says("1 of 2 agents up to date", "status")
 	for _, s := range f.Sidecars { // the agent now confirms its route with an account that can only read
 		must(t, s.Stop(ctx))
 	}
@@ -462,9 +462,9 @@ func TestAgents(t *testing.T) {
 		must(t, s.Start(ctx))
 	}
 	must(t, second.Start(ctx))
-	says("2 of 2 up to date", "status")
+	says("2 of 2 agents up to date", "status")
 	must(t, second.Stop(ctx))
-	says("1 of 1 up to date", "status")
+	says("1 of 1 agents up to date", "status")
 	if open, err := writers(ctx, second.Proxy); err != nil || len(open) > 0 {
 		t.Errorf("the proxy of an agent that has left routes %v, %v", open, err)
 	}

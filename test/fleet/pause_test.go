@@ -41,7 +41,7 @@ func TestAPausedClusterFailsOverAfterThePause(t *testing.T) {
 			t.Fatalf("a failover started during the pause: %+v", c)
 		}
 		remora(t, ctx, f, "", "recoveries").want(t, 0, "suppressed failover", "not started", old.Addr)
-		out := remora(t, ctx, f, "", "status")
+		out := remora(t, ctx, f, "", "status", "-v")
 		out.want(t, 2, "new switch", "remora resume main", "Skipped   failover from "+old.Addr)
 		t.Log(out.stdout)
 		resumed := time.Now()

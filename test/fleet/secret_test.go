@@ -56,7 +56,7 @@ func TestTheFleetChangesItsSecretUnderLoad(t *testing.T) {
 		})
 		// Nodes that still use the old method are reported until none is left.
 		if err := lab.Eventually(ctx, "the end of the change", 100*time.Millisecond, func() (bool, string) {
-			out := remora(t, ctx, f, "", "status").stdout
+			out := remora(t, ctx, f, "", "status", "-v").stdout
 			return strings.Count(out, "no node currently uses such connections") == len(f.Sidecars), out
 		}); err != nil {
 			t.Fatal(err)

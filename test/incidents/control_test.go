@@ -61,7 +61,7 @@ func TestAPauseSurvivesAResetOfAllMachines(t *testing.T) {
 	}
 	holdsBackAFailover(t, ctx, f)
 	must(t, primary.Start(ctx))
-	says(t, ctx, f, "status", 2, "`SET GLOBAL read_only=0` on "+primary.Addr)
+	says(t, ctx, f, "status -v", 2, "remora set-writable main")
 	does(t, ctx, f, "resume", fleet.Cluster)
 	clientsWrite(t, ctx, f)
 	if now, err := f.Primary(ctx); err != nil || now != primary {
@@ -202,7 +202,7 @@ func TestAReplicaThatIsStoppedDuringAPauseStaysStopped(t *testing.T) {
 	must(t, f.DB.Servers[2].StopReplication(ctx))
 	must(t, f.Sidecars[0].Restart(ctx))
 	must(t, f.DB.Primary().Start(ctx))
-	says(t, ctx, f, "status", 2, "`SET GLOBAL read_only=0` on "+f.DB.Primary().Addr)
+	says(t, ctx, f, "status -v", 2, "remora set-writable main")
 	for _, s := range f.DB.Replicas() {
 		first := ""
 		eventually(t, ctx, "five seconds of probes", func() (bool, string) {

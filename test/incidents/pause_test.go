@@ -35,8 +35,8 @@ func TestWritesThatWaitForTheEndOfAPause(t *testing.T) {
 	does(t, ctx, f, "pause", fleet.Cluster, "--for", "1h", "--reason", "new disks")
 	must(t, f.DB.Servers[1].Exec(ctx, "SET GLOBAL rpl_semi_sync_slave_enabled=0", "STOP SLAVE IO_THREAD",
 		"START SLAVE IO_THREAD"))
-	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "Skipped",
-		"Run `remora resume main` to end the pause. Remora will then fix the problem.")
+	says(t, ctx, f, "status -v", 2, "NOBODY CAN WRITE", "Skipped",
+		"remora resume main")
 	does(t, ctx, f, "resume", fleet.Cluster)
 	clientsWrite(t, ctx, f)
 }
@@ -52,7 +52,7 @@ func TestAPromotionByHandDuringAPause(t *testing.T) {
 	must(t, next.StopReplication(ctx))
 	must(t, next.Exec(ctx, "RESET REPLICA ALL"))
 	must(t, next.SetWritable(ctx, true))
-	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "remora failover main")
+	says(t, ctx, f, "status -v", 2, "NOBODY CAN WRITE", "remora failover main")
 	says(t, ctx, f, "failover main --yes --to "+next.Addr, 3, "does not replicate", "even if the primary is dead")
 	must(t, next.Follow(ctx, old, 0))
 	says(t, ctx, f, "failover main --yes --to "+next.Addr, 0)
@@ -100,8 +100,8 @@ func TestThePrimaryRestartsDuringAPause(t *testing.T) {
 	does(t, ctx, f, "pause", fleet.Cluster, "--reason", "new version")
 	must(t, primary.Stop(ctx))
 	must(t, primary.Start(ctx))
-	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE",
-		"`SET GLOBAL read_only=0` on "+primary.Addr+", or run `remora resume main`")
+	says(t, ctx, f, "status -v", 2, "NOBODY CAN WRITE",
+		"remora resume main", "remora set-writable main")
 	does(t, ctx, f, "resume", fleet.Cluster)
 	clientsWrite(t, ctx, f)
 	if now, err := f.Primary(ctx); err != nil || now != primary {

@@ -31,12 +31,12 @@ func TestStatusIsHonest(t *testing.T) {
 		Topology: lab.Spec{Servers: 3, Server: lab.ServerOptions{SemiSync: true}}})
 	primary, err := f.Primary(ctx)
 	must(t, err)
-	well := func() { says(t, ctx, f, "status", 0, "clients can write", "3 of 3 sidecars report") }
+	well := func() { says(t, ctx, f, "status -v", 0, "clients can write", "3 of 3 sidecars report") }
 	well()
 
 	must(t, primary.SetWritable(ctx, false))
-	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "someone must have set it read-only",
-		"`SET GLOBAL read_only=0` on "+primary.Addr)
+	says(t, ctx, f, "status -v", 2, "NOBODY CAN WRITE", "someone must have set it read-only",
+		"remora set-writable main")
 	must(t, primary.SetWritable(ctx, true))
 	well()
 
@@ -45,15 +45,15 @@ func TestStatusIsHonest(t *testing.T) {
 	for _, s := range replicas {
 		must(t, s.StopReplication(ctx))
 	}
-	says(t, ctx, f, "status", 2, "NOBODY CAN WRITE", "stopped manually on "+replicas[0].Addr+" and "+replicas[1].Addr,
-		"Remora will not start replication automatically, because the policy sets `repair.stopped: leave`")
+	says(t, ctx, f, "status -v", 2, "NOBODY CAN WRITE", "stopped manually on "+replicas[0].Addr+" and "+replicas[1].Addr,
+		"remora replica start "+replicas[0].Addr)
 	for _, s := range replicas {
 		must(t, s.StartReplication(ctx))
 	}
 	well()
 
 	must(t, f.Proxies[2].Kill())
-	says(t, ctx, f, "status", 2, "SOME CLIENTS CANNOT WRITE", "Start ProxySQL on node3")
+	says(t, ctx, f, "status -v", 2, "SOME CLIENTS CANNOT WRITE", "Start ProxySQL on node3")
 	must(t, f.Proxies[2].Start(ctx))
 	well()
 
@@ -61,7 +61,7 @@ func TestStatusIsHonest(t *testing.T) {
 	says(t, ctx, f, "status main", 0, "Downtime", "disks")
 	says(t, ctx, f, "downtime end main "+replicas[0].Addr, 0)
 	must(t, primary.Kill())
-	says(t, ctx, f, "status", 0, "clients can write", "Blocked", "automatic failover is blocked until", "Last")
+	says(t, ctx, f, "status -v", 0, "clients can write", "Blocked", "automatic failover is blocked until", "Last")
 	says(t, ctx, f, "recoveries main-", 0, "Failover of main", "no acknowledged transaction",
 		"is down. After you start it",
 		"remora ack main")
@@ -69,8 +69,8 @@ func TestStatusIsHonest(t *testing.T) {
 	for _, p := range f.Sidecars[1:] {
 		must(t, p.Kill())
 	}
-	says(t, ctx, f, "status", 2, "Only 1 of 3 sidecars is running, but the quorum is 2.",
-		"Start the sidecar on node2 or node3.",
+	says(t, ctx, f, "status -v", 2, "Only 1 of 3 sidecars is running, but the quorum is 2.",
+		"Start the sidecar on node2 and node3.",
 		"running, no leader", "no response: connection refused", "writes closed")
 	says(t, ctx, f, "recoveries", 0, "failover")
 	says(t, ctx, f, "topology", 0, "shows only what node1 sees")
@@ -85,7 +85,7 @@ func TestStatusTellsThatRemoraIsLockedOut(t *testing.T) {
 		}
 		must(t, s.Exec(ctx, "SET sql_log_bin=0", "ALTER USER '"+lab.RemoraUser.Name+"'@'%' IDENTIFIED BY 'another'"))
 	}
-	says(t, ctx, f, "status", 0, "clients can write") // by the connections that it has
+	says(t, ctx, f, "status -v", 0, "clients can write") // by the connections that it has
 	must(t, f.Sidecars[0].Restart(ctx))
-	says(t, ctx, f, "status", 2, "CANNOT TELL WHETHER CLIENTS CAN WRITE", "Fix Remora's account")
+	says(t, ctx, f, "status -v", 2, "CANNOT TELL WHETHER CLIENTS CAN WRITE", "Fix Remora's account")
 }

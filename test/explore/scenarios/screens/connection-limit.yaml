@@ -12,4 +12,5 @@ steps:
   - sql db0 SET GLOBAL max_connections=10
   - expect-status root is running
   - expect-next fix connection-limit
+  - wait 25s
   - sql db0 SET GLOBAL max_connections=500

@@ -1,4 +1,4 @@
-# One replica returns error 1577 for its scheduled events, and the primary dies. The failover must work.
+# One replica returns error 1577 for its scheduled events, and the primary dies.
 environment: {version: mariadb, semi_sync: true}
 steps:
   - sql db1 SET sql_log_bin=0; ALTER TABLE mysql.event DROP COLUMN body_utf8

@@ -1,4 +1,4 @@
-# The admin interface of one proxy does not answer. Remora cannot know whether its clients can write.
+# The admin interface of one proxy does not answer.
 environment: {version: mariadb, nodes: 3}
 steps:
   - freeze proxy2 for 15s
