@@ -46,7 +46,7 @@ func refuseWritable(c *assess.Cluster) *failover.Refusal {
 		return no("stale", seeStatus, "primary %s is unavailable (%s)", c.PrimaryAddr, c.WhyUnreadable(c.PrimaryAddr))
 	case c.Primary.Writable():
 		return no("target", seeStatus, "primary %s is already writable", c.PrimaryAddr)
-	case c.Server(c.SourceOf(c.PrimaryAddr)) != nil && c.RingPartner() == nil:
+	case c.Primary.IsReplica() && c.RingPartner() == nil:
 		return no("sources", "if it is the primary, run `STOP REPLICA; RESET REPLICA ALL` on it first",
 			"%s replicates from %s", c.PrimaryAddr, c.SourceOf(c.PrimaryAddr))
 	}
@@ -54,12 +54,12 @@ func refuseWritable(c *assess.Cluster) *failover.Refusal {
 }
 
 func refuseSecondWriter(c *assess.Cluster) *failover.Refusal {
-	i, ok := xslices.Find(c.Others(), func(i *assess.Server) bool { return i.Fresh() && i.Writable() })
+	i, ok := xslices.Find(c.Others(), func(i *assess.Server) bool { return i.Reach != topology.Down && i.Writable() })
 	if !ok {
 		return nil
 	}
-	return &failover.Refusal{Rule: "writable", Subject: i.Addr, Message: fmt.Sprintf("%s accepts writes", i.Addr),
-		Remedy: "make it read-only first"}
+	return &failover.Refusal{Rule: "writable", Subject: i.Addr, Remedy: "make it read-only first, or stop it",
+		Message: fmt.Sprintf("%s accepted writes when Remora last read it", i.Addr)}
 }
 
 // semiSyncOfPrimary returns what the primary needs before it accepts writes; nil under async.

@@ -22,8 +22,9 @@ import (
 // comparedChanges limits the changes that one comparison keeps in memory and looks up.
 const comparedChanges = 50_000
 
-// CheckSaved compares a file of [Servers.SaveTransactions] with a server. It only reads, from one
-// snapshot, and takes no row locks. Each result assumes that the earlier transactions of the file
+// CheckSaved compares a file of [Servers.SaveTransactions] with a server. It only reads, and
+// takes no row locks. Each query is a transaction, so that a schema change never waits for long.
+// Each result assumes that the earlier transactions of the file
 // are applied too. It does not check foreign keys, triggers and CHECK constraints.
 func (s *Servers) CheckSaved(ctx context.Context, addr topology.Addr, file io.Reader) ([]failover.SavedTransaction,
 	error) {
@@ -31,13 +32,12 @@ func (s *Servers) CheckSaved(ctx context.Context, addr topology.Addr, file io.Re
 	err := s.withOwnSession(ctx, "compare saved transactions", addr, func(a *actor) error {
 		c.actor = a
 		const begin = "SET NAMES utf8mb4; SET SESSION time_zone='+00:00', sql_mode='', lock_wait_timeout=5;" +
-			" SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION READ ONLY"
+			" SET SESSION TRANSACTION READ ONLY"
 		if _, err := a.session.Query(ctx, begin); err != nil {
 			return a.fail(sqltext.Plain(begin), err)
 		}
 		if err := binlog.ReadSaved(file, func(id string, changes []binlog.SavedChange) {
-			c.add(ctx, id,
-				changes)
+			c.add(ctx, id, changes)
 		}); err != nil {
 			return a.failed("the file cannot be read: %w", err)
 		}
@@ -219,8 +219,12 @@ func (c *comparison) checkUniqueKeys(ctx context.Context, transaction int, row *
 		for n, name := range t.keys[0] {
 			columns[n] = "QUOTE(" + name + ") AS c" + strconv.Itoa(n)
 		}
-		others, _ := c.read(ctx, fmt.Sprintf("SELECT %s FROM %s WHERE %s AND NOT (%s) LIMIT 1", strings.Join(columns, ", "),
+		others, ok := c.read(ctx, fmt.Sprintf("SELECT %s FROM %s WHERE %s AND NOT (%s) LIMIT 1", strings.Join(columns, ", "),
 			t.name, same, row.key))
+		if !ok {
+			c.note(transaction, row, failover.SavedUnknown, "a unique key of the table cannot be compared")
+			return
+		}
 		if len(others) > 0 {
 			other := binlog.Values{}
 			for n, name := range t.keys[0] {

@@ -98,8 +98,8 @@ var (
 	// rowChange matches the state of an applier in a row event, on MariaDB and on MySQL.
 	rowChange = regexp.MustCompile(`^(Write|Update|Delete)_rows_log_event|row changes \((\w+)\)`)
 	// namedTable matches the table of a statement, or of MariaDB's state in a row event. It stops
-	// before the first value.
-	namedTable = regexp.MustCompile("(?is)^(?:\\s*/\\*.*?\\*/)*[^'\"]*?\\b(?:INTO|UPDATE|FROM|TABLE)\\s+" +
+	// before the first value or comment.
+	namedTable = regexp.MustCompile("(?is)^(?:\\s*/\\*.*?\\*/)*[^'\"/#-]*?\\b(?:INTO|UPDATE|FROM|TABLE)\\s+" +
 		"((?:`[^`]+`|\\w+)(?:\\.(?:`[^`]+`|\\w+))?)")
 )
 

@@ -58,7 +58,7 @@ func (s *sessions) begin(token string) string {
 		if isSame {
 			others++
 		}
-		if isSame && others >= maxSessions || time.Now().After(s.list[n].Until) {
+		if isSame && others >= maxSessions || s.list[n].hasExpired() {
 			s.list = slices.Delete(s.list, n, n+1)
 		}
 	}
@@ -97,13 +97,18 @@ func (s *server) loadSessions() {
 	if s.Files != nil && s.Files.Load(sessionsFile, &s.sessions.list) != nil {
 		s.sessions.list = nil // the users log in again
 	}
+	if slices.ContainsFunc(s.sessions.list, browserSession.hasExpired) {
+		s.saveSessions()
+	}
 }
+
+func (x browserSession) hasExpired() bool { return time.Now().After(x.Until) }
 
 func (s *server) saveSessions() {
 	s.sessions.saving.Lock()
 	defer s.sessions.saving.Unlock()
 	s.sessions.mu.Lock()
-	list := slices.Clone(s.sessions.list)
+	list := slices.DeleteFunc(slices.Clone(s.sessions.list), browserSession.hasExpired)
 	s.sessions.mu.Unlock()
 	if s.Files == nil {
 		return

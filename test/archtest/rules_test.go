@@ -125,8 +125,8 @@ var rules = []rule{
 	},
 	{
 		pkg: "web",
-		tests: "api api/diagnostics failover failover/diagnosis failover/gtid failover/phrase failover/policy " +
-			"failover/topology test/fleet test/lab github.com/chromedp/cdproto " +
+		tests: "api api/diagnostics failover failover/advice failover/diagnosis failover/gtid failover/phrase " +
+			"failover/policy failover/topology test/fleet test/lab github.com/chromedp/cdproto " +
 			"github.com/chromedp/chromedp",
 	},
 
@@ -209,7 +209,8 @@ var rules = []rule{
 	},
 	{pkg: "cmd/remora", imports: "internal/cli"},
 
-	// Not shipped. test/lab and test/explore do not import the product: they test it as a black box.
+	// Not shipped. test/lab and test/explore test the product as a black box, by the types of its
+	// JSON.
 	{pkg: "examples/prometheus"},
 	{pkg: "packaging/systemd"},
 	{pkg: "packaging/release", tests: "k8s.io/api k8s.io/apimachinery",
@@ -225,8 +226,8 @@ var rules = []rule{
 	{pkg: "test/endpoints", imports: "test/standin/wire"},
 	{
 		pkg: "test/explore",
-		imports: "test/lab github.com/go-mysql-org/go-mysql github.com/go-sql-driver/mysql golang.org/x/sync " +
-			"gopkg.in/yaml.v3",
+		imports: "failover failover/advice failover/topology test/lab github.com/go-mysql-org/go-mysql " +
+			"github.com/go-sql-driver/mysql golang.org/x/sync gopkg.in/yaml.v3",
 	},
 	{pkg: "test/explore/cmd/explore", imports: "test/explore test/lab"},
 	{

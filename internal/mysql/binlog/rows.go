@@ -85,7 +85,7 @@ func changeOf(kind replication.EnumRowsEventType, t *table, rows []image) Change
 			Fixed: "the transaction contains a row event of an unknown type"}
 	}
 	if !before.replayable || !after.replayable {
-		c.note, c.do = "not replayable: "+c.Fixed+": "+c.do, ""
+		c.note, c.do = c.Fixed+": "+c.do, ""
 	}
 	c.inexact = cmp.Or(before.inexact, after.inexact)
 	return c

@@ -48,7 +48,7 @@ func ReadSaved(file io.Reader, visit func(id string, changes []SavedChange)) err
 				visit(id, changes)
 			}
 			id, changes = savedHeader.FindStringSubmatch(line)[1], nil
-		case strings.HasPrefix(line, "-- not replayable: "):
+		case strings.HasPrefix(line, "-- "+notReplayable):
 			changes = append(changes, SavedChange{})
 		case line != "" && !strings.HasPrefix(line, "--") && !savedSetting.MatchString(line):
 			changes = append(changes, parseSaved(line))

@@ -1,6 +1,7 @@
 package binlog
 
 import (
+	"bytes"
 	"reflect"
 	"strings"
 	"testing"
@@ -26,5 +27,16 @@ func TestOnlyNamesAndLiteralsOfASavedFileReachAQuery(t *testing.T) {
 		if err != nil || !reflect.DeepEqual(got, []SavedChange{want}) {
 			t.Errorf("%s: %q, %v", line, got, err)
 		}
+	}
+}
+
+func TestAChangeThatWasNotSavedStillCounts(t *testing.T) {
+	text, _ := (&Transaction{Changes: []Change{{note: "a compressed column", Fixed: "a compressed column"}}}).SQL()
+	var got []SavedChange
+	_, text, _ = bytes.Cut(text, []byte(" UTC"))
+	err := ReadSaved(strings.NewReader("\n-- 0-1-5, 2027-01-01 00:00:00 UTC"+string(text)),
+		func(_ string, changes []SavedChange) { got = changes })
+	if err != nil || !reflect.DeepEqual(got, []SavedChange{{}}) {
+		t.Errorf("%q, %v", got, err)
 	}
 }

@@ -27,7 +27,7 @@ func (r *transactionReader) addStatement(ctx context.Context, e *replication.Que
 	if !isUTF8(text, collation) {
 		c.Fixed = fmt.Sprintf("a statement cannot be saved, because its character set is not UTF-8 (collation ID %d)",
 			collation)
-		c.note, c.do = c.note+"\nnot replayable: "+c.Fixed+":\n"+text, ""
+		c.note, c.do = c.note+"\n"+c.Fixed+":\n"+text, ""
 	}
 	if r.Revert {
 		idle, err := r.changesNothing(ctx, text)

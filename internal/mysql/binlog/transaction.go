@@ -50,6 +50,9 @@ func (t *Transaction) IsIdle() bool {
 	})
 }
 
+// notReplayable begins the comment that stands for a change without a statement.
+const notReplayable = "not replayable: "
+
 // SQL writes the transaction as statements for the mysql client. The notes say why some changes are
 // only comments, or are not exact.
 func (t *Transaction) SQL() (text []byte, notes []string) {
@@ -69,6 +72,7 @@ func (t *Transaction) SQL() (text []byte, notes []string) {
 		if c.do == "" {
 			if c.Fixed != "" {
 				notes = append(notes, oneLine(c.Fixed))
+				comment(&b, notReplayable+"a change is missing here")
 			}
 			continue
 		}
@@ -83,7 +87,7 @@ func (t *Transaction) SQL() (text []byte, notes []string) {
 		}
 		if why != "" {
 			notes = append(notes, why)
-			comment(&b, "not replayable: "+why+":\n"+c.do)
+			comment(&b, notReplayable+why+":\n"+c.do)
 		}
 	}
 	if rows {

@@ -4,7 +4,8 @@ import "strings"
 
 // quoted are the words after which an error of a server quotes a statement or a value. The quote
 // may be cut off or contain quotes, so its end cannot be found.
-var quoted = []string{"Query: ", "query: ", " near ", "Duplicate entry ", " value ", " value: ", "IDENTIFIED ",
+var quoted = []string{"Query: ", "query: ", " near ", "Duplicate entry ", " value ", " value: ", " record '",
+	"IDENTIFIED ",
 	"PASSWORD=", "PASSWORD =", "PASSWORD(", "PASSWORD ("}
 
 // WithoutValues returns an error text of a server without the statements and values that it quotes.
