@@ -54,6 +54,8 @@ type Limits struct {
 	KeepsApplier bool
 	// KeepsReceiver says that a stopped receiver only gets its new source, and stays stopped.
 	KeepsReceiver bool
+	// RoundTrip is that to the target. The time limits of the step grow with it.
+	RoundTrip topology.Duration
 }
 
 // Threads selects replication threads.

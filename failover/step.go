@@ -112,7 +112,7 @@ func (s Step) Limit() time.Duration {
 	if s.Wait > 0 {
 		return s.Wait.D()
 	}
-	return s.Act.Info().Limit
+	return topology.Allow(s.Act.Info().Limit, s.Limits.RoundTrip)
 }
 
 // Starts says whether the step can start replication on its target, and from which source. An empty

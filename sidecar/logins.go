@@ -19,9 +19,9 @@ import (
 // logins contains the passwords of a node as of its start or its last reload. It is safe for
 // concurrent use.
 type logins struct {
-	specs   func() *ledger.Specs
-	current atomic.Pointer[passwords]
-	budgets sync.Map // a *mysql.Budget for each cluster
+	specs    func() *ledger.Specs
+	current  atomic.Pointer[passwords]
+	clusters sync.Map // a *mysql.Config for each cluster
 }
 
 // passwords are the passwords in one version of the file.
@@ -93,9 +93,9 @@ func (p *passwords) accountOf(spec policy.Cluster) string {
 // adapter returns settings for the servers of a cluster that follow each change of its policy, its
 // account and the passwords.
 func (l *logins) adapter(cluster string) *mysql.Config {
-	budget, _ := l.budgets.LoadOrStore(cluster, &mysql.Budget{})
-	return &mysql.Config{Budget: budget.(*mysql.Budget),
-		Latest: func() *mysql.Config { return l.current.Load().adapter(l.specs().Clusters[cluster]) }}
+	known, _ := l.clusters.LoadOrStore(cluster, &mysql.Config{Budget: &mysql.Budget{}, Results: &mysql.Results{},
+		Latest: func() *mysql.Config { return l.current.Load().adapter(l.specs().Clusters[cluster]) }})
+	return known.(*mysql.Config)
 }
 
 func (p *passwords) adapter(spec policy.Cluster) *mysql.Config {

@@ -241,7 +241,6 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 // openServers sets the ports that change servers. The returned function closes their connections.
 func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll func()) {
 	var all sync.Map // a *mysql.Servers for each cluster
-	confirm := ConfirmLeadership(ports)
 	ports.Commands, ports.Passwords = hooks.Runner{}, passwords.digests
 	ports.TestLogin = func(ctx context.Context, spec policy.Cluster, a topology.Addr) string {
 		servers := mysql.NewServers(passwords.current.Load().adapter(spec), nil)
@@ -252,7 +251,8 @@ func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll fu
 		known, ok := all.Load(cluster)
 		if !ok {
 			servers := mysql.NewServers(passwords.adapter(cluster), log.With("cluster", cluster))
-			servers.Confirm, servers.CheckIdentity = confirm, CheckIdentity(ports, cluster)
+			servers.Confirm, servers.Verify = ports.Consensus.Confirm, ports.Consensus.Verify
+			servers.CheckIdentity = CheckIdentity(ports, cluster)
 			known, _ = all.LoadOrStore(cluster, servers)
 		}
 		s := known.(*mysql.Servers)
@@ -286,7 +286,7 @@ func openFleet(cfg *config.Config, token string, ports *Ports, log *slog.Logger)
 	ports.Consensus, err = consensus.Start(consensus.Config{
 		Name: cfg.Node, Bind: cfg.Raft.Listen, Advertise: cfg.Self().Raft, Dir: cfg.DataDir, Log: log.With("part", "raft"),
 		Heartbeat: cfg.Raft.Heartbeat.D(), Election: cfg.Raft.Election.D(), Lease: cfg.Raft.Lease.D(),
-		Network: access.Network{Fleet: ports.Fleet},
+		Network: access.Network{Fleet: ports.Fleet}, Clock: func() time.Duration { return ports.Clock().Boot },
 	})
 	return err
 }

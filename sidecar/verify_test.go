@@ -1,12 +1,9 @@
 package sidecar
 
 import (
-	"context"
-	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
@@ -14,36 +11,6 @@ import (
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/test/fake"
 )
-
-func TestAStatementIsSentOnlyOnAYoungQuorumRound(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		raft := fake.NewRaft("n1")
-		may := ConfirmLeadership(&Ports{Consensus: raft, Clock: lease.GoClock()})
-		depose := func(err error) {
-			raft.Mu.Lock()
-			defer raft.Mu.Unlock()
-			raft.VerifyError = err
-		}
-		lost := errors.New("lost")
-		depose(lost)
-		if err := may(context.Background()); !errors.Is(err, lost) {
-			t.Errorf("the first one, without a round: %v", err)
-		}
-		depose(nil)
-		if err := may(context.Background()); err != nil {
-			t.Errorf("with a round: %v", err)
-		}
-		depose(lost)
-		<-time.After(quorumAge / 2)
-		if err := may(context.Background()); err != nil {
-			t.Errorf("within its age: %v", err)
-		}
-		<-time.After(quorumAge / 2)
-		if err := may(context.Background()); !errors.Is(err, lost) {
-			t.Errorf("after its age: %v", err)
-		}
-	})
-}
 
 func TestWhichServersAreAdmitted(t *testing.T) {
 	f := newFollower()

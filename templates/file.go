@@ -96,6 +96,9 @@ func (r *Runner) reloadIfDue(ctx context.Context, contents []byte) error {
 	if _, err := os.Stat(r.marker()); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+	if !r.awaitReload(ctx) {
+		return nil
+	}
 	if err := r.reload(ctx, contents); err != nil {
 		return err
 	}

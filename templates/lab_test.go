@@ -229,7 +229,8 @@ func TestSwitchWithoutConsul(t *testing.T) {
 		t.Error("a switch to the same writer ended a session")
 	}
 	// The same with the stats socket.
-	must(t, templates.Switch(w.ctx, w.cfg.Env["REMORA_HAPROXY_SOCKET"], "main", w.a))
+	must(t, templates.Switch(w.ctx, w.cfg.Env["REMORA_HAPROXY_SOCKET"], templates.Assignment{Cluster: "main",
+		Writer: w.a}))
 	if s := w.open(); s.server != w.a || now.alive() {
 		t.Errorf("a new session reached %s, want %s; the old one lives: %t", s.server, w.a, now.alive())
 	}
@@ -267,7 +268,7 @@ func TestSwitchSaysWhatIsWrong(t *testing.T) {
 		"evil writer":    {w.proxy.Socket, "main", "127.0.0.1:3306 x", nil},
 		"not an address": {w.proxy.Socket, "main", "localhost", nil},
 	} {
-		err := templates.Switch(w.ctx, test.socket, test.cluster, test.writer)
+		err := templates.Switch(w.ctx, test.socket, templates.Assignment{Cluster: test.cluster, Writer: test.writer})
 		if err == nil || test.want != nil && !errors.Is(err, test.want) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -275,7 +276,8 @@ func TestSwitchSaysWhatIsWrong(t *testing.T) {
 	must(t, w.proxy.Freeze())
 	ctx, cancel := context.WithTimeout(w.ctx, 200*time.Millisecond)
 	defer cancel()
-	if err := templates.Switch(ctx, w.proxy.Socket, "main", w.b); !errors.Is(err, templates.ErrSocket) {
+	if err := templates.Switch(ctx, w.proxy.Socket, templates.Assignment{Cluster: "main", Writer: w.b}); !errors.Is(err,
+		templates.ErrSocket) {
 		t.Errorf("frozen: %v", err)
 	}
 }

@@ -43,6 +43,7 @@ type Runner struct {
 	mu        sync.Mutex
 	status    Status
 	committed map[string]Assignment
+	switched  map[string]switched
 	fenced    map[string]bool // clusters that are fenced until the next Switch
 	news      chan struct{}   // closed and replaced when committed changes
 
@@ -55,7 +56,8 @@ func New(cfg Config) (*Runner, error) {
 		return nil, err
 	}
 	r := &Runner{cfg: cfg.withDefaults(), committed: map[string]Assignment{}, fenced: map[string]bool{},
-		news: make(chan struct{})}
+		switched: map[string]switched{},
+		news:     make(chan struct{})}
 	dest, err := filepath.Abs(cfg.Destination)
 	if err != nil {
 		return nil, fmt.Errorf("templates: destination %q: %w", cfg.Destination, err)
@@ -310,6 +312,9 @@ func (r *Runner) manager(ctx context.Context, relay string) (*manager.Runner, er
 		return nil, err
 	}
 	m.Env = map[string]string{"REMORA_CONSUL_PREFIX": r.cfg.Prefix}
+	if r.cfg.Socket != "" { // without it, a waiting connection would never learn the new writer
+		m.Env["REMORA_HAPROXY_WAIT"] = "true"
+	}
 	maps.Copy(m.Env, r.cfg.Env)
 	return m, nil
 }

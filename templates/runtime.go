@@ -37,16 +37,20 @@ const (
 // by name resolution.
 const maintenance = 0x01 | 0x02 | 0x20 | 0x40
 
+// draining is the bit of srv_admin_state for a server that gets no new connections.
+const draining = 0x08
+
 var clusterName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`)
 
-// Switch makes HAProxy send the writes of a cluster to writer (host:port). If writer is empty,
-// HAProxy sends them nowhere. The socket is that of HAProxy's master or its stats socket.
+// Switch makes HAProxy send the writes of a cluster to the writer of an assignment, or nowhere. The
+// socket is that of HAProxy's master or its stats socket.
 //
 // Switch sets the server to maintenance and ends its sessions before it changes the address, so
 // nobody continues to write to the old one. With the socket of the master, this includes workers
 // from before a reload. If the state is already as wanted, nothing happens and sessions continue.
 // The time limit is that of ctx.
-func Switch(ctx context.Context, socket, cluster, writer string) error {
+func Switch(ctx context.Context, socket string, a Assignment) error {
+	cluster, writer := a.Cluster, a.Writer
 	if !clusterName.MatchString(cluster) {
 		return fmt.Errorf("cannot update HAProxy: invalid cluster name %q", cluster)
 	}
@@ -59,8 +63,12 @@ func Switch(ctx context.Context, socket, cluster, writer string) error {
 		return fmt.Errorf("switch HAProxy: %w", err)
 	}
 	var errs []error
+	change := s.switchWorker
+	if a.Drains {
+		change, old = s.drainWorker, nil
+	}
 	for _, w := range workers {
-		errs = append(errs, s.switchWorker(ctx, w))
+		errs = append(errs, change(ctx, w))
 	}
 	for _, w := range old {
 		errs = append(errs, s.endOldSessions(ctx, w))
@@ -79,8 +87,8 @@ type haproxy struct {
 
 // serverState is a server in the output of `show servers state`.
 type serverState struct {
-	ip, port string
-	up       bool
+	ip, port   string
+	up, drains bool
 }
 
 // resolveWriter finds the IP address of the writer, because the socket accepts no names.
@@ -163,12 +171,14 @@ func (s *haproxy) switchWorker(ctx context.Context, worker string) error {
 	if err != nil {
 		return err
 	}
-	if s.ip == "" && !have.up || s.at(have) && have.up {
+	keepsSessions, said := s.at(have) && have.up, ""
+	if s.ip == "" && !have.up || keepsSessions && !have.drains {
 		return nil
 	}
-	said, err := s.close(ctx, worker)
-	if err != nil {
-		return err
+	if !keepsSessions {
+		if said, err = s.close(ctx, worker); err != nil {
+			return err
+		}
 	}
 	if s.ip != "" {
 		more, err := s.send(ctx, worker, fmt.Sprintf("set server %s addr %s port %s", s.server, s.ip, s.port),
@@ -182,12 +192,29 @@ func (s *haproxy) switchWorker(ctx context.Context, worker string) error {
 	switch {
 	case err != nil:
 		return err
-	case s.ip == "" && have.up, s.ip != "" && (!have.up || !s.at(have)):
+	case s.ip == "" && have.up, s.ip != "" && (!have.up || have.drains || !s.at(have)):
 		return fmt.Errorf("%w: the backend server points to %s and is %s; HAProxy replied: %q", ErrNotSwitched,
 			net.JoinHostPort(have.ip, have.port), map[bool]string{true: "up", false: "down"}[have.up],
 			phrase.Clip(strings.TrimSpace(said), quoteLimit))
 	}
 	return nil
+}
+
+// drainWorker gives the writer of one worker no new connections.
+func (s *haproxy) drainWorker(ctx context.Context, worker string) error {
+	have, err := s.state(ctx, worker)
+	if err != nil || !have.up || have.drains {
+		return err
+	}
+	said, err := s.send(ctx, worker, "set server "+s.server+" state drain")
+	if err != nil {
+		return err
+	}
+	if have, err = s.state(ctx, worker); err == nil && !have.drains {
+		err = fmt.Errorf("%w: the backend server still gets connections; HAProxy replied: %q", ErrNotSwitched,
+			phrase.Clip(said, quoteLimit))
+	}
+	return err
 }
 
 // endOldSessions ends the sessions of an old worker to another writer.
@@ -271,7 +298,8 @@ func (s *haproxy) state(ctx context.Context, worker string) (serverState, error)
 		if err != nil {
 			return serverState{}, fmt.Errorf("%w: unexpected srv_admin_state %q", ErrSocket, row["srv_admin_state"])
 		}
-		return serverState{ip: row["srv_addr"], port: row["srv_port"], up: admin&maintenance == 0}, nil
+		return serverState{ip: row["srv_addr"], port: row["srv_port"], up: admin&maintenance == 0,
+			drains: admin&draining != 0}, nil
 	}
 	return serverState{}, fmt.Errorf("%w: it said %q", ErrNoBackend, phrase.Clip(strings.TrimSpace(answer), quoteLimit))
 }

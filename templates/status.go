@@ -68,6 +68,9 @@ type Assignment struct {
 	Cluster string
 	Epoch   uint64
 	Writer  string // host:port, an IPv6 host in brackets; empty: no writer
+	// Drains says that there is no writer for new connections, but open ones may still use the last
+	// one.
+	Drains bool
 }
 
 func (a Assignment) String() string {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/internal/async"
@@ -12,6 +13,18 @@ import (
 
 // workerPoll is the interval at which the Runner checks for new workers after a reload.
 const workerPoll = 10 * time.Millisecond
+
+// A worker from before a reload accepts no new writer, so its waiting connections would fail. A
+// reload is therefore postponed after a switch: for waitLimit, after which connections stop waiting
+// in the shipped template, or for settleTime if there is a writer. They reach it in that time, and
+// a switchover usually pauses writes within that time after its first route.
+const waitLimit, settleTime = 10 * time.Second, time.Second
+
+// switched is what HAProxy got last through its socket.
+type switched struct {
+	Assignment
+	reloadAt time.Time // the earliest time of a reload
+}
 
 // ErrOlder is returned by Runner.Switch, which already knows a newer assignment.
 var ErrOlder = errors.New("a newer route already exists")
@@ -49,16 +62,49 @@ func (r *Runner) Fence(ctx context.Context, cluster string) error {
 	return r.socketSwitch(ctx, known)
 }
 
-// writer returns the server to which HAProxy may send the writes of an assignment. It returns false
-// if another assignment is committed.
-func (r *Runner) writer(a Assignment) (string, bool) {
+// allowed returns an assignment as HAProxy may get it. It returns false if another one is
+// committed.
+func (r *Runner) allowed(a Assignment) (Assignment, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.fenced[a.Cluster] {
-		return "", true
+		return Assignment{Cluster: a.Cluster}, true
 	}
 	known, ok := r.committed[a.Cluster]
-	return a.Writer, !ok || known == a
+	return a, !ok || known == a
+}
+
+// noteSwitch postpones the next reload if an assignment is new to HAProxy.
+func (r *Runner) noteSwitch(a Assignment) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	last, ok := r.switched[a.Cluster]
+	switch {
+	case !ok && a.Writer != "", last.Assignment == a:
+	case a.Writer == "":
+		last.reloadAt = time.Now().Add(waitLimit)
+	default:
+		last.reloadAt = time.Now().Add(settleTime)
+	}
+	last.Assignment = a
+	r.switched[a.Cluster] = last
+}
+
+// awaitReload waits until no connection waits for a writer. It returns false if a newer file will
+// follow, or if ctx has ended.
+func (r *Runner) awaitReload(ctx context.Context) bool {
+	isPostponed := func() bool {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return slices.ContainsFunc(slices.Collect(maps.Values(r.switched)),
+			func(s switched) bool { return time.Now().Before(s.reloadAt) })
+	}
+	for isPostponed() {
+		if r.behind() != "" || !async.Sleep(ctx, 5*workerPoll) {
+			return false
+		}
+	}
+	return true
 }
 
 // known returns the committed assignments, and a channel that is closed when they change.
@@ -76,14 +122,18 @@ func (r *Runner) socketSwitch(ctx context.Context, a Assignment) error {
 	}
 	r.socket.Lock()
 	defer r.socket.Unlock()
-	writer, ok := r.writer(a)
+	a, ok := r.allowed(a)
 	if !ok {
 		return nil
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, r.cfg.SocketTimeout,
 		fmt.Errorf("no response within %v", r.cfg.SocketTimeout))
 	defer cancel()
-	return Switch(ctx, r.cfg.Socket, a.Cluster, writer)
+	err := Switch(ctx, r.cfg.Socket, a)
+	if err == nil {
+		r.noteSwitch(a)
+	}
+	return err
 }
 
 // switchAhead switches HAProxy through its socket before the new file is in place. That is faster,

@@ -17,7 +17,7 @@ func TestAThousandClusters(t *testing.T) {
 	p := open(t, m, "/ui/login", desktop)
 	p.sees("Log in")
 	spent := p.measure()
-	p.click("Remora")
+	eval[bool](p, "history.pushState(null, '', '/ui/'), dispatchEvent(new PopStateEvent('popstate'))")
 	p.sees("shop-0000", "Recent events")
 	first := spent()
 	if rows := eval[int](p, "document.querySelectorAll('tr[data-row]').length"); rows > 100 {

@@ -136,6 +136,14 @@ func (s *Server) Run() string {
 // RestartedSince says that the server is in another run than a known one.
 func (s *Server) RestartedSince(run string) bool { return s != nil && s.state.RestartedSince(run) }
 
+// RoundTrip returns the longest round trip from a sidecar to the server; zero if none is known.
+func (s *Server) RoundTrip() topology.Duration {
+	if s == nil {
+		return 0
+	}
+	return (&topology.Instance{Views: s.Views}).RoundTrip()
+}
+
 // Writable says that the server is not read-only.
 func (s *Server) Writable() bool { return s != nil && s.state.Writable() }
 

@@ -126,7 +126,7 @@ func TestSetWritableRefusesASecondWriterEvenWithConsent(t *testing.T) {
 		"it is safe":            {readOnly().paused(0), "", ""},
 		"it is writable":        {three(), "target", "target"},
 		"a replica is writable": {readOnly().change("b", func(st *topology.State) { st.ReadOnly = false }), "writable", "writable"},
-		"a writable one is overloaded": {readOnly().change("b", func(st *topology.State) { st.ReadOnly = false }).stuck("b"),
+		"a writable one is overloaded": {readOnly().change("b", func(st *topology.State) { st.ReadOnly = false }).stuck("b", "too many connections"),
 			"writable", "writable"},
 		"a replica has more":    {three().change("a", restartedWithout("0-1-95")), "last_copy", ""},
 		"a failover is running": {three().kill("a").begin(), "open_intent", "open_intent"},

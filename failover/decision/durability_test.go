@@ -78,7 +78,7 @@ func TestTheDurabilityFenceReplacesTheWaitForASilentProxy(t *testing.T) {
 // it was stopped and read again.
 func TestReplicasThatMayHaveAcknowledgedMoreAreStoppedFirst(t *testing.T) {
 	unreached := func(stopped ...string) *build { // all proxies have applied the epoch, and isEarly is false
-		b := stale().acknowledge().stop(stopped...).pass(plan.Promptly)
+		b := stale().acknowledge().stop(stopped...).pass(plan.Grace)
 		b.proxyOf("s2").LeaseExpired = true
 		return b
 	}
@@ -140,7 +140,7 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 		{"it was read before it became primary", nil, []string{"b", "c"}, func(b *build) { b.inst("a").ReadAt = noon.Add(-2 * time.Hour) }, "its semi-sync settings are unknown"},
 		{"it may be degraded", func(b *build) { b.c.Policy.SemiSync.Blocked = policy.BlockedDegrade }, []string{"b", "c"}, nil, "Remora may have lowered its semi-sync wait count"},
 		{"the proxy is heard", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false }, "ProxySQL on s2 must first stop"},
-		{"and does not acknowledge for long", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false; b.pass(plan.Promptly) }, ""},
+		{"and does not acknowledge for long", nil, []string{"b", "c"}, func(b *build) { b.proxyOf("s2").Silent = false; b.pass(plan.Grace) }, ""},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -162,7 +162,7 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 				if next := plan.Remaining(b.assessed())[0]; len(next) != 1 || next[0].Act != failover.CloseProxies {
 					t.Errorf("after the promotion, the next stage is %v", next)
 				}
-				route := plan.Remaining(assess.Of(&b.pass(plan.Promptly).c))[0][0]
+				route := plan.Remaining(assess.Of(&b.pass(plan.Grace).c))[0][0]
 				if route.Act != failover.CommitRoute || !strings.Contains(route.Reason, "s2 has not confirmed") {
 					t.Errorf("after the time limit, the next step is %s: %s", route, route.Reason)
 				}
@@ -232,7 +232,7 @@ func TestAStopThatARestartCanUndo(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := stale(func(b *build) { b.replica("d").semiSync(1) }).acknowledge().stop("b", "c", "d").open("b")
 			b.effect(failover.Step{Act: failover.Repoint, Target: at("c"), Source: at("b")})
-			b.pass(plan.Promptly).proxyOf("s2").Silent = false
+			b.pass(plan.Grace).proxyOf("s2").Silent = false
 			b.c.LeaseTime = topology.Duration(leaseTime)
 			for _, change := range tt.changes {
 				change(b)
@@ -289,7 +289,7 @@ func TestAnAnsweringPrimaryBecomesReadOnlyBeforeItsReplicasStop(t *testing.T) {
 		t.Errorf("the first stage is %s", first)
 	}
 	want := "proxies: writer fenced, stop the IO thread on b:3306, stop the IO thread on c:3306, set a:3306 read-only"
-	if first := plan.Remaining(assess.Of(&b.pass(plan.Promptly).c))[0]; first.String() != want {
+	if first := plan.Remaining(assess.Of(&b.pass(plan.Grace).c))[0]; first.String() != want {
 		t.Errorf("when it is not closed for long, the first stage is %s", first)
 	}
 }
@@ -375,7 +375,7 @@ func TestWhenAReplicaMovesDuringThePromotion(t *testing.T) {
 		"both fences hold":     {func(*build) {}, during},
 		"a sidecar is silent":  {func(b *build) { b.proxyOf("s2").Silent = true }, before},
 		"there are no proxies": {func(b *build) { b.c.Snapshot.Proxies = nil }, before},
-		"the failover is slow": {func(b *build) { b.pass(plan.Promptly) }, before},
+		"the failover is slow": {func(b *build) { b.pass(plan.Grace) }, before},
 		"a replica is unknown": {func(b *build) { b.inst("a").State.SemiSync.Clients = 3 }, before},
 	} {
 		b := primary("a").replica("b").replica("c").semiSync(1).kill("a").begin().acknowledge().stop("b", "c")

@@ -38,7 +38,7 @@ func TestDeadlinesUseTheClockOfTheLeader(t *testing.T) {
 }
 
 func TestReadingsUseTheClockOfTheLeader(t *testing.T) {
-	b := behind(stale()).acknowledge().stop("b", "c").pass(plan.Promptly)
+	b := behind(stale()).acknowledge().stop("b", "c").pass(plan.Grace)
 	if first := plan.Remaining(b.assessed())[0]; first[0].Act == failover.CloseProxies {
 		t.Errorf("it waits: %s", first[0].Reason)
 	}

@@ -53,7 +53,7 @@ var rules = map[failover.EffectKind]func(*check) (message string, no *failover.R
 // Check returns the step with its effects and its limits, and the reason why it must not run now.
 func Check(c *assess.Cluster, step failover.Step, consent Consent) (failover.Step, *failover.Refusal) {
 	k := &check{Cluster: c, Consent: consent, step: step, server: c.Server(step.Target)}
-	k.step.Effects, k.step.Limits = nil, failover.Limits{}
+	k.step.Effects, k.step.Limits = nil, failover.Limits{RoundTrip: k.server.RoundTrip()}
 	var refusal *failover.Refusal
 	for _, kind := range step.Act.Info().Effects {
 		if !k.server.WasRead() { // only steps that wait or fence are planned for it

@@ -20,12 +20,14 @@ import (
 // that still sends writes to the old primary does no harm, and the failover need not wait for it.
 // At least one of the stopped replicas has every transaction that was acknowledged before.
 
-// Promptly is how long a failover with semi-sync waits for steps that are useful but not necessary:
-// that proxies acknowledge, that replicas stop, that the old primary becomes read-only.
-const Promptly = 500 * time.Millisecond
+// Grace is how long a failover with semi-sync waits on loopback for steps that are useful but not
+// necessary: that proxies acknowledge, that replicas stop, that the old primary becomes read-only.
+const Grace = 500 * time.Millisecond
 
-// isEarly says that the recovery started less than `promptly` ago.
-func isEarly(p *Planner) bool { return p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Promptly)) }
+func (p *Planner) grace() time.Duration { return topology.Allow(Grace, p.Server(p.In.To).RoundTrip()) }
+
+// isEarly says that the failover still waits for the steps of [Grace].
+func isEarly(p *Planner) bool { return p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(p.grace())) }
 
 // stopSteps stop replication from the old primary, so that it can commit nothing more. An old
 // primary that answers first gets time to become read-only: its replicas then receive its last
@@ -63,8 +65,7 @@ func stopStep(p *Planner, i *assess.Server) (failover.Step, bool) {
 		return failover.Step{}, false
 	}
 	return failover.Step{
-		Act: failover.StopReceiving, Target: i.Addr, Source: source,
-		Wait: policy.Duration(failover.StopReceiving.Info().Limit), Optional: true,
+		Act: failover.StopReceiving, Target: i.Addr, Source: source, Optional: true,
 		Reason: fmt.Sprintf("%s must stop acknowledging writes from %s", i.Addr, p.In.From),
 	}, true
 }
@@ -116,7 +117,7 @@ func (p *Planner) secureFence() {
 		return
 	}
 	// A silent proxy is soon fenced, so until then no backup is ended and no replica is detached.
-	isUrgent := p.Snapshot.TakenAt.Sub(p.RecoveryStart()) > p.LeaseTime.D()+Promptly
+	isUrgent := p.Snapshot.TakenAt.Sub(p.RecoveryStart()) > p.LeaseTime.D()+p.grace()
 	var steps []failover.Step
 	for _, i := range stopped {
 		switch step, ok := p.release(i); {

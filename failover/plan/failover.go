@@ -148,7 +148,7 @@ func attachBeside(p *Planner) (steps []failover.Step) {
 	last := len(p.stages) - 1
 	switch {
 	case last < 0 || slices.ContainsFunc(p.stages[last], isOther):
-	case p.In.Kind != failover.KindFailover || !p.by.isFree() || !isEarly(p) || !p.Dead(p.In.From):
+	case p.In.Kind != failover.KindFailover || !p.by.isFree() || !p.Dead(p.In.From):
 	case last == 0 && p.WhyMayCommit() != "": // a forecast assumes that the earlier stages establish the fence
 	case len(p.Snapshot.Proxies) == 0 ||
 		slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool { return x.Silent }):

@@ -162,9 +162,8 @@ func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []failover.Step) {
 			"for repointing", a))}, nil
 	case old.IO != topology.ThreadNo || p.IsUnsettled(r):
 		stop = []failover.Step{{
-			Act: failover.StopReceiving, Target: a, Source: old.Addr, Wait: policy.Duration(failover.StopReceiving.Info().Limit),
-			Optional: true,
-			Reason:   fmt.Sprintf("%s will replicate from %s and stop acknowledging writes from %s", a, p.In.To, p.In.From),
+			Act: failover.StopReceiving, Target: a, Source: old.Addr, Optional: true,
+			Reason: fmt.Sprintf("%s will replicate from %s and stop acknowledging writes from %s", a, p.In.To, p.In.From),
 		}}
 	}
 	return stop, levelReplicas(r, to), move

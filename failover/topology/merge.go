@@ -71,6 +71,7 @@ func mergeAll(taken time.Time, known []Addr, observers []string, views []View, o
 func mergeOne(taken time.Time, addr Addr, observers []string, of map[string]View, opt MergeOptions) Instance {
 	inst := Instance{Addr: addr, Identity: opt.Members.Identities[addr], Reach: Unclear}
 	var answered, alive, dead int
+	var began time.Time // of inst.State
 	looked := map[string]bool{}
 	// The order is fixed, so that the result is the same if two readings have the same time.
 	names := slices.AppendSeq(make([]string, 0, len(of)), maps.Keys(of))
@@ -78,8 +79,8 @@ func mergeOne(taken time.Time, addr Addr, observers []string, of map[string]View
 	inst.Views = slices.Grow(inst.Views, len(of))
 	for _, observer := range names {
 		v := of[observer]
-		if v.State != nil && (inst.State == nil || v.StateAt.After(inst.ReadAt)) {
-			inst.State, inst.ReadAt = v.State, v.StateAt
+		if v.State != nil && (inst.State == nil || v.readingBegan().After(began)) {
+			inst.State, inst.ReadAt, began = v.State, v.StateAt, v.readingBegan()
 		}
 		fresh := taken.Sub(v.At) <= opt.Fresh.D()
 		if !fresh {

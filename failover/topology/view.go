@@ -32,12 +32,36 @@ type View struct {
 	// Errno is the number of the error, if the server returned one.
 	Errno int      `json:"errno,omitempty"`
 	Took  Duration `json:"took,omitempty"`
+	// RoundTrip is the time of the fastest recent probes of this observer; zero before the first
+	// answer.
+	RoundTrip Duration `json:"round_trip,omitempty"`
 
 	// State is the last complete reading of this observer, or nil. StateAt is its time. It can be
 	// older than At.
 	State *State `json:"state,omitempty"`
 	// StateAt is the time of State. It can be older than At.
 	StateAt time.Time `json:"state_at,omitzero"`
+}
+
+// Allow returns the time limit for work on a server: its limit on loopback, and 30 round trips. The
+// longest sequences, a rehearsal and the handshake of a replica, need fewer.
+func Allow(limit time.Duration, roundTrip Duration) time.Duration { return limit + 30*roundTrip.D() }
+
+// RoundTrip returns the longest round trip from a sidecar to the instance; zero if none is known.
+func (i *Instance) RoundTrip() (longest Duration) {
+	for _, v := range i.Views {
+		longest = max(longest, v.RoundTrip)
+	}
+	return longest
+}
+
+// readingBegan returns when the observer asked for State. A reading that began later can have ended
+// earlier, because observers have different distances.
+func (v View) readingBegan() time.Time {
+	if v.Reach != Answered {
+		return v.StateAt
+	}
+	return v.StateAt.Add(-v.Took.D())
 }
 
 // Alive says that a server answered, even if the answer was an error.

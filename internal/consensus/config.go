@@ -43,6 +43,9 @@ type Config struct {
 	TrailingLogs      uint64
 
 	Log *slog.Logger // nil: no log
+	// Clock measures the age of quorum rounds. It must continue while the host is suspended; nil: the
+	// clock of Go, which does not.
+	Clock func() time.Duration
 
 	// Network carries Raft's connections; nil: TCP.
 	Network Network
@@ -80,6 +83,9 @@ func (c Config) Defaults() Config {
 	set(&c.TrailingLogs, 512)
 	set(&c.Log, slog.New(slog.DiscardHandler))
 	set(&c.Network, Network(tcp{}))
+	if began := time.Now(); c.Clock == nil {
+		c.Clock = func() time.Duration { return time.Since(began) }
+	}
 	if c.decode == nil {
 		c.decode = ledger.DecodeCommand
 	}

@@ -17,6 +17,7 @@ import (
 type transport struct {
 	*raft.NetworkTransport
 	rounds *rounds
+	clock  func() time.Duration
 	book   *addressBook
 	inbox  *inbox
 
@@ -35,6 +36,7 @@ func newTransport(cfg Config, s *stream) *transport {
 			Logger:  hclogger(cfg.Log),
 		}),
 		rounds: newRounds(),
+		clock:  cfg.Clock,
 		book:   &s.book,
 		beats:  map[raft.ServerID]chan struct{}{},
 	}
@@ -50,10 +52,10 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if t.isSilent() {
 		return errSilent
 	}
-	beat, round := t.nextBeat(id), t.rounds.now()
+	beat, round, sent := t.nextBeat(id), t.rounds.now(), t.clock()
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
 	if err == nil && resp.Success && resp.Term == args.Term {
-		t.rounds.answered(id, answer{term: args.Term, round: round, at: time.Now()})
+		t.rounds.answered(id, answer{term: args.Term, round: round, sent: sent, at: time.Now()})
 	}
 	switch heartbeat := isHeartbeat(args); {
 	case heartbeat && err == nil:

@@ -39,6 +39,20 @@ func (n *Node) Verify(ctx context.Context) error {
 	}
 }
 
+// Confirm is [Node.Verify] with a shared quorum round. It returns at once if a majority has
+// answered messages that were sent within two thirds of Config.Heartbeat, which Raft's heartbeats
+// usually ensure. These followers vote for no other node during Config.Heartbeat, unless they
+// restart or the leadership is transferred. So Confirm limits what a former leader does, but proves
+// nothing.
+func (n *Node) Confirm(ctx context.Context) error {
+	answers, _ := n.trans.rounds.answers()
+	recent := answer{term: n.raft.CurrentTerm(), sent: n.cfg.Clock() - n.cfg.Heartbeat*2/3}
+	if n.IsLeader() && n.majority(answers, recent) {
+		return nil
+	}
+	return n.Verify(ctx)
+}
+
 // majority reports whether most voters, including this node, have given the wanted answer.
 func (n *Node) majority(answers map[raft.ServerID]answer, want answer) bool {
 	voters, agree := 0, 0
@@ -48,7 +62,7 @@ func (n *Node) majority(answers map[raft.ServerID]answer, want answer) bool {
 		}
 		voters++
 		got := answers[s.ID]
-		if string(s.ID) == n.cfg.ID || got.term == want.term && got.round >= want.round {
+		if string(s.ID) == n.cfg.ID || got.term == want.term && got.round >= want.round && got.sent >= want.sent {
 			agree++
 		}
 	}
@@ -66,6 +80,7 @@ type rounds struct {
 // answer means that a peer has accepted a message of this term, which was sent in this round.
 type answer struct {
 	term, round uint64
+	sent        time.Duration // by Config.Clock
 	at          time.Time
 }
 

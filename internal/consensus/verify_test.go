@@ -3,6 +3,7 @@ package consensus
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -65,5 +66,26 @@ func TestMajority(t *testing.T) {
 		if got := leader.majority(tc.answers, want); got != tc.want {
 			t.Errorf("%s: %v, want %v", name, got, tc.want)
 		}
+	}
+}
+
+// Confirm shares the heartbeats, but not for as long as the followers wait for an election.
+func TestConfirmTakesOnlyRecentAnswers(t *testing.T) {
+	var now atomic.Int64
+	c := newCluster(t, 3, func(c *Config) {
+		c.Heartbeat, c.Election, c.Lease = time.Second, time.Second, time.Second
+		c.Clock = func() time.Duration { return time.Duration(now.Load()) }
+	}).start()
+	leader, _ := c.leader()
+	if err := leader.Verify(bounded(t)); err != nil {
+		t.Fatal(err)
+	}
+	c.net.isolate(leader.cfg.Name)
+	if err := leader.Confirm(bounded(t)); err != nil {
+		t.Errorf("after a quorum round: %v", err)
+	}
+	now.Add(int64(time.Second)) // as after a suspension of the host
+	if err := leader.Confirm(bounded(t)); !errors.Is(err, ErrNotLeader) {
+		t.Errorf("with old answers: %v", err)
 	}
 }

@@ -69,7 +69,7 @@ func (a *actor) resumeSemiSync(ctx context.Context) {
 // withNewConnection does something over another connection, because that of the act waits or is
 // broken. It first ends statements that were not answered, and may take longer than the act.
 func (a *actor) withNewConnection(ctx context.Context, do func(context.Context, *actor) error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawLimit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.allow(withdrawLimit))
 	defer cancel()
 	other := &actor{op: a.op, addr: a.addr, cfg: a.cfg, confirm: a.confirm, lost: a.lost, limits: a.limits, log: a.log}
 	if err := other.connect(ctx); err != nil {

@@ -28,6 +28,8 @@ type Config struct {
 	PublicKeys string `yaml:"public_keys" json:"public_keys"`
 	// Budget is shared by the probers of a cluster. They take it from this value, not from Latest.
 	Budget *Budget `yaml:"-" json:"-"`
+	// Results passes the last readings of steps to the probers of a cluster, in the same way.
+	Results *Results `yaml:"-" json:"-"`
 	// Lists says whether the operator allows a server to receive passwords. Nil allows every server.
 	Lists func(topology.Addr) bool `yaml:"-" json:"-"`
 	// ReplicationTLS is for servers that have no TLS options for replication, such as an old

@@ -96,9 +96,7 @@ func (a *actor) stopReceivers(ctx context.Context, r *dialect.Reading) (*dialect
 				return r, err
 			}
 		}
-		if err := a.stop(ctx, r, c, a.session.dialect.StopReceiver(c.Channel)); err != nil {
-			return r, err
-		}
+		a.queueStop(r, c, a.session.dialect.StopReceiver(c.Channel), killedThreadTimeout)
 	}
 	if !receiving {
 		return r, nil
@@ -183,9 +181,10 @@ func (a *actor) catchUp(ctx context.Context, step failover.Step) error {
 	if !step.Position.IsZero() {
 		return a.awaitPosition(ctx, step.Position)
 	}
-	r, err := a.read(ctx)
+	wake, _ := a.session.dialect.WaitFor(step.Until, waitSlice)
+	r, err := a.readAfter(ctx, wake)
 	if err != nil {
-		return err
+		return a.fail(sqltext.Plain("status query"), err)
 	}
 	_, err = a.applied(ctx, r, "execute "+step.Until.Heads().String(), step.Until, func(r *dialect.Reading) bool {
 		return r.State.HasApplied(step.Until)
@@ -219,7 +218,7 @@ func (a *actor) applied(ctx context.Context, r *dialect.Reading, what string, un
 			delay = min(2*delay, pollMost)
 		}
 		asked := time.Now()
-		next, err := a.session.readAfter(ctx, wake)
+		next, err := a.readAfter(ctx, wake)
 		early = wake != "" && time.Since(asked) < waitSlice/2
 		if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 			return r, a.unapplied(r, what, watch.obstacle, err)

@@ -66,7 +66,8 @@ func TestASlowTestWriteEndsNoSession(t *testing.T) {
 	s := startReplication(t, lab.Spec{Servers: 1}).Primary()
 	idle := sessionOf(t, s, lab.AppUser)
 	must(t, servers(t, testConfig()).as(testContext(t), "test", addr(s), func(ctx context.Context, a *actor) error {
-		return a.commitRow(ctx, "DO SLEEP(0.4)")
+		_, err := a.commitRow(ctx, "DO SLEEP(0.4)")
+		return err
 	}))
 	do(t, idle, "SELECT 1")
 }

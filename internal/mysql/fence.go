@@ -45,39 +45,38 @@ func (a *actor) makeReadOnly(ctx context.Context) error {
 func (a *actor) endWrites(ctx context.Context) error {
 	set := a.session.dialect.SetReadOnly(true)
 	// In whole seconds, at least one; ctx ends the wait earlier.
-	limit := sqltext.Plain("SET SESSION lock_wait_timeout=%d", sqltext.WholeSeconds(timeLeft(ctx)))
-	if err := a.do(ctx, limit); err != nil {
+	a.queue(sqltext.Plain("SET SESSION lock_wait_timeout=%d", sqltext.WholeSeconds(timeLeft(ctx))), set)
+	queries := []string{runningEvents}
+	if !a.limits.KeepsClients {
+		queries = append(queries, a.session.dialect.Texts().Sessions)
+	} else if !a.isIdle {
+		queries = append(queries, lockingTransactions)
+	}
+	r, err := a.changeRole(ctx, func(ctx context.Context, done <-chan error) error {
+		err := a.awaitReadOnly(ctx, done)
+		if err != nil {
+			a.resumeSemiSync(ctx) // before the statement is ended: nobody commits while read_only waits
+		}
 		return err
+	}, queries...)
+	switch {
+	case err != nil:
+	case !a.session.dialect.IsReadOnly(r.State):
+		err = a.failed("the server is not read-only, although %q succeeded; someone else must have made it "+
+			"writable again", set.Redacted)
+	default:
+		if err = a.endAll(ctx); err == nil {
+			return nil
+		}
 	}
-	if err := a.allowed(ctx); err != nil {
-		return a.fail(set, err)
-	}
-	done, restore := make(chan error, 1), a.session.DiscardIfCancelled()
-	go func() { done <- a.session.Exec(ctx, set.SQL) }()
-	err := a.awaitReadOnly(ctx, done)
-	if restore(); err != nil {
-		a.resumeSemiSync(ctx) // first: nobody commits while read_only waits
-		a.noteUnanswered(a.session, set, err)
-		return a.fail(set, err)
-	}
-	if err := a.endAll(ctx, set); err != nil {
+	if r != nil {
 		a.resumeSemiSync(ctx)
-		return err
 	}
-	return nil
+	return err
 }
 
-// endAll verifies that the server is read-only and ends the sessions of applications.
-func (a *actor) endAll(ctx context.Context, set sqltext.Statement) error {
-	ask := sqltext.Plain("%s", a.session.dialect.Texts().ReadOnly)
-	answers, err := a.session.Query(ctx, ask.SQL)
-	if err != nil {
-		return a.fail(ask, err)
-	}
-	if len(answers) != 1 || !answers[0].First().On("closed") {
-		return a.failed("the server is not read-only, although %q succeeded; someone else must have made it "+
-			"writable again", set.Redacted)
-	}
+// endAll ends the sessions of applications on a server that has just become read-only.
+func (a *actor) endAll(ctx context.Context) error {
 	spared, limit := a.sparedSessions(ctx), answersMost
 	if spared == nil {
 		return nil
@@ -135,7 +134,7 @@ func (a *actor) endUnanswered(ctx context.Context, readOnlyFor time.Duration, sp
 
 // awaitReadOnly waits for the statement and ends the sessions that delay it.
 func (a *actor) awaitReadOnly(ctx context.Context, done <-chan error) error {
-	tick := time.NewTicker(a.cfg.KillAfter.D())
+	tick := time.NewTicker(a.firstLook())
 	defer tick.Stop()
 	var helper *session
 	defer func() { helper.Close() }()
@@ -195,6 +194,7 @@ func (a *actor) end(ctx context.Context, s *session, sessions []process) (ended 
 	defer s.DiscardIfCancelled()()
 	for len(sessions) > 0 {
 		batch := sessions[:min(len(sessions), killsAtOnce)]
+		a.result = stepResult{} // these sessions may have written since
 		if err := a.allowed(ctx); err != nil {
 			return ended, a.fail(s.dialect.Kill(batch[0].id), err)
 		}

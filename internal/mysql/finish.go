@@ -8,7 +8,6 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
-	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
 
 const (
@@ -27,25 +26,10 @@ const (
 // planned change sets it read-only. The proxies send no new ones. Unless they are drained, it also
 // waits for sessions that keep their connection to become idle.
 func (a *actor) finish(ctx context.Context, patience time.Duration, isDrained bool) error {
-	if a.isIdle = isDrained && a.hasNoWork(ctx); a.isIdle { // the usual case, which needs no second session
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	looker, err := a.open(ctx) // the end of ctx ends its connection
-	if err != nil {
-		return a.fail(sqltext.Statement{}, err)
-	}
-	defer func() { looker.Close() }()
-	other := *a
-	other.session = looker
 	var working []uint64 // sessions that have worked without a pause since the start
 	for began, first := time.Now(), true; ; first = false {
-		sessions, err := other.working(ctx)
+		sessions, err := a.working(ctx)
 		if err != nil {
-			if ctx.Err() != nil {
-				return nil // the time limit
-			}
 			return err
 		}
 		moving := false
@@ -57,19 +41,14 @@ func (a *actor) finish(ctx context.Context, patience time.Duration, isDrained bo
 			}
 			moving = moving || works || p.since < idleLeast
 		}
+		a.isIdle = isDrained && !slices.ContainsFunc(sessions, process.isWorking)
 		if working = still; len(working) == 0 && (isDrained || !moving || time.Since(began) > idleMost) {
 			return nil
 		}
-		if !async.Sleep(ctx, finishPoll) {
+		if time.Since(began) >= patience || !async.Sleep(ctx, finishPoll) {
 			return nil
 		}
 	}
-}
-
-// hasNoWork says that no session of an application works. It is false after an error.
-func (a *actor) hasNoWork(ctx context.Context) bool {
-	sessions, err := a.working(ctx)
-	return err == nil && !slices.ContainsFunc(sessions, process.isWorking)
 }
 
 const (
@@ -78,12 +57,10 @@ const (
 	shortPoll = 20 * time.Millisecond
 )
 
-const opAwaitTransactions = "wait for transactions"
-
 // AwaitShortTransactions returns when all transactions and statements of applications on a server
 // are younger than 0.1 s, so that a switchover can pause writes until they end.
 func (s *Servers) AwaitShortTransactions(ctx context.Context, addr topology.Addr) error {
-	return s.as(ctx, opAwaitTransactions, addr, func(ctx context.Context, a *actor) error {
+	return s.as(ctx, "wait for transactions", addr, func(ctx context.Context, a *actor) error {
 		began := map[uint64]time.Time{} // zero: not known, because it was open at the start
 		for first := true; ; first = false {
 			sessions, err := a.working(ctx)
@@ -125,6 +102,7 @@ func (p process) isWorking() bool {
 func (a *actor) working(ctx context.Context) ([]process, error) {
 	d := a.session.dialect
 	query, withTransaction := d.OpenTransactions()
+	a.askAhead(ctx, query, d.Texts().Sessions)
 	res, err := a.ask(ctx, query)
 	if err != nil {
 		return nil, err

@@ -90,17 +90,15 @@ func (k *keptSessions) put(a topology.Addr, s *session) {
 		k.of = map[topology.Addr]*session{}
 	}
 	k.of[a].Close()
-	k.of[a], s.keptAt = s, time.Now()
+	k.of[a] = s
 }
 
-// closeIdle closes the session of a server if nobody has used it for the given time.
-func (k *keptSessions) closeIdle(a topology.Addr, idle time.Duration) {
+// isOpenSince says that a server has a working session that was opened at the given time or later.
+func (k *keptSessions) isOpenSince(a topology.Addr, since time.Time) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if s := k.of[a]; s != nil && time.Since(s.keptAt) >= idle {
-		s.Close()
-		delete(k.of, a)
-	}
+	s := k.of[a]
+	return s != nil && !s.Broken() && !s.opened.Before(since)
 }
 
 // CloseHeartbeatSessions closes the idle sessions for heartbeats, except those of some servers.

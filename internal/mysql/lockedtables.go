@@ -2,12 +2,12 @@ package mysql
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // tablesInUse lists the tables that a session reads or has locked. A lock can outlast its
@@ -18,32 +18,20 @@ const tablesInUse = "SHOW OPEN TABLES WHERE In_use > 0 AND `Database` NOT IN ('m
 // tablesTested limits the tables that a promotion tests.
 const tablesTested = 200
 
-// unlockTables ends the sessions that prevent writes to single tables. The servers do not report
-// who locked a table, so an empty DELETE tests it: it waits for a lock, but not for reads from
-// InnoDB.
-func (a *actor) unlockTables(ctx context.Context) error {
+// tableTests returns statements that wait while a session prevents writes to single tables. The
+// servers do not report who locked a table, so an empty DELETE tests it: it waits for a lock, but
+// not for reads from InnoDB.
+func (a *actor) tableTests(ctx context.Context) ([]string, error) {
 	used, err := a.session.QueryOne(ctx, tablesInUse)
 	if err != nil && client.ErrorNumber(err) == 0 {
-		return a.fail(sqltext.Plain(tablesInUse), err)
+		return nil, a.fail(sqltext.Plain(tablesInUse), err)
 	}
 	if err != nil {
 		a.log.Warn("locked tables not readable", "error", err)
 	}
-	if len(used) == 0 {
-		return nil
-	}
-	test := slices.Clone(testSession)
-	for _, table := range used[:min(len(used), tablesTested)] {
-		test = append(test, "DELETE FROM "+tableName(table)+" WHERE FALSE")
-	}
-	return a.withNewConnection(ctx, func(ctx context.Context, other *actor) error {
-		err := other.commitRow(ctx, strings.Join(test, "; "))
-		if n := client.ErrorNumber(err); n != 0 && n != client.LockWaitTimeout { // the DELETE may also fail for other reasons
-			a.log.Warn("table locks not tested", "error", err)
-			return nil
-		}
-		return err
-	})
+	return xslices.Map(used[:min(len(used), tablesTested)], func(table sqltext.Row) string {
+		return "DELETE FROM " + tableName(table) + " WHERE FALSE"
+	}), nil
 }
 
 // hasLockedTable says that a lock on a table makes writes wait. It writes nothing, and gives up

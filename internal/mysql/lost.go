@@ -90,7 +90,7 @@ func (a *actor) cleanUp(ctx context.Context) {
 	if !a.hasLost && a.restart == (sqltext.Statement{}) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawLimit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.allow(withdrawLimit))
 	defer cancel()
 	other := &actor{op: a.op, addr: a.addr, cfg: a.cfg, lost: a.lost, log: a.log, confirm: a.confirm}
 	err := other.connect(ctx)

@@ -245,7 +245,7 @@ func (a *actor) endLockHolders(ctx context.Context) (stop func()) {
 		other.session = nil
 		defer func() { other.session.Close() }()
 		spared := slices.Clone(a.keep())
-		for locked := 0; async.Sleep(ctx, a.cfg.KillAfter.D()); {
+		for locked := 0; async.Sleep(ctx, other.firstLook()); {
 			if other.session == nil && other.connect(ctx) != nil {
 				return
 			}

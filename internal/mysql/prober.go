@@ -32,6 +32,7 @@ type Prober struct {
 	failures    int
 	state       *topology.State
 	stateAt     time.Time
+	took        time.Duration // of the last probe with a round trip
 	silences    silences
 	stall       topology.Stall
 	log         logCheck
@@ -100,15 +101,23 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 	}
 	p.begin(cancel)
 	defer p.begin(nil)
-	r, err := p.readLimited(ctx, light)
+	var err error
+	r := p.resultOfStep()
+	isOfStep := r != nil
+	if !isOfStep {
+		r, err = p.readLimited(ctx, light)
+		p.took = p.now().Sub(start)
+	}
 	v := topology.View{Observer: p.observer, Instance: p.addr, At: p.now(), Reach: client.Reach(err)}
-	v.Took = topology.Duration(v.At.Sub(start))
+	if !isOfStep {
+		v.Took = topology.Duration(p.took)
+	}
 	switch {
 	case err == nil:
 		if r != nil {
 			p.session.showFirstWorkerError(ctx, r)
 			p.session.discountEndingClients(ctx, r, p.state)
-			p.log.note(v.At, r.State, func() (sqltext.Result, error) { return p.session.readLogEnd(ctx, v.Took.D()) })
+			p.log.note(v.At, r.State, func() (sqltext.Result, error) { return p.session.readLogEnd(ctx, p.took) })
 			p.gap.note(r.State, r.Logged())
 			p.silences.note(v.At, r)
 			p.lasting.note(v.At, r)

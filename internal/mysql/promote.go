@@ -8,25 +8,27 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
 
 // promote makes a replica the primary. A test write verifies that it can commit, then promote
 // removes its source, sets semi-sync, and finally makes it writable. What remains in the relay log
 // is lost, so Drain comes before. If the server cannot commit, it remains a replica.
 func (a *actor) promote(ctx context.Context, step failover.Step) error {
-	r, err := a.read(ctx)
+	r, err := a.read(ctx, tablesInUse, disabledEvents)
 	if err != nil {
 		return err
 	}
-	if _, err := a.semiSync(r, step.SemiSync); err != nil {
+	semiSync, err := a.semiSync(r, step.SemiSync)
+	if err != nil {
 		return err
 	}
 	err = a.testCommit(ctx, r)
 	if err == nil {
-		err = a.removeSources(ctx, r, a.stopIdle)
+		err = a.removeSources(ctx, r, a.queueIdleStop, semiSync)
 	}
 	if client.ErrorNumber(err) == client.LockedForBackup && a.blocksWrites {
-		err = a.endBackup(ctx, err)
+		err = a.endBackup(ctx, err, semiSync)
 	}
 	if err == nil {
 		err = a.continueNumbers(ctx, r)
@@ -35,16 +37,20 @@ func (a *actor) promote(ctx context.Context, step failover.Step) error {
 		a.enableSuperReadOnly(ctx, r)
 		return err
 	}
-	if err := a.restoreSettings(ctx); err != nil {
+	if err := a.restoreSettings(ctx, semiSync); err != nil {
 		a.log.Warn("setting not restored", "error", err)
+		if err := a.do(ctx, semiSync); err != nil {
+			return err
+		}
 	}
 	a.startEvents(ctx, r, step.Events)
-	if err := a.makeWritable(ctx, r, step.SemiSync); err != nil || r.State.IsReplica() {
-		// Clients are waiting, and the caller reads the server next. If it is not as planned, the step
-		// is repeated without a source, and then says what differs.
+	after, err := a.makeWritable(ctx)
+	if err != nil || r.State.IsReplica() {
+		// If the server is not as planned, the step is repeated without a source, and then says what
+		// differs.
 		return err
 	}
-	return a.checkWritable(ctx, step.SemiSync)
+	return a.checkWritable(after, step.SemiSync)
 }
 
 // continueNumbers makes the next transaction of a server without a source continue after its last
@@ -70,7 +76,7 @@ func (a *actor) continueNumbers(ctx context.Context, r *dialect.Reading) error {
 
 // endBackup ends the session of a backup that prevents MySQL from stopping replication, and then
 // removes the sources. The server does not report which session has LOCK INSTANCE FOR BACKUP.
-func (a *actor) endBackup(ctx context.Context, locked error) error {
+func (a *actor) endBackup(ctx context.Context, locked error, then ...sqltext.Statement) error {
 	list, err := a.processes(ctx, a.session)
 	if err != nil {
 		return err
@@ -84,7 +90,7 @@ func (a *actor) endBackup(ctx context.Context, locked error) error {
 		if err != nil {
 			return err
 		}
-		if locked = a.removeSources(ctx, r, a.stopIdle); client.ErrorNumber(locked) != client.LockedForBackup {
+		if locked = a.removeSources(ctx, r, a.queueIdleStop, then...); client.ErrorNumber(locked) != client.LockedForBackup {
 			return locked
 		}
 	}
@@ -97,16 +103,16 @@ func (a *actor) detach(ctx context.Context, _ failover.Step) error {
 	if err != nil {
 		return err
 	}
-	err = a.removeSources(ctx, r, a.stopBoth)
+	err = a.removeSources(ctx, r, a.queueStopOfBoth)
 	if client.ErrorNumber(err) == client.LockedForBackup && a.blocksWrites {
 		return a.endBackup(ctx, err)
 	}
 	return err
 }
 
-// removeSources stops replication and removes all sources.
+// removeSources stops replication, removes all sources, and then sends further statements.
 func (a *actor) removeSources(ctx context.Context, r *dialect.Reading,
-	stop func(context.Context, *dialect.Reading, dialect.Channel) error) error {
+	stop func(context.Context, *dialect.Reading, dialect.Channel) error, then ...sqltext.Statement) error {
 	for _, c := range r.Channels {
 		if !r.State.HasApplied(c.Received) {
 			a.log.Warn("discarding unapplied relay log", "received", c.Received.String(), "executed",
@@ -117,11 +123,9 @@ func (a *actor) removeSources(ctx context.Context, r *dialect.Reading,
 				return err
 			}
 		}
-		if err := a.do(ctx, a.session.dialect.ResetChannel(c.Channel)); err != nil {
-			return err
-		}
+		a.queue(a.session.dialect.ResetChannel(c.Channel))
 	}
-	return nil
+	return a.do(ctx, then...)
 }
 
 func (a *actor) setWritable(ctx context.Context, step failover.Step) error {
@@ -132,27 +136,27 @@ func (a *actor) setWritable(ctx context.Context, step failover.Step) error {
 	if step.Events != nil {
 		a.resumeEvents(ctx, r)
 	}
-	if err := a.makeWritable(ctx, r, step.SemiSync); err != nil {
+	if err := a.setSemiSync(ctx, r, step.SemiSync); err != nil {
 		return err
 	}
-	return a.checkWritable(ctx, step.SemiSync)
+	if r, err = a.makeWritable(ctx); err != nil {
+		return err
+	}
+	return a.checkWritable(r, step.SemiSync)
 }
 
-// makeWritable sets semi-sync, then makes the server writable. In this order no write is confirmed
-// with less durability than configured.
-func (a *actor) makeWritable(ctx context.Context, r *dialect.Reading, plan *failover.SemiSyncPlan) error {
-	if err := a.setSemiSync(ctx, r, plan); err != nil {
-		return err
+// makeWritable returns the state after the change. Set semi-sync before, so that no write is
+// confirmed with less durability than configured. The statement is never part of a batch.
+func (a *actor) makeWritable(ctx context.Context) (*dialect.Reading, error) {
+	if err := a.do(ctx); err != nil {
+		return nil, err
 	}
-	return a.do(ctx, a.session.dialect.SetReadOnly(false))
+	a.queue(a.session.dialect.SetReadOnly(false))
+	return a.changeRole(ctx, nil)
 }
 
 // checkWritable verifies the result of makeWritable.
-func (a *actor) checkWritable(ctx context.Context, plan *failover.SemiSyncPlan) error {
-	r, err := a.read(ctx)
-	if err != nil {
-		return err
-	}
+func (a *actor) checkWritable(r *dialect.Reading, plan *failover.SemiSyncPlan) error {
 	if !r.State.Writable() {
 		return a.failed("the server is not writable, although %q succeeded; someone else must have set it "+
 			"read-only again", a.session.dialect.SetReadOnly(false).Redacted)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
@@ -27,41 +26,21 @@ const (
 // STOP would interrupt this with a signal, but sends it too early. So stop kills the thread first:
 // when STOP is executed, the thread has ended, or the signal interrupts it.
 func (a *actor) stop(ctx context.Context, r *dialect.Reading, c dialect.Channel, st sqltext.Statement) error {
-	a.killReceiver(ctx, r, c, killedThreadTimeout)
-	return a.do(ctx, st)
+	a.queueStop(r, c, st, killedThreadTimeout)
+	return a.do(ctx)
 }
 
-// killReceiver kills the IO thread if it is the only one and could delay STOP, and gives it time to
-// end. It ignores errors, because STOP will return them.
-func (a *actor) killReceiver(ctx context.Context, r *dialect.Reading, c dialect.Channel, timeout time.Duration) {
-	if !a.session.dialect.KillReceiverFirst(r) || c.IO != topology.ThreadYes {
-		return
+// queueStop is stop for the next request. The killed thread gets the timeout to end.
+func (a *actor) queueStop(r *dialect.Reading, c dialect.Channel, st sqltext.Statement, timeout time.Duration) {
+	if c.IO == topology.ThreadYes {
+		a.queue(a.session.dialect.KillReceiver(r, timeout))
 	}
-	list, err := a.processes(ctx, a.session)
-	if err != nil {
-		return
-	}
-	var receivers []int
-	for _, line := range list {
-		if line["Command"] == "Slave_IO" {
-			receivers = append(receivers, line.Integer("Id"))
-		}
-	}
-	if len(receivers) != 1 || a.do(ctx, a.session.dialect.Kill(uint64(receivers[0]))) != nil {
-		return
-	}
-	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); {
-		r, err := a.session.read(ctx)
-		if err != nil || len(r.Channels) == 0 || r.Channels[0].IO != topology.ThreadYes ||
-			!async.Sleep(ctx, time.Millisecond) {
-			return
-		}
-	}
+	a.queue(st)
 }
 
 // stopReceiving stops only the IO thread that receives from step.Source. From then on the server
 // acknowledges nothing to that source, and receives nothing from it. The plan relies on that only
-// after the next reading of the server.
+// after a reading has shown it.
 //
 // It first starts a stopped SQL thread, unless a person has stopped it;
 // [dialect.Dialect.KeepRelayLog] describes what happens if both are stopped. If the SQL thread
@@ -83,11 +62,12 @@ func (a *actor) stopReceiving(ctx context.Context, step failover.Step) error {
 				return err
 			}
 		}
-		if err := a.stop(ctx, r, c, a.session.dialect.StopReceiver(c.Channel)); err != nil {
-			return err
-		}
+		a.queueStop(r, c, a.session.dialect.StopReceiver(c.Channel), killedThreadTimeout)
 	}
-	return nil
+	if len(a.queued) > 0 {
+		_, err = a.read(ctx)
+	}
+	return err
 }
 
 // startStatement returns the statement that starts a channel. Call it before the receiver stops: it

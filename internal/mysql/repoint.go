@@ -236,9 +236,7 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover
 		if err != nil {
 			return a.finalError("clone the server", "the server cannot become a replica: %w", err)
 		}
-		if err := a.do(ctx, adopt...); err != nil {
-			return err
-		}
+		a.queue(adopt...)
 	case c.IO != topology.ThreadNo || c.SQL != topology.ThreadNo:
 		p.Channel, p.RequestKey = c.Channel, !c.TLS.On && c.PublicKeyFile == ""
 		if p.Running, err = a.stopForNewSource(ctx, r, *c, p); err != nil {
@@ -250,10 +248,11 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover
 	if err := a.restoreSettings(ctx); err != nil {
 		return err
 	}
-	if err := a.setSemiSync(ctx, r, step.SemiSync); err != nil {
+	semiSync, err := a.semiSync(r, step.SemiSync)
+	if err != nil {
 		return err
 	}
-	return a.do(ctx, d.SetSource(p), a.startThreads(p.Channel))
+	return a.do(ctx, semiSync, d.SetSource(p), a.startThreads(p.Channel))
 }
 
 // checksOf reads which checks the applier of another replica makes. If that fails, the server
@@ -263,7 +262,7 @@ func (a *actor) checksOf(ctx context.Context, model topology.Addr) (checks diale
 		return checks
 	}
 	const limit = 500 * time.Millisecond
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, a.allow(limit))
 	defer cancel()
 	other, err := dial(ctx, model, a.cfg)
 	if err == nil {
@@ -293,8 +292,8 @@ func (a *actor) sourceAccount(c *dialect.Channel) (user, password string, err er
 	return "", "", nil
 }
 
-// stopForNewSource stops the threads of c for a change of the source, and says whether the SQL
-// thread still runs.
+// stopForNewSource queues the stop of the threads of c for a change of the source, and says whether
+// the SQL thread still runs.
 //
 // It does if the server can change the source while it runs, and if everything is applied. Then the
 // relay log is kept, and the SQL thread cannot apply transactions that the new source may not have.
@@ -303,7 +302,7 @@ func (a *actor) sourceAccount(c *dialect.Channel) (user, password string, err er
 func (a *actor) stopForNewSource(ctx context.Context, r *dialect.Reading, c dialect.Channel,
 	p dialect.SourceOptions) (running bool, err error) {
 	if !a.applierCanContinue(&c, p) {
-		return false, a.stopBoth(ctx, r, c)
+		return false, a.queueStopOfBoth(ctx, r, c)
 	}
 	d := a.session.dialect
 	alive := c.IO == topology.ThreadYes
@@ -324,7 +323,7 @@ func (a *actor) stopForNewSource(ctx context.Context, r *dialect.Reading, c dial
 	if c.SQL == topology.ThreadYes && !c.PartialTransaction && drained(r.State, &c) && a.workersIdle(ctx, r) {
 		return true, nil
 	}
-	return false, a.stopBoth(ctx, r, c)
+	return false, a.queueStopOfBoth(ctx, r, c)
 }
 
 // applierCanContinue says whether the SQL thread can run while its source is changed.
@@ -336,7 +335,7 @@ func (a *actor) applierCanContinue(c *dialect.Channel, p dialect.SourceOptions) 
 // receives waits until the server has received something from the source. If the IO thread is still
 // connecting after that time, this is an error only if it has reported one.
 func (a *actor) receives(ctx context.Context, step failover.Step) error {
-	bounded, cancel := context.WithTimeout(ctx, connectTimeout)
+	bounded, cancel := context.WithTimeout(ctx, a.allow(connectTimeout))
 	defer cancel()
 	delay := pollFirst
 	for {

@@ -148,10 +148,10 @@ func TestTheSessionOfAnActIsKeptForTheNextOne(t *testing.T) {
 	}
 	refusal = nil
 	must(t, s.Do(testContext(t), stop))
-	if kept := s.spare.take(addr(replica)); kept != nil { // nil on a machine that took a second
+	if kept := s.held.take(addr(replica)); kept != nil {
 		must(t, replica.Exec(testContext(t), fmt.Sprint("KILL ", kept.ID)))
 		eventually(t, "the end of the session", func() (bool, string) { return kept.Broken(), "it is open" })
-		s.spare.put(addr(replica), kept)
+		s.held.put(addr(replica), kept)
 	}
 	must(t, s.Do(testContext(t), stop))
 }

@@ -14,17 +14,17 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
-	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
 
 // Servers executes the steps that change database servers. It is safe for concurrent use, also for
 // the same server.
 type Servers struct {
-	// Confirm is called before each statement that changes a server. If it returns an error, the
-	// statement is not sent: this process may pause between two statements for any time, and
-	// another leader may have taken over. Nil allows everything. Set it before the first Do.
-	Confirm func(ctx context.Context) error
+	// Confirm is called before each request that changes a server. If it returns an error, the
+	// request is not sent: this process may pause between two requests for any time, and another
+	// leader may have taken over. Verify must also make a new quorum round. It is called after a
+	// session has taken the leader's lock. Nil allows everything. Set both before the first Do.
+	Confirm, Verify func(ctx context.Context) error
 
 	// CheckIdentity returns an error if acts may not change the server at an address, which has this
 	// ID; see [topology.Identity]. Nil allows every server. Set it before the first Do.
@@ -40,7 +40,8 @@ type Servers struct {
 	refusals sync.Map // by address: the last [accountRefusal]
 	settings settings
 	kept     keptSessions // for heartbeats
-	spare    keptSessions // for the next act; see keepsSession
+	held     keptSessions // for steps, see Hold
+	turns    sync.Map     // by address, see takeTurn
 }
 
 // NewServers returns an executor. The configuration must be complete. The log contains details,
@@ -56,7 +57,7 @@ func (s *Servers) Close() {
 	s.cancel()
 	s.acts.Wait()
 	s.CloseHeartbeatSessions()
-	s.spare.close()
+	s.Release()
 }
 
 // ErrNotServerAct is returned by Do for an act that does not concern a database server.
@@ -120,24 +121,24 @@ func (s *Servers) forStep(ctx context.Context, step failover.Step,
 	a := &actor{op: op, addr: addr, cfg: s.cfg.current(), confirm: s.Confirm,
 		lost: &s.lost, blocksWrites: step.BlocksWrites, limits: step.Limits,
 		settings: &s.settings, refusals: &s.refusals, log: s.log.With("act", op, "instance", string(addr))}
-	if a.session = s.spare.take(addr); a.session == nil {
+	mayLock, end := s.borrow(ctx, a)
+	defer end()
+	if a.session == nil {
 		if err := a.connect(ctx); err != nil {
 			return a.fail(sqltext.Statement{}, err)
 		}
 	}
-	defer func() {
-		if err != nil || ctx.Err() != nil || !keepsSession(step.Act) {
-			a.session.Close()
-			return
-		}
-		s.spare.put(addr, a.session)
-		time.AfterFunc(spareTime, func() { s.spare.closeIdle(addr, spareTime) })
-	}()
+	defer func() { s.finishAct(a, mayLock && err == nil && ctx.Err() == nil) }()
 	if err := s.admit(a); err != nil {
 		return err
 	}
-	if step.Act != failover.ReleaseCommits { // a lost statement may be among the waiting commits
+	if step.Act != failover.ReleaseCommits && op != opHold { // a lost statement may be among the waiting commits
 		if err := a.endLostStatements(ctx); err != nil {
+			return err
+		}
+	}
+	if mayLock && !a.session.hasLock {
+		if _, err := s.tryLock(ctx, a); err != nil {
 			return err
 		}
 	}
@@ -145,21 +146,18 @@ func (s *Servers) forStep(ctx context.Context, step failover.Step,
 	return act(ctx, a)
 }
 
-// spareTime is how long the session of an act is kept for the next one.
-const spareTime = time.Second
-
-// keepsSession says whether the next act may use the session of this one, and so needs no login.
-// These acts change nothing in their session, and another act follows while clients wait.
-func keepsSession(act failover.Act) bool {
-	return act == failover.StopReceiving || act == failover.CatchUp || act == opAwaitTransactions || act == opConnect
-}
-
-const opConnect = "connect"
-
-// Connect logs in to a server, so that an act within the next second needs no login. If it fails,
-// that act tries again and reports the error.
-func (s *Servers) Connect(ctx context.Context, addr topology.Addr) {
-	_ = s.as(ctx, opConnect, addr, func(context.Context, *actor) error { return nil })
+// finishAct closes the session of an act. After one of heldActs has succeeded, it passes the last
+// reading on, and keeps a session that has the lock.
+func (s *Servers) finishAct(a *actor, isHeldAct bool) {
+	if isHeldAct {
+		s.cfg.Results.put(a.addr, a.result)
+	}
+	if !isHeldAct || !a.session.hasLock || a.session.isAltered || a.hasLost || len(a.session.denied) > 0 {
+		a.session.Close()
+		return
+	}
+	a.session.answers = nil
+	s.held.put(a.addr, a.session)
 }
 
 // admit verifies the ID of the server, because its address may belong to another server since the
@@ -191,9 +189,11 @@ type actor struct {
 	blocksWrites bool // writes wait for the server, so it may end sessions
 	planned      bool // the act is part of a planned change, so commits may finish
 	limits       failover.Limits
-	isIdle       bool              // no transaction was open when the proxies had paused
-	enableAcks   sqltext.Statement // has to be executed if the server does not become read-only
-	restart      sqltext.Statement // starts the replication that the act has stopped for a setting
+	isIdle       bool                // no transaction was open when the proxies had paused
+	enableAcks   sqltext.Statement   // has to be executed if the server does not become read-only
+	restart      sqltext.Statement   // starts the replication that the act has stopped for a setting
+	queued       []sqltext.Statement // for the next request
+	result       stepResult          // the last reading, unless the act has changed something since
 }
 
 // actSession makes an act independent of the server's defaults for new sessions: literals have the
@@ -237,23 +237,6 @@ func (a *actor) open(ctx context.Context) (*session, error) {
 	}
 }
 
-// do sends statements while the act may continue, until one fails. Errors contain the statement.
-func (a *actor) do(ctx context.Context, statements ...sqltext.Statement) error {
-	if a.isStep { // another leader may continue the plan; other acts can have open transactions
-		defer a.session.DiscardIfCancelled()()
-	}
-	for _, st := range statements {
-		if err := a.allowed(ctx); err != nil {
-			return a.fail(st, err)
-		}
-		if err := a.session.Exec(ctx, st.SQL); err != nil {
-			a.noteUnanswered(a.session, st, err)
-			return a.fail(st, err)
-		}
-	}
-	return nil
-}
-
 // allowed returns an error if the act may not continue.
 func (a *actor) allowed(ctx context.Context) error {
 	if a.confirm == nil {
@@ -273,12 +256,6 @@ func (a *actor) mayReceivePasswords() bool {
 // errPasswordNeeded is returned if an act needs a password that the server must not receive.
 var errPasswordNeeded = errors.New("this operation sends a password to the server, but this node's configuration " +
 	"file does not list that server; add it to `discovery.allow` on each voter, and run `remora config reload`")
-
-// read returns the state of the server.
-func (a *actor) read(ctx context.Context) (*dialect.Reading, error) {
-	r, err := a.session.read(ctx)
-	return r, a.fail(sqltext.Plain("status query"), err)
-}
 
 // fail converts err to an Error. It returns nil for nil.
 func (a *actor) fail(st sqltext.Statement, err error) error {

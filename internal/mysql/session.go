@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -24,10 +25,15 @@ type session struct {
 	batches  [2]*batch        // the statements that read the state, without the rare parts and with them
 	denied   map[string]error // optional parts whose query has failed
 	serverID string           // only in an act
-	keptAt   time.Time        // when it was last stored for a later act
+	opened   time.Time
+
+	// Only for a session of an act:
+	hasLock   bool                      // it has the leader's lock, see [Servers.Hold]
+	isAltered bool                      // an error has left it unfit for another step
+	prelude   string                    // statements without a result that precede the next reading
+	answers   map[string]sqltext.Result // of the queries that were sent with the last reading
 
 	// Only for a session of a prober:
-	opened   time.Time
 	rare     map[string]sqltext.Result // the last results of the rare parts; nil in an act
 	rareAt   time.Time
 	writable bool // when the state was read last
@@ -48,7 +54,7 @@ func dial(ctx context.Context, addr topology.Addr, cfg *Config) (*session, error
 		c.Close()
 		return nil, err
 	}
-	return &session{Conn: c, dialect: d}, nil
+	return &session{Conn: c, dialect: d, opened: time.Now()}, nil
 }
 
 // Close ends the connection; s may be nil.
@@ -71,26 +77,59 @@ func (s *session) read(ctx context.Context) (*dialect.Reading, error) {
 	return s.readAfter(ctx, "")
 }
 
-// readAfter sends a query before the statements of read, in the same round trip.
-func (s *session) readAfter(ctx context.Context, first string) (*dialect.Reading, error) {
+// readAfter sends a query before the statements of read, in the same round trip. It sends further
+// queries after them, whose answers [session.QueryOne] then returns.
+func (s *session) readAfter(ctx context.Context, first string, queries ...string) (*dialect.Reading, error) {
 	b := s.batch()
-	text, want := b.text, len(b.parts)
-	if first != "" {
-		text, want = first+";"+text, want+1
+	results, err := s.Query(ctx, joined(append([]string{s.prelude, first, b.text}, queries...)...))
+	if s.prelude = ""; first != "" {
+		if len(results) == 0 && !client.LacksPrivilege(err) {
+			return nil, cmp.Or(err, sqltext.ErrMalformed)
+		}
+		results = results[min(1, len(results)):]
 	}
-	results, err := s.Query(ctx, text)
-	if client.LacksPrivilege(err) || first == "" && client.ErrorNumber(err) != 0 {
+	return s.parse(ctx, b, queries, results, err)
+}
+
+// joined returns the texts that are not empty as one request.
+func joined(texts ...string) string {
+	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), ";")
+}
+
+// QueryOne returns the answer that came with the last reading, once. Otherwise it sends the query.
+func (s *session) QueryOne(ctx context.Context, query string) (sqltext.Result, error) {
+	if res, ok := s.answers[query]; ok {
+		delete(s.answers, query)
+		return res, nil
+	}
+	return s.Conn.QueryOne(ctx, query)
+}
+
+// keepAnswers stores the answers to as many queries as have one. The others are sent again when
+// they are needed, and then report their error.
+func (s *session) keepAnswers(queries []string, results []sqltext.Result) {
+	s.answers = nil
+	for n, res := range results {
+		if s.answers == nil {
+			s.answers = map[string]sqltext.Result{}
+		}
+		s.answers[queries[n]] = res
+	}
+}
+
+// parse returns the reading in the answer to a batch and further queries.
+func (s *session) parse(ctx context.Context, b *batch, queries []string, results []sqltext.Result,
+	err error) (*dialect.Reading, error) {
+	switch want := len(b.parts) + len(queries); {
+	case err != nil && client.ErrorNumber(err) == 0:
+		return nil, err
+	case err == nil && len(results) != want || len(results) > want:
+		return nil, fmt.Errorf("%w: expected %d result sets but received %d", sqltext.ErrMalformed, want, len(results))
+	case len(results) < len(b.parts):
+		s.answers = nil
 		return s.readOneByOne(ctx)
 	}
-	if err != nil {
-		return nil, err
-	}
-	if len(results) != want {
-		return nil, fmt.Errorf("%w: expected %d result sets but received %d", sqltext.ErrMalformed, want, len(results))
-	}
-	if first != "" {
-		results = results[1:]
-	}
+	s.keepAnswers(queries, results[len(b.parts):])
 	byName := make(map[string]sqltext.Result, len(b.parts))
 	for i, p := range b.parts {
 		byName[p.Name] = results[i]
@@ -138,7 +177,7 @@ const rareInterval = time.Minute
 // withRare keeps the results of the rare parts, or adds the last ones.
 func (s *session) withRare(results map[string]sqltext.Result) map[string]sqltext.Result {
 	for _, p := range s.dialect.Parts() {
-		if !p.Rare {
+		if !p.Rare || s.rare == nil {
 			continue
 		}
 		if res, read := results[p.Name]; read {

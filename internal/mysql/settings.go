@@ -43,14 +43,18 @@ func (a *actor) restoreLater(statements ...sqltext.Statement) {
 }
 
 // restoreSettings restores the settings that acts have changed on this server. Some of them can
-// only be changed while replication is stopped.
-func (a *actor) restoreSettings(ctx context.Context) error {
+// only be changed while replication is stopped. If there were any, it sends the statements in
+// `again`, whose effect they may have undone.
+func (a *actor) restoreSettings(ctx context.Context, again ...sqltext.Statement) error {
 	list := a.settings.take(a.addr)
+	if len(list) == 0 {
+		return nil
+	}
 	for n, st := range list {
 		if err := a.do(ctx, st); err != nil {
 			a.settings.add(a.addr, list[n:])
 			return err
 		}
 	}
-	return nil
+	return a.do(ctx, again...)
 }

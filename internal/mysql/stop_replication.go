@@ -34,6 +34,14 @@ func (a *actor) stopReplica(ctx context.Context, _ failover.Step) error {
 // receiver is stopped. So stopBoth kills the thread first, which rolls the part back. Nothing is
 // lost: an incomplete transaction does not count as received.
 func (a *actor) stopBoth(ctx context.Context, r *dialect.Reading, c dialect.Channel) error {
+	if err := a.queueStopOfBoth(ctx, r, c); err != nil {
+		return err
+	}
+	return a.do(ctx)
+}
+
+// queueStopOfBoth is stopBoth, but leaves the last statements to the next request.
+func (a *actor) queueStopOfBoth(ctx context.Context, r *dialect.Reading, c dialect.Channel) error {
 	if r.State.Flavor == string(gtid.MySQL) && c.SQL == topology.ThreadYes &&
 		(c.IO != topology.ThreadNo || c.PartialTransaction) {
 		var err error
@@ -44,18 +52,19 @@ func (a *actor) stopBoth(ctx context.Context, r *dialect.Reading, c dialect.Chan
 			a.killApplier(ctx, c)
 		}
 	}
-	return a.stop(ctx, r, c, a.session.dialect.Stop(c.Channel))
+	a.queueStop(r, c, a.session.dialect.Stop(c.Channel), killedThreadTimeout)
+	return nil
 }
 
-// stopIdle stops both threads of c, whose source is read-only. If everything is applied, no
-// transaction can be incomplete, and one statement is sufficient: clients are waiting for the new
-// primary.
-func (a *actor) stopIdle(ctx context.Context, r *dialect.Reading, c dialect.Channel) error {
+// queueIdleStop is queueStopOfBoth for a channel whose source is read-only. If everything is
+// applied, no transaction can be incomplete, and one statement is sufficient: clients are waiting
+// for the new primary.
+func (a *actor) queueIdleStop(ctx context.Context, r *dialect.Reading, c dialect.Channel) error {
 	if c.IO == topology.ThreadYes && !c.PartialTransaction && c.AppliedAll() && r.State.HasApplied(c.Received) {
-		a.killReceiver(ctx, r, c, killedThreadShortTimeout)
-		return a.do(ctx, a.session.dialect.Stop(c.Channel))
+		a.queueStop(r, c, a.session.dialect.Stop(c.Channel), killedThreadShortTimeout)
+		return nil
 	}
-	return a.stopBoth(ctx, r, c)
+	return a.queueStopOfBoth(ctx, r, c)
 }
 
 // withoutReceiver stops the IO thread of c if it runs, and returns the new state of c.

@@ -34,11 +34,9 @@ const (
 	killPause = 10 * time.Millisecond
 )
 
-// testSession disables logging for the test, and limits the wait for locks.
-var testSession = []string{"SET SESSION sql_log_bin=0", fmt.Sprintf("SET SESSION lock_wait_timeout=%d",
-	sqltext.WholeSeconds(testWriteLimit))}
-
-var testWrite = slices.Concat(testSession, []string{testInsert, testDelete, "SET SESSION sql_log_bin=1"})
+// testWrite disables logging, limits the wait for locks, and has a result after its commit.
+var testWrite = []string{"SET SESSION sql_log_bin=0", fmt.Sprintf("SET SESSION lock_wait_timeout=%d",
+	sqltext.WholeSeconds(testWriteLimit)), testInsert, testDelete, "SELECT 1"}
 
 // testCommit removes obstacles for writes on a server that will become the primary, and verifies
 // that it can commit. Applications cannot write meanwhile, because of read_only.
@@ -46,20 +44,25 @@ func (a *actor) testCommit(ctx context.Context, r *dialect.Reading) error {
 	if err := a.removeObstacles(ctx, r); err != nil {
 		return err
 	}
-	commit := testWrite
-	if r.State.SuperReadOnly { // which also applies to Remora
-		commit = slices.Concat([]string{dialect.SuperReadOnlyOff}, testWrite)
-	}
-	err := a.commitRow(ctx, strings.Join(commit, "; "))
-	// read_only of MariaDB can also apply to administrators
-	if client.LacksPrivilege(err) || client.ErrorNumber(err) == client.ServerReadOnly {
-		a.log.Warn("test write not possible", "error", err, "solution", "`remora doctor` lists missing privileges")
-		return nil
-	}
+	tables, err := a.tableTests(ctx)
 	if err != nil {
 		return err
 	}
-	return a.unlockTables(ctx)
+	commit := slices.Concat(testWrite, tables, []string{"SET SESSION sql_log_bin=1"})
+	if r.State.SuperReadOnly { // which also applies to Remora
+		commit = slices.Insert(commit, 0, dialect.SuperReadOnlyOff)
+	}
+	hasCommitted, err := a.commitRow(ctx, strings.Join(commit, "; "))
+	switch n := client.ErrorNumber(err); {
+	case hasCommitted && n != 0 && n != client.LockWaitTimeout: // a DELETE may also fail for other reasons
+		a.log.Warn("table locks not tested", "error", err)
+	case client.LacksPrivilege(err), n == client.ServerReadOnly: // read_only of MariaDB can apply to administrators
+		a.log.Warn("test write not possible", "error", err, "solution", "`remora doctor` lists missing privileges")
+	default:
+		return err
+	}
+	a.session.isAltered = true
+	return nil
 }
 
 // enableSuperReadOnly enables super_read_only again on a server that did not become writable after
@@ -108,22 +111,20 @@ func (a *actor) removeObstacles(ctx context.Context, r *dialect.Reading) error {
 }
 
 // commitRow executes the test write, and ends the sessions that delay it.
-func (a *actor) commitRow(ctx context.Context, text string) error {
-	st := sqltext.Plain("%s", testInsert)
+func (a *actor) commitRow(ctx context.Context, text string) (hasCommitted bool, err error) {
+	st, limit := sqltext.Plain("%s", testInsert), a.allow(testWriteLimit)
 	if err := a.allowed(ctx); err != nil {
-		return a.fail(st, err)
+		return false, a.fail(st, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, testWriteLimit)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	done := make(chan error, 1)
-	go func() { done <- a.session.Exec(ctx, text) }()
-	err := a.awaitCommit(ctx, done)
+	results, err := a.exchange(ctx, text, a.awaitCommit)
 	a.noteUnanswered(a.session, st, err)
 	if n := client.ErrorNumber(err); err != nil && (n == client.LockWaitTimeout || n == 0 && ctx.Err() != nil) {
 		err = fmt.Errorf("a test write did not commit within %v: %w. Check the server's disk. If a session holds a "+
 			"lock, kill that session", testWriteLimit, err)
 	}
-	return a.fail(st, err)
+	return len(results) > 0, a.fail(st, err)
 }
 
 // awaitCommit waits for the test write. While that waits for a lock, it ends the sessions that hold
@@ -139,7 +140,7 @@ func (a *actor) awaitCommit(ctx context.Context, done <-chan error) error {
 			return nil, false
 		}
 	}
-	if err, over := waited(a.cfg.KillAfter.D()); over {
+	if err, over := waited(a.firstLook()); over {
 		return err
 	}
 	helper, err := a.open(ctx)

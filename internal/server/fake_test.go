@@ -359,7 +359,8 @@ func fill(v reflect.Value) {
 }
 
 // same compares GTID sets by their text.
-var same = cmp.Comparer(func(a, b gtid.Set) bool { return a.String() == b.String() })
+var same = cmp.Options{cmp.Comparer(func(a, b gtid.Set) bool { return a.String() == b.String() }),
+	cmp.Exporter(func(reflect.Type) bool { return true })}
 
 // wantAsked checks the requests that the node has received since the last check.
 func wantAsked(t *testing.T, n *fakeNode, want ...any) {

@@ -300,7 +300,10 @@ func (t *Accounts) run(ctx context.Context, cluster string, a topology.Addr, o t
 	if tester == nil {
 		return
 	}
-	o.asked = t.probeHasLoggedIn(a, t.Observer.Views([]topology.Addr{a})) || o.asked
+	own := t.Observer.Views([]topology.Addr{a})
+	if o.asked = t.probeHasLoggedIn(a, own) || o.asked; len(own) > 0 {
+		o.limit = topology.Allow(o.limit, own[0].RoundTrip)
+	}
 	began, interval, test := time.Now(), accountEvery, tester.Login
 	if !o.asked && t.postponed(a, began) {
 		return

@@ -99,6 +99,9 @@ func (ctl *Controller) readAll(ctx context.Context, r *failover.Request) (c *ass
 	news, stop := ctl.Evidence.Changed.Watch(ctl.cluster)
 	defer stop()
 	bound := ctl.Ports.Consensus.State().Spec(ctl.cluster).Policy.Detection.Timeout.D()
+	inTerm, cancel := ctl.untilEnd(ctx)
+	defer cancel()
+	ctl.sessions.takeOver(inTerm, new(ctl.CaseOf(nil)))
 	ctl.survey.ask(ctx, ctl.cluster, ctl.Observer.Instances(ctl.cluster), bound)
 	timer := time.NewTimer(bound)
 	defer timer.Stop()
@@ -127,9 +130,9 @@ func notRead(a topology.Addr) failover.Refusal {
 }
 
 // unsettled returns the servers that may still start to replicate from the primary, or may have
-// done so until a moment ago. The cause is a cancelled repair, a step of an earlier recovery or a
-// cancelled statement. Call it after the views of the servers were collected. Otherwise a step
-// could end between the two, and nobody would notice its effect.
+// done so until a moment ago. The cause is a cancelled repair, a step of an earlier recovery, a
+// cancelled statement or a batch of a former leader. Call it after the views of the servers were
+// collected. Otherwise a step could end between the two, and nobody would notice its effect.
 func (ctl *Controller) unsettled(c *failover.Case) (list []failover.PendingStatement) {
 	if ctl.adapters.Servers == nil { // this leader sends no statements
 		return nil
@@ -153,7 +156,7 @@ func (ctl *Controller) unsettled(c *failover.Case) (list []failover.PendingState
 			until = at
 		}
 		switch {
-		case !over:
+		case !over || ctl.sessions.mayRunOldBatch(i.Addr):
 			list = append(list, failover.PendingStatement{Instance: i.Addr})
 		case until.After(c.FirstSeen.Intent): // earlier readings are ignored anyway
 			list = append(list, failover.PendingStatement{Instance: i.Addr, Until: until})

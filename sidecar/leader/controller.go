@@ -69,6 +69,7 @@ type Controller struct {
 
 	refresher  *refresher
 	executor   *executor
+	sessions   *sessions
 	repairs    *repairs
 	recovery   *recovery
 	hooks      *hookRunner
@@ -99,7 +100,10 @@ func (ctl *Controller) start(ctx context.Context, running *sync.WaitGroup) (end 
 		for _, stop := range stops {
 			stop()
 		}
-		ctl.job.End(ctl.background.Wait)
+		ctl.job.End(func() {
+			ctl.background.Wait()
+			ctl.sessions.release()
+		})
 	}
 }
 
@@ -174,6 +178,7 @@ type cycleState int
 
 const (
 	stateOutdated    cycleState = iota // a change is due, but the readings are too old for it
+	stateTakingOver                    // a change is due, but the readings are older than the takeover of a server
 	stateRecovering                    // a recovery is open
 	stateDiscovering                   // there is no route, and found instances must be recorded first
 	stateUnadopted                     // there is no route
@@ -190,6 +195,8 @@ func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *failov
 	switch {
 	case willChange(c.Case, v) && !ctl.refresher.isCurrent(ctx, c.Case):
 		return stateOutdated
+	case willChange(c.Case, v) && !ctl.sessions.takeOver(ctx, c.Case):
+		return stateTakingOver
 	case c.Intent != nil:
 		return stateRecovering
 	case c.Snapshot.Route.Epoch == 0 && hasNewInstances:
@@ -220,6 +227,8 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 	case stateOutdated:
 		ctl.refresher.expectAnswer()
 		return ctl.refresher.readAgain(ctx, c.Case) // otherwise the answers start the next cycle
+	case stateTakingOver:
+		return true
 	case stateRecovering:
 		if ctl.isCostly(c.Case) && onlyAwaitsProxies(c, v.Plan) {
 			ctl.awaitedEpoch = max(c.Intent.Epoch, c.Snapshot.Route.Epoch)
@@ -240,11 +249,22 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 		ctl.discovery.forgetConsumers(ctx, c)
 		ctl.recordPassword(ctx, c.Case)
 		ctl.queries.startDue(ctx, c.Case)
+		ctl.keepSessions(ctx, c.Case, v)
 		repairs := ctl.hooks.gateRepairs(ctx, c, v)
 		ctl.repairs.startAll(ctx, c, repairs)
 		return ctl.route(ctx, c, repairs) || ctl.settle(ctx, c) || ctl.endManualStates(ctx, c)
 	}
 	return false
+}
+
+// keepSessions keeps the sessions for steps. The leader of a large fleet cannot have one on each
+// server, so it opens them before a change.
+func (ctl *Controller) keepSessions(ctx context.Context, c *failover.Case, v *failover.Verdict) {
+	if !c.Observed && !ctl.survey.shared() {
+		ctl.sessions.keep(ctx, c)
+	} else if len(v.Repairs) == 0 {
+		ctl.sessions.release()
+	}
 }
 
 // examine collects the case and examines it; ok is false if ctx or the cluster ended first. In a

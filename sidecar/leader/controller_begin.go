@@ -25,13 +25,16 @@ func (ctl *Controller) begin(ctx context.Context, c *failover.Case, dec failover
 	}) {
 		ctl.discovery.identify(ctx, c)
 	}
+	if dec.Intent.Kind == failover.KindSwitchover {
+		ctl.sessions.renew(ctx, c)
+	}
 	epoch := c.Snapshot.Route.Epoch
 	if dec.Intent.Regroups() { // a later step pauses the writes
 		epoch = ctl.preparer.withdrawReads(ctx, c, dec.Intent)
 	} else {
 		ctl.preparer.awaitShortTransactions(ctx, dec.Intent)
 	}
-	if err := ctl.Ports.Consensus.Verify(ctx); err != nil {
+	if err := ctl.Ports.Consensus.Confirm(ctx); err != nil {
 		return fmt.Errorf("%s: the %s was not started, because this node may no longer be the leader: %w", ctl.cluster,
 			dec.Intent.Kind, err)
 	}

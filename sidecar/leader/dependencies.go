@@ -198,6 +198,8 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 		locator: ctl.adapters.Locator, endedAt: map[start]time.Time{}, resetAt: map[topology.Addr]time.Time{},
 		leaderActs: map[failover.Act]leaderAct{failover.SaveErrant: extra.rescue, failover.Discard: extra.discard,
 			failover.Clone: cloner.clone}}
+	ctl.sessions = &sessions{servers: ctl.adapters.Servers, log: deps.Log, began: time.Now(), background: ctl.background,
+		read: ctl.executor.read, of: map[topology.Addr]takeover{}}
 	ctl.executor.setPassword = ctl.setPassword
 	ctl.executor.leaderActs[failover.Locate] = ctl.executor.locate
 	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, evidence: t.Evidence, recorder: t.Recorder, turn: ctl.turn,

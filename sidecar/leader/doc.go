@@ -7,6 +7,7 @@
 //
 //   - refresher requests new readings of instances before a change, and schedules the next cycle
 //   - recovery executes the plan of the open recovery, executor executes single steps
+//   - sessions keeps a session for steps on each server, and ends those of former leaders
 //   - repairs run in parallel to the cycle, one at a time on each server; a recovery cancels most
 //   - hookRunner runs the hooks of an operator
 //   - outages records outages of the primary that end without a failover
@@ -16,11 +17,16 @@
 //
 // # What a former leader can still do
 //
-// The leader sends each statement that changes a server at most 100 ms after a quorum confirmed the
-// leadership. When a term ends, the contexts of all its actions end, and their connections are
-// closed. That discards a statement of a step that the network has not delivered. So each
-// connection can execute at most one statement too late: one that a paused process was allowed to
-// send, or one that waits in the server. The next leader corrects the effect:
+// The leader sends each request that changes a server shortly after a quorum confirmed the
+// leadership, see [Consensus.Confirm]. When a term ends, the contexts of all its actions end, and
+// their connections are closed. That discards a request that the network has not delivered.
+//
+// Only a session with the leader's lock on its server sends several statements in one request. It
+// took the lock before a quorum round. So the next leader finds it, and ends it before it relies on
+// a reading of that server. If it cannot, the readings prove nothing about replication there.
+//
+// So each connection can execute at most one statement too late: one that a paused process was
+// allowed to send, or one that waits in the server. The next leader corrects the effect:
 //
 //   - A server was set writable: no proxy routes writes to it, and the leader sets it read-only.
 //   - The primary was set read-only after a rollback: the leader sets it writable again if that

@@ -40,13 +40,14 @@ type executor struct {
 }
 
 // execute executes a step on a server after a quorum round. Then it reads this server and the ones
-// in also again, so that the next plan sees the result.
+// in also again, so that the next plan sees the result. The last reading of the step usually
+// serves as that of its server.
 func (e *executor) execute(ctx context.Context, step failover.Step, also ...topology.Addr) (failover.StepResult,
 	error) {
 	res := failover.StepResult{Step: step, Started: time.Now(), Node: e.cfg.Node}
 	bounded, cancel := context.WithTimeout(ctx, step.Limit())
 	defer cancel()
-	err := e.raft.Verify(bounded)
+	err := e.raft.Confirm(bounded)
 	if err != nil {
 		err = fmt.Errorf("%s: this node may no longer be the leader, so nothing was changed: %w", step, err)
 	} else {
@@ -58,11 +59,16 @@ func (e *executor) execute(ctx context.Context, step failover.Step, also ...topo
 	}
 	res.Took = topology.Duration(time.Since(res.Started))
 	e.end(step)
-	again, stop := context.WithTimeout(context.WithoutCancel(ctx),
+	e.read(ctx, append([]topology.Addr{step.Target}, also...)...)
+	return res, err
+}
+
+// read reads servers now, also if ctx has ended.
+func (e *executor) read(ctx context.Context, servers ...topology.Addr) {
+	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx),
 		e.raft.State().Spec(e.cluster).Policy.Detection.Timeout.D())
 	defer stop()
-	e.observer.ProbeNow(again, append([]topology.Addr{step.Target}, also...), false)
-	return res, err
+	e.observer.ProbeNow(ctx, servers, false)
 }
 
 // perform executes a step. The caller must have verified the leadership.

@@ -60,11 +60,17 @@ func (r *recovery) endOptionalSteps(ctx context.Context) {
 	r.awaitOptionalSteps(ctx)
 }
 
-// awaitOptionalSteps waits until no optional step is running, but at most for settleSteps.
+// awaitOptionalSteps waits until no optional step is running, but only for a moment.
 func (r *recovery) awaitOptionalSteps(ctx context.Context) {
 	ended, stop := r.evidence.Changed.Watch(r.cluster)
 	defer stop()
-	bounded, cancel := context.WithTimeout(ctx, settleSteps)
+	var roundTrip topology.Duration
+	r.mu.Lock()
+	for _, o := range r.inFlight {
+		roundTrip = max(roundTrip, o.step.Limits.RoundTrip)
+	}
+	r.mu.Unlock()
+	bounded, cancel := context.WithTimeout(ctx, topology.Allow(settleSteps, roundTrip))
 	defer cancel()
 	for r.stepsInFlight() > 0 {
 		select {

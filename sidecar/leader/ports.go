@@ -25,6 +25,11 @@ type Servers interface {
 	// cannot, ok is true and since is the time from which that is certain; zero if no step was
 	// cancelled.
 	StatementsEnded(addr topology.Addr) (since time.Time, ok bool)
+	// Hold opens the session for the steps on a server, unless one was opened after notBefore. When it
+	// has succeeded, the server can no longer execute a batch of a former leader.
+	Hold(ctx context.Context, addr topology.Addr, notBefore time.Time) error
+	// Release closes these sessions, unless they are in use.
+	Release()
 	Close()
 }
 
@@ -43,8 +48,6 @@ type Tester interface {
 	// AwaitShortTransactions waits until a primary has no long transactions. Other sessions would
 	// have to wait for these while writes are paused.
 	AwaitShortTransactions(ctx context.Context, addr topology.Addr) error
-	// Connect logs in to a server, so that the next step on it starts at once.
-	Connect(ctx context.Context, addr topology.Addr)
 	// RemembersInsertIDs says whether triggers or routines use the ID that an earlier statement of
 	// the session created.
 	RemembersInsertIDs(ctx context.Context, addr topology.Addr) (bool, error)
@@ -146,6 +149,8 @@ type Consensus interface {
 	Apply(ctx context.Context, cmd ledger.Command) (ledger.Result, error)
 	// Verify asks a quorum whether this node is still the leader.
 	Verify(ctx context.Context) error
+	// Confirm is Verify, but accepts a recent quorum round. So it usually takes no round trip.
+	Confirm(ctx context.Context) error
 	// TransferLeadership makes the voter with an ID the leader. Only the leader can do this.
 	TransferLeadership(ctx context.Context, to string) error
 	// ID is that of this node, and Peers are the members of Raft. Only the leader can change them.

@@ -29,8 +29,6 @@ const (
 	// whose lag exceeds the limit by more than maxBehind.
 	maxBehind  = 5 * time.Second
 	behindPoll = 10 * time.Millisecond
-	// connectEarly limits the login at the target of a switchover before writes are paused.
-	connectEarly = 500 * time.Millisecond
 )
 
 // preparer waits for conditions that would otherwise delay or prevent a switchover.
@@ -167,22 +165,14 @@ func mayCatchUp(c *failover.Case, a topology.Addr) bool {
 // awaitShortTransactions waits for the end of long transactions on the primary before writes are
 // paused. Otherwise all other sessions would have to wait for them too. It waits at most for the
 // policy's switchover.drain. After the pause, the remaining transactions get the same time before
-// Remora ends their sessions. Meanwhile it logs in at the target, so clients do not wait for that.
+// Remora ends their sessions.
 func (p *preparer) awaitShortTransactions(ctx context.Context, in *failover.Intent) {
 	if in.Kind != failover.KindSwitchover || p.tester == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.raft.State().Spec(p.cluster).Policy.Switchover.Drain.D())
 	defer cancel()
-	var connecting sync.WaitGroup
-	defer connecting.Wait()
-	connecting.Go(func() {
-		ctx, cancel := context.WithTimeout(ctx, connectEarly)
-		defer cancel()
-		p.tester.Connect(ctx, in.To)
-	})
 	if err := p.tester.AwaitShortTransactions(ctx, in.From); err != nil {
 		p.log.Info("pausing writes despite a long transaction", "instance", in.From, "reason", err)
-		cancel() // the primary may have failed, so do not wait for the login
 	}
 }

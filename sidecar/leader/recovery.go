@@ -153,6 +153,9 @@ func (r *recovery) runStage(ctx context.Context, c *assess.Cluster, steps []fail
 	results := make([]failover.StepResult, len(steps))
 	var running sync.WaitGroup
 	for i, step := range steps {
+		if step.Act == failover.SetReadOnly && step.Drain > 0 { // the target usually has all transactions by now
+			running.Go(func() { r.executor.read(ctx, c.Intent.To) })
+		}
 		running.Go(func() {
 			if step.Act.Info().Executor == failover.ByLedger {
 				results[i] = r.commitStep(ctx, c, step)
@@ -171,14 +174,10 @@ func (r *recovery) runStage(ctx context.Context, c *assess.Cluster, steps []fail
 }
 
 // alsoToRead returns other instances that must be read after a step because the next decision
-// needs them. When the old primary of a switchover is read-only, the target usually has all
-// its transactions already. Then the switchover does not have to wait.
+// needs them.
 func alsoToRead(in *failover.Intent, step failover.Step) []topology.Addr {
 	if step.Act == failover.Repoint && in.Positions { // commits on the new primary waited for this replica
 		return []topology.Addr{step.Source}
-	}
-	if step.Act == failover.SetReadOnly && in.Kind == failover.KindSwitchover && step.Target == in.From {
-		return []topology.Addr{in.To}
 	}
 	return nil
 }

@@ -100,6 +100,7 @@ func (t *Term) Run(ctx context.Context) {
 		loops.Go(func() { p.Run(ctx) })
 	}
 	loops.Go(func() { t.watchPlacement(ctx) })
+	loops.Go(func() { t.watchDistance(ctx) })
 	loops.Go(func() { t.recordEvents(ctx) })
 	loops.Go(func() { t.expire(ctx) })
 	loops.Go(func() { t.recordTimeWithoutLeader(ctx) })

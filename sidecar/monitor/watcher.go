@@ -123,6 +123,7 @@ func (w *watcher) probe(ctx context.Context, due bool) {
 	if ctx.Err() != nil || w.job.Ended() {
 		return // The watcher stops: the result says nothing about the server.
 	}
+	after.RoundTrip = roundTripAfter(before.RoundTrip, after)
 	if complete := w.history.Note(after.State, after.StateAt); complete != after.State {
 		after.State, after.StateAt = w.history.Last()
 	}
@@ -141,6 +142,18 @@ func (w *watcher) probe(ctx context.Context, due bool) {
 		w.probeSoon()
 	}
 	w.changed(before, after)
+}
+
+// roundTripAfter returns the estimate of the round trip after a probe. It falls at once and rises
+// by an eighth, so that a login or a slow reading hardly changes it.
+func roundTripAfter(estimate topology.Duration, v topology.View) topology.Duration {
+	switch {
+	case v.Reach != topology.Answered || v.Took <= 0:
+		return estimate
+	case estimate == 0:
+		return v.Took
+	}
+	return min(v.Took, estimate+estimate/8)
 }
 
 func (w *watcher) last() topology.View {

@@ -93,8 +93,10 @@ func (p *Renderers) awaitControl(ctx context.Context) bool {
 type lastUpdate struct {
 	epoch  uint64
 	at     time.Time
-	failed bool // the request failed
-	fenced bool // the writer was fenced because there was no lease
+	failed bool      // the request failed
+	fenced bool      // the writer was fenced because there was no lease
+	drains bool      // open connections may still use the old writer
+	since  time.Time // the first request with this epoch
 }
 
 // update sends the committed writers to a Renderer, and repeats failed requests. Otherwise an
@@ -124,11 +126,15 @@ func (p *Renderers) update(ctx context.Context, r Renderer, told map[string]last
 			route = confirmed
 		}
 		last := told[name]
-		if since := time.Since(last.at); route.Epoch == last.epoch && since < ResendInterval &&
+		if route.Epoch != last.epoch {
+			last.since = time.Now()
+		}
+		a := templates.Assignment{Cluster: name, Epoch: route.Epoch, Drains: route.Mode == topology.Paused &&
+			time.Since(last.since) < p.Specs().Clusters[name].Policy.Switchover.Drain.D()}
+		if since := time.Since(last.at); route.Epoch == last.epoch && a.Drains == last.drains && since < ResendInterval &&
 			!(last.failed && since >= retryEvery) {
 			continue
 		}
-		a := templates.Assignment{Cluster: name, Epoch: route.Epoch}
 		if route.Mode == topology.Open {
 			a.Writer = string(route.Writer)
 		}
@@ -137,7 +143,7 @@ func (p *Renderers) update(ctx context.Context, r Renderer, told map[string]last
 			p.Log.Warn("HAProxy runtime update failed, trying again", "cluster", name, "epoch", route.Epoch,
 				"file", r.Status().Destination, "error", err)
 		}
-		told[name] = lastUpdate{epoch: route.Epoch, at: time.Now(), failed: err != nil}
+		told[name] = lastUpdate{epoch: route.Epoch, at: time.Now(), failed: err != nil, drains: a.Drains, since: last.since}
 	}
 }
 

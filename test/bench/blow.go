@@ -1,8 +1,10 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/remora-ha/remora/test/fleet"
@@ -19,7 +21,8 @@ type blow struct {
 	// median and worst are the limits for the time until writes succeed again, in milliseconds.
 	median, worst float64
 	writers       int
-	fleet         func(*fleet.Options) // what is special about its fleet; nil for nothing
+	fleet         func(*fleet.Options)                                         // what is special about its fleet; nil for nothing
+	prepare       func(context.Context, *stage) (undo func() error, err error) // under load, before the fault; may be nil
 	// strike injects the fault. The function that it returns runs when writes succeed again.
 	strike func(ctx context.Context, f *fleet.Fleet, primary *lab.Server, round int) (repair func() error, err error)
 }
@@ -46,6 +49,28 @@ func sigkill(_ context.Context, _ *fleet.Fleet, p *lab.Server, _ int) (func() er
 	return nothing, p.Kill()
 }
 
+// delayReplicas lets each commit of the replicas wait as on a slow disk, so that they fall behind.
+func delayReplicas(ctx context.Context, s *stage) (undo func() error, err error) {
+	primary, err := s.f.Primary(ctx)
+	if err != nil {
+		return nil, err
+	}
+	set := func(delay time.Duration) (err error) {
+		statement := "SET GLOBAL binlog_commit_wait_count=1000, binlog_commit_wait_usec=%d"
+		if primary.Flavor() == lab.MySQL {
+			statement = "SET GLOBAL binlog_group_commit_sync_delay=%d"
+		}
+		for _, server := range s.f.DB.Servers {
+			if server != primary {
+				err = errors.Join(err, server.Exec(ctx, fmt.Sprintf(statement, delay.Microseconds())))
+			}
+		}
+		return err
+	}
+	const stall, slowDisk = 500 * time.Millisecond, 2 * time.Millisecond
+	return func() error { return set(0) }, cmp.Or(set(stall), wait(ctx, stall), set(slowDisk))
+}
+
 func blows() []Measurement {
 	kill := blow{median: 400, worst: 1200, writers: 16, strike: sigkill}
 	// A frozen server is killed before it returns. Otherwise it would have transactions that no
@@ -64,6 +89,8 @@ func blows() []Measurement {
 		}}
 	return []Measurement{
 		{Name: "kill", About: "SIGKILL to the primary", Times: 30, Run: kill.run},
+		{Name: "kill-lagging", About: "SIGKILL to the primary while the replicas have slow commits and half a second of lag",
+			Times: 10, Run: blow{writers: 16, prepare: delayReplicas, strike: sigkill}.run},
 		{Name: "freeze", About: "SIGSTOP to the primary: its connections stay open and answer nothing", Times: 10,
 			Run: freeze.run},
 		{Name: "leader", About: "SIGKILL to the leader's sidecar and to the primary at once; the sidecar stays dead until writes are back", Times: 10, Run: leader.run},
@@ -116,7 +143,12 @@ func (b blow) round(ctx context.Context, s *stage, i int) error {
 		return err
 	}
 	defer load.Stop()
-	repair := nothing
+	repair, undo := nothing, nothing
+	if b.prepare != nil {
+		if undo, err = b.prepare(ctx, s); err != nil {
+			return err
+		}
+	}
 	r, err := s.f.ApplyFault(ctx, load, s.Name, func(p *lab.Server) (err error) {
 		repair, err = b.strike(ctx, s.f, p, i)
 		return err
@@ -125,6 +157,9 @@ func (b blow) round(ctx context.Context, s *stage, i int) error {
 		return err
 	}
 	load.Stop()
+	if err := undo(); err != nil {
+		return err
+	}
 	s.AddTime(writesBack, r.WritableAfter)
 	s.AddTime(longestPause, r.Pause())
 	s.AddTime("the blow itself", r.FaultComplete.Sub(r.FaultStart))

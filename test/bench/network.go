@@ -10,20 +10,88 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// withDelay repeats two measurements with each node and each server on its own host.
+// withDelay has the measurements in which each node and each server has its own host.
 func withDelay() (list []Measurement) {
-	for _, roundTrip := range []time.Duration{time.Millisecond, 30 * time.Millisecond} {
-		slow := func(o *fleet.Options) { o.Hosts, o.RoundTrip = true, roundTrip }
+	for _, roundTrip := range []time.Duration{30 * time.Millisecond, farRoundTrip} {
 		about := fmt.Sprintf(", with a round trip of %v between all hosts", roundTrip)
-		opts := measured()
-		slow(&opts)
-		list = append(list,
-			Measurement{Name: fmt.Sprint("kill-", roundTrip), About: "SIGKILL to the primary" + about, Times: 5,
-				Run: blow{writers: 15, strike: sigkill, fleet: slow}.run},
-			Measurement{Name: fmt.Sprint("switchover-", roundTrip), About: "a planned change" + about, Times: 5,
-				Run: func(ctx context.Context, r *Run) error { return r.rounds(ctx, opts, switchoverRound) }})
+		if roundTrip == farRoundTrip {
+			about += ", TLS and running reads"
+		}
+		for _, kind := range distantKinds {
+			list = append(list, Measurement{Name: fmt.Sprint(kind.name, "-", roundTrip), About: kind.about + about, Times: 10,
+				Run: func(ctx context.Context, r *Run) error { return r.rounds(ctx, r.distant(roundTrip), kind.round) }})
+		}
+	}
+	for _, kind := range distantKinds {
+		list = append(list, Measurement{Name: kind.name + "-round-trips", Times: 5,
+			About: kind.about + ": sequential round trips, from the medians at 10 ms and 50 ms",
+			Run:   func(ctx context.Context, r *Run) error { return r.countRoundTrips(ctx, kind.round, kind.limit) }})
 	}
 	return list
+}
+
+// fewWriters leave the processor idle, so that only the network differs between two runs.
+const fewWriters = 6
+
+var distantKinds = []struct {
+	name, about string
+	limit       float64 // of the round trips with MariaDB, semi-sync and no TLS
+	round       func(context.Context, *stage, int) error
+}{
+	{"kill", "SIGKILL to the primary", 30, blow{writers: fewWriters, strike: sigkill}.round},
+	{"switchover", "a planned change", 16, switchoverOf(fewWriters)},
+}
+
+// farRoundTrip is that between continents. It needs the settings of docs/how-to/distant-sites.md.
+const farRoundTrip = 100 * time.Millisecond
+
+// distant returns a fleet with a round trip between all hosts.
+func (r *Run) distant(roundTrip time.Duration) fleet.Options {
+	opts := measured()
+	opts.Hosts, opts.RoundTrip = true, roundTrip
+	opts.Topology.Server.SemiSync = !r.opts.Async
+	if roundTrip == farRoundTrip || r.opts.TLS {
+		opts.ServerTLS = true
+	}
+	if r.hasReads = roundTrip == farRoundTrip; r.hasReads {
+		opts.Policy += "\ndetection: {timeout: 1s, max_age: 2s}"
+	}
+	return opts
+}
+
+// countRoundTrips plays the rounds with two delays. The difference of each median, divided by that
+// of the delays, is a number of round trips.
+func (r *Run) countRoundTrips(ctx context.Context, round func(context.Context, *stage, int) error,
+	limit float64) error {
+	const near, far = 10 * time.Millisecond, 50 * time.Millisecond
+	var figures [2][]*Figure
+	for n, roundTrip := range []time.Duration{near, far} {
+		part := *r
+		part.Result = &Result{Name: fmt.Sprint(r.Name, " at ", roundTrip)}
+		err := part.rounds(ctx, part.distant(roundTrip), round)
+		r.Servers, r.Proxies, r.Broken = part.Servers, part.Proxies, append(r.Broken, part.Broken...)
+		r.Recoveries = append(r.Recoveries, part.Recoveries...)
+		if err != nil || len(part.Figures) == 0 {
+			return err
+		}
+		figures[n] = append(part.Figures[:1:1], part.Phases...)
+	}
+	for n, slow := range figures[1] {
+		count := (summarise(slow.Values).Median - summarise(figures[0][n].Values).Median) / ms(far-near)
+		if n > 0 {
+			add(&r.Phases, slow.Name, "", count)
+			continue
+		}
+		r.Add("round trips", "", count)
+		for k, roundTrip := range []time.Duration{near, far} {
+			figures[k][0].Name += fmt.Sprint(" at ", roundTrip)
+			r.Figures = append(r.Figures, figures[k][0])
+		}
+	}
+	if r.Flavor != lab.MySQL && !r.opts.Async && !r.opts.TLS {
+		r.SetLimit("round trips", limit, 0)
+	}
+	return nil
 }
 
 // steady checks that a slow network alone causes no failover and no lost lease.

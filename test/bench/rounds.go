@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/test/fleet"
@@ -81,10 +82,27 @@ func (r *Run) start(ctx context.Context, l *lab.Lab, opts fleet.Options) (*stage
 func (s *stage) round(ctx context.Context, i int, play func(context.Context, *stage, int) error) error {
 	ctx, cancel := context.WithTimeout(ctx, roundLimit)
 	defer cancel()
+	if s.hasReads {
+		defer s.read(ctx)()
+	}
 	if err := play(ctx, s, i); err != nil {
 		return fmt.Errorf("round %d: %w", i+1, err)
 	}
 	return nil
+}
+
+// read keeps a query running on each server until stop is called.
+func (s *stage) read(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	for _, server := range s.f.DB.Servers {
+		running.Go(func() {
+			for wait(ctx, pace) == nil {
+				_, _ = server.Row(ctx, "SELECT SLEEP(3) FROM lab.writes LIMIT 1") // its server may be killed
+			}
+		})
+	}
+	return func() { cancel(); running.Wait() }
 }
 
 // clients starts writing clients, distributed over all proxies. They write only during a round.

@@ -24,6 +24,8 @@ type Options struct {
 	Name     string       // of the files that the report is written to, without .json and .svg
 	Logf     func(format string, args ...any)
 
+	Async, TLS bool // between hosts: without semi-sync, and with encrypted connections to the servers
+
 	For          time.Duration // how long a long test lasts; 0 for its default
 	Scale        scale.Options
 	Applications applications.Options
@@ -40,7 +42,8 @@ type Run struct {
 	Unencrypted bool   // the sidecars speak without encryption
 	Binary      string // the remora program; empty: it is built
 
-	opts Options
+	opts     Options
+	hasReads bool // a long read runs on each server
 }
 
 // Progress prints a progress message.

@@ -16,11 +16,15 @@ func switchovers() []Measurement {
 
 func switchover(ctx context.Context, r *Run) error {
 	r.SetLimit(longestPause, 300, 0)
-	return r.rounds(ctx, measured(), switchoverRound)
+	return r.rounds(ctx, measured(), switchoverOf(switchoverWriters))
 }
 
-func switchoverRound(ctx context.Context, s *stage, i int) error {
-	load, err := s.clients(ctx, switchoverWriters)
+func switchoverOf(writers int) func(context.Context, *stage, int) error {
+	return func(ctx context.Context, s *stage, i int) error { return switchoverRound(ctx, s, i, writers) }
+}
+
+func switchoverRound(ctx context.Context, s *stage, i, writers int) error {
+	load, err := s.clients(ctx, writers)
 	if err != nil {
 		return err
 	}

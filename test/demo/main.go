@@ -102,7 +102,7 @@ func (d *demo) run(ctx context.Context) (err error) {
 	}
 	if noConsul == nil {
 		d.haproxy, err = l.Load(bounded,
-			lab.LoadOptions{Addrs: d.fleet.HAProxyAddrs(), Writers: 3, Pace: 20 * time.Millisecond})
+			lab.LoadOptions{Addrs: d.fleet.HAProxyAddrs(), Writers: 3, Pace: 20 * time.Millisecond, RejectsReadOnly: true})
 		if err != nil {
 			return interrupted(ctx, err)
 		}
@@ -205,7 +205,7 @@ func (d *demo) add(ctx context.Context, r fleet.Result, p promise) error {
 	if v, err = d.haproxy.Verify(ctx, primary.DB()); err != nil {
 		return err
 	}
-	// HAProxy does not hold statements, so a client that writes during a switchover gets an error.
+	// HAProxy does not hold statements, so each open connection gets an error in a switchover.
 	p.noErrors, p.pause = false, p.pause+time.Second
 	d.judge(newStep("haproxy", r, v, p))
 	return nil

@@ -23,6 +23,7 @@ type step struct {
 	Path         string  `json:"path"` // how the clients reach the primary
 	PauseMS      float64 `json:"pause_ms"`
 	ClientErrors int     `json:"client_errors"`
+	MostErrors   int     `json:"most_errors_of_one_client"`
 	Acked        int     `json:"acked"`
 	Lost         int     `json:"lost"`
 
@@ -38,7 +39,8 @@ func newStep(path string, r fleet.Result, v lab.Verdict, p promise) step {
 	}
 	s := step{
 		Name: r.Scenario, Path: path, PauseMS: float64(pause.Microseconds()) / 1000,
-		ClientErrors: len(r.Failures), Acked: r.Acked, Lost: len(v.Lost), result: r,
+		ClientErrors: len(r.Failures), MostErrors: lab.MostOfOneWriter(r.Failures), Acked: r.Acked, Lost: len(v.Lost),
+		result: r,
 	}
 	switch {
 	case s.Lost > 0:

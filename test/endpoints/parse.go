@@ -145,7 +145,8 @@ func expression(expr string) func(in *Instance) (string, bool) {
 	switch upper := strings.ToUpper(expr); {
 	case upper == "VERSION()":
 		return fixed(version)
-	case upper == "1":
+	case upper == "1", strings.HasPrefix(upper, "GET_LOCK("), strings.HasPrefix(upper,
+		"IS_USED_LOCK("): // there is one leader
 		return fixed("1")
 	case upper == "UUID()":
 		return func(in *Instance) (string, bool) { return in.uuid, false }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/remora-ha/remora/failover"
 )
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -172,8 +174,7 @@ func TestTheChecksOfAHistory(t *testing.T) {
 func TestALossPassesOnlyIfItIsAllowedAndReported(t *testing.T) {
 	warns := func(h *history) {
 		fault("kill", server, 0, 4, 5)(h)
-		h.samples[5].text = "main may have lost transactions in failover main-2. See `remora recoveries main-2`, then run " +
-			"`remora ack main`."
+		h.samples[5].Next.Losses = []failover.LossNotice{{Recovery: "main-2"}}
 	}
 	for _, tt := range []struct {
 		name       string

@@ -37,7 +37,7 @@ func TestAGeneratedScenarioIsReplayedByItsFile(t *testing.T) {
 		}
 	}
 	for name, a := range actions {
-		if !used[name] && a.effect&expects == 0 && name != "sql" && name != "wait" {
+		if !used[name] && a.effect&expects == 0 && name != "sql" && name != "run" && name != "wait" {
 			t.Errorf("the generator never uses %s", name)
 		}
 	}

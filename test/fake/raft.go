@@ -89,6 +89,8 @@ func (r *Raft) Verify(context.Context) error {
 	return r.VerifyError
 }
 
+func (r *Raft) Confirm(ctx context.Context) error { return r.Verify(ctx) }
+
 func (r *Raft) TransferLeadership(_ context.Context, to string) error {
 	r.Mu.Lock()
 	r.Transfers = append(r.Transfers, to)

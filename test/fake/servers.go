@@ -22,4 +22,8 @@ func (s SlowServers) Do(ctx context.Context, _ failover.Step) error {
 
 func (SlowServers) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return since, true }
 
+func (SlowServers) Hold(context.Context, topology.Addr, time.Time) error { return nil }
+
+func (SlowServers) Release() {}
+
 func (SlowServers) Close() {}

@@ -58,6 +58,8 @@ type Options struct {
 	Hosts bool
 	// RoundTrip is the least time that a round trip between two of these hosts takes.
 	RoundTrip time.Duration
+	// ServerTLS encrypts replication, and the connections from the sidecars to the servers.
+	ServerTLS bool
 	// Unencrypted disables encryption between the sidecars. REMORA_LAB_PLAIN does so for all fleets.
 	Unencrypted bool
 	// Second is a second cluster, whose primary replicates from that of the first; nil for none.
@@ -113,6 +115,14 @@ func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 		if f.Binary, err = l.BuildTool(ctx, "github.com/remora-ha/remora/cmd/remora"); err != nil {
 			return nil, fmt.Errorf("build remora: %w", err)
 		}
+	}
+	if server := &opts.Topology.Server; opts.ServerTLS {
+		cert, key, err := l.Certificate("localhost")
+		if err != nil {
+			return nil, err
+		}
+		server.ExtraArgs = slices.Concat(server.ExtraArgs, []string{"--ssl-cert=" + cert, "--ssl-key=" + key})
+		server.SourceTLS = true
 	}
 	if f.DB, err = l.Topology(ctx, opts.Topology); err != nil {
 		return nil, fmt.Errorf("start the database servers: %w", err)
@@ -301,7 +311,10 @@ func (f *Fleet) config(i int, nodes, dataDir string, opts Options) string {
 	if policy == "" {
 		policy = "{}"
 	}
-	mode := ""
+	mode, tls := "", ""
+	if opts.ServerTLS {
+		tls = "\n  tls: {mode: required}\n  replication_tls: \"on\""
+	}
 	if opts.Observe {
 		mode = "mode: observe\n"
 	}
@@ -312,7 +325,7 @@ data_dir: %q
   password: {env: REMORA_MYSQL_PASSWORD}
   replication_user: %s
   replication_password: {env: REMORA_REPLICATION_PASSWORD}
-  public_keys: %q
+  public_keys: %q%s
 discovery: {allow: ["*"]}
 proxysql:
   drain_time: 100ms
@@ -327,7 +340,7 @@ log: {level: %s}
     hostgroups: {writer: %d, reader: %d}
     policy:
       %s
-%s`, i+1, dataDir, members, lab.RemoraUser.Name, lab.ReplUser.Name, f.keys, f.Proxies[i].AdminAddr, lab.AdminUser.Name, f.LeaseFile(i), logLevel(), f.outside(i),
+%s`, i+1, dataDir, members, lab.RemoraUser.Name, lab.ReplUser.Name, f.keys, tls, f.Proxies[i].AdminAddr, lab.AdminUser.Name, f.LeaseFile(i), logLevel(), f.outside(i),
 		f.access(), opts.Config+mode, Cluster, f.DB.Servers[0].Addr, WriterHostgroup, ReaderHostgroup, policy, f.second())
 }
 

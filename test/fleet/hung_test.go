@@ -16,7 +16,7 @@ func TestASwitchoverWhileAProxyHangs(t *testing.T) {
 	must(t, f.Proxies[2].Freeze())
 	eventually(t, ctx, "the leader to notice it", func() (bool, string) {
 		c, err := state(ctx, f)
-		return err == nil && c.Writes.Possible == "partly", c.Writes.String()
+		return err == nil && c.Writes.Possible == "unknown", c.Writes.String()
 	})
 	for _, args := range [][]string{{"switchover", fleet.Cluster}, {"switchover", fleet.Cluster, "--force", "--yes"}} {
 		remora(t, ctx, f, "", args...).want(t, 3, "ProxySQL on node3 is not responding", "restart ProxySQL on node3")

@@ -48,6 +48,22 @@ func (f Failure) String() string {
 // duplicateKey is the server's error number for a duplicate row.
 const duplicateKey = 1062
 
+func isReadOnly(err error) bool {
+	const optionPreventsStatement = 1290
+	answer, ok := errors.AsType[*mysql.MySQLError](err)
+	return ok && answer.Number == optionPreventsStatement
+}
+
+// MostOfOneWriter returns the highest number of failures that one writer had.
+func MostOfOneWriter(failures []Failure) (most int) {
+	counts := map[int]int{}
+	for _, f := range failures {
+		counts[f.Writer]++
+		most = max(most, counts[f.Writer])
+	}
+	return most
+}
+
 func classify(err error) Class {
 	var answer *mysql.MySQLError
 	var network net.Error

@@ -26,6 +26,9 @@ type LoadOptions struct {
 	Timeout time.Duration
 	// Timeouts, if set, replace Timeout. They are assigned to the writers in turn.
 	Timeouts []time.Duration
+	// RejectsReadOnly makes a writer connect again if its server is read-only, like the option
+	// rejectReadOnly of the driver.
+	RejectsReadOnly bool
 	// User is the account of the writers; the zero value for AppUser.
 	User User
 }

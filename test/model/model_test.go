@@ -27,6 +27,7 @@ var options = []string{
 	"RESTART_ANY", // also one that was stopped before the failover
 	"LISTS",       // the leader does not know which replicas the route of the proxy lists
 	"LATE",        // a statement of the deposed leader runs at any later time
+	"BATCH",       // so does a batch: stop, change and start; it needs the lock that the next leader takes
 
 	// Deliberate mistakes.
 	"NO_WAIT",     // promote before the last confirmation has expired
@@ -40,6 +41,7 @@ var options = []string{
 	"UNNAMED",     // ignore a replica that may have acknowledged and cannot be read
 	"NO_CLOSE",    // switch over while the old primary is writable
 	"NO_COMPARE",  // complete a switchover because the new primary is writable, whatever it has
+	"NO_LOCK",     // read a server without ending the session of the deposed leader
 
 	"REACH", // report when the new primary confirms a write, to show that the protocol can finish
 }
@@ -78,6 +80,10 @@ var configurations = []configuration{
 	{3, "SWITCHOVER AGENT LATE", holds, true},
 	{3, "SWITCHOVER PAUSE", holds, true},
 	{4, "SWITCHOVER AGENT", holds, true},
+	{3, "SPLIT BATCH", holds, true},
+	{3, "SEMI HUNG BATCH", holds, true},
+	{3, "SEMI PAUSE SPLIT BATCH", holds, true},
+	{3, "SWITCHOVER SEMI AGENT BATCH", holds, true},
 
 	{3, "SPLIT REACH", finishes, true},
 	{3, "SEMI HUNG REACH", finishes, false},
@@ -97,6 +103,7 @@ var configurations = []configuration{
 	{3, "SEMI NO_STOP", loss, true},
 	{3, "SEMI HUNG RESTART TRUST_STOP", loss, false},
 	{3, "SEMI SPLIT UNNAMED", loss, true},
+	{3, "SEMI HUNG BATCH NO_LOCK", loss, false},
 	{3, "SWITCHOVER AGENT NO_CLOSE", loss, true},
 	{2, "SWITCHOVER AGENT LATE NO_COMPARE", loss, true},
 }

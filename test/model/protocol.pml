@@ -23,6 +23,7 @@
 #define DETACH 4
 #define OPEN 5
 #define CLOSE 6
+#define REPAIR 7 /* MOVE_BACK before the recovery; the guard allows it only if it deletes nothing */
 
 /* The servers. */
 byte source[N], has[N];
@@ -42,7 +43,7 @@ bool fresh[N], v_receives[N], v_writable[N], v_restarted[N], v_reported;
 byte v_source[N], v_has[N], granted = LEASE, outvoted_for;
 bool has_changed, is_overdue;
 
-/* A statement that a deposed leader has yet to send. */
+/* A statement or a batch of a deposed leader that has not arrived yet. */
 byte late, late_at;
 
 /* Temporary. */
@@ -88,7 +89,7 @@ inline execute(what, s) {
 	:: what == OPEN -> writable[s] = true
 	:: what == CLOSE -> writable[s] = false
 	:: else ->
-		source[s] = (what == MOVE -> target : (what == MOVE_BACK -> 0 : NONE));
+		source[s] = (what == MOVE -> target : (what == MOVE_BACK || what == REPAIR -> 0 : NONE));
 		receives[s] = false;
 		has[s] = (has[s] == RELAYED -> 0 : has[s])
 	fi
@@ -100,11 +101,11 @@ inline depose() {
 	i = 0
 }
 
-/* A step of the leader. If the leader is deposed after its quorum round, the statement runs at any later time. */
+/* A step of the leader. If the leader is deposed after its quorum round, the request runs at any later time. */
 inline step(what, s) {
 	if
 	:: execute(what, s); receives[s] = receives[s] || what == MOVE || what == MOVE_BACK; expire(s)
-	:: LATE && !has_changed -> late = what; late_at = s; depose()
+	:: (LATE || BATCH && what != OPEN) && !has_changed -> late = what; late_at = s; depose()
 	fi
 }
 
@@ -176,12 +177,17 @@ end:	do
 		has_restarted = true; restarted[r] = true; writable[r] = false; receives[r] = source[r] != NONE; expire(r) }
 	:: d_step { !is_hidden[r] && epoch != ROLLED_BACK ->
 		fresh[r] = true; v_source[r] = source[r]; v_receives[r] = receives[r]; v_has[r] = has[r];
-		v_writable[r] = writable[r]; v_restarted[r] = restarted[r] }
+		v_writable[r] = writable[r]; v_restarted[r] = restarted[r];
+		if :: BATCH && !NO_LOCK && late_at == r -> late = 0; late_at = 0 :: else fi } /* it takes the lock first */
 	:: atomic { fresh[r] -> plan(r) }
 	:: d_step { epoch == ROUTED && writable[target] && (!SEMI || source[r] == target && receives[r]) ->
 		new_confirmed = true;
 		assert(!REACH) }
-	:: d_step { late != 0 && late_at == r ->
+	:: atomic { BATCH && late != 0 && late_at == r && (late != REPAIR || has[r] != RELAYED) -> /* any first part runs */
+		receives[r] = receives[r] && late == CLOSE;
+		if :: execute(late, r) :: execute(late, r); receives[r] = source[r] != NONE && late != STOP :: skip fi;
+		late = 0; late_at = 0 }
+	:: d_step { LATE && late != 0 && late_at == r ->
 		if :: late == STOP || late == OPEN || late == CLOSE || !receives[r] -> execute(late, r) :: else fi;
 		late = 0; late_at = 0 }
 	od
@@ -230,7 +236,7 @@ end:	do
 		outvoted_for = (is_outvoted -> (outvoted_for < LEASE -> outvoted_for + 1 : LEASE) : 0);
 		forget() }
 	:: d_step { SWITCHOVER && epoch == INTENT -> is_overdue = true }
-	:: d_step { !has_changed && !LATE && epoch == INTENT -> depose() }
+	:: d_step { !has_changed && !LATE && !BATCH && epoch == INTENT -> depose() }
 	od
 }
 
@@ -242,6 +248,7 @@ init {
 			if :: skip :: SPLIT && i != target -> is_hidden[i] = true fi;
 			if :: in_all[i] = true; in_some[i] = true :: LISTS -> in_some[i] = true :: LISTS fi
 		}
+		if :: skip :: BATCH -> late = REPAIR; select (late_at : 1 .. N - 1); has_changed = true fi;
 		for (i : 0 .. N - 1) { run Server(i) }
 		i = 0; run Clients(); run Proxy(); run Time()
 	}

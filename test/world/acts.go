@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,9 +14,9 @@ import (
 // acts executes the steps of a plan on the simulated servers for one sidecar, in the same way as
 // package mysql: each reads the state, changes what differs and verifies it, so it can be repeated.
 type acts struct {
-	p       *process
-	confirm func(context.Context) error // called before a server is changed
-	admits  func(a topology.Addr, id string) error
+	p      *process
+	raft   raftPort
+	admits func(a topology.Addr, id string) error
 }
 
 // Close implements sidecar.Servers.
@@ -23,6 +24,60 @@ func (acts) Close() {}
 
 // StatementsEnded implements sidecar.Servers: what an act sends here takes effect before its end.
 func (acts) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return since, true }
+
+// Release implements sidecar.Servers. The simulated sessions stay, like those of a paused leader.
+func (acts) Release() {}
+
+// Hold implements sidecar.Servers.
+func (a acts) Hold(ctx context.Context, addr topology.Addr, _ time.Time) error {
+	w, host := a.p.node.w, a.p.node.host
+	w.mu.Lock()
+	s := w.server(addr)
+	w.mu.Unlock()
+	if s == nil {
+		return fmt.Errorf("%s: no such server", addr)
+	}
+	if err := cmp.Or(a.p.enter(ctx), w.net.pass(ctx, host, s.host, SQLPort), a.raft.Confirm(ctx)); err != nil {
+		return err
+	}
+	w.mu.Lock()
+	up := s.up
+	s.holder = a.p
+	w.mu.Unlock()
+	if !up {
+		return errRefused
+	}
+	return w.net.pass(ctx, s.host, host, SQLPort)
+}
+
+// delay executes the batch of a step after some time, unless another leader has ended its session.
+// The statement that makes a server writable is not part of a batch.
+func (a acts) delay(s *server, step failover.Step, by time.Duration) {
+	w := a.p.node.w
+	w.mu.Lock()
+	sent := time.Now()
+	s.holder = cmp.Or(s.holder, a.p)
+	w.mu.Unlock()
+	w.running.Go(func() {
+		if !sleep(w.ctx, by) {
+			return
+		}
+		w.mu.Lock()
+		isEnded := s.holder != a.p || step.Act == failover.SetWritable
+		w.mu.Unlock()
+		if isEnded {
+			w.event("the delayed batch %q has no session", step)
+			return
+		}
+		w.checks.batchArrives(a.p, step, sent)
+		if step.Act == failover.Promote {
+			step.Act = failover.Detach
+		}
+		ctx, cancel := context.WithTimeout(w.ctx, step.Limit())
+		defer cancel()
+		w.event("the delayed batch %q runs: %v", step, a.act(ctx, s, step))
+	})
+}
 
 // Do implements sidecar.Servers.
 func (a acts) Do(ctx context.Context, step failover.Step) error {
@@ -44,9 +99,16 @@ func (a acts) Do(ctx context.Context, step failover.Step) error {
 	if err := w.net.pass(ctx, host, s.host, SQLPort); err != nil {
 		return fail(err)
 	}
-	err := a.confirm(ctx)
+	err := a.raft.Confirm(ctx)
 	if err == nil {
 		err = a.admits(step.Target, s.identity())
+	}
+	if delay := w.options.DelayBatch; err == nil && delay != nil {
+		if by := delay(a.p.node.name, step); by > 0 {
+			a.delay(s, step, by)
+			<-ctx.Done()
+			return fail(ctx.Err())
+		}
 	}
 	if err == nil {
 		w.checks.actOn(a.p, s, step)

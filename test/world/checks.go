@@ -14,13 +14,15 @@ import (
 // checks verifies the invariants, with their numbers in docs/architecture.md, after every event.
 // The world's mutex guards its fields.
 type checks struct {
-	w      *World
-	fleet  string
-	index  uint64         // of the newest ledger that was seen anywhere
-	now    ledger.Cluster // of that ledger
-	opened map[topology.Addr]time.Time
-	began  time.Time               // when the open intent was seen first
-	must   map[*proxyServer]uint64 // the epoch that must be known before a proxy is opened
+	actor   *process // who executed the last step on a server
+	actedAt time.Time
+	w       *World
+	fleet   string
+	index   uint64         // of the newest ledger that was seen anywhere
+	now     ledger.Cluster // of that ledger
+	opened  map[topology.Addr]time.Time
+	began   time.Time               // when the open intent was seen first
+	must    map[*proxyServer]uint64 // the epoch that must be known before a proxy is opened
 }
 
 func newChecks(w *World) *checks {
@@ -145,7 +147,7 @@ func (c *checks) leads(s *server) bool {
 	return c.now.Route.Writer == s.addr || !s.readOnly || in != nil && in.To == s.addr
 }
 
-// actBegins checks invariant 3: every act follows its own quorum round.
+// actBegins checks invariant 3: every act follows a quorum round.
 func (c *checks) actBegins(ctx context.Context, p *process, step failover.Step) {
 	p.mu.Lock()
 	ok, dead := p.verified[ctx], p.dead
@@ -155,11 +157,21 @@ func (c *checks) actBegins(ctx context.Context, p *process, step failover.Step) 
 	}
 }
 
+// batchArrives checks invariant 3: no batch runs after another leader has changed a server.
+func (c *checks) batchArrives(p *process, step failover.Step, sent time.Time) {
+	c.w.mu.Lock()
+	defer c.w.mu.Unlock()
+	if c.actor != p && c.actedAt.After(sent) {
+		c.w.failLocked("invariant 3: the batch %q of %s runs after a step of %s", step, p.node.name, c.actor.node.name)
+	}
+}
+
 // actOn checks invariants 11 and 12: no act changes the routed primary under another address, makes
 // a server its own replica, or changes a server of another application.
 func (c *checks) actOn(p *process, s *server, step failover.Step) {
 	c.w.mu.Lock()
 	defer c.w.mu.Unlock()
+	c.actor, c.actedAt = p, time.Now()
 	writer := c.now.Route.Writer
 	switch {
 	case s.foreign:

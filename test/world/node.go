@@ -53,7 +53,7 @@ type process struct {
 
 	mu       sync.Mutex
 	dead     bool
-	verified map[context.Context]bool // calls of Verify that a majority answered, by their context
+	verified map[context.Context]bool // calls of Confirm that a majority answered, by their context
 	round    uint64                   // of such calls
 	leases   []leaseGot
 
@@ -109,7 +109,7 @@ func (n *node) start() error {
 		return fmt.Errorf("start raft of %s: %w", n.name, err)
 	}
 	ports.Consensus = raftPort{p.raft, p}
-	servers := acts{p, sidecar.ConfirmLeadership(&ports), sidecar.CheckIdentity(&ports, Cluster)}
+	servers := acts{p, raftPort{p.raft, p}, sidecar.CheckIdentity(&ports, Cluster)}
 	ports.Adapters = func(string) leader.Adapters { return leader.Adapters{Servers: servers} }
 	p.sidecar = sidecar.New(cfg, ports, log, "world")
 	n.w.mu.Lock()

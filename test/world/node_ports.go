@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -58,12 +59,22 @@ func (r raftPort) Verify(ctx context.Context) error {
 	if err == nil {
 		r.p.node.w.checks.verified(r.p, leaders)
 		r.p.mu.Lock()
-		r.p.verified[ctx] = true
 		r.p.round++
 		r.p.mu.Unlock()
 		err = r.p.enter(ctx)
 	}
 	return err
+}
+
+// Confirm implements sidecar.Consensus.
+func (r raftPort) Confirm(ctx context.Context) error {
+	if err := cmp.Or(r.p.enter(ctx), r.Node.Confirm(ctx)); err != nil {
+		return err
+	}
+	r.p.mu.Lock()
+	r.p.verified[ctx] = true
+	r.p.mu.Unlock()
+	return r.p.enter(ctx)
 }
 
 // TransferLeadership implements sidecar.Consensus.

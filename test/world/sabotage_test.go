@@ -83,8 +83,8 @@ var sabotages = []sabotage{
 	}},
 	{"promote one with errant transactions", "invariant 5", 154, []edit{seeNoErrant}},
 	{"act without verified leadership", "invariant 3", 4, []edit{
-		{"sidecar/leader/executor.go", "err := e.raft.Verify(bounded)",
-			"err := bounded.Err()\nif !SABOTAGED {\nerr = e.raft.Verify(bounded)\n}"},
+		{"sidecar/leader/executor.go", "err := e.raft.Confirm(bounded)",
+			"err := bounded.Err()\nif !SABOTAGED {\nerr = e.raft.Confirm(bounded)\n}"},
 	}},
 	{"promote before the relay log is applied", "invariant 4", 196, []edit{
 		skip("failover/plan/failover.go", "p.by.gather(&ch)"),

@@ -32,11 +32,12 @@ func (t *txn) gtid() string {
 // server simulates a MariaDB in GTID strict mode, or a MySQL. The world's mutex guards it, and
 // nothing waits while holding it.
 type server struct {
-	w    *World
-	addr topology.Addr
-	name topology.Addr // what it reports itself as: addr, or its second address
-	host string
-	id   uint32
+	holder *process // whose session has the leader's lock
+	w      *World
+	addr   topology.Addr
+	name   topology.Addr // what it reports itself as: addr, or its second address
+	host   string
+	id     uint32
 	// foreign means that the server belongs to another application and reuses the address of a
 	// removed server.
 	foreign bool

@@ -36,6 +36,9 @@ type Options struct {
 	// AfterStep is called after each step of a recovery with its number, from 1, and the node that
 	// executed it.
 	AfterStep func(n int, node string, what string)
+	// DelayBatch returns by how much the network delays the batch of a step, beyond the end of the
+	// step; 0 for the usual delivery.
+	DelayBatch func(node string, step failover.Step) time.Duration
 }
 
 // timing contains all time settings. They are longer than the defaults, in proportion, because each

@@ -55,9 +55,10 @@ type Dialect interface {
 	// FirstWorkerError returns a query for the number and message of the error that stopped the
 	// first parallel worker. ok is false unless the channel shows a consequence of that error.
 	FirstWorkerError(Channel) (query string, ok bool)
-	// KillReceiverFirst says whether STOP waits for an unreachable source unless the IO thread was
-	// killed.
-	KillReceiverFirst(*Reading) bool
+	// KillReceiver returns a statement that kills the IO thread if it is the only one, and waits up
+	// to a limit for its end. It never fails. It is empty unless STOP would otherwise wait for an
+	// unreachable source.
+	KillReceiver(r *Reading, limit time.Duration) sqltext.Statement
 
 	// SetSource changes the source of a channel, or without a source in the options only the
 	// heartbeat period and the retries.

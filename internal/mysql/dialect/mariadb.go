@@ -171,10 +171,20 @@ func (mariadb) IsBusyWorker(line sqltext.Row) bool {
 
 func (mariadb) FirstWorkerError(Channel) (string, bool) { return "", false }
 
-// KillReceiverFirst: before the IO thread of a semi-sync replica ends, it opens a new connection to
+// KillReceiver: before the IO thread of a semi-sync replica ends, it opens a new connection to
 // its source to end the old one. If the source does not answer, that takes
 // rpl_semi_sync_slave_kill_conn_timeout, or two seconds until the server sends it a second signal.
-func (mariadb) KillReceiverFirst(r *Reading) bool { return r.State.SemiSync.ReplicaActive }
+func (mariadb) KillReceiver(r *Reading, limit time.Duration) sqltext.Statement {
+	if !r.State.SemiSync.ReplicaActive {
+		return sqltext.Statement{}
+	}
+	return sqltext.Plain("BEGIN NOT ATOMIC DECLARE io BIGINT UNSIGNED; DECLARE waits INT DEFAULT %d;"+
+		" DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN END;"+
+		" SELECT IF(COUNT(*) = 1, MAX(ID), NULL) INTO io FROM information_schema.PROCESSLIST WHERE COMMAND = 'Slave_IO';"+
+		" IF io IS NOT NULL THEN KILL HARD CONNECTION io; END IF;"+
+		" WHILE waits > 0 AND EXISTS (SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = io) DO"+
+		" DO SLEEP(0.001); SET waits = waits - 1; END WHILE; END", limit.Milliseconds())
+}
 
 // SetSource does not change TLS options, a delay and filters unless the options say so. The number
 // of retries is an option of the server.

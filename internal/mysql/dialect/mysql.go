@@ -182,7 +182,7 @@ func (*mysql) FirstWorkerError(c Channel) (string, bool) {
 		sqltext.Quote(c.Channel), workerStoppedBefore), true
 }
 
-func (*mysql) KillReceiverFirst(*Reading) bool { return false }
+func (*mysql) KillReceiver(*Reading, time.Duration) sqltext.Statement { return sqltext.Statement{} }
 
 // SourceRetries is the number of times that a replica tries to connect to its source.
 const SourceRetries = 86400

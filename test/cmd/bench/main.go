@@ -31,6 +31,8 @@ func run() int {
 	list := flag.Bool("list", false, "list the measurements")
 	verbose := flag.Bool("v", false, "log the start and the end of every process")
 	var opts bench.Options
+	flag.BoolVar(&opts.Async, "async", false, "between hosts: replicate without semi-sync")
+	flag.BoolVar(&opts.TLS, "server-tls", false, "between hosts: encrypt the connections to the servers")
 	longTestFlags(&opts)
 	flag.Parse()
 	if *list {

@@ -1,0 +1,141 @@
+package leader
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+const (
+	// holdLimit limits one attempt to open the session for steps, on loopback.
+	holdLimit = 500 * time.Millisecond
+	// holdAgain is the pause after a failed takeover while a recovery is open.
+	holdAgain = time.Second
+)
+
+// sessions keeps a session for steps on each server, see [Servers.Hold]. The first one of a term
+// takes the server over from former leaders. It is safe for concurrent use.
+type sessions struct {
+	servers    Servers // nil: this leader sends no statements
+	log        *slog.Logger
+	began      time.Time // the start of the term
+	background *sync.WaitGroup
+	read       func(context.Context, ...topology.Addr)
+
+	mu sync.Mutex
+	of map[topology.Addr]takeover
+}
+
+// takeover is the state of one server in this term.
+type takeover struct {
+	triedAt time.Time // when the last attempt began
+	failed  bool      // an attempt has failed, and none has succeeded
+	doneAt  time.Time // when the server had been read after the first success
+}
+
+func (s *sessions) at(a topology.Addr) takeover {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.of[a]
+}
+
+func (s *sessions) update(a topology.Addr, change func(*takeover)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t := s.of[a]
+	change(&t)
+	s.of[a] = t
+}
+
+// readable returns the servers on which steps could run now.
+func (s *sessions) readable(c *failover.Case) []topology.Instance {
+	if s.servers == nil || c.Observed || c.Snapshot.Route.Epoch == 0 {
+		return nil
+	}
+	return xslices.Filter(c.Snapshot.Instances, func(i topology.Instance) bool { return i.Fresh() })
+}
+
+// takeOver waits for the first attempt on each readable server. It returns false if the case is
+// older than that: a batch of a former leader may have changed a server after its reading.
+func (s *sessions) takeOver(ctx context.Context, c *failover.Case) (isCurrent bool) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	isCurrent = true
+	for _, i := range s.readable(c) {
+		switch t := s.at(i.Addr); {
+		case t.failed:
+			if c.Intent != nil && time.Since(t.triedAt) >= holdAgain {
+				s.start(ctx, s.background, &i, s.began)
+			}
+		case t.doneAt.IsZero():
+			s.start(ctx, &running, &i, s.began)
+			isCurrent = false
+		case t.doneAt.After(c.Snapshot.TakenAt):
+			isCurrent = false
+		}
+	}
+	return isCurrent
+}
+
+// keep replaces the session of a server after each rehearsal, which has shown that a login works.
+// So the session has the present privileges of the account.
+func (s *sessions) keep(ctx context.Context, c *failover.Case) {
+	for _, i := range s.readable(c) {
+		if at := rehearsedAt(c, i.Addr); at.After(s.at(i.Addr).triedAt) && at.After(s.began) {
+			s.start(ctx, s.background, &i, at)
+		}
+	}
+}
+
+// renew waits for the sessions of a switchover, so that clients do not.
+func (s *sessions) renew(ctx context.Context, c *failover.Case) {
+	var running sync.WaitGroup
+	for _, i := range s.readable(c) {
+		s.start(ctx, &running, &i, slices.MaxFunc([]time.Time{s.began, rehearsedAt(c, i.Addr)}, time.Time.Compare))
+	}
+	running.Wait()
+}
+
+// rehearsedAt returns when the last rehearsal on a server began; zero if a login has failed since.
+func rehearsedAt(c *failover.Case, a topology.Addr) time.Time {
+	test, _ := xslices.Find(c.ServerTests, func(t failover.ServerTest) bool { return t.Instance == a })
+	if test.Login+test.Failure != "" {
+		return time.Time{}
+	}
+	return test.Rehearsed.At
+}
+
+func (s *sessions) start(ctx context.Context, running *sync.WaitGroup, i *topology.Instance, notBefore time.Time) {
+	a, limit := i.Addr, topology.Allow(holdLimit, i.RoundTrip())
+	s.update(a, func(t *takeover) { t.triedAt = time.Now() })
+	running.Go(func() {
+		bounded, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		switch err := s.servers.Hold(bounded, a, notBefore); {
+		case !s.at(a).doneAt.IsZero() || ctx.Err() != nil: // without a session, the next step logs in
+		case err != nil:
+			s.log.Warn("server not taken over", "instance", a, "error", err)
+			s.update(a, func(t *takeover) { t.failed = t.doneAt.IsZero() })
+		default:
+			s.read(ctx, a)
+			s.update(a, func(t *takeover) { t.failed, t.doneAt = false, time.Now() })
+		}
+	})
+}
+
+// mayRunOldBatch says that a batch of a former leader may still change a server after the readings
+// of a case.
+func (s *sessions) mayRunOldBatch(a topology.Addr) bool { return s.at(a).failed }
+
+// release closes the idle sessions.
+func (s *sessions) release() {
+	if s.servers != nil {
+		s.servers.Release()
+	}
+}
