@@ -2,7 +2,6 @@ package sidecar
 
 import (
 	"fmt"
-	"sync/atomic"
 
 	"github.com/remora-ha/remora/failover/topology"
 )

@@ -3,12 +3,10 @@ package sidecar
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/test/fake"
 )
 

@@ -102,7 +102,7 @@ func newWorld(t *testing.T, withSocket bool) *world {
 	w.writer = "127.0.0.1:" + strconv.Itoa(ports[0])
 	w.cfg.Env = map[string]string{
 		"REMORA_HAPROXY_PORTS": fmt.Sprintf("main=%d/%d", ports[0], ports[1]), "REMORA_HAPROXY_STATS": fmt.Sprintf("127.0.0.1:%d", ports[2]),
-		"REMORA_HAPROXY_SOCKET": filepath.Join(w.lab.Dir(), "stats.sock"),
+		"REMORA_HAPROXY_SOCKET": filepath.Join(w.lab.Dir(), "stats.sock"), "REMORA_HAPROXY_WAIT_STEP": "50ms",
 	}
 	w.cfg.Destination = filepath.Join(w.lab.Dir(), "haproxy.cfg")
 	w.publish(w.a)
@@ -233,6 +233,46 @@ func TestSwitchWithoutConsul(t *testing.T) {
 		Writer: w.a}))
 	if s := w.open(); s.server != w.a || now.alive() {
 		t.Errorf("a new session reached %s, want %s; the old one lives: %t", s.server, w.a, now.alive())
+	}
+}
+
+// In a switchover, open sessions continue and new ones wait, also while the file changes.
+func TestNewConnectionsWaitForTheNextWriter(t *testing.T) {
+	w := newWorld(t, true)
+	route := func(writer string, drains bool) {
+		w.publish(writer)
+		must(t, w.runner.Switch(w.ctx, templates.Assignment{Cluster: "main", Epoch: uint64(w.epoch), Writer: writer,
+			Drains: drains}))
+	}
+	old := w.open()
+	for _, next := range []string{w.a, w.b} { // a rollback, and a new writer
+		route("", true)
+		reached := make(chan string)
+		go func() {
+			s, err := dial(w.writer)
+			if err != nil {
+				reached <- err.Error()
+				return
+			}
+			s.Close()
+			reached <- s.server
+		}()
+		w.contains("writer none")
+		w.until("a waiting connection", func() (bool, string) {
+			list, _ := w.proxy.Ask(w.ctx, "@1 show sess")
+			return strings.Contains(list, "srv=wait"), list
+		})
+		if !old.alive() {
+			t.Fatal("the pause ended a session")
+		}
+		route(next, false)
+		if got := <-reached; got != next || old.alive() != (next == w.a) {
+			t.Errorf("the waiting connection reached %s, want %s; the old session lives: %t", got, next, old.alive())
+		}
+	}
+	route("", true) // the sidecar dies now
+	if s, err := dial(w.writer); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("a connection did not fail at the limit: %v, %v", s, err)
 	}
 }
 

@@ -135,7 +135,7 @@ func TestLogin(t *testing.T) {
 	m := serve(t, allHealthy())
 	m.needed = true
 	p := open(t, m, "/ui/history", desktop)
-	p.sees("Log in to see whether clients can write")
+	p.sees("to see whether clients can write")
 	p.do(chromedp.SendKeys(chromedp.CSS("#token"), "remora_bad"+kb.Enter))
 	p.sees("the token is invalid or expired")
 	eval[bool](p, "document.querySelector('#token').select() ?? true")

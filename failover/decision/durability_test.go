@@ -375,7 +375,7 @@ func TestWhenAReplicaMovesDuringThePromotion(t *testing.T) {
 		"both fences hold":     {func(*build) {}, during},
 		"a sidecar is silent":  {func(b *build) { b.proxyOf("s2").Silent = true }, before},
 		"there are no proxies": {func(b *build) { b.c.Snapshot.Proxies = nil }, before},
-		"the failover is slow": {func(b *build) { b.pass(plan.Grace) }, before},
+		"the failover is slow": {func(b *build) { b.pass(plan.Grace) }, during},
 		"a replica is unknown": {func(b *build) { b.inst("a").State.SemiSync.Clients = 3 }, before},
 	} {
 		b := primary("a").replica("b").replica("c").semiSync(1).kill("a").begin().acknowledge().stop("b", "c")

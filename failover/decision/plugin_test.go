@@ -79,7 +79,7 @@ func TestAReplicaWithoutThePluginDoesNotCountForAcknowledgements(t *testing.T) {
 
 func TestAFailoverDoesNotWaitForReplicasThatCannotAcknowledge(t *testing.T) {
 	b := primary("a").replica("b").replica("c").replica("d").onMySQL().semiSync(1).semi("c", noReplica).kill("a").begin()
-	b.acknowledge().stop("b", "c", "d").pass(plan.Grace) // earlier, it would wait for no replica
+	b.acknowledge().stop("b", "c", "d").proxyOf("s2").Silent = true // otherwise it would wait for no replica
 	for _, stage := range plan.Remaining(b.assessed()) {
 		if stage[0].Act != failover.Repoint {
 			continue

@@ -326,8 +326,8 @@ func TestAReplacedLeaderSendsNoFurtherStatement(t *testing.T) {
 	cfg := testConfig()
 	// On a busy machine, the act could otherwise end sessions, which takes more statements.
 	cfg.KillAfter = topology.Duration(testLimit)
-	// The allowed statements: none; a test write and the stop; these and the removal of the source.
-	for round, may := range []int{0, 2, 2} {
+	// The allowed requests: none; the test write; that and the batch that removes the source.
+	for round, may := range []int{0, 1, 2} {
 		s := servers(t, cfg)
 		asked := 0
 		s.Confirm = func(context.Context) error {

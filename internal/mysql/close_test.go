@@ -38,7 +38,7 @@ func TestAReplacedLeaderEndsNoSession(t *testing.T) {
 	do(t, locker, "LOCK TABLES lab.writes WRITE")
 	s, asked, deposed := servers(t, testConfig()), 0, errors.New("deposed")
 	s.Confirm = func(context.Context) error {
-		if asked++; asked > 2 { // the statements are the limit of the wait and SET read_only
+		if asked++; asked > 1 { // the request with SET read_only
 			return deposed
 		}
 		return nil
@@ -48,7 +48,7 @@ func TestAReplacedLeaderEndsNoSession(t *testing.T) {
 	if err == nil {
 		t.Error("it succeeded")
 	}
-	if asked <= 2 {
+	if asked <= 1 {
 		t.Errorf("asked %d times whether it may go on", asked)
 	}
 	do(t, locker, "UNLOCK TABLES")

@@ -280,8 +280,8 @@ func TestEventsChangeOnlyWhileTheServerIsReadOnly(t *testing.T) {
 	must(t, s.Do(testContext(t), failover.Step{Act: failover.SetWritable, Target: addr(p), Events: &topology.Events{}}))
 	row, err := p.Row(testContext(t), "SELECT GROUP_CONCAT(IF(argument LIKE 'ALTER%', 'event', 'read_only')"+
 		" ORDER BY event_time) AS s"+
-		" FROM mysql.general_log WHERE argument LIKE 'ALTER%EVENT%' OR argument LIKE 'SET GLOBAL read_only%'"+
-		" OR argument LIKE 'SET GLOBAL super_read_only=1%'")
+		" FROM mysql.general_log WHERE argument LIKE 'ALTER%EVENT%' OR argument NOT LIKE 'SELECT GROUP%' AND"+
+		" (argument LIKE '%SET GLOBAL read_only%' OR argument LIKE '%SET GLOBAL super_read_only=1%')")
 	must(t, err)
 	if got := row["s"]; !strings.HasPrefix(got, "read_only,event") || !strings.HasSuffix(got, "event,read_only") {
 		t.Errorf("the server was closed and opened in this order: %s", got)

@@ -20,6 +20,7 @@ import (
 // ignoredFields are the fields that viewChanged ignores, each with the reason why an old value
 // affects no decision. (Before the leader acts, the sidecars read all instances again.)
 var ignoredFields = map[string]string{
+	"View.RoundTrip":            "changes with every probe, and only scales time limits",
 	"State.Executed":            "grows with every transaction",
 	"State.Purged":              "grows with every purge",
 	"State.Unlogged":            "matters only for LogTruncated, which is sent",

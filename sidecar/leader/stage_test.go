@@ -158,6 +158,10 @@ func (*stage) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return
 
 func (*stage) Close() {}
 
+func (*stage) Hold(context.Context, topology.Addr, time.Time) error { return nil }
+
+func (*stage) Release() {}
+
 // Run simulates a command.
 func (s *stage) Run(ctx context.Context, c hooks.Command) hooks.Result {
 	line := c.Args[len(c.Args)-1]

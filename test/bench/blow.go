@@ -21,8 +21,8 @@ type blow struct {
 	// median and worst are the limits for the time until writes succeed again, in milliseconds.
 	median, worst float64
 	writers       int
-	fleet         func(*fleet.Options)                                         // what is special about its fleet; nil for nothing
-	prepare       func(context.Context, *stage) (undo func() error, err error) // under load, before the fault; may be nil
+	fleet         func(*fleet.Options)                                         // may be nil
+	prepare       func(context.Context, *stage) (undo func() error, err error) // before the fault; may be nil
 	// strike injects the fault. The function that it returns runs when writes succeed again.
 	strike func(ctx context.Context, f *fleet.Fleet, primary *lab.Server, round int) (repair func() error, err error)
 }

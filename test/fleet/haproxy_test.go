@@ -8,7 +8,7 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// TestHAProxyFollowsAFailover kills the primary under clients that write through
+// TestHAProxyFollowsAFailover switches over and kills the primary, under clients that write through
 // HAProxy.
 func TestHAProxyFollowsAFailover(t *testing.T) {
 	lab.ConsulForTest(t)
@@ -16,9 +16,15 @@ func TestHAProxyFollowsAFailover(t *testing.T) {
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true, Appliers: 4}},
 		Policy:   "anti_flap: 0s", HAProxy: true,
 	}, lab.LoadOptions{Writers: 1, Pace: 20 * time.Millisecond})
-	load, err := f.Lab.Load(ctx, lab.LoadOptions{Addrs: f.HAProxyAddrs(), Writers: 6, Pace: 10 * time.Millisecond})
+	load, err := f.Lab.Load(ctx, lab.LoadOptions{Addrs: f.HAProxyAddrs(), Writers: 6, Pace: 10 * time.Millisecond,
+		RejectsReadOnly: true})
 	must(t, err)
-	r, err := f.ApplyFault(ctx, load, "kill", func(p *lab.Server) error { return p.Kill() }, nil)
+	r, err := f.Switchover(ctx, load, 1, "")
+	must(t, err)
+	if lab.MostOfOneWriter(r.Failures) > 1 {
+		t.Errorf("a client got several errors in the switchover: %v", r.Failures)
+	}
+	r, err = f.ApplyFault(ctx, load, "kill", func(p *lab.Server) error { return p.Kill() }, nil)
 	must(t, err)
 	t.Log(r)
 	d, err := f.Published(ctx)

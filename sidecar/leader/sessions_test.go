@@ -1,0 +1,48 @@
+package leader
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/fake"
+)
+
+// refusingServers cannot be taken over while refusal is set.
+type refusingServers struct {
+	fake.SlowServers
+	refusal error
+}
+
+func (s *refusingServers) Hold(context.Context, topology.Addr, time.Time) error { return s.refusal }
+
+func TestReadingsCountOnlyAfterTheTakeoverOfTheirServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		servers, readings := &refusingServers{refusal: errors.New("too many connections")}, 0
+		s := &sessions{servers: servers, log: slog.New(slog.DiscardHandler), background: &sync.WaitGroup{},
+			read: func(context.Context, ...topology.Addr) { readings++ }, of: map[topology.Addr]takeover{}}
+		isCurrent := func(age time.Duration) bool {
+			defer s.background.Wait()
+			return s.takeOver(t.Context(), &failover.Case{Intent: &failover.Intent{}, Snapshot: topology.Snapshot{
+				TakenAt: time.Now().Add(-age), Route: topology.Route{Epoch: 1},
+				Instances: []topology.Instance{{Addr: fake.A, Reach: topology.Up, State: &topology.State{}}}}})
+		}
+		if isCurrent(0) || !isCurrent(0) || !s.mayRunOldBatch(fake.A) {
+			t.Error("after a failure, the recovery must continue without relying on that server")
+		}
+		servers.refusal = nil
+		<-time.After(holdAgain)
+		if !isCurrent(0) || s.mayRunOldBatch(fake.A) || readings != 1 {
+			t.Errorf("the second attempt: %+v, %d readings", s.at(fake.A), readings)
+		}
+		if isCurrent(time.Millisecond) || !isCurrent(0) {
+			t.Error("only a case from after the takeover is current")
+		}
+	})
+}
