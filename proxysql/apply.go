@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
 )
 
 // attempts limits how often an operation is repeated because somebody else wrote between its
@@ -116,7 +117,7 @@ func (a *Admin) settle(ctx context.Context, tasks []*task) {
 	}
 	for _, t := range settled {
 		t.state.applied, t.settled = t.route.Epoch, true
-		t.state.isDrained = t.route.Mode == topology.Paused && a.isDrained(ctx, t.hg)
+		t.state.isDrained = t.route.Mode == topology.Paused && a.isDrained(ctx, t.hg, t.route.DrainFor.D())
 		if t.route.Mode != topology.Open && t.written > 0 {
 			a.lastReadings[t.cluster] = lastReading{t.subject, t.state, time.Now(), true}
 		}
@@ -156,12 +157,17 @@ func (a *Admin) forgetConnections(ctx context.Context) {
 	}
 }
 
-// drainChecks is how often isDrained looks, so that running statements of a few milliseconds end.
+// drainChecks is how often isDrained looks at least, so that running statements of a few
+// milliseconds end.
 const drainChecks = 4
 
-// isDrained reports whether no session has a connection to a server of the writer hostgroup.
-func (a *Admin) isDrained(ctx context.Context, hg Hostgroups) bool {
-	for range drainChecks {
+// isDrained reports whether no session has a connection to a server of the writer hostgroup. It
+// waits for that up to a limit.
+func (a *Admin) isDrained(ctx context.Context, hg Hostgroups, limit time.Duration) bool {
+	for began, n := time.Now(), 0; n < drainChecks || time.Since(began) < limit; n++ {
+		if n >= drainChecks {
+			async.Sleep(ctx, limit/20)
+		}
 		if a.hasManyChanges() { // other clusters are waiting
 			break
 		}

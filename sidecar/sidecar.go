@@ -103,6 +103,9 @@ func (s *Sidecar) build() {
 			return v.State != nil && v.State.ManagedBy == ""
 		})
 	}
+	s.local.RoundTrip = func(a topology.Addr) time.Duration {
+		return (&topology.Instance{Views: s.observer.Views([]topology.Addr{a})}).RoundTrip().D()
+	}
 	s.examiner = &examiner{
 		cfg: &s.cfg, ports: &s.ports, observer: s.observer, leading: s.leading,
 		specs: s.Specs, nodes: s.voters, nodeClient: s.nodeClient,
@@ -123,7 +126,7 @@ func (s *Sidecar) build() {
 	s.sender = &heartbeat.Sender{
 		Config: &s.cfg, Started: s.started, Lease: s.lease, Monitor: s.observer, Proxies: &s.local.States.Changed,
 		Leader: s.ports.Consensus.Leader, Describe: s.describeNode, Send: s.sendHeartbeat, Log: s.log,
-		Alive: func() { noteAlive(&s.alive) },
+		Alive: func() { noteAlive(&s.alive) }, IsPausing: s.local.States.IsPausing,
 	}
 }
 

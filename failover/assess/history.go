@@ -214,12 +214,19 @@ func (s *Server) Holds() History {
 	return s.cluster.writtenByPrimary(set)
 }
 
-// Discarded is what a replica had received from the primary and has lost again.
+// Discarded is what a replica had received from the primary and has lost again. If the primary
+// accepted writes after that loss, it had written all that the replica really received. The rest
+// was only a wrong position.
 func (s *Server) Discarded() History {
 	if !s.WasRead() {
 		return History{}
 	}
-	return s.cluster.writtenByPrimary(s.state.Lost)
+	lost, primary := s.state.Lost, s.cluster.Primary
+	if !lost.Empty() && primary.Writable() && !primary.Restarted &&
+		primary.ReadAt.After(s.ReadAt.Add(s.cluster.Policy.Detection.Timeout.D()-s.state.LostFor.D())) { // it began later
+		lost = lost.Intersect(primary.state.Received())
+	}
+	return s.cluster.writtenByPrimary(lost)
 }
 
 func (c *Cluster) writtenByPrimary(set gtid.Set) History {

@@ -94,3 +94,13 @@ func CloseProxiesAdvice(nodes []string) string {
 	}
 	return words
 }
+
+// AwaitsRejoin says that a former primary has returned without a source, and that only the lack of
+// a primary keeps Remora from making it a replica. So a failover can count on its acknowledgements.
+func (c *Cluster) AwaitsRejoin(i *Server) bool {
+	h := i.Record.Handover
+	return i.Fresh() && h != nil && h.From == i.Addr && i.Addr != c.PrimaryAddr && !i.IsReplica() && i.IsFullyReadOnly() &&
+		c.UsesGTID && c.Policy.Rejoin != policy.RejoinManual && c.Downtime(i.Addr) == nil && i.MayBeMoved() &&
+		i.Record.Manual == (failover.ManualState{}) && !i.IsDoubted() && !i.Record.WasUnsynced && i.Errant.Empty() &&
+		len(c.ProxiesStillWritingTo(i)) == 0
+}

@@ -1,6 +1,7 @@
 package decision
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -229,4 +231,36 @@ func (b *build) conclude(problem string) {
 		EndedAt: b.c.Snapshot.TakenAt,
 		Error:   problem})
 	b.c.Intent = nil
+}
+
+func TestAFormerPrimaryAcknowledgesInTheNextFailover(t *testing.T) {
+	b := primary("a").replica("b").replica("c").semiSync(1).kill("a").begin().acknowledge()
+	b.change("b", func(st *topology.State) {
+		st.Sources, st.ReadOnly, st.SemiSync = nil, false, b.inst("a").State.SemiSync
+	})
+	b.change("c", func(st *topology.State) { st.Sources[0].Addr, st.Sources[0].IO = at("b"), topology.ThreadYes })
+	b.c.Snapshot.Route.Writer = at("b")
+	b.conclude("")
+	b.pass(time.Hour).kill("b")
+	if d := Examine(b.assessed()).Decision; d.Intent != nil {
+		t.Fatalf("without a second replica: %s", d.Message)
+	}
+	b.returns("a").change("a", func(st *topology.State) { st.ReadOnly = true })
+	if d := Examine(b.assessed()).Decision; d.Intent == nil {
+		t.Fatalf("after a has returned: %s", d.Message)
+	}
+	if stages := fmt.Sprint(plan.Remaining(b.begin().assessed())); !strings.Contains(stages, "repoint a:3306 to c:3306") {
+		t.Errorf("the plan is %s", stages)
+	}
+}
+
+func TestAWrongPositionIsNoLossOfAcknowledgedTransactions(t *testing.T) {
+	for lostFor, want := range map[time.Duration]bool{0: false, time.Minute: true} {
+		b := primary("a").replica("b").replica("c").semiSync(1).change("c", func(st *topology.State) {
+			st.Lost, st.LostFor = gtid.MustParse("0-1-90000").SubtractCertain(st.Executed), topology.Duration(lostFor)
+		}).kill("a")
+		if d := Examine(b.assessed()).Decision; (d.Intent != nil) != want {
+			t.Errorf("lost for %s: %s", lostFor, d.Message)
+		}
+	}
 }

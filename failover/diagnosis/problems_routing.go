@@ -225,7 +225,7 @@ var routingProblems = []Problem{
 	{
 		Code: "ProxyDrift", Priority: weak, Repaired: true, Title: "Another tool changed ProxySQL on SUBJECT",
 		Meaning: "Another tool changed rows that Remora manages in ProxySQL. Remora restored them.",
-		Remedy:  "Find and stop the tool that changes these rows.",
+		Remedy:  "Find and stop the tool that changes these rows. To take the reads from a server, use `remora downtime begin`.",
 		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
 			if len(p.Drift) == 0 || c.Observed {
 				return ""

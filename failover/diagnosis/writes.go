@@ -266,6 +266,9 @@ func withUsableCandidate(c *assess.Cluster, w failover.Writes) failover.Writes {
 
 // MainReason returns the most useful of several refusals.
 func MainReason(held []failover.Refusal) failover.Refusal {
+	if held[0].Rule == "anti_flap" && len(held) > 1 { // an acknowledgement alone would not help
+		return MainReason(held[1:])
+	}
 	if held[0].Rule != "no_candidate" || len(held) == 1 {
 		return held[0]
 	}
@@ -292,7 +295,9 @@ func writesUnread(c *assess.Cluster) failover.Writes {
 	case c.Primary != nil && c.Primary.Reach == topology.Down:
 		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s binary log events from it.",
 			c.PrimaryAddr, ReceiversWords(c.Receivers(c.PrimaryAddr)))
-		w.Actions = []advice.Action{checkNetwork("the sidecars", c.PrimaryAddr)}
+		w.Actions = append([]advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("connect to %s from an application "+
+			"host. If that hangs, the server is overloaded, or its thread pool is blocked. Otherwise check the network "+
+			"between it and the sidecars", c.PrimaryAddr)}, failoverActions(c)...)
 	case c.Primary != nil && c.Primary.Reach == topology.Partial:
 		w.Cause = fmt.Sprintf("Primary %s is unreachable from %s, and the other sidecars have not checked it recently.",
 			c.PrimaryAddr, phrase.List(c.ObserversOfFailure(c.Primary)))

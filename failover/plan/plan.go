@@ -360,9 +360,11 @@ func (p *Planner) staysStopped(i *assess.Server) bool {
 	return no != nil && no.Rule == "stopped_manually"
 }
 
-// wasDetached says that an instance has lost its source since the recovery began.
+// wasDetached says that an instance has lost its source since the recovery began, or that a
+// failover relies on a former primary.
 func (p *Planner) wasDetached(i *assess.Server) bool {
-	return slices.Contains(p.In.Replicas, i.Addr) && !i.IsReplica() && i.IsFullyReadOnly()
+	return slices.Contains(p.In.Replicas, i.Addr) && !i.IsReplica() && i.IsFullyReadOnly() ||
+		p.takeOver && p.Policy.Durability == policy.SemiSync && p.AwaitsRejoin(i)
 }
 
 // movedTo is the other replica under which a recovery has moved this one; empty if it has not.

@@ -181,7 +181,7 @@ func (s *selection) acknowledging(x *Candidate) (list []topology.Addr, behind []
 
 // couldAcknowledge says that o would acknowledge the writes of x if it could follow x.
 func (s *selection) couldAcknowledge(o, x *Candidate) bool {
-	return o != x && canBeMoved(s.Cluster, o) && !o.IsLeftAlone() && o.CanAcknowledge() &&
+	return o != x && (canBeMoved(s.Cluster, o) || s.AwaitsRejoin(o.Server)) && !o.IsLeftAlone() && o.CanAcknowledge() &&
 		o.Below(x.Server).SharesErrant()
 }
 

@@ -263,7 +263,7 @@ func whyClone(c *assess.Cluster, i *assess.Server) string {
 		return fmt.Sprintf("%s has %s that primary %s does not have", i.Addr, phrase.Count(extra.Count(), "transaction"),
 			c.PrimaryAddr)
 	case i.Executed.Empty():
-		return fmt.Sprintf("%s is empty", i.Addr)
+		return fmt.Sprintf("%s has no GTID history", i.Addr)
 	case src != nil && len(src.Stops) > 0 && assess.RemedyOf(src.Stops) <= assess.AwaitIt:
 		return fmt.Sprintf("replication on %s stopped with %s", i.Addr, src.Stops[0])
 	case !pair.IsContained():
@@ -283,7 +283,8 @@ func replaceAllData(c *assess.Cluster, i *assess.Server) string {
 	if whyNoClone(c, i) == "" {
 		return "replace all data with --clone"
 	}
-	return "restore a backup of the primary on this server, or set clone.command in the policy and use --clone"
+	return fmt.Sprintf("restore a backup of the primary on this server, and then run `remora rejoin %s %s --restored`. "+
+		"Or set clone.command in the policy and use --clone", c.Snapshot.Cluster, i.Addr.ShellWord())
 }
 
 func cloneStep(c *assess.Cluster, i *assess.Server) failover.Step {

@@ -57,6 +57,9 @@ func (h *History) Note(st *State, at time.Time) *State {
 	if h.last.IsReplica() == st.IsReplica() { // a promotion discards the rest of the relay log on purpose
 		complete.Lost = st.Lost.Union(h.lost(st))
 	}
+	if !complete.Lost.Empty() && h.last.Lost.Contains(complete.Lost) {
+		complete.LostFor = h.last.LostFor + Duration(at.Sub(h.at))
+	}
 	complete.LostInRestart = !complete.Lost.Empty() && (restarted || h.last.LostInRestart)
 	if !st.LogEmpty || restarted {
 		h.lostBeforeReset = complete.Lost
@@ -176,6 +179,9 @@ func (s *State) withLost(o *State) *State {
 		return s
 	}
 	complete := *s
+	if complete.LostFor = o.LostFor; !s.Lost.Empty() {
+		complete.LostFor = min(s.LostFor, o.LostFor)
+	}
 	complete.Lost, complete.LostInRestart = known, s.LostInRestart || o.LostInRestart || s.RestartedSince(o.Run())
 	return &complete
 }

@@ -26,6 +26,8 @@ type Route struct {
 	// LeaseTTL is the last lease.ttl that a leader has granted to the sidecar that stores this route.
 	// A confirmation never lasts longer. It is 0 in the ledger.
 	LeaseTTL Duration `json:"lease_ttl,omitempty"`
+	// DrainFor is how long the proxy waits for running statements when it applies a pause.
+	DrainFor Duration `json:"-"`
 	// NeedsLeader says that the servers cannot confirm this copy of the route, because its node is
 	// drained or is an agent. Only a stored route has it.
 	NeedsLeader bool `json:"needs_leader,omitempty"`

@@ -103,6 +103,8 @@ type State struct {
 	RestartGap Duration `json:"restart_gap,omitempty"`
 	// FormerRun is the run of the server at that last reading. It is set together with RestartGap.
 	FormerRun string `json:"former_run,omitempty"`
+	// LostFor is the time since Lost last grew.
+	LostFor Duration `json:"lost_for,omitempty"`
 	// LostInRestart says that a restart has removed a part of Lost. So its rows may be gone too.
 	LostInRestart bool `json:"lost_in_restart,omitempty"`
 	// ObservedUptime is the time between the first reading after the start of the server and this

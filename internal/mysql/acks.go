@@ -84,9 +84,10 @@ func (a *actor) withNewConnection(ctx context.Context, do func(context.Context, 
 	return err
 }
 
+const processList = "SHOW PROCESSLIST"
+
 // processes reads the process list of the server.
 func (a *actor) processes(ctx context.Context, s *session) (sqltext.Result, error) {
-	const list = "SHOW PROCESSLIST"
-	res, err := s.QueryOne(ctx, list)
-	return res, a.fail(sqltext.Plain(list), err)
+	res, err := s.QueryOne(ctx, processList)
+	return res, a.fail(sqltext.Plain(processList), err)
 }

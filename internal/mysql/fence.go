@@ -22,7 +22,11 @@ func (a *actor) setReadOnly(ctx context.Context, step failover.Step) error {
 			a.log.Warn("transactions not awaited", "error", err)
 		}
 	}
-	return a.makeReadOnly(ctx)
+	err := a.makeReadOnly(ctx)
+	if err == nil && a.result.Reading == nil {
+		_, _ = a.readWithEvents(ctx, nil) // after an error, a probe reads the server
+	}
+	return err
 }
 
 // makeReadOnly sets the server read-only, then ends the sessions of applications, as far as the
@@ -47,12 +51,13 @@ func (a *actor) endWrites(ctx context.Context) error {
 	// In whole seconds, at least one; ctx ends the wait earlier.
 	a.queue(sqltext.Plain("SET SESSION lock_wait_timeout=%d", sqltext.WholeSeconds(timeLeft(ctx))), set)
 	queries := []string{runningEvents}
-	if !a.limits.KeepsClients {
-		queries = append(queries, a.session.dialect.Texts().Sessions)
-	} else if !a.isIdle {
+	if a.limits.KeepsClients && !a.isIdle {
 		queries = append(queries, lockingTransactions)
 	}
-	r, err := a.changeRole(ctx, func(ctx context.Context, done <-chan error) error {
+	if !a.limits.KeepsClients || len(a.limits.PrivilegedUsers) > 0 {
+		queries = append(queries, a.session.dialect.Texts().Sessions)
+	}
+	r, err := a.readWithEvents(ctx, func(ctx context.Context, done <-chan error) error {
 		err := a.awaitReadOnly(ctx, done)
 		if err != nil {
 			a.resumeSemiSync(ctx) // before the statement is ended: nobody commits while read_only waits

@@ -74,6 +74,11 @@ func executorWithResults(t *testing.T) (*Servers, *Config) {
 	return s, s.cfg
 }
 
+func endsWithReading(cfg *Config, a topology.Addr) bool {
+	step, ok := cfg.Results.of.Load(a)
+	return ok && step.(*runningStep).result.Reading != nil
+}
+
 // Clients wait for each of these requests. docs/explanation/round-trips.md explains them.
 func TestTheRequestsOfASwitchoverAndAFailover(t *testing.T) {
 	top := startReplication(t, lab.Spec{Server: lab.ServerOptions{SemiSync: true}})
@@ -90,7 +95,7 @@ func TestTheRequestsOfASwitchoverAndAFailover(t *testing.T) {
 		step.Target, step.Limits = r.addr, failover.Limits{NeedsEvidence: true, KeepsClients: true}
 		before := r.requests.Load()
 		must(t, s.Do(ctx, step))
-		if got := r.requests.Load() - before; got != want || cfg.Results.take(r.addr).Reading == nil {
+		if got := r.requests.Load() - before; got != want || !endsWithReading(cfg, r.addr) {
 			t.Errorf("%s needs %d requests instead of %d, or it does not end with a reading", step.Act, got, want)
 		}
 	}

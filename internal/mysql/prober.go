@@ -102,9 +102,10 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 	p.begin(cancel)
 	defer p.begin(nil)
 	var err error
-	r := p.resultOfStep()
+	r := p.resultOfStep(ctx)
 	isOfStep := r != nil
 	if !isOfStep {
+		start = p.now()
 		r, err = p.readLimited(ctx, light)
 		p.took = p.now().Sub(start)
 	}
@@ -114,7 +115,9 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 	}
 	switch {
 	case err == nil:
-		if r != nil {
+		if r != nil && r.State == p.state {
+			p.stateAt = v.At
+		} else if r != nil {
 			p.session.showFirstWorkerError(ctx, r)
 			p.session.discountEndingClients(ctx, r, p.state)
 			p.log.note(v.At, r.State, func() (sqltext.Result, error) { return p.session.readLogEnd(ctx, p.took) })

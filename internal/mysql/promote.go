@@ -152,7 +152,7 @@ func (a *actor) makeWritable(ctx context.Context) (*dialect.Reading, error) {
 		return nil, err
 	}
 	a.queue(a.session.dialect.SetReadOnly(false))
-	return a.changeRole(ctx, nil)
+	return a.readWithEvents(ctx, nil)
 }
 
 // checkWritable verifies the result of makeWritable.

@@ -45,9 +45,8 @@ func (a *actor) readAfter(ctx context.Context, first string, queries ...string) 
 	return a.noteReading(r), err
 }
 
-// changeRole sends the queued statements, which change read_only, and returns the state with the
-// scheduled events.
-func (a *actor) changeRole(ctx context.Context, watch watchFunc, queries ...string) (*dialect.Reading, error) {
+// readWithEvents is read with the scheduled events, which depend on read_only. watch may be nil.
+func (a *actor) readWithEvents(ctx context.Context, watch watchFunc, queries ...string) (*dialect.Reading, error) {
 	return a.flushAndRead(ctx, a.session.newBatch(true), watch, queries)
 }
 
@@ -84,8 +83,11 @@ func (a *actor) flush(ctx context.Context, queries string, watch watchFunc) (res
 		}
 		statements = statements[1:]
 	}
+	if len(statements) == 0 && queries != "" {
+		results, queryErr = a.session.Query(ctx, queries)
+	}
 	if len(statements) == 0 {
-		return nil, nil, nil
+		return results, queryErr, nil
 	}
 	return a.send(ctx, statements, queries, watch)
 }
@@ -102,7 +104,9 @@ func (a *actor) send(ctx context.Context, statements []sqltext.Statement, querie
 		text = joined(xslices.Join(statements, ";", func(st sqltext.Statement) string { return st.SQL + ";SELECT 1" }),
 			queries)
 	}
+	began := time.Now()
 	results, err = a.exchange(ctx, text, watch)
+	a.log.Debug("statements sent", "first", statements[0].Redacted, "count", len(statements), "took", time.Since(began))
 	if isAlone && err == nil {
 		return nil, nil, nil
 	}

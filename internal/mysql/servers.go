@@ -123,6 +123,15 @@ func (s *Servers) forStep(ctx context.Context, step failover.Step,
 		settings: &s.settings, refusals: &s.refusals, log: s.log.With("act", op, "instance", string(addr))}
 	mayLock, end := s.borrow(ctx, a)
 	defer end()
+	if mayLock {
+		report := s.cfg.Results.begin(addr, step.Limits.RoundTrip)
+		defer func() {
+			if err != nil {
+				a.result = stepResult{}
+			}
+			report(a.result)
+		}()
+	}
 	if a.session == nil {
 		if err := a.connect(ctx); err != nil {
 			return a.fail(sqltext.Statement{}, err)
@@ -146,12 +155,9 @@ func (s *Servers) forStep(ctx context.Context, step failover.Step,
 	return act(ctx, a)
 }
 
-// finishAct closes the session of an act. After one of heldActs has succeeded, it passes the last
-// reading on, and keeps a session that has the lock.
+// finishAct closes the session of an act. After one of heldActs has succeeded, it keeps a session
+// that has the lock.
 func (s *Servers) finishAct(a *actor, isHeldAct bool) {
-	if isHeldAct {
-		s.cfg.Results.put(a.addr, a.result)
-	}
 	if !isHeldAct || !a.session.hasLock || a.session.isAltered || a.hasLost || len(a.session.denied) > 0 {
 		a.session.Close()
 		return

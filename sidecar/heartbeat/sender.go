@@ -31,7 +31,9 @@ type Sender struct {
 	Alive    func() // called after each heartbeat
 	// QuietUntil returns until when an agent postpones its heartbeats. Both may be nil.
 	QuietUntil func() *time.Time
-	Log        *slog.Logger
+	// IsPausing says that the proxy will soon report a pause. It is nil on an agent.
+	IsPausing func() bool
+	Log       *slog.Logger
 
 	fleetClock atomic.Pointer[clockReading]
 }
@@ -98,9 +100,26 @@ func (s *Sender) Run(ctx context.Context) {
 		case <-acks:
 			next -= jitter(interval / 3)
 		}
+		s.awaitPause(ctx, acks)
 		if s.Monitor == nil { // each heartbeat of an agent replaces the next regular one
 			s.awaitQuietTime(ctx)
 			tick.Reset(next)
+		}
+	}
+}
+
+// awaitPause postpones a heartbeat for a moment while the proxy pauses writes. Clients wait for
+// that report, and it would have to wait for the answer to this heartbeat.
+func (s *Sender) awaitPause(ctx context.Context, changed <-chan struct{}) {
+	if s.IsPausing == nil || !s.IsPausing() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.Config.Lease.TTL.D()/8)
+	defer cancel()
+	for s.IsPausing() && ctx.Err() == nil {
+		select {
+		case <-changed:
+		case <-ctx.Done():
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 const (
@@ -195,7 +196,7 @@ func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *failov
 	switch {
 	case willChange(c.Case, v) && !ctl.refresher.isCurrent(ctx, c.Case):
 		return stateOutdated
-	case willChange(c.Case, v) && !ctl.sessions.takeOver(ctx, c.Case):
+	case !ctl.takeOver(ctx, c.Case, v):
 		return stateTakingOver
 	case c.Intent != nil:
 		return stateRecovering
@@ -255,6 +256,15 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 		return ctl.route(ctx, c, repairs) || ctl.settle(ctx, c) || ctl.endManualStates(ctx, c)
 	}
 	return false
+}
+
+// takeOver returns false if the readings of servers that will change are older than their takeover.
+func (ctl *Controller) takeOver(ctx context.Context, c *failover.Case, v *failover.Verdict) bool {
+	if c.Intent != nil || v.Decision.Intent != nil {
+		return ctl.sessions.takeOver(ctx, c)
+	}
+	return len(v.Repairs) == 0 ||
+		ctl.sessions.takeOver(ctx, c, xslices.Map(v.Repairs, func(s failover.Step) topology.Addr { return s.Target })...)
 }
 
 // keepSessions keeps the sessions for steps. The leader of a large fleet cannot have one on each

@@ -13,13 +13,17 @@ import (
 // a time. For example, a replica must not be repointed while it is being stopped.
 func (r *recovery) start(ctx context.Context, step failover.Step) {
 	ctx, cancel := context.WithCancel(ctx)
+	own := optional{step, cancel, make(chan struct{})}
 	r.mu.Lock()
 	running, busy := r.inFlight[step.Target]
-	if !busy {
-		r.inFlight[step.Target] = optional{step, cancel}
+	// A probe can show that a receiver has stopped just before its step ends. The next cycle would
+	// start the move only after the promotion.
+	follows := busy && running.step.Act == failover.StopReceiving && step.Act == failover.Repoint
+	if !busy || follows {
+		r.inFlight[step.Target] = own
 	}
 	r.mu.Unlock()
-	if busy {
+	if busy && !follows {
 		if step.BlocksWrites && running.step.Act == step.Act && !running.step.BlocksWrites {
 			running.cancel() // it may wait for a lock, which only the new step ends
 		}
@@ -28,12 +32,19 @@ func (r *recovery) start(ctx context.Context, step failover.Step) {
 	}
 	r.background.Go(func() {
 		defer cancel()
+		defer close(own.done)
+		if follows {
+			context.AfterFunc(ctx, running.cancel)
+			<-running.done
+		}
 		res := r.act(ctx, step)
 		if r.record(res); res.Error != "" && step.BlocksWrites {
 			async.Sleep(ctx, retryPause)
 		}
 		r.mu.Lock()
-		delete(r.inFlight, step.Target)
+		if r.inFlight[step.Target].done == own.done {
+			delete(r.inFlight, step.Target)
+		}
 		r.optionalEnd = time.Now()
 		r.mu.Unlock()
 		r.evidence.Changed.Notify(r.cluster)
@@ -44,6 +55,7 @@ func (r *recovery) start(ctx context.Context, step failover.Step) {
 type optional struct {
 	step   failover.Step
 	cancel context.CancelFunc
+	done   chan struct{}
 }
 
 // endOptionalSteps waits a moment for the running optional steps and then cancels them. This is

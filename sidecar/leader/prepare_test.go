@@ -90,9 +90,8 @@ func TestASwitchoverToAReplicaThatLagsIsRefusedAtOnce(t *testing.T) {
 // busyPrimary has a long transaction that ends some time after the first question.
 type busyPrimary struct {
 	Tester
-	long      time.Duration
-	quiet     time.Time
-	connected topology.Addr
+	long  time.Duration
+	quiet time.Time
 }
 
 func (b *busyPrimary) Test(_ context.Context, addr topology.Addr, _ bool) failover.ServerTest {
@@ -102,8 +101,6 @@ func (b *busyPrimary) Test(_ context.Context, addr topology.Addr, _ bool) failov
 func (*busyPrimary) RemembersInsertIDs(context.Context, topology.Addr) (bool, error) {
 	return false, nil
 }
-
-func (b *busyPrimary) Connect(_ context.Context, addr topology.Addr) { b.connected = addr }
 
 func (b *busyPrimary) AwaitShortTransactions(ctx context.Context, _ topology.Addr) error {
 	async.Sleep(ctx, b.long)
@@ -130,8 +127,8 @@ func TestWritesAreNotPausedDuringALongTransaction(t *testing.T) {
 				if waited := primary.quiet.Sub(asked); waited < min(long, drain) || waited > drain+time.Second {
 					t.Errorf("it waited for %s", waited)
 				}
-				if to := s.main().Route.Writer; primary.connected != to {
-					t.Errorf("it logged in at %q before the pause, and not at %s", primary.connected, to)
+				if held := s.held(); held.After(primary.quiet) || held.Before(asked) {
+					t.Errorf("the sessions were opened at %s, not between the request and the pause", held)
 				}
 				for _, step := range s.main().Recoveries[0].Steps {
 					if step.Step.Act == failover.SetReadOnly && step.Started.Before(primary.quiet) {

@@ -60,18 +60,12 @@ func TestThePauseAfterAStepThatOnlyWaits(t *testing.T) {
 	})
 }
 
-// When the leader reads the old primary after setting it read-only, it reads the target too. So it
+// While the leader sets the old primary read-only, it reads the target. So it
 // sees at once that the target has all transactions, and clients do not have to wait.
 func TestASwitchoverDoesNotWaitForACompleteTarget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, policy.Hooks{})
 		s.has = map[topology.Addr]string{fake.A: "0-1-101"} // b has not received the last transaction of a yet
-		s.also = func(step failover.Step) error {
-			if step.Act == failover.SetReadOnly {
-				s.has[fake.B] = "0-1-101"
-			}
-			return nil
-		}
 		s.lead(1)
 		if _, err := s.Recover(context.Background(), "main", switchover("r1")); err != nil {
 			t.Fatal(err)

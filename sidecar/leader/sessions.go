@@ -61,14 +61,16 @@ func (s *sessions) readable(c *failover.Case) []topology.Instance {
 	return xslices.Filter(c.Snapshot.Instances, func(i topology.Instance) bool { return i.Fresh() })
 }
 
-// takeOver waits for the first attempt on each readable server. It returns false if the case is
-// older than that: a batch of a former leader may have changed a server after its reading.
-func (s *sessions) takeOver(ctx context.Context, c *failover.Case) (isCurrent bool) {
+// takeOver waits for the first attempt on each readable server, or only on some. It returns false
+// if the case is older than that: a batch of a former leader may have changed a server after its
+// reading.
+func (s *sessions) takeOver(ctx context.Context, c *failover.Case, only ...topology.Addr) (isCurrent bool) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	isCurrent = true
 	for _, i := range s.readable(c) {
 		switch t := s.at(i.Addr); {
+		case len(only) > 0 && !slices.Contains(only, i.Addr):
 		case t.failed:
 			if c.Intent != nil && time.Since(t.triedAt) >= holdAgain {
 				s.start(ctx, s.background, &i, s.began)

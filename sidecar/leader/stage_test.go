@@ -28,6 +28,7 @@ import (
 // stage simulates a cluster in virtual time: primary a, its replica b, a sidecar that is the
 // leader, and the commands that it runs.
 type stage struct {
+	heldAt time.Time
 	fixture
 	t *testing.T
 
@@ -158,7 +159,19 @@ func (*stage) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return
 
 func (*stage) Close() {}
 
-func (*stage) Hold(context.Context, topology.Addr, time.Time) error { return nil }
+func (s *stage) Hold(context.Context, topology.Addr, time.Time) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.heldAt = time.Now()
+	return nil
+}
+
+// held returns the time of the last call of Hold.
+func (s *stage) held() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.heldAt
+}
 
 func (*stage) Release() {}
 

@@ -32,7 +32,10 @@ type Dependencies struct {
 	// ReadsManageable says that this node has read an instance that no other tool manages. It is nil
 	// on an agent.
 	ReadsManageable func(cluster string) bool
-	Log             *slog.Logger
+	// RoundTrip returns the round trip from this node to a server; zero if it is unknown. It is nil on
+	// an agent.
+	RoundTrip func(topology.Addr) time.Duration
+	Log       *slog.Logger
 
 	States       *States
 	Acknowledged *Acknowledged

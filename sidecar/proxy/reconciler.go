@@ -49,6 +49,7 @@ type States struct {
 	closed   map[string]bool // the clusters that need nothing more before the node can leave
 	unrouted sync.Map        // the clusters whose writer nobody fences, because it never had a route
 
+	pausing  atomic.Int32  // clusters whose pause is being applied for the first time
 	fencings atomic.Uint64 // of clusters that this process had opened
 }
 
@@ -112,6 +113,9 @@ func (p *States) remove(cluster string) {
 	p.unrouted.Delete(cluster)
 }
 
+// IsPausing says that the proxy will soon report that it has paused a writer.
+func (p *States) IsPausing() bool { return p.pausing.Load() > 0 }
+
 // Of returns the state of one cluster.
 func (p *States) Of(cluster string) topology.Proxy {
 	p.mu.Lock()
@@ -149,6 +153,7 @@ type reconciler struct {
 	rows                   []topology.Row     // as last read
 	newestEpoch            uint64             // as last read
 	leased                 bool               // this process has had a lease and applied a route
+	pausedEpoch            uint64             // of the last pause that was tried
 	watchdogCutoffReleased bool               // cutoffs by the watchdog are released
 	// the cluster was observed, and no route has been saved to ProxySQL's disk since
 	isTakingOver    bool
@@ -339,6 +344,7 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 		want.LeaseTTL = topology.Duration(granted)
 	}
 	k.Acknowledged.Note(want) // written while ProxySQL applies the route
+	defer k.beginPause(&want)()
 	p, err := k.Admin.Apply(ctx, want, hg)
 	if err == nil {
 		err = k.release(ctx)
@@ -368,6 +374,22 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 		return max(k.untilLook(), closedCheckDelay)
 	}
 	return k.untilLook()
+}
+
+// beginPause prepares the first attempt at a route that pauses writes. A running statement needs
+// two round trips with semi-sync. If the proxy waits for that before it reports, the leader need
+// not ask.
+func (k *reconciler) beginPause(want *topology.Route) (end func()) {
+	if want.Mode != topology.Paused || want.Epoch == k.pausedEpoch || k.RoundTrip == nil {
+		return func() {}
+	}
+	k.pausedEpoch = want.Epoch
+	want.DrainFor = topology.Duration(min(3*k.RoundTrip(want.Writer), k.Config.ProxySQL.Timeout.D()))
+	k.States.pausing.Add(1)
+	return func() {
+		k.States.pausing.Add(-1)
+		k.States.Changed.Notify()
+	}
 }
 
 // notApplied reports why a route could not be applied. If the route fences the writer, notApplied

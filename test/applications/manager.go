@@ -41,7 +41,7 @@ func (r Remora) Switchover(ctx context.Context) error {
 	defer cancel()
 	c := exec.CommandContext(bounded, r.Binary, "switchover", fleet.Cluster, "--wait-for-transactions", r.Wait.String())
 	c.Env = append(os.Environ(), "REMORA_CONFIG="+r.Sidecars[0].ConfigFile())
-	if out, err := c.CombinedOutput(); err != nil {
+	if out, err := r.Nodes[0].Output(c); err != nil {
 		return fmt.Errorf("%w: %s", err, out)
 	}
 	return r.Converged(ctx)

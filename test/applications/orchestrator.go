@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -22,17 +23,28 @@ type Orchestrator struct {
 	db   *lab.Topology
 	list []*lab.Proxy
 	api  string
+	// Nodes are the hosts of the proxies; nil where they run on the machine itself. orchestrator runs
+	// on the first one.
+	Nodes []*lab.Host
 }
 
 // StartOrchestrator starts servers, three proxies and a binary of orchestrator. It does not support
-// MySQL 8.4 and later.
-func StartOrchestrator(ctx context.Context, l *lab.Lab, program string, spec lab.Spec) (*Orchestrator, error) {
-	spec.Name = "orc"
+// MySQL 8.4 and later. With a round trip, each proxy and each server has its own host.
+func StartOrchestrator(ctx context.Context, l *lab.Lab, program string, spec lab.Spec,
+	roundTrip time.Duration) (*Orchestrator, error) {
+	nodes := make([]*lab.Host, 3)
+	if spec.Name = "orc"; roundTrip > 0 {
+		network, err := l.SlowNetwork(ctx, roundTrip, "node1", "node2", "node3", "db0", "db1", "db2")
+		if err != nil {
+			return nil, err
+		}
+		nodes, spec.Hosts = network.Hosts[:3], network.Hosts[3:]
+	}
 	db, err := l.Topology(ctx, spec)
 	if err != nil {
 		return nil, err
 	}
-	o := &Orchestrator{db: db}
+	o := &Orchestrator{db: db, Nodes: nodes}
 	if err := o.startProxies(ctx, l); err != nil {
 		return nil, err
 	}
@@ -40,7 +52,7 @@ func StartOrchestrator(ctx context.Context, l *lab.Lab, program string, spec lab
 		return nil, err
 	}
 	config := filepath.Join(l.Dir(), "orchestrator.json")
-	text, err := json.Marshal(o.config(l.Dir()))
+	text, err := json.Marshal(o.config(l.Dir(), spec.Server.SemiSync))
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +61,7 @@ func StartOrchestrator(ctx context.Context, l *lab.Lab, program string, spec lab
 		os.WriteFile(filepath.Join(l.Dir(), "hook.sh"), hook, 0o600)); err != nil {
 		return nil, err
 	}
-	_, err = l.Process(ctx, lab.ProcessOptions{Name: "orchestrator", Path: program,
+	_, err = l.Process(ctx, lab.ProcessOptions{Name: "orchestrator", Path: program, Host: nodes[0],
 		Args: []string{"--config", config, "http"}, Ready: func(ctx context.Context) (bool, string) {
 			err := o.ask(ctx, "health")
 			return err == nil, fmt.Sprint(err)
@@ -76,7 +88,8 @@ func (o *Orchestrator) startProxies(ctx context.Context, l *lab.Lab) error {
 	}
 	maps.Copy(variables, Defaults)
 	for i := range 3 {
-		p, err := l.Proxy(ctx, lab.ProxyOptions{Name: fmt.Sprint("orcproxy", i), Servers: servers, Variables: variables})
+		p, err := l.Proxy(ctx, lab.ProxyOptions{Name: fmt.Sprint("orcproxy", i), Servers: servers, Variables: variables,
+			Host: o.Nodes[i], Clustered: true})
 		if err != nil {
 			return err
 		}
@@ -85,11 +98,11 @@ func (o *Orchestrator) startProxies(ctx context.Context, l *lab.Lab) error {
 	return nil
 }
 
-func (o *Orchestrator) config(dir string) map[string]any {
+func (o *Orchestrator) config(dir string, isSemiSync bool) map[string]any {
 	hook := func(what string) []string {
 		command := "sh " + filepath.Join(dir, "hook.sh") + " " + what
-		for _, p := range o.list {
-			command += " " + p.AdminAddr[strings.LastIndex(p.AdminAddr, ":")+1:]
+		for n, p := range o.list {
+			command += " " + o.Nodes[n].Addr(int(netip.MustParseAddrPort(p.AdminAddr).Port()))
 		}
 		return []string{command}
 	}
@@ -100,6 +113,7 @@ func (o *Orchestrator) config(dir string) map[string]any {
 		"HostnameResolveMethod":       "none", "MySQLHostnameResolveMethod": "", "DiscoverByShowSlaveHosts": true,
 		"InstancePollSeconds": 1, "RecoveryPeriodBlockSeconds": 1, "RecoverMasterClusterFilters": []string{"*"},
 		"ApplyMySQLPromotionAfterMasterFailover": true, "DelayMasterPromotionIfSQLThreadNotUpToDate": true,
+		"DetectSemiSyncEnforcedQuery":  fmt.Sprint("SELECT ", isSemiSync),
 		"PreGracefulTakeoverProcesses": hook("close"), "PostMasterFailoverProcesses": hook("open"),
 	}
 }
@@ -110,7 +124,7 @@ func (o *Orchestrator) ask(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	resp, err := http.DefaultClient.Do(r)
+	resp, err := (&http.Client{Transport: &http.Transport{DialContext: o.Nodes[0].Dial, DisableKeepAlives: true}}).Do(r)
 	if err != nil {
 		return err
 	}

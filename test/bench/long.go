@@ -143,7 +143,7 @@ func runClients(ctx context.Context, r *Run) error {
 	}
 	servers.Server.SemiSync = false
 	return r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
-		m, err := applications.StartOrchestrator(ctx, l, r.opts.Orchestrator, servers)
+		m, err := applications.StartOrchestrator(ctx, l, r.opts.Orchestrator, servers, 0)
 		if err != nil {
 			return err
 		}

@@ -14,34 +14,36 @@ import (
 )
 
 // withOrchestrator gives Remora and orchestrator the same clients and the same events. Both use
-// asynchronous replication. orchestrator runs as one node, polls each second, and changes the
+// semi-sync. orchestrator runs as one node, polls each second, and changes the
 // proxies with hooks.
-func withOrchestrator(ctx context.Context, r *Run) error {
+func withOrchestrator(ctx context.Context, r *Run, roundTrip time.Duration) error {
 	program, err := exec.LookPath(cmp.Or(r.opts.Orchestrator, os.Getenv("ORCHESTRATOR_BIN"), "orchestrator"))
 	if err != nil || r.Flavor == lab.MySQL {
 		r.Note("not measured: it needs MariaDB, and orchestrator on PATH or in ORCHESTRATOR_BIN")
 		return nil //nolint:nilerr // the comparison is optional
 	}
-	servers := lab.Spec{Server: lab.ServerOptions{Flavor: r.Flavor, Appliers: 16, ExtraArgs: busy}}
+	servers := lab.Spec{Server: lab.ServerOptions{Flavor: r.Flavor, SemiSync: true, DropUnacked: true, Appliers: 16,
+		ExtraArgs: busy}}
 	err = r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
 		s, err := r.start(ctx, l, fleet.Options{Topology: servers, Policy: "anti_flap: 0s", Binary: r.Binary,
-			Variables: applications.Defaults})
+			Variables: applications.Defaults, Hosts: roundTrip > 0, RoundTrip: roundTrip})
 		if err != nil {
 			return err
 		}
-		return measureManager(ctx, r, l, "Remora", applications.Remora{Fleet: s.f})
+		return measureManager(ctx, r, l, "Remora", applications.Remora{Fleet: s.f}, s.f.Nodes)
 	})
 	return cmp.Or(err, r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
-		m, err := applications.StartOrchestrator(ctx, l, program, servers)
+		m, err := applications.StartOrchestrator(ctx, l, program, servers, roundTrip)
 		if err != nil {
 			return err
 		}
-		return measureManager(ctx, r, l, "orchestrator", m)
+		return measureManager(ctx, r, l, "orchestrator", m, m.Nodes)
 	}))
 }
 
-func measureManager(ctx context.Context, r *Run, l *lab.Lab, tool string, m applications.Manager) error {
-	load, err := l.Load(ctx, lab.LoadOptions{Writers: 9, Pace: pace,
+func measureManager(ctx context.Context, r *Run, l *lab.Lab, tool string, m applications.Manager,
+	nodes []*lab.Host) error {
+	load, err := l.Load(ctx, lab.LoadOptions{Writers: 9, Pace: pace, Hosts: nodes,
 		Addrs: xslices.Map(m.Proxies(), func(p *lab.Proxy) string { return p.ClientAddr })})
 	if err != nil {
 		return err

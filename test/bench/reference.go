@@ -41,7 +41,10 @@ func comparisons() []Measurement {
 			Run: comparison{"5e07cfbc", 1.1, 5, switchOver}.run},
 		{Name: "rack-reference", About: "100 failovers at once, compared with the commit e011c93", Times: 5, NoServers: true,
 			Run: comparison{commit: "e011c93", limit: 1, rounds: 1}.run},
-		{Name: "orchestrator", About: "switchovers and kills, compared with orchestrator", Times: 5, Run: withOrchestrator},
+		{Name: "orchestrator", About: "switchovers and kills, compared with orchestrator", Times: 5,
+			Run: func(ctx context.Context, r *Run) error { return withOrchestrator(ctx, r, 0) }},
+		{Name: "orchestrator-30ms", About: "the same with a round trip of 30 ms between all hosts", Times: 5,
+			Run: func(ctx context.Context, r *Run) error { return withOrchestrator(ctx, r, 30*time.Millisecond) }},
 	}
 }
 

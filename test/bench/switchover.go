@@ -29,6 +29,9 @@ func switchoverRound(ctx context.Context, s *stage, i, writers int) error {
 		return err
 	}
 	defer load.Stop()
+	for _, server := range s.f.DB.Servers { // a switchover needs two more requests to end a session of root
+		server.DB().SetMaxIdleConns(0)
+	}
 	res, err := s.f.Switchover(ctx, load, i%len(s.f.Sidecars), "")
 	if err != nil {
 		return err

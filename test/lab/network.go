@@ -184,6 +184,17 @@ func (h *Host) Dial(ctx context.Context, network, addr string) (conn net.Conn, e
 	return conn, h.ns.do(dial)
 }
 
+// Output runs a command on the host, and returns its standard output and its standard error.
+func (h *Host) Output(cmd *exec.Cmd) ([]byte, error) {
+	var out bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &out
+	if err := h.start(cmd); err != nil {
+		return nil, err
+	}
+	err := cmd.Wait()
+	return out.Bytes(), err
+}
+
 // Addr is a port of the host as others reach it.
 func (h *Host) Addr(port int) string { return net.JoinHostPort(h.ip(), strconv.Itoa(port)) }
 
