@@ -42,7 +42,7 @@ var distantKinds = []struct {
 	{"switchover", "a planned change", 16, switchoverOf(fewWriters)},
 }
 
-// farRoundTrip is that between continents. It needs the settings of docs/how-to/distant-sites.md.
+// farRoundTrip is that between continents. It needs the settings of docs/how-to/configure.md.
 const farRoundTrip = 100 * time.Millisecond
 
 // distant returns a fleet with a round trip between all hosts.
@@ -55,6 +55,7 @@ func (r *Run) distant(roundTrip time.Duration) fleet.Options {
 	}
 	if r.hasReads = roundTrip == farRoundTrip; r.hasReads {
 		opts.Policy += "\ndetection: {timeout: 1s, max_age: 2s}"
+		opts.Config, opts.LeaseTTL = "raft: {heartbeat: 1s, election: 1s, lease: 1s}\n", 3*time.Second
 	}
 	return opts
 }

@@ -58,6 +58,8 @@ type Options struct {
 	Hosts bool
 	// RoundTrip is the least time that a round trip between two of these hosts takes.
 	RoundTrip time.Duration
+	// LeaseTTL is lease.ttl; 0 for the default.
+	LeaseTTL time.Duration
 	// ServerTLS encrypts replication, and the connections from the sidecars to the servers.
 	ServerTLS bool
 	// Unencrypted disables encryption between the sidecars. REMORA_LAB_PLAIN does so for all fleets.
@@ -311,7 +313,10 @@ func (f *Fleet) config(i int, nodes, dataDir string, opts Options) string {
 	if policy == "" {
 		policy = "{}"
 	}
-	mode, tls := "", ""
+	mode, tls, ttl := "", "", ""
+	if opts.LeaseTTL > 0 {
+		ttl = fmt.Sprint(", ttl: ", opts.LeaseTTL)
+	}
 	if opts.ServerTLS {
 		tls = "\n  tls: {mode: required}\n  replication_tls: \"on\""
 	}
@@ -332,7 +337,7 @@ proxysql:
   admin: %q
   user: %s
   password: {env: REMORA_PROXYSQL_PASSWORD}
-lease: {file: %q}
+lease: {file: %q%s}
 log: {level: %s}
 %s%s%sclusters:
   %s:
@@ -340,7 +345,7 @@ log: {level: %s}
     hostgroups: {writer: %d, reader: %d}
     policy:
       %s
-%s`, i+1, dataDir, members, lab.RemoraUser.Name, lab.ReplUser.Name, f.keys, tls, f.Proxies[i].AdminAddr, lab.AdminUser.Name, f.LeaseFile(i), logLevel(), f.outside(i),
+%s`, i+1, dataDir, members, lab.RemoraUser.Name, lab.ReplUser.Name, f.keys, tls, f.Proxies[i].AdminAddr, lab.AdminUser.Name, f.LeaseFile(i), ttl, logLevel(), f.outside(i),
 		f.access(), opts.Config+mode, Cluster, f.DB.Servers[0].Addr, WriterHostgroup, ReaderHostgroup, policy, f.second())
 }
 

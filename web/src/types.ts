@@ -5593,6 +5593,8 @@ export interface components {
             restart_gap?: string;
             /** @description FormerRun is the run of the server at that last reading. It is set together with RestartGap. */
             former_run?: string;
+            /** @description LostFor is the time since Lost last grew. */
+            lost_for?: string;
             /** @description LostInRestart says that a restart has removed a part of Lost. So its rows may be gone too. */
             lost_in_restart?: boolean;
             /**
@@ -5663,6 +5665,11 @@ export interface components {
             errno?: number;
             /** @description Took is how long it ran. */
             took?: string;
+            /**
+             * @description RoundTrip is the time of the fastest recent probes of this observer; zero before the first
+             *     answer.
+             */
+            round_trip?: string;
             /**
              * @description State is the last complete reading of this observer, or nil. StateAt is its time. It can be
              *     older than At.
