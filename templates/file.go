@@ -96,7 +96,7 @@ func (r *Runner) reloadIfDue(ctx context.Context, contents []byte) error {
 	if _, err := os.Stat(r.marker()); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if !r.awaitReload(ctx) {
+	if r.postponeReload() {
 		return nil
 	}
 	if err := r.reload(ctx, contents); err != nil {

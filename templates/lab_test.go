@@ -203,6 +203,13 @@ func TestHAProxyFollows(t *testing.T) {
 	w.awaits(templates.Rendered)
 	w.leads(w.b)
 	w.publish("")
+	w.contains("writer none")
+	began := time.Now()
+	w.publish(w.a)
+	if w.leads(w.a); time.Since(began) > 8*time.Second {
+		t.Error("the next writer waited for the postponed reload")
+	}
+	w.publish("")
 	w.leads("")
 }
 
@@ -289,10 +296,13 @@ func TestFenceClosesTheWriterUntilTheNextSwitch(t *testing.T) {
 	}
 	w.leads("")
 	w.epoch-- // other readers at the same epoch: the new file contains the writer, but it must stay fenced
-	w.reloaded(w.a, w.c)
-	w.awaits(templates.Rendered)
-	w.leads("")
-	must(t, w.runner.Switch(w.ctx, now))
+	before := w.worker()
+	w.publish(w.a, w.c)
+	w.contains(w.c)
+	if w.leads(""); w.worker() != before {
+		t.Error("HAProxy was reloaded with the fenced writer")
+	}
+	w.reloadedAfter(func() { must(t, w.runner.Switch(w.ctx, now)) })
 	w.leads(w.a)
 }
 

@@ -44,8 +44,12 @@ type Runner struct {
 	status    Status
 	committed map[string]Assignment
 	switched  map[string]switched
-	fenced    map[string]bool // clusters that are fenced until the next Switch
-	news      chan struct{}   // closed and replaced when committed changes
+	// reloadTimer fires when a postponed reload may run. Once postpones none.
+	reloadTimer         *time.Timer
+	isReloadDue, isOnce bool
+
+	fenced map[string]bool // clusters that are fenced until the next Switch
+	news   chan struct{}   // closed and replaced when committed changes
 
 	reporting sync.Mutex
 }
@@ -58,6 +62,8 @@ func New(cfg Config) (*Runner, error) {
 	r := &Runner{cfg: cfg.withDefaults(), committed: map[string]Assignment{}, fenced: map[string]bool{},
 		switched: map[string]switched{},
 		news:     make(chan struct{})}
+	r.reloadTimer = time.NewTimer(waitLimit)
+	r.reloadTimer.Stop()
 	dest, err := filepath.Abs(cfg.Destination)
 	if err != nil {
 		return nil, fmt.Errorf("templates: destination %q: %w", cfg.Destination, err)
@@ -99,6 +105,7 @@ func (r *Runner) Run(ctx context.Context) {
 // Once renders the file once. It waits for Consul until ctx ends, and returns every other error
 // immediately.
 func (r *Runner) Once(ctx context.Context) error {
+	r.isOnce = true
 	for ctx.Err() == nil {
 		end := r.session(ctx, true)
 		if end == noAnswer {
@@ -125,7 +132,7 @@ const (
 	unreachable  outcome = iota // failed before Consul answered
 	answered                    // failed later, or the next attempt is due
 	noAnswer                    // Consul did not answer in time
-	routeChanged                // the committed route has changed: start the next session at once
+	routeChanged                // the committed route has changed, or a reload is due: start the next session at once
 	done                        // finished
 )
 
@@ -175,6 +182,8 @@ func (r *Runner) session(ctx context.Context, once bool) (end outcome) {
 			if w.onOverdue() {
 				return noAnswer
 			}
+		case <-r.reloadTimer.C:
+			return routeChanged
 		case <-w.retry.C:
 			return end
 		}

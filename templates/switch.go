@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
+	"math"
 	"time"
 
 	"github.com/remora-ha/remora/internal/async"
@@ -81,6 +81,8 @@ func (r *Runner) noteSwitch(a Assignment) {
 	last, ok := r.switched[a.Cluster]
 	switch {
 	case !ok && a.Writer != "", last.Assignment == a:
+	case r.fenced[a.Cluster]: // a new worker would open the writer of the file
+		last.reloadAt = time.Now().Add(math.MaxInt64)
 	case a.Writer == "":
 		last.reloadAt = time.Now().Add(waitLimit)
 	default:
@@ -88,23 +90,31 @@ func (r *Runner) noteSwitch(a Assignment) {
 	}
 	last.Assignment = a
 	r.switched[a.Cluster] = last
+	if r.isReloadDue {
+		r.reloadTimer.Reset(r.untilReload())
+	}
 }
 
-// awaitReload waits until no connection waits for a writer. It returns false if a newer file will
-// follow, or if ctx has ended.
-func (r *Runner) awaitReload(ctx context.Context) bool {
-	isPostponed := func() bool {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		return slices.ContainsFunc(slices.Collect(maps.Values(r.switched)),
-			func(s switched) bool { return time.Now().Before(s.reloadAt) })
+// untilReload returns the time until HAProxy may be reloaded. The caller holds r.mu.
+func (r *Runner) untilReload() (wait time.Duration) {
+	for _, s := range r.switched {
+		wait = max(wait, time.Until(s.reloadAt))
 	}
-	for isPostponed() {
-		if r.behind() != "" || !async.Sleep(ctx, 5*workerPoll) {
-			return false
-		}
+	return wait
+}
+
+// postponeReload returns false if HAProxy may be reloaded now. Otherwise the file is rendered again
+// when it may.
+func (r *Runner) postponeReload() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	wait := r.untilReload()
+	if r.isReloadDue = wait > 0 && !r.isOnce; r.isReloadDue {
+		r.reloadTimer.Reset(wait)
+	} else {
+		r.reloadTimer.Stop()
 	}
-	return true
+	return r.isReloadDue
 }
 
 // known returns the committed assignments, and a channel that is closed when they change.

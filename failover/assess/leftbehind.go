@@ -102,5 +102,5 @@ func (c *Cluster) AwaitsRejoin(i *Server) bool {
 	return i.Fresh() && h != nil && h.From == i.Addr && i.Addr != c.PrimaryAddr && !i.IsReplica() && i.IsFullyReadOnly() &&
 		c.UsesGTID && c.Policy.Rejoin != policy.RejoinManual && c.Downtime(i.Addr) == nil && i.MayBeMoved() &&
 		i.Record.Manual == (failover.ManualState{}) && !i.IsDoubted() && !i.Record.WasUnsynced && i.Errant.Empty() &&
-		len(c.ProxiesStillWritingTo(i)) == 0
+		len(c.ProxiesStillWritingTo(i)) == 0 && c.RowsMayDiffer(i.Addr, c.PrimaryAddr) == nil
 }

@@ -156,11 +156,23 @@ func (a *actor) awaitReadOnly(ctx context.Context, done <-chan error) error {
 				return <-done
 			}
 		}
+		if a.isReading(ctx, helper) {
+			continue
+		}
 		if err := a.endBlockingWrites(ctx, helper, looks); err != nil {
 			a.log.Warn("cannot kill sessions blocking read_only", "error", err)
 			return <-done
 		}
 	}
+}
+
+// isReading says that the request of the act has got past its statements.
+func (a *actor) isReading(ctx context.Context, helper *session) bool {
+	list, _ := a.processes(ctx, helper) // the next query has the same error
+	return slices.ContainsFunc(list, func(line sqltext.Row) bool {
+		kind := statementKind(line["Info"])
+		return line.Integer("Id") == int(a.session.ID) && (kind == "SELECT" || kind == "SHOW")
+	})
 }
 
 // endBlockingWrites is one attempt to end what delays read_only. `looks` counts the earlier ones.

@@ -102,7 +102,7 @@ func (s *Servers) takeOver(ctx context.Context, a *actor) error {
 func (s *Servers) tryLock(ctx context.Context, a *actor) (holder uint64, err error) {
 	res, err := a.session.QueryOne(ctx, lockQuery)
 	switch {
-	case client.ErrorNumber(err) != 0:
+	case client.ErrorNumber(err) == client.NotSupported:
 		return 0, nil
 	case err != nil:
 		return 0, a.fail(sqltext.Plain("GET_LOCK"), err)

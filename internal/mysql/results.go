@@ -43,6 +43,13 @@ func (x *Results) begin(a topology.Addr, roundTrip topology.Duration) (end func(
 	}
 }
 
+// forget drops the result of a step, because another act may have changed the server since.
+func (x *Results) forget(a topology.Addr) {
+	if x != nil {
+		x.of.Delete(a)
+	}
+}
+
 // await returns the result of a step that has just ended. It waits for a short step, because the
 // order of a concurrent probe and that result would be unknown.
 func (x *Results) await(ctx context.Context, a topology.Addr) stepResult {

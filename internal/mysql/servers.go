@@ -131,6 +131,8 @@ func (s *Servers) forStep(ctx context.Context, step failover.Step,
 			}
 			report(a.result)
 		}()
+	} else {
+		defer s.cfg.Results.forget(addr)
 	}
 	if a.session == nil {
 		if err := a.connect(ctx); err != nil {
@@ -147,7 +149,7 @@ func (s *Servers) forStep(ctx context.Context, step failover.Step,
 		}
 	}
 	if mayLock && !a.session.hasLock {
-		if _, err := s.tryLock(ctx, a); err != nil {
+		if _, err := s.tryLock(ctx, a); err != nil && client.ErrorNumber(err) == 0 {
 			return err
 		}
 	}

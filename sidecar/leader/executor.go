@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -63,12 +64,14 @@ func (e *executor) execute(ctx context.Context, step failover.Step, also ...topo
 	return res, err
 }
 
-// read reads servers now, also if ctx has ended.
-func (e *executor) read(ctx context.Context, servers ...topology.Addr) {
-	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx),
-		e.raft.State().Spec(e.cluster).Policy.Detection.Timeout.D())
+// read reads servers now, also if ctx has ended. It returns whether all have answered.
+func (e *executor) read(ctx context.Context, servers ...topology.Addr) (ok bool) {
+	limit := e.raft.State().Spec(e.cluster).Policy.Detection.Timeout.D()
+	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer stop()
-	e.observer.ProbeNow(ctx, servers, false)
+	views := e.observer.ProbeNow(ctx, servers, false)
+	return ctx.Err() == nil && len(views) == len(servers) &&
+		!slices.ContainsFunc(views, func(v topology.View) bool { return v.Reach != topology.Answered })
 }
 
 // perform executes a step. The caller must have verified the leadership.

@@ -5,20 +5,22 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 )
 
 // start runs an optional step in parallel to everything else. Only one step runs on each server at
 // a time. For example, a replica must not be repointed while it is being stopped.
-func (r *recovery) start(ctx context.Context, step failover.Step) {
+func (r *recovery) start(ctx context.Context, c *assess.Cluster, step failover.Step) {
 	ctx, cancel := context.WithCancel(ctx)
 	own := optional{step, cancel, make(chan struct{})}
 	r.mu.Lock()
 	running, busy := r.inFlight[step.Target]
 	// A probe can show that a receiver has stopped just before its step ends. The next cycle would
 	// start the move only after the promotion.
-	follows := busy && running.step.Act == failover.StopReceiving && step.Act == failover.Repoint
+	follows := busy && running.step.Act == failover.StopReceiving && step.Act == failover.Repoint &&
+		c.HasLeft(c.Server(step.Target))
 	if !busy || follows {
 		r.inFlight[step.Target] = own
 	}

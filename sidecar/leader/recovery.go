@@ -105,7 +105,7 @@ func (r *recovery) executeStage(ctx context.Context, c *assess.Cluster, stage fa
 			waiting = true
 			r.startProxyWait(step)
 		case step.Optional:
-			r.start(ctx, step)
+			r.start(ctx, c, step)
 		default:
 			now = append(now, step)
 		}

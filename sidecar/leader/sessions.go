@@ -1,7 +1,9 @@
 package leader
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -13,8 +15,9 @@ import (
 )
 
 const (
-	// holdLimit limits one attempt to open the session for steps, on loopback.
-	holdLimit = 500 * time.Millisecond
+	// holdLimit limits an attempt to open the session for steps on loopback, if something waits for
+	// it. The others have backgroundLimit.
+	holdLimit, backgroundLimit = 500 * time.Millisecond, 10 * time.Second
 	// holdAgain is the pause after a failed takeover while a recovery is open.
 	holdAgain = time.Second
 )
@@ -26,7 +29,7 @@ type sessions struct {
 	log        *slog.Logger
 	began      time.Time // the start of the term
 	background *sync.WaitGroup
-	read       func(context.Context, ...topology.Addr)
+	read       func(context.Context, ...topology.Addr) (ok bool)
 
 	mu sync.Mutex
 	of map[topology.Addr]takeover
@@ -35,6 +38,7 @@ type sessions struct {
 // takeover is the state of one server in this term.
 type takeover struct {
 	triedAt time.Time // when the last attempt began
+	running int       // attempts
 	failed  bool      // an attempt has failed, and none has succeeded
 	doneAt  time.Time // when the server had been read after the first success
 }
@@ -72,7 +76,7 @@ func (s *sessions) takeOver(ctx context.Context, c *failover.Case, only ...topol
 		switch t := s.at(i.Addr); {
 		case len(only) > 0 && !slices.Contains(only, i.Addr):
 		case t.failed:
-			if c.Intent != nil && time.Since(t.triedAt) >= holdAgain {
+			if c.Intent != nil && t.running == 0 && time.Since(t.triedAt) >= holdAgain {
 				s.start(ctx, s.background, &i, s.began)
 			}
 		case t.doneAt.IsZero():
@@ -115,18 +119,21 @@ func rehearsedAt(c *failover.Case, a topology.Addr) time.Time {
 
 func (s *sessions) start(ctx context.Context, running *sync.WaitGroup, i *topology.Instance, notBefore time.Time) {
 	a, limit := i.Addr, topology.Allow(holdLimit, i.RoundTrip())
-	s.update(a, func(t *takeover) { t.triedAt = time.Now() })
+	if running == s.background {
+		limit = backgroundLimit
+	}
+	s.update(a, func(t *takeover) { t.triedAt, t.running = time.Now(), t.running+1 })
 	running.Go(func() {
+		defer s.update(a, func(t *takeover) { t.running-- })
 		bounded, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		switch err := s.servers.Hold(bounded, a, notBefore); {
 		case !s.at(a).doneAt.IsZero() || ctx.Err() != nil: // without a session, the next step logs in
-		case err != nil:
-			s.log.Warn("server not taken over", "instance", a, "error", err)
-			s.update(a, func(t *takeover) { t.failed = t.doneAt.IsZero() })
-		default:
-			s.read(ctx, a)
+		case err == nil && s.read(ctx, a):
 			s.update(a, func(t *takeover) { t.failed, t.doneAt = false, time.Now() })
+		default:
+			s.log.Warn("server not taken over", "instance", a, "error", cmp.Or(err, errors.New("its status is unavailable")))
+			s.update(a, func(t *takeover) { t.failed = t.doneAt.IsZero() })
 		}
 	})
 }

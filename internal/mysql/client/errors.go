@@ -55,6 +55,7 @@ const (
 	RelayLogNotInitialized = 1872
 	userLimitReached       = 1226
 	privilegeMissing       = 1227
+	NotSupported           = 1235
 	ServerReadOnly         = 1290
 	AccessDeniedNoPassword = 1698
 	PasswordExpired        = 1820
