@@ -25,7 +25,8 @@ func TestARecoveryWaitsAMomentForOptionalSteps(t *testing.T) {
 			f := newFixture()
 			f.ports.Servers = map[string]Servers{"main": fake.SlowServers(took)}
 			d := f.newTerm(1).Controller("main")
-			d.recovery.start(context.Background(), checked(failover.Step{Act: failover.Repoint, Target: fake.B, Source: fake.A,
+			d.recovery.start(context.Background(), nil, checked(failover.Step{Act: failover.Repoint, Target: fake.B,
+				Source:   fake.A,
 				Optional: true}))
 			began := time.Now()
 			d.recovery.awaitOptionalSteps(context.Background())
@@ -66,6 +67,7 @@ func TestASwitchoverDoesNotWaitForACompleteTarget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, policy.Hooks{})
 		s.has = map[topology.Addr]string{fake.A: "0-1-101"} // b has not received the last transaction of a yet
+		s.hasInRecovery = map[topology.Addr]string{fake.B: "0-1-101"}
 		s.lead(1)
 		if _, err := s.Recover(context.Background(), "main", switchover("r1")); err != nil {
 			t.Fatal(err)

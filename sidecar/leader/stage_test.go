@@ -28,7 +28,8 @@ import (
 // stage simulates a cluster in virtual time: primary a, its replica b, a sidecar that is the
 // leader, and the commands that it runs.
 type stage struct {
-	heldAt time.Time
+	heldAt        time.Time
+	hasInRecovery map[topology.Addr]string // replaces `has` while a recovery is open, and afterwards
 	fixture
 	t *testing.T
 
@@ -106,6 +107,9 @@ func (s *stage) probe(a topology.Addr) topology.View {
 	if s.mysql {
 		st.Flavor, st.Version, st.SuperReadOnly = "mysql", "8.4.5", st.ReadOnly
 	}
+	if own := s.hasInRecovery[a]; own != "" && s.raft.State().Clusters["main"].Intent != nil {
+		s.has[a] = own
+	}
 	if own := s.has[a]; own != "" {
 		st.Executed = gtid.MustParse(own)
 	}
@@ -159,7 +163,8 @@ func (*stage) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return
 
 func (*stage) Close() {}
 
-func (s *stage) Hold(context.Context, topology.Addr, time.Time) error {
+func (s *stage) Hold(ctx context.Context, _ topology.Addr, _ time.Time) error {
+	async.Sleep(ctx, time.Millisecond)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.heldAt = time.Now()

@@ -114,7 +114,7 @@ var rules = []rule{
 	},
 	{
 		pkg: "proxysql",
-		imports: "api/diagnostics failover/phrase failover/topology internal/doctor internal/login " +
+		imports: "api/diagnostics failover/phrase failover/topology internal/async internal/doctor internal/login " +
 			"internal/mysql/client github.com/go-sql-driver/mysql",
 		tests: "failover/policy test/fakeserver test/lab modernc.org/sqlite",
 	},

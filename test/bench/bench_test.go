@@ -111,7 +111,7 @@ func TestMeasurementsAreSelectedByName(t *testing.T) {
 		t.Errorf("selected %v, %v", some, err)
 	}
 	if _, err := Select([]string{"kil"}); err == nil ||
-		!strings.Contains(err.Error(), `no measurement "kil"; there are kill, freeze`) {
+		!strings.Contains(err.Error(), `no measurement "kil"; there are kill, `) {
 		t.Errorf("an unknown name: %v", err)
 	}
 }

@@ -19,7 +19,8 @@ func TestASwitchoverWhileAProxyHangs(t *testing.T) {
 		return err == nil && c.Writes.Possible == "unknown", c.Writes.String()
 	})
 	for _, args := range [][]string{{"switchover", fleet.Cluster}, {"switchover", fleet.Cluster, "--force", "--yes"}} {
-		remora(t, ctx, f, "", args...).want(t, 3, "ProxySQL on node3 is not responding", "restart ProxySQL on node3")
+		remora(t, ctx, f, "", args...).want(t, 3, "ProxySQL on node3 is not responding",
+			"send a query through ProxySQL on node3")
 	}
 	if list, err := f.Recoveries(ctx); err != nil || len(list) > 0 {
 		t.Errorf("a recovery was started: %+v, %v", list, err)

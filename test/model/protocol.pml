@@ -185,7 +185,7 @@ end:	do
 		assert(!REACH) }
 	:: atomic { BATCH && late != 0 && late_at == r && (late != REPAIR || has[r] != RELAYED) -> /* any first part runs */
 		receives[r] = receives[r] && late == CLOSE;
-		if :: execute(late, r) :: execute(late, r); receives[r] = source[r] != NONE && late != STOP :: skip fi;
+		if :: skip :: true -> execute(late, r); if :: skip :: receives[r] = source[r] != NONE && late != STOP fi fi;
 		late = 0; late_at = 0 }
 	:: d_step { LATE && late != 0 && late_at == r ->
 		if :: late == STOP || late == OPEN || late == CLOSE || !receives[r] -> execute(late, r) :: else fi;
