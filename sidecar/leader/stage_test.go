@@ -164,7 +164,9 @@ func (*stage) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return
 func (*stage) Close() {}
 
 func (s *stage) Hold(ctx context.Context, _ topology.Addr, _ time.Time) error {
-	async.Sleep(ctx, time.Millisecond)
+	if s.hasInRecovery != nil { // two readings at the same time count as one
+		async.Sleep(ctx, time.Millisecond)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.heldAt = time.Now()
