@@ -146,12 +146,7 @@ func writesToWritable(c *assess.Cluster) failover.Writes {
 		w = writesThatStall(c, s)
 	}
 	if w.Possible != failover.WritesPossible {
-		// The commit that waits may be the heartbeat.
-		if c.Primary.BinlogFilters != "" && c.Primary.Commits.Waiting == 1 && c.RefusesWrites(c.Primary) == "" {
-			w.Possible, w.Affected = failover.WritesUnknown, "Clients whose writes go to the binary log"
-			w.Cause += " Writes that are excluded from the primary's binary log are not affected."
-		}
-		return withDuplicateID(c, w)
+		return withDuplicateID(c, withUnloggedWrites(c, w))
 	}
 	if isFull && !c.Heartbeats.ClientsCommit {
 		return writesWithoutConnections(c)
@@ -159,6 +154,15 @@ func writesToWritable(c *assess.Cluster) failover.Writes {
 	w = writesThroughProxies(c)
 	if w.Possible == failover.WritesPossible {
 		return writesBeforeMeasurement(c)
+	}
+	return w
+}
+
+// withUnloggedWrites corrects the answer if the only commit that waits may be the heartbeat.
+func withUnloggedWrites(c *assess.Cluster, w failover.Writes) failover.Writes {
+	if c.Primary.BinlogFilters != "" && c.Primary.Commits.Waiting == 1 && c.RefusesWrites(c.Primary) == "" {
+		w.Possible, w.Affected = failover.WritesUnknown, "Clients whose writes go to the binary log"
+		w.Cause += " Writes that are excluded from the primary's binary log are not affected."
 	}
 	return w
 }

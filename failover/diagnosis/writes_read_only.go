@@ -7,9 +7,8 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// manualOpening proposes what to do about a primary that Remora leaves read-only.
-func manualOpening(c *assess.Cluster) (list []advice.Action) {
-	const opens = "Remora then makes the primary writable"
+// unblockPrimary proposes what lets Remora change the read-only primary itself.
+func unblockPrimary(c *assess.Cluster) (list []advice.Action) {
 	switch no := c.RefuseInactive(); {
 	case no != nil && (c.Observed || repair.WhyLeftReadOnly(c) == ""):
 		list = append(list, actionOf(*no))
@@ -19,6 +18,13 @@ func manualOpening(c *assess.Cluster) (list []advice.Action) {
 		list = append(list, advice.RemoveSource.On(c.PrimaryAddr).Running("STOP REPLICA; RESET REPLICA ALL").
 			Saying("do this only if it should no longer replicate from %s", c.SourceOf(c.PrimaryAddr)))
 	}
+	return list
+}
+
+// manualOpening proposes what to do about a primary that Remora leaves read-only.
+func manualOpening(c *assess.Cluster) []advice.Action {
+	const opens = "Remora then makes the primary writable"
+	list := unblockPrimary(c)
 	for _, i := range c.Others() {
 		switch {
 		case i.Reach == topology.Down && (!i.WasRead() || c.HasMore(i) != ""):

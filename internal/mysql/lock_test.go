@@ -147,7 +147,7 @@ func TestABatchOfAFormerLeaderDoesNotRunLate(t *testing.T) {
 
 		next, _ := executorWithResults(t)
 		must(t, next.Hold(ctx, addr(replica), time.Now()))
-		before := r.requests.Load()
+		before, receiver := r.requests.Load(), look(t, replica).Source().IO
 		close(r.release)
 		eventually(t, "the batch has left", func() (bool, string) {
 			return r.holds != "" || r.requests.Load() > before, "it has not"
@@ -157,7 +157,7 @@ func TestABatchOfAFormerLeaderDoesNotRunLate(t *testing.T) {
 		if err := <-done; err == nil {
 			t.Errorf("delayed %s, the step succeeded", delay)
 		}
-		if src := look(t, replica).Source(); src.Addr != addr(primary) || src.IO != topology.ThreadYes {
+		if src := look(t, replica).Source(); src.Addr != addr(primary) || src.IO != receiver {
 			t.Errorf("delayed %s, the batch ran: %+v", delay, src)
 		}
 		next.Close()

@@ -225,18 +225,7 @@ func (s *server) clusterRoutes() []route {
 			onLeader(s, func(r *http.Request, _ none) (any, error) {
 				return node.Snapshot(r.PathValue("cluster"))
 			})},
-		{"GET /v1/clusters/{cluster}/topology", access.Read,
-			s.orLocally(s.patience, handle(s, func(r *http.Request, _ none) (any, error) {
-				snapshot, alone, err := node.Topology(r.PathValue("cluster"))
-				if err != nil {
-					return nil, err
-				}
-				reply := api.TopologyReply{Cluster: snapshot.Cluster, Lines: topology.Lines(&snapshot), Snapshot: snapshot}
-				if alone {
-					reply.Node = node.Name()
-				}
-				return reply, nil
-			}))},
+		{"GET /v1/clusters/{cluster}/topology", access.Read, s.orLocally(s.patience, handle(s, s.topology))},
 		{"POST /v1/clusters/{cluster}/switchover", access.Operate, s.recover(failover.KindSwitchover)},
 		{"POST /v1/clusters/{cluster}/failover", access.Operate, s.recover(failover.KindFailover)},
 		{"POST /v1/clusters/{cluster}/acknowledge", access.Operate,
@@ -282,6 +271,18 @@ func (s *server) clusterRoutes() []route {
 		{"GET /v1/clusters/{cluster}/kv", access.Read, s.kv(false)},
 		{"POST /v1/clusters/{cluster}/kv", access.Operate, s.kv(true)},
 	}
+}
+
+func (s *server) topology(r *http.Request, _ none) (any, error) {
+	snapshot, alone, err := s.node.Topology(r.PathValue("cluster"))
+	if err != nil {
+		return nil, err
+	}
+	reply := api.TopologyReply{Cluster: snapshot.Cluster, Lines: topology.Lines(&snapshot), Snapshot: snapshot}
+	if alone {
+		reply.Node = s.node.Name()
+	}
+	return reply, nil
 }
 
 func (s *server) recover(kind failover.Kind) http.HandlerFunc {

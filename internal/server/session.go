@@ -62,8 +62,8 @@ func (s *sessions) begin(token string) string {
 			s.list = slices.Delete(s.list, n, n+1)
 		}
 	}
-	s.list = append(s.list, browserSession{access.HashToken(id), hash, cipherOf(id).Seal(nil, nil, []byte(token), nil),
-		time.Now().Add(sessionTime)})
+	sealed := cipherOf(id).Seal(nil, nil, []byte(token), nil) //nolint:gosec // this cipher creates a random nonce
+	s.list = append(s.list, browserSession{access.HashToken(id), hash, sealed, time.Now().Add(sessionTime)})
 	return id
 }
 

@@ -171,7 +171,8 @@ func (ctl *Controller) cycle(ctx context.Context, isUrgent bool) bool {
 	ctl.hooks.startDue(ctx, c)
 	ctl.mover.startDue(ctx)
 	ctl.refresher.checkDoubts(ctx, c.Case, &v, !ctl.readersAt.IsZero())
-	return ctl.act(ctx, ctl.stateOf(ctx, c, &v, found, transfer != ""), c, &v)
+	state := ctl.stateOf(ctx, c, &v, found, transfer != "")
+	return state == stateTakingOver || ctl.act(ctx, state, c, &v)
 }
 
 // cycleState names what a cluster needs from its controller.
@@ -228,8 +229,6 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 	case stateOutdated:
 		ctl.refresher.expectAnswer()
 		return ctl.refresher.readAgain(ctx, c.Case) // otherwise the answers start the next cycle
-	case stateTakingOver:
-		return true
 	case stateRecovering:
 		if ctl.isCostly(c.Case) && onlyAwaitsProxies(c, v.Plan) {
 			ctl.awaitedEpoch = max(c.Intent.Epoch, c.Snapshot.Route.Epoch)
@@ -239,7 +238,7 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 		ctl.refresher.expectAnswer()
 	case stateUnadopted:
 		return ctl.adopt(ctx, c)
-	case stateHandingOver:
+	case stateHandingOver, stateTakingOver:
 	case stateFailed:
 		_, err := ctl.launch(ctx, c, v.Decision)
 		return err == nil

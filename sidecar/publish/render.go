@@ -125,26 +125,31 @@ func (p *Renderers) update(ctx context.Context, r Renderer, told map[string]last
 			}
 			route = confirmed
 		}
-		last := told[name]
-		if route.Epoch != last.epoch {
-			last.since = time.Now()
-		}
-		a := templates.Assignment{Cluster: name, Epoch: route.Epoch, Drains: route.Mode == topology.Paused &&
-			time.Since(last.since) < p.Specs().Clusters[name].Policy.Switchover.Drain.D()}
-		if since := time.Since(last.at); route.Epoch == last.epoch && a.Drains == last.drains && since < ResendInterval &&
-			!(last.failed && since >= retryEvery) {
-			continue
-		}
-		if route.Mode == topology.Open {
-			a.Writer = string(route.Writer)
-		}
-		err := r.Switch(ctx, a)
-		if err != nil && (route.Epoch != last.epoch || !last.failed) {
-			p.Log.Warn("HAProxy runtime update failed, trying again", "cluster", name, "epoch", route.Epoch,
-				"file", r.Status().Destination, "error", err)
-		}
-		told[name] = lastUpdate{epoch: route.Epoch, at: time.Now(), failed: err != nil, drains: a.Drains, since: last.since}
+		route.Cluster = name
+		told[name] = p.send(ctx, r, route, told[name])
 	}
+}
+
+// send sends a route to a Renderer if it is new, or due again.
+func (p *Renderers) send(ctx context.Context, r Renderer, route topology.Route, last lastUpdate) lastUpdate {
+	if route.Epoch != last.epoch {
+		last.since = time.Now()
+	}
+	a := templates.Assignment{Cluster: route.Cluster, Epoch: route.Epoch, Drains: route.Mode == topology.Paused &&
+		time.Since(last.since) < p.Specs().Clusters[route.Cluster].Policy.Switchover.Drain.D()}
+	if since := time.Since(last.at); route.Epoch == last.epoch && a.Drains == last.drains && since < ResendInterval &&
+		!(last.failed && since >= retryEvery) {
+		return last
+	}
+	if route.Mode == topology.Open {
+		a.Writer = string(route.Writer)
+	}
+	err := r.Switch(ctx, a)
+	if err != nil && (route.Epoch != last.epoch || !last.failed) {
+		p.Log.Warn("HAProxy runtime update failed, trying again", "cluster", a.Cluster, "epoch", route.Epoch,
+			"file", r.Status().Destination, "error", err)
+	}
+	return lastUpdate{epoch: route.Epoch, at: time.Now(), failed: err != nil, drains: a.Drains, since: last.since}
 }
 
 // fenceRuntime fences the writer in the running program after half of the fence time, so that

@@ -118,15 +118,7 @@ func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 			return nil, fmt.Errorf("build remora: %w", err)
 		}
 	}
-	if server := &opts.Topology.Server; opts.ServerTLS {
-		cert, key, err := l.Certificate("localhost")
-		if err != nil {
-			return nil, err
-		}
-		server.ExtraArgs = slices.Concat(server.ExtraArgs, []string{"--ssl-cert=" + cert, "--ssl-key=" + key})
-		server.SourceTLS = true
-	}
-	if f.DB, err = l.Topology(ctx, opts.Topology); err != nil {
+	if f.DB, err = startServers(ctx, l, &opts); err != nil {
 		return nil, fmt.Errorf("start the database servers: %w", err)
 	}
 	if opts.Prepare != nil {
@@ -158,6 +150,18 @@ func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 		}
 	}
 	return f, f.Converged(ctx)
+}
+
+func startServers(ctx context.Context, l *lab.Lab, opts *Options) (*lab.Topology, error) {
+	if server := &opts.Topology.Server; opts.ServerTLS {
+		cert, key, err := l.Certificate("localhost")
+		if err != nil {
+			return nil, err
+		}
+		server.ExtraArgs = slices.Concat(server.ExtraArgs, []string{"--ssl-cert=" + cert, "--ssl-key=" + key})
+		server.SourceTLS = true
+	}
+	return l.Topology(ctx, opts.Topology)
 }
 
 // newProxy starts a proxy with the variables of the fleet.
