@@ -77,15 +77,11 @@ func savedMakeTheSameRows(t *testing.T, settings ...string) {
 	exec("INSERT INTO lab.writes VALUES (1, 2)", "FLUSH BINARY LOGS", "INSERT INTO lab.writes VALUES (1, 3)")
 	want := text()
 
-	inexact := 0
-	if s.Flavor() == lab.MySQL {
-		inexact = 1 // the JSON column
-	}
 	var b bytes.Buffer
 	saved, err := servers(t, testConfig()).SaveTransactions(testContext(t), addr(s), extra, &b, 1<<20)
 	must(t, err)
 	if saved.Transactions != 4 || saved.Changes != 6 || saved.Truncated || !saved.Purged.Empty() ||
-		saved.Comments != inexact {
+		saved.Comments != 0 { // the JSON values contain no decimals and no times, so they are exact
 		t.Errorf("saved %+v", saved)
 	}
 	if strings.Contains(b.String(), "writes") {
