@@ -123,6 +123,8 @@ type ClusterStatus struct {
 	Last *failover.Recovery `json:"last,omitempty"`
 	// Downtimes lists the instances that are in downtime.
 	Downtimes []failover.Downtime `json:"downtimes"`
+	// Operations are the long operations that are open, or have failed or expired recently.
+	Operations failover.Operations `json:"operations,omitempty"`
 	// Paused is the pause in force. It is omitted if Remora acts automatically.
 	Paused *failover.Paused `json:"paused,omitempty"`
 	// Observed says that another tool controls the cluster.
@@ -237,10 +239,14 @@ type RecoveryReply struct {
 type RejoinRequest struct {
 	failover.RejoinRequest
 	DryRun bool `json:"dry_run,omitempty"`
+	// NoWait returns as soon as the operation has begun.
+	NoWait bool `json:"no_wait,omitempty"`
 }
 
 // RejoinReply is the result of a rejoin or of a dry run.
 type RejoinReply struct {
+	// Operation is the ID of the operation.
+	Operation string `json:"operation,omitempty"`
 	// Plan lists the planned steps of a dry run.
 	Plan []failover.Step `json:"plan,omitempty"`
 	// Rows is the number of row changes that a dry run would revert.

@@ -49,8 +49,8 @@ type Case struct {
 	ObservedWriter ObservedWriter  `json:"observed_writer,omitzero"`
 	// Rescued lists the transactions that were saved as SQL, the newest last.
 	Rescued []Rescued `json:"rescued,omitempty"`
-	// Rejoins are the rejoins that are running or have failed.
-	Rejoins []Rejoining `json:"rejoins,omitempty"`
+	// Operations are the long operations that are open, or have failed or expired recently.
+	Operations Operations `json:"operations,omitempty"`
 	// Records are the records of the servers in the ledger.
 	Records Records `json:"records,omitempty"`
 	// Claims are the transactions of replicas that the leader has not found on the primary yet.
@@ -97,11 +97,21 @@ type FailedQuery struct {
 // Downtime is a period in which an instance causes no automatic failover.
 type Downtime struct {
 	Instance topology.Addr `json:"instance"`
-	// Until is the end of the downtime.
-	Until  time.Time `json:"until"`
+	// Until is the end of the downtime. A drain has none.
+	Until  time.Time `json:"until,omitzero"`
 	Reason string    `json:"reason,omitempty"`
 	By     string    `json:"by,omitempty"`
+	// Operation is the ID of the operation that has drained the instance.
+	Operation string `json:"operation,omitempty"`
+	// WasStopped says that a person had stopped replication before the drain.
+	WasStopped bool `json:"was_stopped,omitempty"`
 }
+
+// IsDrain says that the downtime lasts until somebody ends it.
+func (d *Downtime) IsDrain() bool { return d.Operation != "" }
+
+// Lasts says that the downtime has not ended at a time.
+func (d *Downtime) Lasts(now time.Time) bool { return d.IsDrain() || d.Until.After(now) }
 
 // Code is the code of a problem in the catalogue. If orchestrator knows the problem, it is the same
 // code.

@@ -90,18 +90,6 @@ const (
 	SavedUnknown   SavedResult = "unknown"
 )
 
-// Rejoining is a rejoin that is running or has failed, as far as this leader knows.
-type Rejoining struct {
-	Instance topology.Addr `json:"instance"`
-	// Activity describes the current step.
-	Activity string `json:"activity"`
-	// Since is when the rejoin started.
-	Since time.Time `json:"since"`
-	By    string    `json:"by,omitempty"`
-	// Error says why the rejoin failed. It is empty while the rejoin is running.
-	Error string `json:"error,omitempty"`
-}
-
 // Cloning says that Remora is replacing the data of an instance. The old data are deleted first. So
 // the instance counts as empty until the clone has finished, even if it reports GTIDs.
 type Cloning struct {
@@ -123,8 +111,10 @@ type RejoinRequest struct {
 	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
 	// Restored confirms that the data are complete, because the operator has restored or checked
 	// them. It ends all doubts about the instance, and accepts its present identity.
-	Restored bool   `json:"restored,omitempty"`
-	By       string `json:"by,omitempty"`
+	Restored bool `json:"restored,omitempty"`
+	// Donor is the server to copy. If it is empty, Remora chooses one.
+	Donor topology.Addr `json:"donor,omitempty"`
+	By    string        `json:"by,omitempty"`
 }
 
 // Ways counts the requested methods, of which only one is allowed.

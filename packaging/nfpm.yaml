@@ -13,6 +13,7 @@ contents:
   - {dst: /etc/remora, type: dir, file_info: {mode: 0750, owner: root, group: remora}}
   - {src: packaging/systemd/*.service, dst: /usr/lib/systemd/system/}
   - {src: packaging/systemd/*.conf, dst: /usr/share/remora/systemd/}
+  - {src: packaging/tools/*, dst: /usr/share/remora/tools/, file_info: {mode: 0755}}
   - {src: config.yaml, dst: /usr/share/remora/config.yaml}
   - {src: config.schema.json, dst: /usr/share/remora/config.schema.json}
   - {src: LICENSE, dst: /usr/share/doc/remora/copyright}

@@ -260,6 +260,7 @@ func (a *Admin) describe(s *state, route topology.Route, hg Hostgroups, drift []
 		p.Readers = s.readers(hg)
 	}
 	p.Drift, p.Failures, p.Users = drift, a.experience.failures(route, hg), a.experience.usersOf(hg)
+	p.Unused = a.experience.unused(route, hg)
 	p.Version, p.KillsOnDisconnect, p.NewestEpoch, p.Rows = a.version, a.kills, s.epoch, notableRows(s, route, hg)
 	return withInstances(p, route.Rows)
 }

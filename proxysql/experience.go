@@ -22,8 +22,8 @@ const (
 	// usersEvery is the time between two readings of the users, and maxUsers limits them in a report.
 	usersEvery, maxUsers = 5 * time.Second, 100
 
-	readPool = "SELECT hostgroup, srv_host, srv_port, status, ConnERR, Queries FROM stats_mysql_connection_pool" +
-		" WHERE status <> 'OFFLINE_HARD'"
+	readPool = "SELECT hostgroup, srv_host, srv_port, status, ConnERR, Queries, ConnUsed" +
+		" FROM stats_mysql_connection_pool WHERE status <> 'OFFLINE_HARD'"
 	// readErrors omits errors that a correct server returns to a wrong statement: syntax, values,
 	// constraints, privileges, conflicts and SIGNAL. Their texts are not read, because they may
 	// contain values.
@@ -46,6 +46,7 @@ type poolKey struct {
 // counters are ProxySQL's statistics of a server since its start.
 type counters struct {
 	isShunned, isLagged    bool
+	isUnused               bool // it gets no new sessions, and has none
 	connectErrors, queries int
 	errors                 map[int]int // by error number
 }
@@ -131,6 +132,16 @@ func (e *experience) failures(route topology.Route, hg Hostgroups) (list []topol
 	return list
 }
 
+// unused returns the readers that leave a route, and whose last session has ended.
+func (e *experience) unused(route topology.Route, hg Hostgroups) (list []topology.Addr) {
+	for _, r := range route.Readers {
+		if u, isInPool := e.of[poolKey{hg.Reader, r.Addr}]; r.Leaving && e.of != nil && (u.isUnused || !isInPool) {
+			list = append(list, r.Addr)
+		}
+	}
+	return list
+}
+
 // usersOf returns the sorted users whose default hostgroup belongs to a cluster.
 func (e *experience) usersOf(hg Hostgroups) []string {
 	users := slices.Compact(slices.Sorted(slices.Values(slices.Concat(e.users[hg.Writer], e.users[hg.Reader]))))
@@ -161,7 +172,7 @@ func (a *Admin) readStatistics(ctx context.Context) error {
 	if began.Sub(a.experience.at) < a.experience.interval() {
 		return nil
 	}
-	pool, err := a.query(ctx, 6, statement{"read the connection pool", readPool})
+	pool, err := a.query(ctx, 7, statement{"read the connection pool", readPool})
 	if err != nil {
 		return err
 	}
@@ -176,7 +187,8 @@ func (a *Admin) readStatistics(ctx context.Context) error {
 	for _, r := range pool {
 		n := ints(r[4:])
 		reading[keyOf(r)] = counters{isShunned: r[3] != string(online) && r[3] != string(offlineSoft), connectErrors: n[0],
-			isLagged: r[3] == shunnedByLag, queries: n[1], errors: map[int]int{}}
+			isLagged: r[3] == shunnedByLag, queries: n[1], isUnused: r[3] == string(offlineSoft) && n[2] == 0,
+			errors: map[int]int{}}
 	}
 	for _, r := range errs {
 		if c, ok := reading[keyOf(r)]; ok {

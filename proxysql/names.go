@@ -54,6 +54,9 @@ func withInstances(p topology.Proxy, rows []topology.Row) topology.Proxy {
 	for n := range p.Readers {
 		p.Readers[n] = instance(p.Readers[n])
 	}
+	for n := range p.Unused {
+		p.Unused[n] = instance(p.Unused[n])
+	}
 	for n := range p.Failures {
 		p.Failures[n].Server = instance(p.Failures[n].Server)
 	}

@@ -256,7 +256,8 @@ func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll fu
 			known, _ = all.LoadOrStore(cluster, servers)
 		}
 		s := known.(*mysql.Servers)
-		return leader.Adapters{Servers: s, Tester: s, Heartbeater: s, Rescuer: s, Locator: s, Examiner: s, Querier: s}
+		return leader.Adapters{Servers: s, Tester: s, Heartbeater: s, Rescuer: s, Locator: s, Examiner: s, Querier: s,
+			Provisioner: s}
 	}
 	return func() {
 		for _, servers := range all.Range {

@@ -155,6 +155,7 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		Failover:   s.Specs().Clusters[name].Policy.Failover,
 		Durability: s.Specs().Clusters[name].Policy.Durability, Last: lastRecovery(cl), Downtimes: running(cl.Downtimes, now),
 		Observed: s.Specs().Observes(state, name), Paused: state.PauseOf(name).Current(now),
+		Operations: cl.Operations.Notable(now),
 	}
 	var warnings []string
 	c := failover.Case{Snapshot: topology.Snapshot{Route: cl.Route}}
@@ -175,6 +176,7 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		cs.Next = failover.NextStep{Cause: cs.Writes.Cause, Actions: cs.Writes.Actions}
 	} else {
 		c = ctl.WithHeartbeats(ctl.CaseOf(nil))
+		cs.Operations = ctl.Operations().Notable(now)
 		warnings = ShowVerdict(&cs, &c, new(ctl.LastVerdict()), now)
 	}
 	var open *failover.Intent
@@ -261,7 +263,7 @@ func lastRecovery(cl ledger.Cluster) *failover.Recovery {
 // running returns the downtimes that have not ended.
 func running(list []failover.Downtime, now time.Time) []failover.Downtime {
 	return slices.DeleteFunc(append([]failover.Downtime{}, list...),
-		func(d failover.Downtime) bool { return !d.Until.After(now) })
+		func(d failover.Downtime) bool { return !d.Lasts(now) })
 }
 
 func instanceStatus(inst topology.Instance, route topology.Route, now time.Time) api.InstanceStatus {

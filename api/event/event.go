@@ -53,8 +53,9 @@ const (
 	DowntimeEnded      Kind = "downtime_ended" // by an operator, or expired
 	InstanceDiscovered Kind = "instance_discovered"
 	InstanceForgotten  Kind = "instance_forgotten"
-	InstanceChanged    Kind = "instance_changed" // its tags or its promotion rule
-	ReplicaChanged     Kind = "replica_changed"  // a move has ended
+	InstanceChanged    Kind = "instance_changed"  // its tags or its promotion rule
+	ReplicaChanged     Kind = "replica_changed"   // a move has ended
+	OperationChanged   Kind = "operation_changed" // its state, or it has finished a server
 	Rejoin             Kind = "rejoin"
 	PrimaryWritable    Kind = "primary_writable" // by an operator
 	NodeRegistered     Kind = "node_registered"
@@ -76,7 +77,7 @@ const (
 var Kinds = []Kind{
 	FindingAppeared, FindingCleared, RecoveryStarted, RecoveryStep, RecoveryEnded, Suppressed, Paused, Resumed, Observed,
 	Managed, Acknowledged, DowntimeStarted, DowntimeEnded, InstanceDiscovered, InstanceForgotten, InstanceChanged,
-	ReplicaChanged, Rejoin, PrimaryWritable, NodeRegistered, NodeDrained,
+	ReplicaChanged, OperationChanged, Rejoin, PrimaryWritable, NodeRegistered, NodeDrained,
 	NodeRemoved, NodeFenced, LeaderChanged, TokenCreated, TokenRevoked, SettingFixed, ConfigChanged,
 	NoLeader, ProxyOverridden, FleetUpgraded, FleetRecovered,
 }

@@ -24,6 +24,7 @@ const (
 	RecoverFleet    Kind = "recover_fleet"
 	ReviewLoss      Kind = "review_loss"
 	ReviewSaved     Kind = "review_saved"
+	ReviewOperation Kind = "review_operation"
 	RunDoctor       Kind = "run_doctor"
 	ApplyFixes      Kind = "apply_fixes"
 	Manage          Kind = "manage"
@@ -128,6 +129,8 @@ var kinds = []Info{
 		Page: afterFailover},
 	{Kind: ReviewSaved, Page: afterFailover + "#a-diverged-server",
 		Text: "Check which of the saved transactions of INSTANCE the primary needs."},
+	{Kind: ReviewOperation, Text: "See where the operation has stopped. Then resume or cancel it.",
+		Page: "docs/how-to/rolling-restart.md#if-it-stops"},
 	{Kind: RunDoctor, IsForMany: true, Text: "DETAIL", Meaning: "Let the doctor name the setting and its correction.",
 		Command: "remora doctor CLUSTER"},
 	{Kind: ApplyFixes, IsForMany: true, Text: "Let the doctor correct the setting.", Command: "remora doctor --fix"},

@@ -106,7 +106,7 @@ func (c *Cluster) Dead(a topology.Addr) bool {
 // Downtime is the current downtime of an instance; nil without one.
 func (c *Cluster) Downtime(a topology.Addr) *failover.Downtime {
 	for i := range c.Case.Downtime {
-		if d := &c.Case.Downtime[i]; d.Instance == a && d.Until.After(c.Snapshot.TakenAt) {
+		if d := &c.Case.Downtime[i]; d.Instance == a && d.Lasts(c.Snapshot.TakenAt) {
 			return d
 		}
 	}

@@ -3,6 +3,8 @@ package assess
 import (
 	"time"
 
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -90,4 +92,23 @@ func (c *Cluster) LagOf(i *topology.Instance) *topology.Duration {
 		return &lag
 	}
 	return src.Lag
+}
+
+// DescribeBacklog says what a replica still lacks of a goal, or by how much it lags; empty if it has
+// caught up. A delayed replica only has to receive the goal.
+func (c *Cluster) DescribeBacklog(s *Server, goal gtid.Set) string {
+	has := s.Executed
+	if s.IsDelayed() {
+		has = s.Received
+	}
+	missing := goal.Intersect(c.Primary.Executed.set).Subtract(has.set).Count()
+	switch lag, isKnown := c.staleness(s); {
+	case missing > 0 && c.UsesGTID && c.TrustsHistories():
+		return phrase.Count(missing, "transaction") + " left"
+	case !isKnown:
+		return "its lag is not known yet"
+	case !s.IsDelayed() && lag > c.Policy.Switchover.MaxLag.D():
+		return "its lag is " + phrase.Duration(lag)
+	}
+	return ""
 }

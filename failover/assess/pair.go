@@ -1,6 +1,7 @@
 package assess
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/gtid"
@@ -94,13 +95,26 @@ func (p Pair) WouldAcknowledge() bool { return p.replica.CanAcknowledge() && p.F
 // IsOlder says that the replica runs an older release series. A replica that follows the primary
 // can follow every server that is not newer than the primary.
 func (p Pair) IsOlder() bool {
-	isOlder := func(a, b *Server) bool {
-		aMajor, aMinor := a.state.MajorVersion()
-		bMajor, bMinor := b.state.MajorVersion()
-		return aMajor < bMajor || aMajor == bMajor && aMinor < bMinor
-	}
 	primary := p.replica.cluster.Primary
-	return (!primary.WasRead() || isOlder(primary, p.source)) && isOlder(p.replica, p.source)
+	return (!primary.WasRead() || primary.IsOlderThan(p.source)) && p.replica.IsOlderThan(p.source)
+}
+
+// IsOlderThan says that the server runs an older release series than another one.
+func (s *Server) IsOlderThan(o *Server) bool {
+	major, minor := s.state.MajorVersion()
+	otherMajor, otherMinor := o.state.MajorVersion()
+	return major < otherMajor || major == otherMajor && minor < otherMinor
+}
+
+// CanCopy says that the files of the source would work on the replica. MySQL's CLONE needs the same
+// release before 8.0.37, and the same series since (MySQL manual, "Clone Plugin Limitations").
+func (p Pair) CanCopy() bool {
+	release := func(s *Server) (n int) {
+		_, _ = fmt.Sscanf(s.Version, "8.0.%d", &n) // 0 in other series
+		return n
+	}
+	own, other := release(p.replica), release(p.source)
+	return p.replica.Series == p.source.Series && (own == other || min(own, other) >= 37)
 }
 
 // RefusesRows says that the replica stops at the first row that the source logs. With MIXED, that

@@ -109,3 +109,10 @@ func (c *Cluster) Serves(i *Server, writer topology.Addr) Verdict {
 	}
 	return Verdict{Answer: No, Reason: Stale} // running reads could end while it was leaving
 }
+
+// IsDraining says that a drain waits for the route to withdraw the reads of a server.
+func (c *Cluster) IsDraining() bool {
+	return slices.ContainsFunc(c.Case.Downtime, func(d failover.Downtime) bool {
+		return d.IsDrain() && c.Snapshot.Route.Serves(d.Instance)
+	})
+}

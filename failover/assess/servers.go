@@ -46,11 +46,19 @@ func (c *Cluster) ForeignSourcesNote() string {
 	return words.String()
 }
 
-// ActiveRejoin returns the running rejoin of an instance; nil if there is none.
-func (c *Cluster) ActiveRejoin(a topology.Addr) *failover.Rejoining {
-	for n := range c.Rejoins {
-		if r := &c.Rejoins[n]; r.Instance == a && r.Error == "" {
-			return r
+// ActiveRejoin returns the operation that is making an instance a replica; nil if there is none.
+func (c *Cluster) ActiveRejoin(a topology.Addr) *failover.Operation {
+	if op := c.OperationOn(a); op != nil && op.Instance == a && op.IsRejoining() {
+		return op
+	}
+	return nil
+}
+
+// OperationOn returns the open operation that uses an instance; nil if there is none.
+func (c *Cluster) OperationOn(a topology.Addr) *failover.Operation {
+	for n := range c.Operations {
+		if op := &c.Operations[n]; op.Uses(a) {
+			return op
 		}
 	}
 	return nil

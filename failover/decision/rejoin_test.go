@@ -97,8 +97,13 @@ func TestTheAdviceForADivergedServerIsPossible(t *testing.T) {
 }
 
 func (b *build) rejoins(name, err string) *build {
-	b.c.Rejoins = append(b.c.Rejoins, failover.Rejoining{Instance: at(name), Activity: "clone", Since: noon.Add(-1e9),
-		Error: err})
+	op := failover.Operation{ID: "main-op1", Order: failover.Order{Kind: failover.RejoinServer, Instance: at(name)},
+		State: failover.OperationRunning, StartedAt: noon.Add(-1e9), ChangedAt: noon.Add(-1e9), Message: err,
+		Progress: failover.Progress{Activity: "clone"}}
+	if err != "" {
+		op.State = failover.OperationFailed
+	}
+	b.c.Operations = append(b.c.Operations, op)
 	return b
 }
 

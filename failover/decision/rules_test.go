@@ -116,7 +116,7 @@ func TestADryRunShowsWhyACandidateIsRefused(t *testing.T) {
 			func(st *topology.State) { st.Purged = gtid.MustParse("0-1-50") }),
 		"semi_sync_plugin": two(with(func(st *topology.State) { st.SemiSync.NoSource = true })),
 	}
-	tests["busy"].c.Rejoins = []failover.Rejoining{{Instance: at("b"), Since: noon}}
+	tests["busy"].rejoins("b", "")
 	tests["clone"].ledger(at("b"), func(r *failover.Record) {
 		r.Cloning = &failover.Cloning{Donor: at("a"), Since: noon.Add(-time.Minute)}
 	})

@@ -3,11 +3,13 @@ package diagnosis
 import (
 	"fmt"
 
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // rejoinProblems concern instances that are rejoining, or whose rejoin failed.
@@ -19,11 +21,10 @@ var rejoinProblems = []Problem{
 		Remedy: "Wait for the rejoin to finish. If mysqld shuts down after a clone, start it again.",
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
-			for _, r := range c.Rejoins {
-				if r.Error == "" {
-					found = append(found, hitf(r.Instance, "Remora is rejoining %s; the step %q has been "+
-						"running for %s%s",
-						r.Instance, r.Activity, phrase.Duration(c.Snapshot.TakenAt.Sub(r.Since)), startNote(c, r.Instance)))
+			for _, op := range c.Operations {
+				if op.IsRejoining() {
+					found = append(found, hitf(op.Instance, "%s (operation %s) started %s%s%s", &op, op.ID, c.Ago(op.StartedAt),
+						phrase.Colon(op.Progress.Activity), startNote(c, op.Instance)))
 				}
 			}
 			return found
@@ -56,21 +57,35 @@ var rejoinProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
 			for _, i := range c.Servers {
-				if c.ActiveRejoin(i.Addr) == nil && i.Record.Cloning != nil {
+				op, hasFailed := xslices.Find(c.Operations, func(op failover.Operation) bool {
+					return op.IsRejoin() && op.Instance == i.Addr && op.State == failover.OperationFailed
+				})
+				switch {
+				case c.ActiveRejoin(i.Addr) != nil:
+				case i.Record.Cloning != nil:
 					found = append(found, hitf(i.Addr, "%s. Run `remora rejoin` with --clone to clone again, or "+
 						"with --restored if you have restored the data yourself%s",
-						i.Trust.Message, rejoinFailure(c, i.Addr)))
+						i.Trust.Message, phrase.When(hasFailed, ". In operation %s, %s", op.ID, op.Message)))
+				case hasFailed && !(i.Fresh() && c.ReplicatesFrom(i.Addr, c.PrimaryAddr)):
+					found = append(found, hitf(i.Addr, "%s failed %s: %s", &op, c.Ago(op.ChangedAt), op.Message))
 				}
 			}
-			for _, r := range c.Rejoins {
-				i := c.Server(r.Instance)
-				if r.Error == "" || i == nil || i.Record.Cloning != nil ||
-					c.Snapshot.TakenAt.Sub(r.Since) > repair.FailureReportedFor ||
-					i.Fresh() && c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
-					continue
+			return found
+		},
+	},
+	{
+		Code: "OperationStopped", Priority: weak, Title: "Planned work on the cluster has stopped",
+		Meaning: "A rolling restart, a drain, an undrain or a scheduled switchover has failed, is paused, or has missed " +
+			"its time.",
+		Remedy: "Follow the next step that `remora operation show` prints, or cancel the operation.",
+		propose: func(_ *assess.Cluster, h hit) []advice.Action {
+			return []advice.Action{advice.ReviewOperation.Now().Using("remora operation show " + h.evidence[0])}
+		},
+		match: func(c *assess.Cluster) (found []hit) {
+			for _, op := range c.Operations {
+				if !op.IsRejoin() && op.Remedy != "" {
+					found = append(found, hitAt("", fmt.Sprintf("%s has stopped: %s", &op, op.Message), op.ID))
 				}
-				found = append(found, hitf(r.Instance, "the rejoin of %s failed %s at the step %q: %s",
-					r.Instance, c.Ago(r.Since), r.Activity, r.Error))
 			}
 			return found
 		},
@@ -85,14 +100,4 @@ func startNote(c *assess.Cluster, a topology.Addr) string {
 		return ""
 	}
 	return "; mysqld shut down after the clone. If systemd does not restart mysqld, start it manually"
-}
-
-// rejoinFailure describes why the last rejoin of an instance failed, as far as this leader knows.
-func rejoinFailure(c *assess.Cluster, a topology.Addr) string {
-	for _, r := range c.Rejoins {
-		if r.Instance == a && r.Error != "" {
-			return fmt.Sprintf(". The last rejoin failed at the step %q: %s", r.Activity, r.Error)
-		}
-	}
-	return ""
 }

@@ -118,3 +118,14 @@ func Clip(text string, most int) string {
 func ClusterOrAll(name string) string {
 	return cmp.Or(When(name != "", "cluster %s", name), "all clusters")
 }
+
+// Bytes formats a size with decimal units: "1.2 GB".
+func Bytes(n uint64) string {
+	size, unit := float64(n)/1e6, "MB"
+	for _, larger := range []string{"GB", "TB"} {
+		if size >= 1000 {
+			size, unit = size/1000, larger
+		}
+	}
+	return fmt.Sprintf("%.1f %s", size, unit)
+}

@@ -18,7 +18,7 @@ type ClonePolicy struct {
 	Timeout Duration `yaml:"timeout" json:"timeout"`
 }
 
-// CloneOrder contains the values for a clone command.
+// CloneOrder contains the values for a clone command, or without Donor for a restart command.
 type CloneOrder struct {
 	Cluster                  string
 	Instance, Donor, Primary topology.Addr
@@ -29,7 +29,9 @@ type CloneOrder struct {
 func (o CloneOrder) values() map[string]string {
 	v := map[string]string{"cluster": o.Cluster}
 	for name, a := range map[string]topology.Addr{"instance": o.Instance, "donor": o.Donor, "primary": o.Primary} {
-		v[name], v[name+"Host"], v[name+"Port"] = string(a), a.Host(), strconv.Itoa(a.Port())
+		if a != "" {
+			v[name], v[name+"Host"], v[name+"Port"] = string(a), a.Host(), strconv.Itoa(a.Port())
+		}
 	}
 	return v
 }
@@ -59,12 +61,19 @@ func (c *ClonePolicy) validate(bad func(key string, value any, allowed string)) 
 	if c.Timeout <= 0 {
 		bad("clone.timeout", c.Timeout, "more than 0s")
 	}
-	known := CloneOrder{}.values()
-	for _, m := range clonePlaceholder.FindAllStringSubmatch(c.Command, -1) {
-		if _, ok := known[m[2]]; !ok {
-			bad("clone.command", fmt.Sprintf("{%s}", m[2]),
-				"{cluster}, {instance}, {donor} or {primary}; the last three also accept the suffix Host or Port, as in "+
-					"{instanceHost}")
+	if unknown := (CloneOrder{Instance: "a:1", Donor: "a:1", Primary: "a:1"}).UnknownPlaceholder(c.Command); unknown != "" {
+		bad("clone.command", unknown, "{cluster}, {instance}, {donor} or {primary}; the last three also accept the "+
+			"suffix Host or Port, as in {instanceHost}")
+	}
+}
+
+// UnknownPlaceholder returns the first placeholder of a command that has no value; empty if there is
+// none.
+func (o CloneOrder) UnknownPlaceholder(command string) string {
+	for _, m := range clonePlaceholder.FindAllStringSubmatch(command, -1) {
+		if _, ok := o.values()[m[2]]; !ok {
+			return fmt.Sprintf("{%s}", m[2])
 		}
 	}
+	return ""
 }

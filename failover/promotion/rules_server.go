@@ -49,6 +49,9 @@ func DescribeDowntime(c *assess.Cluster, a topology.Addr) string {
 		return ""
 	}
 	words := fmt.Sprintf("%s is in downtime for another %s", a, phrase.Duration(d.Until.Sub(c.Snapshot.TakenAt)))
+	if d.IsDrain() {
+		words = fmt.Sprintf("%s is drained", a)
+	}
 	if d.By != "" {
 		words += ", set by " + d.By
 	}

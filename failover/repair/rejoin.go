@@ -1,8 +1,8 @@
 package repair
 
 import (
+	"cmp"
 	"fmt"
-	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
@@ -12,9 +12,6 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
-
-// FailureReportedFor is how long Remora reports a failed rejoin.
-const FailureReportedFor = 24 * time.Hour
 
 // PlanRejoin returns the steps that make an instance a replica again, or a refusal. After the first
 // step that changes data, it is called again for a plain rejoin.
@@ -139,7 +136,11 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r failover.RejoinRequest)
 		if why := whyNoClone(c, i); why != "" {
 			return refuse("clone_command", replaceAllData(c, i), "%s", why)
 		}
-		return append(steps, cloneStep(c, i)), nil
+		if d := c.Server(r.Donor); r.Donor != "" && (d == nil || d != c.Primary && !canDonate(c, d, i)) {
+			return refuse("donor", "choose another donor, or let Remora choose", "%s is not a healthy replica with "+
+				"all data and the version of %s", r.Donor, i.Addr)
+		}
+		return append(steps, cloneStep(c, i, r.Donor)), nil
 	case pair.MustApplyFirst():
 		return refuse("purged", assess.AdviseApplying(i), "%s", pair.DescribeUnavailable())
 	case pair.DescribeUnavailable() != "":
@@ -228,8 +229,8 @@ func mayRejoinManaged(c *assess.Cluster, i *assess.Server, r failover.RejoinRequ
 			"%s replicates from several sources: %s. Remora does not reconfigure multi-source "+
 				"replicas", i.Addr, i.ChannelNames())
 	case c.ActiveRejoin(i.Addr) != nil:
-		return no("busy", "wait for the rejoin to finish", "a rejoin of %s is already running (step: %s, started %s)", i.Addr,
-			c.ActiveRejoin(i.Addr).Activity, c.Ago(c.ActiveRejoin(i.Addr).Since))
+		return no("busy", "wait for the rejoin to finish", "%s is already running (operation %s)%s",
+			c.ActiveRejoin(i.Addr), c.ActiveRejoin(i.Addr).ID, phrase.Colon(c.ActiveRejoin(i.Addr).Progress.String()))
 	case i.Product != c.Product:
 		return no("flavor", "replace the instance with a server that runs the same database product as the "+
 			"primary", "%s runs %s, but primary %s runs %s",
@@ -287,8 +288,8 @@ func replaceAllData(c *assess.Cluster, i *assess.Server) string {
 		"Or set clone.command in the policy and use --clone", c.Snapshot.Cluster, i.Addr.ShellWord())
 }
 
-func cloneStep(c *assess.Cluster, i *assess.Server) failover.Step {
-	donor := donorFor(c, i)
+func cloneStep(c *assess.Cluster, i *assess.Server, donor topology.Addr) failover.Step {
+	donor = cmp.Or(donor, donorFor(c, i))
 	return failover.Step{
 		Act: failover.Clone, Target: i.Addr, Source: donor, Wait: c.Policy.Clone.Timeout,
 		Reason: fmt.Sprintf("%s; all data on the instance will be replaced with a copy from %s", whyClone(c, i), donor),
@@ -301,14 +302,18 @@ func donorFor(c *assess.Cluster, i *assess.Server) topology.Addr {
 	best, home := c.PrimaryAddr, c.Policy.Server(i.Addr).DataCenter
 	for _, r := range c.DirectReplicas {
 		switch {
-		case r == i || !r.Replicates() || c.Downtime(r.Addr) != nil || r.IsDelayed() || c.ActiveRejoin(r.Addr) != nil:
-		case r.IsDoubted() || r.Channel().Filters != "" || r.Version != i.Version:
-		case !r.Errant.Empty() || c.LastTry(failover.Step{Act: failover.Clone, Target: i.Addr, Source: r.Addr}).Failed():
+		case !canDonate(c, r, i) || c.LastTry(failover.Step{Act: failover.Clone, Target: i.Addr, Source: r.Addr}).Failed():
 		case best == c.PrimaryAddr || c.Policy.Server(r.Addr).DataCenter == home && c.Policy.Server(best).DataCenter != home:
 			best = r.Addr
 		}
 	}
 	return best
+}
+
+func canDonate(c *assess.Cluster, r, i *assess.Server) bool {
+	op := c.OperationOn(r.Addr)
+	return r != i && r.Replicates() && c.Downtime(r.Addr) == nil && !r.IsDelayed() && !r.IsDoubted() &&
+		(op == nil || op.Instance == i.Addr) && r.Channel().Filters == "" && i.Below(r).CanCopy() && r.Errant.Empty()
 }
 
 // autoClone clones a diverged instance if the policy allows it and all its transactions are saved,
@@ -325,5 +330,5 @@ func autoClone(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 	if !wanted || !c.Primary.Fresh() || refuseCloneFromPrimary(c, i) != nil {
 		return failover.Step{}, false
 	}
-	return cloneStep(c, i), true
+	return cloneStep(c, i, ""), true
 }

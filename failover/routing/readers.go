@@ -94,16 +94,30 @@ func ReadersWithout(route topology.Route, stopped []topology.Addr) []topology.Re
 	return readers
 }
 
-// NodesStillReading names the nodes whose proxies may still send reads to an instance. A node that
-// has not reported for the duration of its lease does not count: nobody can inform it.
-func NodesStillReading(s *topology.Snapshot, a topology.Addr) []string {
-	var nodes []string
+// NodesStillReading names the nodes whose proxies may still send reads to an instance. Unless
+// hasNewReads is true, these are only from sessions that keep their connection. A node that has not
+// reported for the duration of its lease does not count: nobody can inform it.
+func NodesStillReading(s *topology.Snapshot, a topology.Addr) (nodes []string, hasNewReads bool) {
 	for _, p := range s.Proxies {
-		if !p.LeaseExpired && !p.RoutesNothing() && (s.Route.Reads(a) || max(p.Epoch, p.LastReadEpoch) < s.Route.Epoch) {
+		if p.LeaseExpired || p.RoutesNothing() {
+			continue
+		}
+		isRouted := s.Route.Serves(a) || max(p.Epoch, p.LastReadEpoch) < s.Route.Epoch
+		if hasNewReads = hasNewReads || isRouted; isRouted || s.Route.Reads(a) && !slices.Contains(p.Unused, a) {
 			nodes = append(nodes, p.Node)
 		}
 	}
-	return nodes
+	if s.Route.Serves(a) && len(nodes) == 0 { // load balancers use the route too
+		return []string{"all nodes"}, true
+	}
+	return nodes, hasNewReads
+}
+
+// AllSendReads says that every proxy that reports sends reads to an instance.
+func AllSendReads(s *topology.Snapshot, a topology.Addr) bool {
+	return s.Route.Serves(a) && !slices.ContainsFunc(s.Proxies, func(p topology.Proxy) bool {
+		return !p.LeaseExpired && !p.IsSilentAgent() && !p.RoutesNothing() && p.Epoch < s.Route.Epoch
+	})
 }
 
 func eligibleReaders(c *assess.Cluster, writer topology.Addr, stopped ...topology.Addr) []topology.Reader {

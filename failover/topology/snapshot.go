@@ -185,6 +185,8 @@ type Proxy struct {
 	Readers []Addr `json:"readers,omitempty"`
 	// Failures are the servers of the cluster that the proxy has just failed to use.
 	Failures []ServerFailure `json:"failures,omitempty"`
+	// Unused are the readers that get no new reads, and on which no session has a connection any more.
+	Unused []Addr `json:"unused,omitempty"`
 	// Users are the users of the proxy whose default hostgroup belongs to the cluster, sorted.
 	Users []string `json:"users,omitempty"`
 	// KillsOnDisconnect says that the proxy ends a running statement with KILL if its client

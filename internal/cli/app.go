@@ -182,7 +182,7 @@ To begin, run ` + "`remora init`" + `. The documentation is at ` + documentation
 		{"Change the primary:", []*cobra.Command{a.switchoverCommand(), a.failoverCommand(), a.ackCommand()}},
 		{"Maintenance:", []*cobra.Command{a.pauseCommand(), a.resumeCommand(), a.downtimeCommand(),
 			a.rejoinCommand(), a.setWritableCommand(), a.forgetCommand(), a.relocateCommand(), a.replicaCommand(),
-			a.serverCommand()}},
+			a.serverCommand(), a.rollingRestartCommand(), a.operationCommand()}},
 		{"Start or stop using Remora:", []*cobra.Command{a.initCommand(), a.manageCommand(), a.releaseCommand(),
 			a.clusterCommand(), a.importCommand()}},
 		{"In an emergency:", []*cobra.Command{a.proxyCommand()}},

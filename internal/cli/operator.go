@@ -130,10 +130,17 @@ func (a *app) listDowntimes(ctx context.Context, f *fleet, args []string) error 
 		}
 		t := &table{head: []string{"CLUSTER", "INSTANCE", "UNTIL", "BY", "REASON"}}
 		for _, d := range list {
-			t.add(d.Cluster, d.Instance, p.moment(d.Until, s.TakenAt), d.By, d.Reason)
+			t.add(d.Cluster, d.Instance, endOfDowntime(p, &d.Downtime, s.TakenAt), d.By, d.Reason)
 		}
 		p.table(0, t)
 	})
+}
+
+func endOfDowntime(p *page, d *failover.Downtime, now time.Time) string {
+	if d.IsDrain() {
+		return "it is undrained"
+	}
+	return p.moment(d.Until, now)
 }
 
 // setDowntime starts a downtime, or ends it if period is 0.

@@ -83,12 +83,18 @@ func (a *app) rejoin(ctx context.Context, f *fleet, cluster string, r api.Rejoin
 			return err
 		}
 	}
-	f.timeout = wait
+	if r.NoWait = r.Clone; !r.NoWait {
+		f.timeout = wait
+	}
 	reply, err := f.askOnce(what, "the rejoin may still be running: check `remora status` for RejoinUnderWay or "+
 		"RejoinFailed before you try again").Rejoin(ctx, cluster, r)
 	switch {
 	case err != nil:
 		return err
+	case r.NoWait:
+		ctx, cancel := context.WithTimeout(ctx, wait)
+		defer cancel()
+		return a.followOperation(ctx, f, cluster, reply.Operation)
 	case a.flags.json:
 		return a.printJSON(reply)
 	}

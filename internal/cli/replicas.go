@@ -277,7 +277,8 @@ the server. To remove the temporary rule, use ` + "`--for 0s`" + `.`,
 		}),
 	}
 	promotion.Flags().DurationVar(&period, "for", time.Hour, "how long the rule applies")
-	return group("server", "List and change the tags and promotion rules of servers", list, list, tag, untag, promotion)
+	return group("server", "Add, drain, list and tag servers", list, list, a.addServerCommand(), a.drainServerCommand(),
+		a.undrainServerCommand(), tag, untag, promotion)
 }
 
 // clusterInstance is an instance with the name of its cluster.

@@ -16,6 +16,7 @@ func (a *app) switchoverCommand() *cobra.Command {
 	var o recoveryOptions
 	var dry, force, yes, verbose bool
 	var transactions time.Duration
+	var at string
 	c := &cobra.Command{
 		Use: "switchover CLUSTER", Short: "Make another instance the primary without losing transactions",
 		Long: `Makes another instance the primary. The proxies pause writes until the new primary is
@@ -25,13 +26,17 @@ With --json, the command prints the result of the switchover or the dry run. If 
 the request, the output contains the reasons.
 For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora switchover main --dry-run
   remora switchover main --to db2:3306
+  remora switchover main --at 03:00
   remora switchover main --wait-for-transactions 5m`, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r, err := a.request(&o, failover.KindSwitchover)
 			if err != nil {
 				return err
 			}
-			r.Force = force
+			if r.Force = force; at != "" {
+				return a.order(ctx, f, args, &orderOptions{at: at, OperationRequest: api.OperationRequest{DryRun: dry,
+					Order: failover.Order{Kind: failover.ScheduledSwitchover, To: r.To, Reason: r.Reason, SwitchoverTimeout: r.Timeout}}})
+			}
 			if dry || force {
 				reply, err := dryRun(ctx, f, args[0], r)
 				if r.DryRun = dry; err == nil && dry {
@@ -64,6 +69,9 @@ For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora
 	c.Flags().BoolVar(&yes, "yes", false, "with --force: do not ask for confirmation")
 	c.Flags().BoolVar(&dry, "dry-run", false, "show the steps and any blockers, without changing anything")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "with --dry-run: show all checks, candidates and steps")
+	c.Flags().StringVar(&at, "at", "", atHelp)
+	c.MarkFlagsMutuallyExclusive("at", "force")
+	c.MarkFlagsMutuallyExclusive("at", "wait-for-transactions")
 	return c
 }
 

@@ -44,7 +44,7 @@ func viewBrief(p *page, s *api.Status, columns int) {
 	}
 	for n := range clusters {
 		c := &clusters[n]
-		if len(clusters) > 1 && c.Writes.Possible == failover.WritesPossible && len(c.Next.Actions) == 0 {
+		if len(clusters) > 1 && c.Writes.Possible == failover.WritesPossible && len(c.Next.Actions)+len(c.Operations) == 0 {
 			quiet.add(c.Name, headline(c.Writes.Possible), c.Primary, phrase.Clip(c.Readiness.Message, 44))
 			continue
 		}
@@ -63,7 +63,7 @@ func viewBrief(p *page, s *api.Status, columns int) {
 func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 	start := strings.Count(b.b.String(), "\n")
 	b.headline(s, c)
-	if c.Next.Cause+c.Activity != "" || len(c.Next.Actions) > 0 {
+	if c.Next.Cause+c.Activity+operationsInBrief(c) != "" || len(c.Next.Actions) > 0 {
 		b.gap()
 	}
 	b.field("Lost", bad, xslices.Join(c.Next.Losses, " ", func(x failover.LossNotice) string { return x.Message }), 1)
@@ -73,6 +73,7 @@ func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 	b.field("Why", plain, c.Next.Cause, 4)
 	b.field("Now", plain, phrase.When(c.Activity != "", "%s", phrase.Sentence(c.Activity)), 2)
 	b.actions(c.Next.Actions)
+	b.field("Work", plain, phrase.When(c.Writes.Possible == failover.WritesPossible, "%s", operationsInBrief(c)), 2)
 	b.gap()
 	b.table(briefIndent, serversInBrief(c))
 	b.gap()
@@ -183,10 +184,18 @@ func stateInBrief(c *api.ClusterStatus, i *api.InstanceStatus) (state cell) {
 		state = replication(i)
 		state.text = phrase.When(!i.ReadOnly, "writable, ") + strings.Replace(state.text, "from ", "replicating from ", 1)
 	}
-	if slices.ContainsFunc(c.Downtimes, func(d failover.Downtime) bool { return d.Instance == i.Addr }) {
-		state.text += ", in downtime"
+	if d, ok := xslices.Find(c.Downtimes, func(d failover.Downtime) bool { return d.Instance == i.Addr }); ok {
+		state.text += cmp.Or(phrase.When(d.IsDrain(), ", drained"), ", in downtime")
 	}
 	return state
+}
+
+// operationsInBrief describes the operations that run or are scheduled.
+func operationsInBrief(c *api.ClusterStatus) string {
+	return xslices.Join(xslices.Filter(c.Operations, func(op failover.Operation) bool { return op.IsOpen() }), " ",
+		func(op failover.Operation) string {
+			return fmt.Sprintf("%s (%s): %s.", phrase.Capitalize(op.String()), op.ID, progressWords(&op))
+		})
 }
 
 // readinessInBrief is empty during an outage, because the cause already says why there is no

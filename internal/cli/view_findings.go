@@ -74,7 +74,7 @@ func viewRefusals(p *page, in int, list []failover.Refusal) {
 	for _, r := range list {
 		p.row(in, cell{cmp.Or(r.Title, string(r.Subject)), warn}, cell{"(" + r.Rule + ")", dim})
 		p.say(in+4, plain, "%s", phrase.Sentence(r.Message))
-		if r.Subject == "" || !hasRemedy[r.Subject] {
+		if r.Subject == "" || r.Title == "" || !hasRemedy[r.Subject] {
 			viewRemedy(p, in+4, r.Remedy, r.Command)
 		}
 		hasRemedy[r.Subject] = true

@@ -212,9 +212,10 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 		p.label("Last", plain, lastWords(p, r, s.TakenAt))
 	}
 	for _, x := range c.Downtimes {
-		p.label("Downtime", warn, fmt.Sprintf("%s until %s%s", x.Instance, p.moment(x.Until, s.TakenAt),
+		p.label("Downtime", warn, fmt.Sprintf("%s until %s%s", x.Instance, endOfDowntime(p, &x, s.TakenAt),
 			parenthesis(x.By, x.Reason)))
 	}
+	p.label("Work", plain, operationsInBrief(c))
 	viewInstances(p, c.Instances, d.watchers)
 	if list := slices.DeleteFunc(slices.Clone(c.Findings),
 		func(f failover.Finding) bool { return saidByCause(c, f) }); len(list) > 0 {

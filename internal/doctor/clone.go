@@ -32,9 +32,9 @@ func WhyNoClone(target, donor *Server) string {
 				strings.Join(s.Account.Grant[UseClone], "; "))
 		}
 	}
-	if target.is.Series != donor.is.Series {
+	if !target.is.Below(donor.is).CanCopy() {
 		return fmt.Sprintf("this server runs version %s, but the donor %s runs version %s. Cloning requires the same "+
-			"release series on both servers", target.is.Version, donor.Addr, donor.is.Version)
+			"release series on both servers, and before 8.0.37 the same release", target.is.Version, donor.Addr, donor.is.Version)
 	}
 	if why := WhyIncompleteClone(donor.Addr, donor.OtherEngines); why != "" {
 		return why + ". Convert these tables to InnoDB, or set clone.command in the policy"

@@ -74,6 +74,8 @@ type Server struct {
 	// OtherEngines are some tables whose engine is not InnoDB. They are read only where the clone
 	// plugin is used; otherwise the list is nil.
 	OtherEngines []string
+	// Inventory is read only before a copy to a new server, or before an upgrade.
+	Inventory Inventory
 	// SessionsRefused is why Remora does not send its password to the server. Logins succeed only
 	// until the server asks for it, as it does after a restart.
 	SessionsRefused string

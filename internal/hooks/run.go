@@ -28,7 +28,9 @@ type Command struct {
 	Args    []string      // the program and its arguments, see [Shell]
 	Env     []string      // NAME=value, in addition to the inherited variables
 	Timeout time.Duration // time limit, must be more than 0
-	Keep    int           // bytes of output, half of them from its end; 0: DefaultKeep
+	// Watch gets each piece of the output as it arrives, from one goroutine. It may be nil.
+	Watch func(piece []byte)
+	Keep  int // bytes of output, half of them from its end; 0: DefaultKeep
 }
 
 // Shell returns the arguments for a command line that /bin/sh executes.
@@ -53,7 +55,7 @@ func (Runner) Run(ctx context.Context, c Command) Result {
 	ctx, cancel := context.WithTimeoutCause(ctx, c.Timeout, timeout)
 	defer cancel()
 	keep := cmp.Or(c.Keep, DefaultKeep)
-	out := output{limit: keep / 2}
+	out := output{limit: keep / 2, watch: c.Watch}
 	if len(c.Args) == 0 {
 		return Result{Exit: -1, Err: errors.New("no program is specified")}
 	}
@@ -105,11 +107,15 @@ func environ() []string {
 // goroutine if stdout and stderr are the same writer.
 type output struct {
 	limit      int
+	watch      func([]byte)
 	head, tail []byte
 	cut        int // number of omitted bytes between them
 }
 
 func (o *output) Write(p []byte) (int, error) {
+	if o.watch != nil {
+		o.watch(p)
+	}
 	n := len(p)
 	room := min(n, o.limit-len(o.head))
 	o.head = append(o.head, p[:room]...)

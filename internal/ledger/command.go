@@ -21,52 +21,54 @@ type Command struct {
 	// By is the person who requested the command, for its event.
 	By string `json:"by,omitempty"`
 
-	Found          *Found          `json:"found,omitempty" action:"start the fleet"`
-	Configure      *Configure      `json:"configure,omitempty" action:"change the configuration"`
-	RecordVoter    *RecordVoter    `json:"record_voter,omitempty" action:"record the voter"`
-	SetPhase       *SetPhase       `json:"set_phase,omitempty" action:"drain the node"`
-	RecordPassword *RecordPassword `json:"record_password,omitempty" action:"record the password"`
-	RegisterNode   *RegisterNode   `json:"register_node,omitempty" action:"register the node"`
-	ForgetNode     *ForgetNode     `json:"forget_node,omitempty" action:"remove the node"`
-	Discover       *Discover       `json:"discover,omitempty" action:"add instances"`
-	Forget         *Forget         `json:"forget,omitempty" action:"remove the instance"`
-	SetRoute       *SetRoute       `json:"set_route,omitempty" action:"set the route"`
-	Begin          *Begin          `json:"begin,omitempty" action:"start the recovery"`
-	Retarget       *Retarget       `json:"retarget,omitempty" action:"change the new primary"`
-	Anchor         *Anchor         `json:"anchor,omitempty" action:"record the binlog position"`
-	HoldWrites     *HoldWrites     `json:"hold_writes,omitempty" action:"hold writes"`
-	Decline        *Decline        `json:"decline,omitempty" action:"cancel the recovery"`
-	Abort          *Abort          `json:"abort,omitempty" action:"abort the recovery"`
-	CommitRoute    *CommitRoute    `json:"commit_route,omitempty" action:"commit the route"`
-	Conclude       *Conclude       `json:"conclude,omitempty" action:"end the recovery"`
-	Acknowledge    *Acknowledge    `json:"acknowledge,omitempty" action:"acknowledge"`
-	SetDowntime    *SetDowntime    `json:"set_downtime,omitempty" action:"start the downtime"`
-	EndDowntime    *EndDowntime    `json:"end_downtime,omitempty" action:"end the downtime"`
-	BeginClone     *BeginClone     `json:"begin_clone,omitempty" action:"start the clone"`
-	EndClone       *EndClone       `json:"end_clone,omitempty" action:"end the clone"`
-	UpdateRecords  *UpdateRecords  `json:"update_records,omitempty" action:"update the server records"`
-	MayAcknowledge *MayAcknowledge `json:"may_acknowledge,omitempty" action:"record the semi-sync replica"`
-	CorrectLoss    *CorrectLoss    `json:"correct_loss,omitempty" action:"correct the loss"`
-	Rescue         *Rescue         `json:"rescue,omitempty" action:"record saved transactions"`
-	ExpireRescues  *ExpireRescues  `json:"expire_rescues,omitempty" action:"expire saved transactions"`
-	RecordHook     *RecordHook     `json:"record_hook,omitempty" action:"record the hook"`
-	NoteHookRun    *NoteHookRun    `json:"note_hook_run,omitempty" action:"record the run of the hook"`
-	AddToken       *AddToken       `json:"add_token,omitempty" action:"create the token"`
-	RevokeToken    *RevokeToken    `json:"revoke_token,omitempty" action:"revoke the token"`
-	Identify       *Identify       `json:"identify,omitempty" action:"record the server IDs"`
-	Pause          *Pause          `json:"pause,omitempty" action:"pause"`
-	Resume         *Resume         `json:"resume,omitempty" action:"resume"`
-	Manage         *Manage         `json:"manage,omitempty" action:"manage the cluster"`
-	RecordEvents   *RecordEvents   `json:"record_events,omitempty" action:"record events"`
-	Expire         *Expire         `json:"expire,omitempty" action:"expire pauses"`
-	Settle         *Settle         `json:"settle,omitempty" action:"record the stored routes"`
-	RecordOverride *RecordOverride `json:"record_override,omitempty" action:"record the change of a proxy"`
-	Release        *Release        `json:"release,omitempty" action:"release the cluster"`
-	BeginMoves     *BeginMoves     `json:"begin_moves,omitempty" action:"change the replicas"`
-	EndMove        *EndMove        `json:"end_move,omitempty" action:"end the move"`
-	EndManual      *EndManual      `json:"end_manual,omitempty" action:"record running replicas"`
-	SetProperties  *SetProperties  `json:"set_properties,omitempty" action:"change the properties"`
-	Upgrade        *Upgrade        `json:"upgrade,omitempty" action:"upgrade the fleet"`
+	Found           *Found           `json:"found,omitempty" action:"start the fleet"`
+	Configure       *Configure       `json:"configure,omitempty" action:"change the configuration"`
+	RecordVoter     *RecordVoter     `json:"record_voter,omitempty" action:"record the voter"`
+	SetPhase        *SetPhase        `json:"set_phase,omitempty" action:"drain the node"`
+	RecordPassword  *RecordPassword  `json:"record_password,omitempty" action:"record the password"`
+	RegisterNode    *RegisterNode    `json:"register_node,omitempty" action:"register the node"`
+	ForgetNode      *ForgetNode      `json:"forget_node,omitempty" action:"remove the node"`
+	Discover        *Discover        `json:"discover,omitempty" action:"add instances"`
+	Forget          *Forget          `json:"forget,omitempty" action:"remove the instance"`
+	SetRoute        *SetRoute        `json:"set_route,omitempty" action:"set the route"`
+	Begin           *Begin           `json:"begin,omitempty" action:"start the recovery"`
+	Retarget        *Retarget        `json:"retarget,omitempty" action:"change the new primary"`
+	Anchor          *Anchor          `json:"anchor,omitempty" action:"record the binlog position"`
+	HoldWrites      *HoldWrites      `json:"hold_writes,omitempty" action:"hold writes"`
+	Decline         *Decline         `json:"decline,omitempty" action:"cancel the recovery"`
+	Abort           *Abort           `json:"abort,omitempty" action:"abort the recovery"`
+	CommitRoute     *CommitRoute     `json:"commit_route,omitempty" action:"commit the route"`
+	Conclude        *Conclude        `json:"conclude,omitempty" action:"end the recovery"`
+	Acknowledge     *Acknowledge     `json:"acknowledge,omitempty" action:"acknowledge"`
+	SetDowntime     *SetDowntime     `json:"set_downtime,omitempty" action:"start the downtime"`
+	EndDowntime     *EndDowntime     `json:"end_downtime,omitempty" action:"end the downtime"`
+	BeginClone      *BeginClone      `json:"begin_clone,omitempty" action:"start the clone"`
+	EndClone        *EndClone        `json:"end_clone,omitempty" action:"end the clone"`
+	UpdateRecords   *UpdateRecords   `json:"update_records,omitempty" action:"update the server records"`
+	MayAcknowledge  *MayAcknowledge  `json:"may_acknowledge,omitempty" action:"record the semi-sync replica"`
+	CorrectLoss     *CorrectLoss     `json:"correct_loss,omitempty" action:"correct the loss"`
+	Rescue          *Rescue          `json:"rescue,omitempty" action:"record saved transactions"`
+	ExpireRescues   *ExpireRescues   `json:"expire_rescues,omitempty" action:"expire saved transactions"`
+	RecordHook      *RecordHook      `json:"record_hook,omitempty" action:"record the hook"`
+	NoteHookRun     *NoteHookRun     `json:"note_hook_run,omitempty" action:"record the run of the hook"`
+	AddToken        *AddToken        `json:"add_token,omitempty" action:"create the token"`
+	RevokeToken     *RevokeToken     `json:"revoke_token,omitempty" action:"revoke the token"`
+	Identify        *Identify        `json:"identify,omitempty" action:"record the server IDs"`
+	Pause           *Pause           `json:"pause,omitempty" action:"pause"`
+	Resume          *Resume          `json:"resume,omitempty" action:"resume"`
+	Manage          *Manage          `json:"manage,omitempty" action:"manage the cluster"`
+	RecordEvents    *RecordEvents    `json:"record_events,omitempty" action:"record events"`
+	Expire          *Expire          `json:"expire,omitempty" action:"expire pauses"`
+	Settle          *Settle          `json:"settle,omitempty" action:"record the stored routes"`
+	RecordOverride  *RecordOverride  `json:"record_override,omitempty" action:"record the change of a proxy"`
+	Release         *Release         `json:"release,omitempty" action:"release the cluster"`
+	BeginMoves      *BeginMoves      `json:"begin_moves,omitempty" action:"change the replicas"`
+	EndMove         *EndMove         `json:"end_move,omitempty" action:"end the move"`
+	BeginOperation  *BeginOperation  `json:"begin_operation,omitempty" action:"start the operation"`
+	UpdateOperation *UpdateOperation `json:"update_operation,omitempty" action:"change the operation"`
+	EndManual       *EndManual       `json:"end_manual,omitempty" action:"record running replicas"`
+	SetProperties   *SetProperties   `json:"set_properties,omitempty" action:"change the properties"`
+	Upgrade         *Upgrade         `json:"upgrade,omitempty" action:"upgrade the fleet"`
 }
 
 // RegisterNode adds a sidecar or changes its data. With another ID it replaces the sidecar of that

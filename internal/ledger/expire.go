@@ -41,7 +41,7 @@ func (s *State) HasExpired(now time.Time) bool {
 	}
 	for _, c := range s.Clusters {
 		if hasExpired(c.Paused, now) || slices.ContainsFunc(c.Downtimes, func(d failover.Downtime) bool {
-			return !d.Until.After(now)
+			return !d.Lasts(now)
 		}) {
 			return true
 		}
@@ -60,7 +60,7 @@ func expiredPause(cluster string, p *failover.Paused) event.Event {
 func unexpired(cluster string, list []failover.Downtime, now time.Time) (kept []failover.Downtime,
 	expired []event.Event) {
 	for _, d := range list {
-		if d.Until.After(now) {
+		if d.Lasts(now) {
 			kept = append(kept, d)
 			continue
 		}

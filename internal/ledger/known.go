@@ -52,6 +52,8 @@ func (f *Forget) change(s *State, c *Cluster, e entry) Result {
 			"%s is still serving reads; stop the server or start a downtime for it, then try again in a moment", f.Addr)
 	case c.Intent != nil && (c.Intent.From == f.Addr || c.Intent.To == f.Addr):
 		return c.refuseRunning()
+	case slices.ContainsFunc(c.Operations, func(op failover.Operation) bool { return op.Uses(f.Addr) }):
+		return refuse(RuleInUse, "an operation is using %s; see `remora operation list`", f.Addr)
 	}
 	c.Instances = slices.Concat(c.Instances[:i], c.Instances[i+1:])
 	c.Records = c.Records.WithDoubts(c.withoutDataOf(f.Addr, c.Records.Doubts()))
@@ -75,15 +77,24 @@ func (d *SetDowntime) change(s *State, c *Cluster, e entry) Result {
 	if !d.Downtime.Until.After(e.at) {
 		return refuse(RuleCommand, "the end time %s is in the past", formatTime(d.Downtime.Until))
 	}
+	if slices.ContainsFunc(c.Downtimes, func(x failover.Downtime) bool {
+		return x.Instance == d.Downtime.Instance && x.IsDrain()
+	}) {
+		return refuse(RuleInUse, "%s is drained, which includes a downtime", d.Downtime.Instance)
+	}
 	kept, expired := unexpired(c.Name, c.Downtimes, e.at)
-	kept = append(without(kept, d.Downtime.Instance), d.Downtime)
-	slices.SortFunc(kept, func(a, b failover.Downtime) int { return compareAddr(a.Instance, b.Instance) })
-	c.Downtimes = kept
+	c.setDowntime(kept, d.Downtime)
 	x := changed(event.DowntimeStarted, c.Name, d.Downtime.Instance, d.Downtime.By, "%s is in downtime until %s.",
 		d.Downtime.Instance, formatTime(d.Downtime.Until))
 	x.Details = map[string]string{"until": formatTime(d.Downtime.Until), "reason": d.Downtime.Reason}
 	s.note(e, append(expired, x)...)
 	return Result{}
+}
+
+// setDowntime stores a list of downtimes, with one more or with one replaced.
+func (c *Cluster) setDowntime(list []failover.Downtime, d failover.Downtime) {
+	c.Downtimes = append(without(list, d.Instance), d)
+	slices.SortFunc(c.Downtimes, func(a, b failover.Downtime) int { return compareAddr(a.Instance, b.Instance) })
 }
 
 func (d *EndDowntime) cluster() string { return d.Cluster }

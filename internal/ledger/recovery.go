@@ -44,6 +44,7 @@ func (b *Begin) change(s *State, c *Cluster, e entry) Result {
 	s.announce(e, b.Appeared, nil)
 	s.cancelMoves(c, e)
 	s.note(e, append(hookEvents(&in, c.Recovery.Hooks), startedEvent(&in))...)
+	s.pauseOperations(c, e)
 	return Result{Epoch: e.epoch}
 }
 

@@ -18,6 +18,7 @@ const (
 	KeptSteps      = 256 // step results of a recovery
 	KeptHooks      = 32  // hook results of a recovery
 	KeptRescues    = 50  // saved transactions of a cluster
+	KeptOperations = 20  // ended long operations of a cluster
 	KeptCommands   = 512 // results of commands, to recognise repeated commands
 )
 
@@ -77,6 +78,9 @@ type Cluster struct {
 	// Moves is an operator's last request to change replicas; nil: none.
 	Moves      *failover.MoveList  `json:"moves,omitempty"`
 	Properties []policy.Properties `json:"properties,omitempty"` // sorted by instance
+	// Operations are the open long operations and the last ended ones. OperationCount counts all.
+	Operations     failover.Operations `json:"operations,omitempty"`
+	OperationCount uint64              `json:"operation_count,omitempty"`
 	// Observed says that Remora only monitors the cluster. Another tool controls it, and the route
 	// follows what that tool does. [Manage] ends this, and [Release] starts it again.
 	Observed bool `json:"observed,omitempty"`

@@ -35,7 +35,7 @@ type route struct {
 func (s *server) handler() http.Handler {
 	mux := http.NewServeMux()
 	for _, r := range slices.Concat(s.healthRoutes(), s.sidecarRoutes(s.node), s.fleetRoutes(), s.memberRoutes(),
-		s.clusterRoutes(),
+		s.clusterRoutes(), s.operationRoutes(),
 		s.tokenRoutes(), s.sessionRoutes(), s.pageRoutes()) {
 		s.needs[r.pattern] = r.need
 		mux.HandleFunc(r.pattern, r.answer)
@@ -270,6 +270,31 @@ func (s *server) clusterRoutes() []route {
 			})},
 		{"GET /v1/clusters/{cluster}/kv", access.Read, s.kv(false)},
 		{"POST /v1/clusters/{cluster}/kv", access.Operate, s.kv(true)},
+	}
+}
+
+// operationRoutes are the requests about long operations. Those that run a command of the file, or
+// send Remora's password to a new server, need the role admin.
+func (s *server) operationRoutes() []route {
+	const path = "/v1/clusters/{cluster}/operations"
+	begin := func(kind failover.OperationKind, need access.Role) route {
+		return route{"POST " + path + "/" + string(kind), need,
+			onLeader(s, func(r *http.Request, q api.OperationRequest) (any, error) {
+				q.Kind = kind
+				return s.node.BeginOperation(r.Context(), r.PathValue("cluster"), q)
+			})}
+	}
+	return []route{
+		{"GET " + path, access.Read, onLeader(s, func(r *http.Request, _ none) (any, error) {
+			return s.node.Operations(r.PathValue("cluster"))
+		})},
+		begin(failover.AddServer, access.Admin), begin(failover.RollingRestart, access.Admin),
+		begin(failover.DrainServer, access.Operate), begin(failover.UndrainServer, access.Operate),
+		begin(failover.ScheduledSwitchover, access.Operate),
+		{"POST " + path + "/{id}/control", access.Operate,
+			onLeader(s, func(r *http.Request, q api.ControlRequest) (any, error) {
+				return s.node.ControlOperation(r.Context(), r.PathValue("cluster"), r.PathValue("id"), q)
+			})},
 	}
 }
 

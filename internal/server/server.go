@@ -210,6 +210,9 @@ type Operations interface {
 	Downtime(ctx context.Context, cluster string, r api.DowntimeRequest) error
 	Rejoin(ctx context.Context, cluster string, r api.RejoinRequest) (api.RejoinReply, error)
 	Move(ctx context.Context, cluster string, r api.MoveRequest) (api.MoveReply, error)
+	BeginOperation(ctx context.Context, cluster string, r api.OperationRequest) (failover.Operation, error)
+	Operations(cluster string) (failover.Operations, error)
+	ControlOperation(ctx context.Context, cluster, id string, r api.ControlRequest) (failover.Operation, error)
 	SetWritable(ctx context.Context, cluster string, r api.WritableRequest) (api.WritableReply, error)
 	Trend(cluster string) (api.Trend, error)
 	SetProperties(ctx context.Context, cluster string, r api.PropertiesRequest) error

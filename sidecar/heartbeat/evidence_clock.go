@@ -63,7 +63,9 @@ func (e *Evidence) Downtimes(list []failover.Downtime, now time.Time) []failover
 	}
 	list = slices.Clone(list)
 	for i := range list {
-		list[i].Until = list[i].Until.Add(off)
+		if !list[i].IsDrain() {
+			list[i].Until = list[i].Until.Add(off)
+		}
 	}
 	return list
 }

@@ -18,6 +18,7 @@ import (
 // WithLeaderState adds to a case what only the leader remembers, such as earlier attempts.
 func (ctl *Controller) WithLeaderState(c failover.Case) failover.Case {
 	ctl.memory.remember(&c, time.Now())
+	c.Operations = ctl.operations.withProgress(c.Operations)
 	c.FirstSeen.Ended = ctl.RecoveryEnds.At(ctl.cluster, c.Last)
 	c.PendingStatements = ctl.unsettled(&c)
 	c.ServerTests, c.BlockingHooks = ctl.Tests.of(&c.Snapshot), ctl.hooks.blocking(&c.Policy.Hooks)
@@ -47,20 +48,14 @@ func (ctl *Controller) PendingSteps(id string) []failover.StepResult {
 // DisallowedServers returns the discovered servers that discovery.allow does not allow.
 func (ctl *Controller) DisallowedServers() []topology.Addr { return ctl.discovery.keptAway() }
 
-// Rejoin makes an instance a replica again, as an operator requested.
-func (ctl *Controller) Rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinReply, error) {
-	return ctl.rejoiner.rejoin(ctx, r)
-}
-
 // SetWritable makes the read-only primary writable for an operator, after new readings of all
 // servers.
 func (ctl *Controller) SetWritable(ctx context.Context, r api.WritableRequest) (api.WritableReply, error) {
-	j := ctl.rejoiner
-	if !j.turn.take(ctx) {
+	if !ctl.turn.take(ctx) {
 		return api.WritableReply{}, ctx.Err()
 	}
 	c, unread := ctl.readAll(ctx, nil)
-	j.turn.end()
+	ctl.turn.end()
 	step, no := repair.PlanWritable(c, r.AllowDataLoss)
 	if no == nil && unread != "" && !r.AllowDataLoss {
 		no = new(notRead(unread))
@@ -72,21 +67,21 @@ func (ctl *Controller) SetWritable(ctx context.Context, r api.WritableRequest) (
 	if r.DryRun {
 		return api.WritableReply{Step: step}, nil
 	}
-	ctx, running, err := j.repairs.beginExclusive(ctx, step)
+	ctx, running, err := ctl.repairs.beginExclusive(ctx, step)
 	if err != nil {
 		return api.WritableReply{}, api.Refusef("%s: %v", ctl.cluster, err)
 	}
-	defer j.repairs.finish(running)
+	defer ctl.repairs.finish(running)
 	// From now on a recovery cancels the step. One may have ended since the readings.
-	if j.raft.State().Clusters[ctl.cluster].Route.Epoch != c.Snapshot.Route.Epoch {
+	if ctl.Ports.Consensus.State().Clusters[ctl.cluster].Route.Epoch != c.Snapshot.Route.Epoch {
 		return api.WritableReply{}, api.Refusef("%s: the routing has just changed; try again", ctl.cluster)
 	}
-	if res, _ := j.executor.execute(ctx, step); res.Error != "" {
+	if res, _ := ctl.executor.execute(ctx, step); res.Error != "" {
 		return api.WritableReply{}, fmt.Errorf("%s: %s may still be read-only: %s", ctl.cluster, step.Target, res.Error)
 	}
-	j.recorder.Add(event.Event{Kind: event.PrimaryWritable, Cluster: ctl.cluster, Instance: step.Target, By: r.By,
+	ctl.Recorder.Add(event.Event{Kind: event.PrimaryWritable, Cluster: ctl.cluster, Instance: step.Target, By: r.By,
 		Message: fmt.Sprintf("%s was made writable: %s.", step.Target, step.Reason)})
-	j.evidence.Changed.Notify(ctl.cluster)
+	ctl.Evidence.Changed.Notify(ctl.cluster)
 	return api.WritableReply{Step: step}, nil
 }
 

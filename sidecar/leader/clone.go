@@ -5,7 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"regexp"
+	"strconv"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
@@ -17,6 +21,23 @@ import (
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 )
+
+const (
+	// readsWithdrawn is how long Remora waits until no proxy sends reads to a server that will be
+	// cloned.
+	readsWithdrawn = 30 * time.Second
+	// clonePoll is the pause between attempts to commit that a clone has ended, and between readings
+	// of its progress.
+	clonePoll = time.Second
+	// cloneKeep is how much of the output of a clone command is kept, in bytes.
+	cloneKeep = 8 << 10
+	// exitUnchanged is the exit code with which a clone command says that it has changed nothing. It
+	// is EX_CONFIG of sysexits.h.
+	exitUnchanged = 78
+)
+
+// progressLine is what a clone command can print: the bytes copied, and the total.
+var progressLine = regexp.MustCompile(`(?m)^progress (\d{1,18}) (\d{1,18})\n?`)
 
 // dataCloner replaces all data of an instance.
 type dataCloner struct {
@@ -30,6 +51,8 @@ type dataCloner struct {
 
 	refresher     *refresher
 	forgetDropped func(topology.Addr)
+	provisioner   Provisioner
+	noteCopy      func(a topology.Addr, copied, total uint64, began time.Time)
 }
 
 // clone copies all data from another instance. It commits the start and the end of the clone,
@@ -78,7 +101,7 @@ func (d *dataCloner) endClone(ctx context.Context, a topology.Addr, unchanged bo
 		if err == nil || res.Refused != "" {
 			return err
 		}
-		if async.Sleep(ctx, cloneCommit); ctx.Err() != nil {
+		if async.Sleep(ctx, clonePoll); ctx.Err() != nil {
 			return fmt.Errorf("could not record that cloning to %s has ended: %w; see `remora status`", a, err)
 		}
 	}
@@ -92,7 +115,7 @@ func (d *dataCloner) withdrawReads(ctx context.Context, a topology.Addr) error {
 	defer cancel()
 	for {
 		c := d.refresher.caseOf(nil)
-		nodes := routing.NodesStillReading(&c.Snapshot, a)
+		nodes, _ := routing.NodesStillReading(&c.Snapshot, a)
 		switch {
 		case c.Intent != nil:
 			return fmt.Errorf("%s %s is running, so nothing was changed; try again when it has finished", c.Intent.Kind,
@@ -118,6 +141,7 @@ func (d *dataCloner) cloneBegun(a topology.Addr) bool {
 func (d *dataCloner) copyData(ctx context.Context, step failover.Step) error {
 	rules := d.raft.State().Spec(d.cluster).Policy
 	if rules.Clone.Command == "" {
+		defer d.watchClone(ctx, step.Target)()
 		return d.servers.Do(ctx, step)
 	}
 	o := policy.CloneOrder{
@@ -128,15 +152,42 @@ func (d *dataCloner) copyData(ctx context.Context, step failover.Step) error {
 	if !ok {
 		return errUndefined(d.cfg, rules.Clone.Command)
 	}
+	began := time.Now()
 	out := d.commands.Run(ctx, hooks.Command{
-		Args: hooks.Shell(o.Expand(line)), Env: o.Environment(), Timeout: rules.Clone.Timeout.D(),
-		Keep: cloneKeep,
+		Args: hooks.Shell(o.Expand(line)), Env: o.Environment(), Timeout: step.Limit(), Keep: cloneKeep,
+		Watch: func(piece []byte) {
+			for _, m := range progressLine.FindAllSubmatch(piece, -1) {
+				copied, _ := strconv.ParseUint(string(m[1]), 10, 64)
+				total, _ := strconv.ParseUint(string(m[2]), 10, 64)
+				d.noteCopy(step.Target, copied, total, began)
+			}
+		},
 	})
+	out.Output = progressLine.ReplaceAllString(out.Output, "")
 	d.log.Info("clone command ended", "instance", step.Target, "donor", step.Source,
 		"exit", out.Exit, "took", out.Took, "output", out.Output)
-	if out.Err != nil {
-		return fmt.Errorf("%w, because the clone command failed (%w). Command output: %s", failover.ErrDataGone,
-			out.Err, out.Output)
+	switch {
+	case out.Err == nil:
+		return nil
+	case out.Exit == exitUnchanged:
+		return fmt.Errorf("the clone command has changed nothing: %w", commandError(out))
 	}
-	return nil
+	return fmt.Errorf("%w, because the clone command failed: %w", failover.ErrDataGone, commandError(out))
+}
+
+// watchClone reports the progress of MySQL's CLONE until end is called.
+func (d *dataCloner) watchClone(ctx context.Context, a topology.Addr) (end func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() {
+		for began := time.Now(); d.provisioner != nil && async.Sleep(ctx, clonePoll); {
+			if copied, total, err := d.provisioner.CloneProgress(ctx, a); err == nil && total > 0 {
+				d.noteCopy(a, copied, total, began)
+			}
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }

@@ -77,10 +77,10 @@ type Controller struct {
 	outages    *outages
 	discovery  *discovery
 	preparer   *preparer
-	rejoiner   *rejoiner
 	heartbeats *heartbeats
 	names      *proxyNames
 	mover      *mover
+	operations *operations
 	queries    *propertyQueries
 }
 
@@ -170,6 +170,7 @@ func (ctl *Controller) cycle(ctx context.Context, isUrgent bool) bool {
 	ctl.hooks.attachHookResults(ctx)
 	ctl.hooks.startDue(ctx, c)
 	ctl.mover.startDue(ctx)
+	ctl.operations.startDue(ctx)
 	ctl.refresher.checkDoubts(ctx, c.Case, &v, !ctl.readersAt.IsZero())
 	state := ctl.stateOf(ctx, c, &v, found, transfer != "")
 	return state == stateTakingOver || ctl.act(ctx, state, c, &v)

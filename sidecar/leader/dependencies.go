@@ -47,6 +47,7 @@ type Adapters struct {
 	Rescuer     Rescuer     // nil: binary logs cannot be read
 	Locator     Locator     // nil if all servers have GTIDs
 	Examiner    Examiner    // nil: servers cannot be examined
+	Provisioner Provisioner // nil: no server can be added
 	Querier     Querier     // nil: the queries of policies do not run
 }
 
@@ -188,9 +189,11 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl.names = &proxyNames{cluster: cluster, cfg: deps.Config, observer: deps.Observer, background: ctl.background,
 		wake: ctl.wake, raft: deps.Ports.Consensus}
 	ctl.outages = &outages{cluster: cluster, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus}
+	ctl.operations = &operations{Controller: ctl, deciding: make(turn, 1), progress: map[string]failover.Progress{}}
 	cloner := &dataCloner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer,
 		raft: deps.Ports.Consensus, commands: deps.Ports.Commands, servers: ctl.adapters.Servers,
-		refresher: ctl.refresher, forgetDropped: deps.Tests.forgetDropped}
+		refresher: ctl.refresher, forgetDropped: deps.Tests.forgetDropped, provisioner: ctl.adapters.Provisioner,
+		noteCopy: ctl.operations.noteCopy}
 	extra := &extraTransactions{cluster: cluster, cfg: deps.Config, log: deps.Log, version: deps.Version,
 		proposer: t.Proposer, raft: deps.Ports.Consensus, rescuer: ctl.adapters.Rescuer}
 	ctl.executor = &executor{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer,
@@ -204,17 +207,12 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl.executor.leaderActs[failover.Locate] = ctl.executor.locate
 	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, evidence: t.Evidence, recorder: t.Recorder, turn: ctl.turn,
 		background: ctl.background, memory: ctl.memory, handoverReason: t.handoverReason, raft: deps.Ports.Consensus,
-		executor: ctl.executor}
+		executor: ctl.executor, beginClone: ctl.operations.beginClone}
 	ctl.mover = &mover{cluster: cluster, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus,
 		background: ctl.background, repairs: ctl.repairs, executor: ctl.executor, readAll: ctl.readAll, wake: ctl.wake,
 		assessed: ctl.assessed}
 	ctl.recovery = &recovery{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence,
 		background: ctl.background, memory: ctl.memory, executor: ctl.executor, repairs: ctl.repairs, preparer: ctl.preparer,
 		raft: deps.Ports.Consensus, inFlight: map[topology.Addr]optional{}}
-	ctl.rejoiner = &rejoiner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer, evidence: t.Evidence,
-		recorder: t.Recorder, turn: ctl.turn, background: ctl.background, memory: ctl.memory, untilTermEnds: t.untilTermEnds,
-		raft: deps.Ports.Consensus, examiner: ctl.adapters.Examiner, rescuer: ctl.adapters.Rescuer,
-		executor: ctl.executor, repairs: ctl.repairs, cloner: cloner, readAll: ctl.readAll,
-		forgetDropped: deps.Tests.forgetDropped}
 	return ctl
 }

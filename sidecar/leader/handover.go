@@ -225,10 +225,10 @@ func (t *Term) requiredTime(self *fitness) time.Duration {
 }
 
 // mayHandOver says whether this node may transfer the leadership now. It waits for handoverPause
-// and for a running clone or discard, because a transfer would interrupt that. If the disk of this
+// and for a running copy, discard or restart command, because a transfer would interrupt that. If the disk of this
 // node hangs, it does not wait.
 func (t *Term) mayHandOver(self *fitness) bool {
-	return len(self.trouble) > 0 || !time.Now().Before(*t.NextHandover) && (self.isDeaf || t.rejoinUnderWay() == "")
+	return len(self.trouble) > 0 || !time.Now().Before(*t.NextHandover) && (self.isDeaf || t.workUnderWay() == "")
 }
 
 // handOver transfers the leadership to another node because of the problems of this one. Meanwhile
@@ -295,9 +295,9 @@ func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 				"progress; try again when it has finished", t.Config.Node, cl.Intent.Kind, cl.Intent.ID, name)
 		}
 	}
-	if under := t.rejoinUnderWay(); under != "" {
-		return "", api.Refusef("%s remains the leader, because %s. A transfer would interrupt the rejoin. Try again "+
-			"when `remora status` shows that the rejoin has finished", t.Config.Node, under)
+	if under := t.workUnderWay(); under != "" {
+		return "", api.Refusef("%s remains the leader, because %s. A transfer would interrupt that. Try again "+
+			"when `remora operation show` shows another phase", t.Config.Node, under)
 	}
 	self, others := t.fitnesses()
 	self.logIns = t.Tests.LoginFailures()

@@ -15,7 +15,6 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // memory is what a leader remembers about a cluster between cycles, such as the age of findings and
@@ -28,8 +27,7 @@ type memory struct {
 	// attempts are the failed attempts at steps of the open intent, without steps that succeeded
 	// later.
 	attempts []failover.RepairAttempt
-	recovery string // the intent that attempts belong to
-	rejoins  []failover.Rejoining
+	recovery string        // the intent that attempts belong to
 	restored topology.Addr // see expectNewIdentity
 	watch    failover.ObservedWriter
 	claims   []failover.Claim
@@ -51,7 +49,7 @@ type seenSource struct {
 func (m *memory) remember(c *failover.Case, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	c.ActiveFindings, c.RepairAttempts, c.Rejoins, c.ObservedWriter = m.findings, m.tries, m.rejoins, m.watch
+	c.ActiveFindings, c.RepairAttempts, c.ObservedWriter = m.findings, m.tries, m.watch
 	c.Claims = m.claims
 	if c.Intent != nil && c.Intent.ID == m.recovery {
 		c.StepAttempts = m.attempts
@@ -244,60 +242,20 @@ func (m *memory) noteAttempt(res failover.StepResult) {
 	m.attempts = kept
 }
 
-// noteRejoin records the current step of a rejoin. It replaces the previous step but keeps the
-// start time.
-func (m *memory) noteRejoin(r failover.Rejoining) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	kept := make([]failover.Rejoining, 0, len(m.rejoins)+1)
-	for _, old := range m.rejoins {
-		switch {
-		case old.Instance != r.Instance:
-			kept = append(kept, old)
-		case old.Error == "":
-			r.Since = old.Since
-		}
-	}
-	m.rejoins = append(kept, r)
-}
-
-// endRejoin records the end of a rejoin. Only a failure is remembered.
-func (m *memory) endRejoin(a topology.Addr, failure string, now time.Time) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	kept := make([]failover.Rejoining, 0, len(m.rejoins))
-	for _, r := range m.rejoins {
-		if r.Instance == a {
-			if failure == "" {
-				continue
-			}
-			r.Error, r.Since = failure, now
-		}
-		kept = append(kept, r)
-	}
-	m.rejoins = kept
-}
-
-// rejoining returns the instances that are being rejoined.
-func (m *memory) rejoining() (list []topology.Addr) {
+// newIdentities returns the instances at whose addresses any server is accepted, because their data
+// are being replaced.
+func (m *memory) newIdentities(operations failover.Operations) (list []topology.Addr) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.restored != "" {
 		list = append(list, m.restored)
 	}
-	for _, r := range m.rejoins {
-		if r.Error == "" {
-			list = append(list, r.Instance)
+	for _, op := range operations {
+		if op.IsRejoining() {
+			list = append(list, op.Instance)
 		}
 	}
 	return list
-}
-
-// rejoinUnderWay returns one rejoin that is running; false if there is none.
-func (m *memory) rejoinUnderWay() (failover.Rejoining, bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return xslices.Find(m.rejoins, func(r failover.Rejoining) bool { return r.Error == "" })
 }
 
 // noteServers records the claims of replicas, and when the primary in the route was last seen

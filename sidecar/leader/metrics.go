@@ -106,7 +106,7 @@ func (ctl *Controller) sendMetrics(send metric.Send, history []failover.Recovery
 	}
 	count, inDowntime := map[[4]string]int{}, map[topology.Addr]bool{}
 	for _, d := range c.Downtime {
-		if d.Until.After(c.Snapshot.TakenAt) {
+		if d.Lasts(c.Snapshot.TakenAt) {
 			inDowntime[d.Instance] = true
 		}
 	}

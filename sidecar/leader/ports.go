@@ -99,6 +99,13 @@ type Examiner interface {
 	ApplyFix(ctx context.Context, fix diagnostics.Fix) error
 }
 
+// Provisioner prepares copies and upgrades. [mysql.Servers] describes the methods.
+type Provisioner interface {
+	Inventory(ctx context.Context, addr topology.Addr, login *mysql.Login) doctor.Server
+	CreateAccount(ctx context.Context, addr topology.Addr, login mysql.Login, name string) error
+	CloneProgress(ctx context.Context, addr topology.Addr) (copied, total uint64, err error)
+}
+
 // ProxyExaminer reads and changes settings of this node's ProxySQL for `remora doctor`.
 type ProxyExaminer interface {
 	Examine(ctx context.Context) doctor.Proxy

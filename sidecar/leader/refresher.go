@@ -71,8 +71,10 @@ type refresher struct {
 
 // caseOf returns all data on which a decision about the cluster depends.
 func (f *refresher) caseOf(request *failover.Request) failover.Case {
-	detection := f.survey.ledger.State().Spec(f.cluster).Policy.Detection
-	return f.survey.caseOf(f.cluster, request, f.memory.rejoining(), f.waited(time.Now(), &detection))
+	state := f.survey.ledger.State()
+	detection := state.Spec(f.cluster).Policy.Detection
+	return f.survey.caseOf(f.cluster, request, f.memory.newIdentities(state.Clusters[f.cluster].Operations),
+		f.waited(time.Now(), &detection))
 }
 
 // checkDoubts updates the state of the refresher after an examination. In a large fleet it also

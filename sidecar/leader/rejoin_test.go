@@ -160,17 +160,17 @@ func TestARejoinByDiscard(t *testing.T) {
 		s := diverged(t, func(p *policy.Policy) { p.Rejoin = policy.RejoinManual })
 		d, _ := s.lead(1)
 		fake.AdvanceTime(5 * time.Second)
-		_, err := d.rejoiner.rejoin(context.Background(), rejoin(false, false, false))
+		_, err := d.Rejoin(context.Background(), rejoin(false, false, false))
 		var refused *api.RefusedError
 		if !errors.As(err, &refused) || refused.Refusals[0].Rule != "divergent" {
 			t.Errorf("plain: %v", err)
 		}
-		reply, err := d.rejoiner.rejoin(context.Background(), rejoin(true, false, true))
+		reply, err := d.Rejoin(context.Background(), rejoin(true, false, true))
 		if err != nil || reply.Rows != 6 || failover.Stage(reply.Plan).String() !=
 			"save errant transactions of b:3306, revert errant transactions on b:3306" {
 			t.Errorf("dry: %+v, %v", reply, err)
 		}
-		reply, err = d.rejoiner.rejoin(context.Background(), rejoin(true, false, false))
+		reply, err = d.Rejoin(context.Background(), rejoin(true, false, false))
 		if err != nil || len(reply.Steps) != 3 {
 			t.Errorf("%+v, %v", reply, err)
 		}
@@ -191,7 +191,7 @@ func TestAReadingDuringADiscardProvesNoLoss(t *testing.T) {
 		s.has[fake.A], s.has[fake.B], s.hasDuringReset = "0-98-50,0-1-100", "0-98-50,0-1-105", "0-98-40,0-1-100"
 		d, _ := s.lead(1)
 		fake.AdvanceTime(5 * time.Second)
-		if _, err := d.rejoiner.rejoin(context.Background(), rejoin(true, false, false)); err != nil {
+		if _, err := d.Rejoin(context.Background(), rejoin(true, false, false)); err != nil {
 			t.Error(err)
 		}
 	})
@@ -204,7 +204,7 @@ func TestARejoinWithIncompletelySavedTransactions(t *testing.T) {
 		s.purged = true
 		d, _ := s.lead(1)
 		fake.AdvanceTime(5 * time.Second)
-		_, err := d.rejoiner.rejoin(context.Background(), rejoin(true, false, false))
+		_, err := d.Rejoin(context.Background(), rejoin(true, false, false))
 		if err == nil || !strings.Contains(err.Error(), "not all saved as SQL") ||
 			!strings.Contains(err.Error(), "0-1-(101) were not saved") {
 			t.Errorf("it says %v", err)
@@ -216,7 +216,7 @@ func TestARejoinWithIncompletelySavedTransactions(t *testing.T) {
 		}
 		r := rejoin(true, false, false)
 		r.AllowDataLoss = true
-		if _, err := d.rejoiner.rejoin(context.Background(), r); err != nil {
+		if _, err := d.Rejoin(context.Background(), r); err != nil {
 			t.Error(err)
 		}
 		s.want("acts", s.done(), read, read, read, "discard 0-1-(101..105)", "repoint b:3306 to a:3306")
@@ -254,15 +254,15 @@ func TestACloneByCommand(t *testing.T) {
 
 		patient, hangUp := context.WithTimeout(context.Background(), time.Minute)
 		defer hangUp()
-		if _, err := d.rejoiner.rejoin(patient, rejoin(false, true, false)); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := d.Rejoin(patient, rejoin(false, true, false)); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("error after the client disconnected: %v", err)
 		}
 		found("RejoinUnderWay: Remora is rejoining b:3306; the step \"clone b:3306 from a:3306\" has been running for")
-		if _, err := d.rejoiner.rejoin(context.Background(), rejoin(false, true, false)); err == nil ||
+		if _, err := d.Rejoin(context.Background(), rejoin(false, true, false)); err == nil ||
 			!strings.Contains(err.Error(), "clone b:3306 from a:3306, started") {
 			t.Errorf("a second one: %v", err)
 		}
-		if under := s.leading().rejoinUnderWay(); !strings.Contains(under,
+		if under := s.leading().workUnderWay(); !strings.Contains(under,
 			"b:3306 in cluster main is being rejoined (clone b:3306 from a:3306)") {
 			t.Errorf("under way is %q", under)
 		}
@@ -276,19 +276,19 @@ func TestACloneByCommand(t *testing.T) {
 			t.Error("the transfer interrupts a clone, or a hung disk does not cause a transfer")
 		}
 		fake.AdvanceTime(10 * time.Minute)
-		if under := s.leading().rejoinUnderWay(); under != "" || !s.leading().mayHandOver(&fitness{}) {
+		if under := s.leading().workUnderWay(); under != "" || !s.leading().mayHandOver(&fitness{}) {
 			t.Errorf("afterwards %q is under way", under)
 		}
 		found("RejoinFailed: the clone from a:3306 to b:3306")
 		found("no space")
 
-		_, err = d.rejoiner.rejoin(context.Background(), rejoin(false, true, false))
+		_, err = d.Rejoin(context.Background(), rejoin(false, true, false))
 		if refused := (*api.RefusedError)(nil); err == nil || errors.As(err, &refused) ||
 			!strings.Contains(err.Error(), "failed partway") {
 			t.Errorf("a clone that failed halfway: %v", err)
 		}
 		fails = false
-		if _, err := d.rejoiner.rejoin(context.Background(), rejoin(false, true, false)); err != nil {
+		if _, err := d.Rejoin(context.Background(), rejoin(false, true, false)); err != nil {
 			t.Errorf("%v", err)
 		}
 		s.want("commands", s.lines(), "copy a:3306 b:3306", "copy a:3306 b:3306", "copy a:3306 b:3306")
@@ -365,7 +365,7 @@ func TestAClone(t *testing.T) {
 				d, end := s.lead(1)
 				fake.AdvanceTime(5 * time.Second)
 				for _, err = range tc.attempts {
-					if _, failure := d.rejoiner.rejoin(context.Background(),
+					if _, failure := d.Rejoin(context.Background(),
 						rejoin(false, true, false)); (failure == nil) != (err == nil) {
 						t.Errorf("%v, want %v", failure, err)
 					}
@@ -397,11 +397,11 @@ func TestAnOperatorConfirmsRestoredData(t *testing.T) {
 				d, _ := s.lead(1)
 				fake.AdvanceTime(5 * time.Second)
 				r := rejoin(false, false, false)
-				if _, err := d.rejoiner.rejoin(context.Background(), r); err == nil || len(clonings(s.main())) != 1 {
+				if _, err := d.Rejoin(context.Background(), r); err == nil || len(clonings(s.main())) != 1 {
 					t.Errorf("without a word: %v, recorded are %+v", err, clonings(s.main()))
 				}
 				r.Restored = true
-				_, err := d.rejoiner.rejoin(context.Background(), r)
+				_, err := d.Rejoin(context.Background(), r)
 				if (err != nil) != dead || dead && !strings.Contains(err.Error(), "the data on b:3306 is now marked as complete") ||
 					len(clonings(s.main())) != 0 {
 					t.Errorf("%v, recorded are %+v", err, clonings(s.main()))

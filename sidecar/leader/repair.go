@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
@@ -39,6 +38,7 @@ type repairs struct {
 	memory         *memory
 	handoverReason func() string
 	raft           Consensus
+	beginClone     func(context.Context, *assess.Cluster, failover.Step)
 
 	executor *executor
 
@@ -64,8 +64,11 @@ func (m *runningRepair) conflictsWith(step failover.Step) bool {
 func (r *repairs) startAll(ctx context.Context, c *assess.Cluster, steps []failover.Step) {
 	for _, step := range steps {
 		// A repair counts its attempt before it ends. In this order, one of the first two checks sees it.
-		if !r.isRunning(step) && !r.isPostponed(c, step) && !routing.AwaitsWithdrawal(c, step) &&
-			r.handoverReason() == "" {
+		switch {
+		case r.isRunning(step) || r.isPostponed(c, step) || routing.AwaitsWithdrawal(c, step) || r.handoverReason() != "":
+		case step.Act == failover.Clone:
+			r.beginClone(ctx, c, step)
+		default:
 			r.start(ctx, c.Policy.Repair, step)
 		}
 	}
@@ -90,34 +93,13 @@ func (r *repairs) start(ctx context.Context, policy policy.Repair, step failover
 	if m == nil {
 		return
 	}
-	if step.Act == failover.Clone {
-		r.memory.noteRejoin(failover.Rejoining{
-			Instance: step.Target, Activity: step.String(), Since: time.Now(), By: "the policy",
-		})
-	}
 	r.background.Go(func() {
-		failure := r.run(ctx, policy, m)
-		if step.Act == failover.Clone {
-			r.memory.endRejoin(step.Target, failure, time.Now())
+		if failure := r.run(ctx, policy, m); failure == "" && step.Act == failover.Repoint {
+			r.recorder.Add(event.Event{Kind: event.Rejoin, Cluster: r.cluster, Instance: step.Target,
+				Message: fmt.Sprintf("%s now replicates from %s, because %s.", step.Target, step.Source, step.Reason)})
 		}
-		r.recordRejoin(step, failure)
 		r.finish(m)
 	})
-}
-
-// recordRejoin adds an event if a repair gave an instance a new source, or could not replace its
-// data. Other failures are findings.
-func (r *repairs) recordRejoin(step failover.Step, failure string) {
-	x := event.Event{Kind: event.Rejoin, Cluster: r.cluster, Instance: step.Target}
-	switch {
-	case step.Act == failover.Repoint && failure == "":
-		x.Message = fmt.Sprintf("%s now replicates from %s, because %s.", step.Target, step.Source, step.Reason)
-	case step.Act == failover.Clone && failure != "":
-		x.Message = fmt.Sprintf("The rejoin of %s failed: %s", step.Target, failure)
-	default:
-		return
-	}
-	r.recorder.Add(x)
 }
 
 // run returns why a repair failed; empty if it succeeded. A cancelled repair does not count as an

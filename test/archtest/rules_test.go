@@ -39,6 +39,8 @@ var rules = []rule{
 		imports: model + "failover/diagnosis failover/assess failover/plan failover/promotion failover/repair failover/moves",
 		tests:   "failover/guard failover/routing",
 	},
+	{pkg: "failover/operation", pure: true,
+		imports: model + "failover/assess failover/decision failover/moves failover/repair failover/routing"},
 
 	// Other pure packages.
 	{pkg: "api/event", pure: true, imports: model},
@@ -162,7 +164,8 @@ var rules = []rule{
 	{
 		pkg: "sidecar/leader",
 		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/assess " +
-			"failover/moves failover/plan failover/promotion failover/repair failover/routing internal/async " +
+			"failover/moves failover/operation failover/plan failover/promotion failover/repair failover/routing " +
+			"internal/async " +
 			"internal/atomicfile internal/consensus internal/doctor internal/hooks internal/host " +
 			"internal/ledger internal/membership internal/metric internal/mysql internal/peer sidecar/config " +
 			"sidecar/events " +

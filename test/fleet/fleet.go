@@ -37,6 +37,8 @@ type Options struct {
 	// Policy is YAML that is put under the cluster's `policy:`, such as
 	// "anti_flap: 0s". Semi-sync topologies get durability: semi_sync by itself.
 	Policy string
+	// Commands are further entries of `commands`.
+	Commands map[string]string
 	// Config is YAML that is added to each sidecar's configuration, such as webhooks.
 	Config string
 	// Variables are set in every ProxySQL, by their full name.
@@ -309,6 +311,9 @@ func (f *Fleet) StartWatchdogs(ctx context.Context) (dogs []*lab.Process, err er
 
 func (f *Fleet) config(i int, nodes, dataDir string, opts Options) string {
 	policy, commands := nameCommands(strings.TrimRight(opts.Policy, "\n"))
+	for _, name := range slices.Sorted(maps.Keys(opts.Commands)) {
+		commands += fmt.Sprintf("  %s: %q\n", name, opts.Commands[name])
+	}
 	members := commands + "nodes:\n" + nodes
 	if opts.Topology.Server.SemiSync {
 		policy += "\ndurability: semi_sync"

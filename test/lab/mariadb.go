@@ -3,8 +3,10 @@ package lab
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"os/user"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -20,6 +22,9 @@ const redoLogSize = "--innodb-log-file-size=4M"
 func (mariadbEngine) flavor() Flavor { return MariaDB }
 
 func (mariadbEngine) program() (string, error) {
+	if named := os.Getenv("MARIADBD"); named != "" {
+		return named, nil
+	}
 	path, err := find("mariadbd")
 	if err != nil {
 		return "", fmt.Errorf("%w (Debian package %s)", err, serverPackage)
@@ -82,7 +87,7 @@ func (mariadbEngine) follow(source *Server, delay int, encrypted bool) string {
 }
 
 func (mariadbEngine) initialise(ctx context.Context, mariadbd, data string) error {
-	install, err := find("mariadb-install-db")
+	install, err := toolOf(mariadbd, "mariadb-install-db")
 	if err != nil {
 		return err
 	}
@@ -104,4 +109,12 @@ func (mariadbEngine) initialise(ctx context.Context, mariadbd, data string) erro
 		return fmt.Errorf("create the accounts:\n%s", out)
 	}
 	return nil
+}
+
+// toolOf returns a program of the same version as a server: the one beside it, or else that on PATH.
+func toolOf(server, name string) (string, error) {
+	if path, err := exec.LookPath(filepath.Join(filepath.Dir(server), name)); err == nil {
+		return path, nil
+	}
+	return find(name)
 }

@@ -10,8 +10,8 @@ import (
 // Version names a release series of a database server, such as "mysql-8.4".
 type Version string
 
-// Versions are the series that tests know. MariaDB is the one that is installed.
-var Versions = []Version{"mariadb", "mysql-8.0", "mysql-8.4", "mysql-9"}
+// Versions are the series that tests know. "mariadb" is the one that is installed.
+var Versions = []Version{"mariadb", "mariadb-11.8", "mysql-8.0", "mysql-8.4", "mysql-9"}
 
 // Flavor returns the database product of the series.
 func (v Version) Flavor() Flavor {
@@ -19,8 +19,8 @@ func (v Version) Flavor() Flavor {
 	return Flavor(flavor)
 }
 
-// Program returns the path of a server of the series. For MySQL it asks scripts/mysql, which
-// installs nothing for that. The series "mysql" is the default MySQL of the labs.
+// Program returns the path of a server of the series. It asks scripts/mysql or scripts/mariadb,
+// which install nothing for that. The series "mysql" is the default MySQL of the labs.
 func (v Version) Program() (string, error) {
 	_, series, found := strings.Cut(string(v), "-")
 	if !found {
@@ -34,9 +34,9 @@ func (v Version) Program() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	out, err := exec.Command(filepath.Join(root, "scripts", "mysql"), "--installed", series).Output()
+	out, err := exec.Command(filepath.Join(root, "scripts", string(v.Flavor())), "--installed", series).Output()
 	if err != nil {
-		return "", fmt.Errorf("MySQL %s is not installed: run scripts/mysql %[1]s", series)
+		return "", fmt.Errorf("%s is not installed: run scripts/%s %s", v, string(v.Flavor()), series)
 	}
 	return strings.TrimSpace(string(out)), nil
 }

@@ -1,0 +1,53 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"github.com/remora-ha/remora/failover"
+)
+
+// OperationRequest asks for a long operation. The answer does not wait for its end.
+type OperationRequest struct {
+	// ID is required, except for a dry run. A request with a known ID returns that operation.
+	ID string `json:"id,omitempty"`
+	failover.Order
+	// Login is an account with all privileges on an empty server (add). Remora does not store it.
+	Login *Login `json:"login,omitempty"`
+	// Force starts an upgrade in spite of obstacles that the command may remove.
+	Force  bool `json:"force,omitempty"`
+	DryRun bool `json:"dry_run,omitempty"`
+}
+
+// Login is an account of a database server.
+type Login struct {
+	// User is the name of the account.
+	User string `json:"user"`
+	// Password is the password of the account.
+	Password string `json:"password"`
+}
+
+// ControlRequest changes the state of an operation.
+type ControlRequest struct {
+	// Action is pause, resume, cancel, or repeat: resume, and run the command again.
+	Action string `json:"action"`
+	By     string `json:"by,omitempty"`
+}
+
+// BeginOperation starts or schedules an operation of the kind in the request.
+func (c *Client) BeginOperation(ctx context.Context, cluster string, r OperationRequest) (op failover.Operation,
+	err error) {
+	return op, c.Do(ctx, http.MethodPost, clusterPath(cluster, "operations/"+string(r.Kind)), r, &op)
+}
+
+// Operations returns the last operations of a cluster, the newest last.
+func (c *Client) Operations(ctx context.Context, cluster string) (list failover.Operations, err error) {
+	return list, c.Do(ctx, http.MethodGet, clusterPath(cluster, "operations"), nil, &list)
+}
+
+// ControlOperation pauses, resumes or cancels an operation.
+func (c *Client) ControlOperation(ctx context.Context, cluster, id string, r ControlRequest) (op failover.Operation,
+	err error) {
+	return op, c.Do(ctx, http.MethodPost, clusterPath(cluster, "operations/"+url.PathEscape(id)+"/control"), r, &op)
+}

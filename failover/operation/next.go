@@ -1,0 +1,442 @@
+package operation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/moves"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/routing"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+const (
+	// patience is how long a problem may prevent progress before the operation fails.
+	patience = time.Minute
+	// retestAfter is the age from which a failed rehearsal of a server is repeated.
+	retestAfter = 5 * time.Second
+)
+
+// Action is what the leader does next for an operation. It first commits Change, and then does at
+// most one kind of work. [After] takes the result of that work.
+type Action struct {
+	// Activity describes the work, or what the operation waits for.
+	Activity string
+	// IsBlocked says that it waits because of a problem.
+	IsBlocked bool
+	Change    *failover.OperationChange
+
+	Steps      []failover.Step
+	Switchover *failover.Request
+	// Restart is the server for which the command of the operation runs.
+	Restart topology.Addr
+	// Rehearse is a server to test. That has no result.
+	Rehearse topology.Addr
+}
+
+// HasWork says that the action changes a server.
+func (a *Action) HasWork() bool { return len(a.Steps) > 0 || a.Switchover != nil || a.Restart != "" }
+
+// turn is one decision about an operation.
+type turn struct {
+	*assess.Cluster
+	op     failover.Operation
+	task   *failover.Task
+	server *assess.Server
+	now    time.Time
+}
+
+// phases continue a task. The leader does the work of a phase directly after it has committed that
+// phase. So if it finds a task in a phase that depends on the leader, the work was interrupted.
+var phases = map[failover.Phase]func(*turn) Action{
+	failover.PhaseSwitching:  (*turn).switching,
+	failover.PhaseDraining:   (*turn).draining,
+	failover.PhaseCommand:    (*turn).interrupted,
+	failover.PhaseCopying:    (*turn).interrupted,
+	failover.PhaseReverting:  (*turn).interrupted,
+	failover.PhaseStarting:   (*turn).starting,
+	failover.PhaseAttaching:  (*turn).attaching,
+	failover.PhaseCatchingUp: (*turn).catchingUp,
+}
+
+// Next returns the next action of an open operation. `now` is the time of the fleet.
+func Next(c *assess.Cluster, op failover.Operation, now time.Time) Action {
+	op.Tasks = slices.Clone(op.Tasks)
+	t := &turn{Cluster: c, op: op, now: now}
+	if t.task = t.op.Current(); t.task != nil {
+		t.server = c.Server(t.task.Instance)
+	}
+	switch {
+	case op.StartedAt.IsZero() && !op.IsCancelling:
+		return t.scheduled()
+	case t.task != nil && t.task.Phase.DependsOnLeader() && (!op.IsCancelling || t.completes()):
+		return t.interrupted()
+	case op.State == failover.OperationPaused && !t.completes():
+		return t.paused()
+	case c.Intent != nil:
+		return Action{Activity: fmt.Sprintf("waiting for the end of %s %s", c.Intent.Kind, c.Intent.ID)}
+	case c.Observed:
+		return t.blocked(new(c.RefuseObserved()))
+	case t.task == nil:
+		return t.begin()
+	case t.server == nil:
+		return t.blocked(refuse("target", t.task.Instance, "cancel the operation", "%s is not a server of the cluster",
+			t.task.Instance))
+	}
+	return phases[t.task.Phase](t)
+}
+
+// completes says that a rolling restart has stopped a server, or may have. It returns that server
+// to service even if it is paused.
+func (t *turn) completes() bool {
+	return t.op.Kind == failover.RollingRestart && t.task != nil && t.task.Phase != failover.PhaseSwitching &&
+		t.task.Phase != failover.PhaseDraining
+}
+
+func (t *turn) scheduled() Action {
+	if t.now.Before(t.op.StartAt) {
+		return Action{Activity: "starts in " + phrase.Duration(t.op.StartAt.Sub(t.now))}
+	}
+	started, no := t.op, t.RefuseInactive()
+	if started.Warnings = nil; no == nil {
+		no = planTasks(t.Cluster, &started)
+	}
+	if t.op.State == failover.OperationPaused {
+		no = refuse("paused", "", "resume it", "it is paused%s", phrase.Colon(t.op.Message))
+	}
+	switch {
+	case t.now.Sub(t.op.StartAt) > StartWindow:
+		why := cmp.Or(no, &failover.Refusal{Message: "no leader was available"}).Message
+		t.op.State, t.op.Remedy = failover.OperationExpired, "schedule it again"
+		t.op.Message = fmt.Sprintf("it could not start within %s after its time: %s", phrase.Duration(StartWindow), why)
+		return t.commit()
+	case no != nil:
+		return Action{Activity: "cannot start yet: " + no.Message}
+	}
+	t.op.Tasks, t.op.State, t.op.StartedAt = started.Tasks, failover.OperationRunning, t.now
+	return t.commit()
+}
+
+// paused gives up a task that has stopped nothing yet, and ends an operation that is cancelled.
+func (t *turn) paused() Action {
+	switch {
+	case t.task != nil && (t.task.Phase == failover.PhaseDraining || t.task.Phase == failover.PhaseSwitching &&
+		t.Intent == nil && t.server == t.Primary):
+		return t.withdraw()
+	case t.op.IsCancelling:
+		t.op.State = failover.OperationCancelled
+		return t.commit()
+	}
+	return Action{}
+}
+
+// withdraw returns a server to service that this operation has drained, and that was not stopped.
+func (t *turn) withdraw() Action {
+	a := t.enter(failover.PhaseWaiting)
+	if d := t.Downtime(t.task.Instance); d != nil && d.Operation == t.op.ID {
+		a.Change.Undrain = d.Instance
+	}
+	return a
+}
+
+// begin starts the next task. The primary comes last, whichever server that is by now.
+func (t *turn) begin() Action {
+	for n := range t.op.Tasks {
+		if x := &t.op.Tasks[n]; x.Phase == failover.PhaseWaiting && (t.task == nil || t.task.Instance == t.PrimaryAddr) {
+			t.task = x
+		}
+	}
+	if t.task == nil {
+		t.op.State, t.op.Message, t.op.Remedy = failover.OperationSucceeded, "", ""
+		return t.commit()
+	}
+	if t.op.Kind == failover.ScheduledSwitchover {
+		t.task.Instance = t.PrimaryAddr
+		return t.switchOver()
+	}
+	switch t.server = t.Server(t.task.Instance); {
+	case t.op.IsRejoin():
+		return t.replaceData()
+	case t.server == nil: // an operator has removed it
+		return t.enter(failover.PhaseDone)
+	case t.op.Kind == failover.UndrainServer:
+		return t.enter(failover.PhaseStarting)
+	}
+	return t.drain()
+}
+
+func (t *turn) drain() Action {
+	if t.op.Kind == failover.RollingRestart {
+		if no := refuseUnhealthy(t.Cluster, t.server); no != nil {
+			return t.blocked(no)
+		}
+	}
+	switch no := refuseDrain(t.Cluster, t.server); {
+	case no != nil:
+		return t.blocked(no)
+	case t.server == t.Primary:
+		return t.switchOver()
+	}
+	a := t.enter(failover.PhaseDraining)
+	if d := t.Downtime(t.server.Addr); d == nil || !d.IsDrain() {
+		a.Change.Drain = &failover.Downtime{Instance: t.server.Addr, By: t.op.By, Operation: t.op.ID,
+			Reason: cmp.Or(t.op.Reason, t.op.String()), WasStopped: t.server.Record.Held.Any()}
+	}
+	return a
+}
+
+func (t *turn) switchOver() Action {
+	if no := refuseSwitchover(t.Cluster, &t.op); no != nil {
+		return t.blocked(no)
+	}
+	if t.op.PauseBeforeSwitchover {
+		t.op.PauseBeforeSwitchover, t.op.State = false, failover.OperationPaused
+		t.op.Message = "all replicas are done, and the switchover needs a confirmation"
+		t.op.Remedy = resumeCommand(&t.op)
+		return t.commit()
+	}
+	t.op.Switchover = fmt.Sprintf("%s.%d", t.op.ID, t.op.Version)
+	return t.enter(failover.PhaseSwitching)
+}
+
+// switching repeats the request until the primary has changed. Its ID prevents a second switchover.
+func (t *turn) switching() Action {
+	switch {
+	case t.server != t.Primary && t.op.Kind == failover.ScheduledSwitchover:
+		return t.enter(failover.PhaseDone)
+	case t.server != t.Primary:
+		return t.enter(failover.PhaseWaiting)
+	}
+	if no := refuseSwitchover(t.Cluster, &t.op); no != nil {
+		return t.blocked(no)
+	}
+	return Action{Activity: fmt.Sprintf("switching over from %s", t.PrimaryAddr), Switchover: switchoverRequest(&t.op)}
+}
+
+func (t *turn) draining() Action {
+	a := t.server.Addr
+	if t.server == t.Primary || t.Downtime(a) == nil {
+		return t.withdraw()
+	}
+	if no := refuseDrain(t.Cluster, t.server); no != nil {
+		return t.blocked(no)
+	}
+	nodes, hasNewReads := routing.NodesStillReading(&t.Snapshot, a)
+	if len(nodes) > 0 && (hasNewReads || t.op.EndReadsAfter == 0 || t.now.Sub(t.task.Since) < t.op.EndReadsAfter.D()) {
+		return t.await("end these sessions, or repeat the command with --end-reads-after",
+			"the reads on %s to end (ProxySQL on %s)", a, phrase.List(nodes))
+	}
+	if t.op.Kind == failover.DrainServer {
+		return t.enter(failover.PhaseDone)
+	}
+	t.task.Run = cmp.Or(t.server.Run(), t.server.Record.Run)
+	action := t.enter(failover.PhaseCommand)
+	action.Activity, action.Restart = fmt.Sprintf("running the command %q for %s", t.op.Command, a), a
+	return action
+}
+
+// interrupted repeats only MySQL's CLONE. The result of a user's command is unknown, and the
+// command may even be running still.
+func (t *turn) interrupted() Action {
+	if t.task.Phase == failover.PhaseCopying && t.Policy.Clone.Command == "" {
+		return t.enter(failover.PhaseWaiting)
+	}
+	t.op = failed(t.op, "the leader changed, so the result of "+describeWork(&t.op)+" is unknown")
+	return t.commit()
+}
+
+func (t *turn) starting() Action {
+	i := t.server
+	switch {
+	case t.task.Run != "" && !(i.Fresh() && i.RestartedSince(t.task.Run)), !i.Fresh():
+		return t.await("start the server", "%s to %s", i.Addr, cmp.Or(phrase.When(i.Fresh(), "restart"), "start"))
+	case t.op.Series != "" && i.Series != t.op.Series:
+		return t.fail(refuse("version", i.Addr, "correct the command, and use --repeat",
+			"%s runs version %s after the command, and not %s", i.Addr, i.Version, t.op.Series))
+	case t.op.Series == "" && t.task.Series != "" && i.Series != t.task.Series:
+		t.op.Series, t.op.State = i.Series, failover.OperationPaused
+		t.op.Message = fmt.Sprintf("the command has upgraded %s to version %s, and nothing was checked for that", i.Addr,
+			i.Version)
+		t.op.Remedy = fmt.Sprintf("run `remora operation cancel %s`, and start again with --upgrade-to %s", t.op.ID, i.Series)
+	}
+	d, next := t.Downtime(i.Addr), failover.PhaseAttaching
+	if i == t.Primary || d != nil && d.WasStopped && !i.Replicates() {
+		next = failover.PhaseDone
+		t.op.Warnings = append(slices.Clone(t.op.Warnings), phrase.When(i != t.Primary,
+			"Replication on %s stays stopped, because somebody had stopped it before the drain.", i.Addr))
+		t.op.Warnings = slices.DeleteFunc(t.op.Warnings, func(w string) bool { return w == "" })
+	}
+	a := t.enter(next)
+	if d != nil {
+		a.Change.Undrain = i.Addr
+	}
+	return a
+}
+
+// replaceData begins an addition or a rejoin.
+func (t *turn) replaceData() Action {
+	if !t.op.Clone && !t.op.Discard {
+		return t.enter(failover.PhaseAttaching)
+	}
+	steps, no := planRejoin(t.Cluster, &t.op)
+	if no != nil {
+		return t.blocked(no)
+	}
+	last := steps[len(steps)-1]
+	phase, changesData := map[failover.Act]failover.Phase{failover.Clone: failover.PhaseCopying,
+		failover.Discard: failover.PhaseReverting}[last.Act]
+	if !changesData {
+		return t.enter(failover.PhaseAttaching)
+	}
+	if t.task.Donor = last.Source; isClone(last) {
+		steps[len(steps)-1].Wait = t.op.Timeout
+	}
+	a := t.enter(phase)
+	a.Activity, a.Steps = steps[0].String(), steps
+	return a
+}
+
+// attaching starts replication. The source is chosen only now, because the primary may have changed.
+func (t *turn) attaching() Action {
+	var steps []failover.Step
+	var no *failover.Refusal
+	switch i := t.server; {
+	case i == t.Primary:
+		return t.enter(failover.PhaseDone)
+	case t.op.IsRejoin() || i.Fresh() && !i.IsReplica() && !i.Record.Manual.IsHold():
+		steps, no = repair.PlanRejoin(without(t.Cluster, &t.op), failover.RejoinRequest{Instance: i.Addr,
+			Restored: t.op.Restored, AllowDataLoss: t.op.AllowDataLoss})
+	case i.Record.Manual.IsHold(), i.IsReplica() && i.Channel().HasUntil:
+		no = refuse("stopped", i.Addr, fmt.Sprintf("run `remora replica start %s`", i.Addr.ShellWord()),
+			"an operator has stopped replication on %s", i.Addr)
+	case !i.Fresh() || i.Channel().IsStopped():
+		steps, no = moves.Remaining(t.Cluster, failover.Move{Instance: i.Addr, Action: failover.MoveStart})
+	}
+	switch {
+	case no != nil:
+		return t.blocked(no)
+	case len(steps) == 0:
+		return t.enter(failover.PhaseCatchingUp)
+	}
+	return Action{Activity: steps[0].String(), Steps: steps}
+}
+
+// catchingUp waits until a replica does everything that the policy expects of it. The usual rules
+// give it reads and let it acknowledge.
+func (t *turn) catchingUp() Action {
+	i := t.server
+	if i == t.Primary {
+		return t.enter(failover.PhaseDone)
+	}
+	if no := t.refuseBroken(); no != nil {
+		return t.blocked(no)
+	}
+	if t.task.Goal.Empty() && !t.Primary.Executed.Empty() {
+		t.task.Goal = t.Primary.Executed.Set()
+		return t.commit()
+	}
+	if behind := t.DescribeBacklog(i, t.task.Goal); behind != "" {
+		return t.await("wait, or find out why the replica is slow", "%s to catch up: %s", i.Addr, behind)
+	}
+	no := t.refuseUntested()
+	test := t.LastTest(i.Addr)
+	if test == nil || t.Snapshot.TakenAt.Sub(test.At) > t.now.Sub(t.task.Since) ||
+		no != nil && t.Snapshot.TakenAt.Sub(test.At) > retestAfter {
+		return Action{Activity: "testing " + string(i.Addr), Rehearse: i.Addr, IsBlocked: no != nil}
+	}
+	if no = cmp.Or(no, t.refuseUnused()); no != nil {
+		return t.blocked(no)
+	}
+	return t.enter(failover.PhaseDone)
+}
+
+const seeStatus = "see `remora status`"
+
+func (t *turn) refuseBroken() *failover.Refusal {
+	switch i := t.server; {
+	case !t.Primary.Fresh():
+		return refuse("primary", t.PrimaryAddr, seeStatus, "primary %s is unavailable", t.PrimaryAddr)
+	case !i.Fresh():
+		return refuse("stale", i.Addr, "start the server", "%s is unavailable (%s)", i.Addr, i.Reach.Describe())
+	case i.Writable():
+		return refuse("writable", i.Addr, "set read_only in its option file", "%s is writable", i.Addr)
+	case i.IsDoubted():
+		return refuse("incomplete", i.Addr, seeStatus, "%s", i.Trust.Message)
+	case !i.Replicates() || !t.ReplicatesFrom(i.Addr, t.PrimaryAddr):
+		x := cmp.Or(i.Channel(), &assess.Channel{})
+		return refuse("stopped", i.Addr, seeStatus, "%s does not replicate%s", i.Addr, phrase.Colon(cmp.Or(x.SQLError,
+			x.IOError)))
+	}
+	return nil
+}
+
+// refuseUntested returns what the rehearsal has found on the server.
+func (t *turn) refuseUntested() *failover.Refusal {
+	i := t.server
+	if list := t.WhyStepsFail(i); len(list) > 0 {
+		return &list[0]
+	}
+	if why := t.DescribeRefusedUsers(i.Addr); why != "" {
+		return refuse("users", i.Addr, "correct these accounts, or load their authentication plugin", "%s", why)
+	}
+	if i.Unread != "" {
+		return refuse("rehearsal", i.Addr, "after an upgrade of MariaDB, run mariadb-upgrade", "%s", i.Unread)
+	}
+	return nil
+}
+
+// refuseUnused says that the server does not yet acknowledge or serve reads, although it should.
+func (t *turn) refuseUnused() *failover.Refusal {
+	i := t.server
+	acknowledges := t.Policy.Durability == policy.SemiSync && !i.IsDelayed() && i.ChannelTo(t.PrimaryAddr) != nil
+	switch {
+	case acknowledges && (i.Acknowledges(t.PrimaryAddr).Answer != assess.Yes || i.Record.Acks.Discarded != nil):
+		return refuse("acknowledgements", i.Addr, "see `remora doctor`", "%s does not acknowledge commits yet", i.Addr)
+	case i.IsDelayed() || t.DescribeOwnFilters(i) != "":
+	case !routing.AllSendReads(&t.Snapshot, i.Addr):
+		return refuse("readers", i.Addr, seeStatus, "%s gets no reads yet", i.Addr)
+	}
+	return nil
+}
+
+func (t *turn) commit() Action {
+	return Action{Change: &failover.OperationChange{Operation: t.op}}
+}
+
+func (t *turn) enter(phase failover.Phase) Action {
+	t.task.Phase, t.task.Since, t.task.Goal = phase, t.now, gtid.Set{}
+	return t.commit()
+}
+
+// await waits for something that takes time, until the timeout of the phase.
+func (t *turn) await(remedy, format string, args ...any) Action {
+	what := fmt.Sprintf(format, args...)
+	if t.now.Sub(t.task.Since) > t.op.Timeout.D() {
+		return t.fail(refuse("timeout", t.task.Instance, remedy, "Remora waited %s for %s", t.op.Timeout, what))
+	}
+	return Action{Activity: "waiting for " + what}
+}
+
+// blocked waits a moment for the end of a problem, such as missing readings after an election.
+func (t *turn) blocked(no *failover.Refusal) Action {
+	if since := t.op.Progress.BlockedSince; !since.IsZero() && t.now.Sub(since) > patience {
+		return t.fail(no)
+	}
+	return Action{Activity: no.Message, IsBlocked: true}
+}
+
+func (t *turn) fail(no *failover.Refusal) Action {
+	t.op.State, t.op.Message = failover.OperationFailed, no.Message
+	t.op.Remedy = fmt.Sprintf("%s. Then %s", no.Remedy, resumeCommand(&t.op))
+	if t.task != nil && t.task.Phase == failover.PhaseDraining {
+		return t.withdraw()
+	}
+	return t.commit()
+}

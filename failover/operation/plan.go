@@ -1,0 +1,278 @@
+// Package operation decides how long operations proceed: adding, rejoining, draining and undraining
+// a server, a rolling restart, and a scheduled switchover.
+//
+// [Plan] checks an order and returns the record for the ledger. [Next] computes the next action
+// from that record and the assessment. [After] applies the result of an action, and [Control] an
+// operator's pause, resume or cancel. No function keeps any state, so a new leader continues where
+// the last one stopped.
+package operation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+const (
+	// StartWindow is how long after its time a scheduled operation may still start.
+	StartWindow = 10 * time.Minute
+	// defaultTimeout allows for a start that upgrades the data dictionary.
+	defaultTimeout = time.Hour
+)
+
+// Plan returns the record of a new operation, or why it cannot run in the present state. For an
+// addition, the assessment must already contain the server, see [WithNewServer].
+func Plan(c *assess.Cluster, order failover.Order, now time.Time) (failover.Operation, *failover.Refusal) {
+	for _, a := range []*topology.Addr{&order.Instance, &order.To, &order.Donor} {
+		if *a != "" {
+			*a = c.Resolve(*a)
+		}
+	}
+	op := failover.Operation{Cluster: c.Snapshot.Cluster, Order: order, State: failover.OperationRunning, StartedAt: now}
+	op.Timeout = cmp.Or(op.Timeout, policy.Duration(defaultTimeout))
+	if op.IsRejoin() {
+		op.Timeout = cmp.Or(order.Timeout, c.Policy.Clone.Timeout)
+	}
+	if !order.StartAt.IsZero() {
+		op.State, op.StartedAt = failover.OperationScheduled, time.Time{}
+	}
+	if other := c.Operations.Conflict(&op); other != nil {
+		return op, refuseConflict(other)
+	}
+	return op, planTasks(c, &op)
+}
+
+func refuseConflict(other *failover.Operation) *failover.Refusal {
+	return refuse("busy", other.Instance, fmt.Sprintf("wait for its end, or run `remora operation cancel %s`", other.ID),
+		"%s is %s (operation %s)%s", other, other.State, other.ID, phrase.Colon(other.Progress.String()))
+}
+
+// planTasks sets the tasks and the warnings of an operation that has not started.
+func planTasks(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
+	op.Tasks = []failover.Task{{Instance: cmp.Or(op.Instance, c.PrimaryAddr), Phase: failover.PhaseWaiting}}
+	i := c.Server(op.Tasks[0].Instance)
+	switch {
+	case c.Observed:
+		return new(c.RefuseObserved())
+	case c.PrimaryAddr == "":
+		return refuse("route", "", "check `remora status`", "the primary is not known yet")
+	case op.IsRejoin():
+		steps, no := planRejoin(c, op)
+		if step, ok := xslices.Find(steps, isClone); ok {
+			op.Tasks[0].Donor = step.Source
+		}
+		return no
+	case i == nil:
+		return refuse("target", op.Instance, "choose a server that `remora topology` lists",
+			"%s is not a server of cluster %s", op.Tasks[0].Instance, op.Cluster)
+	case op.Kind == failover.RollingRestart:
+		return planRestarts(c, op)
+	case op.Kind == failover.ScheduledSwitchover:
+		return refuseSwitchover(c, op)
+	case op.Kind == failover.DrainServer:
+		op.Warnings = warnings(c, []*assess.Server{i})
+		if no := refuseDrain(c, i); no != nil || i != c.Primary {
+			return no
+		}
+		return refuseSwitchover(c, op)
+	}
+	return nil
+}
+
+func isClone(s failover.Step) bool { return s.Act == failover.Clone }
+
+// planRestarts puts each replica before its source, because an older server may be unable to follow
+// a newer one.
+func planRestarts(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
+	servers := slices.SortedStableFunc(slices.Values(c.Servers), func(a, b *assess.Server) int {
+		return cmp.Or(assess.FalseFirst(a == c.Primary, b == c.Primary), len(c.Between(b))-len(c.Between(a)),
+			assess.FalseFirst(!a.IsDelayed(), !b.IsDelayed()), assess.FalseFirst(a.Addr == op.To, b.Addr == op.To))
+	})
+	if no := refuseUnhealthy(c, nil); no != nil {
+		return no
+	}
+	op.Tasks, op.Warnings = nil, append(warnings(c, servers), op.Warnings...)
+	for _, i := range servers {
+		t := failover.Task{Instance: i.Addr, Phase: failover.PhaseWaiting, Series: i.Series}
+		if op.Series != "" && i.Series == op.Series {
+			t.Phase = failover.PhaseDone
+		} else if no := refuseDrain(c, i); no != nil {
+			return no
+		} else if i == c.Primary {
+			// The versions of the replicas will have changed by then.
+			if no := refuseSwitchover(c, op); no != nil && no.Rule != "version" && no.Rule != "older" {
+				return no
+			}
+		}
+		op.Tasks = append(op.Tasks, t)
+	}
+	return nil
+}
+
+// WithNewServer assesses the cluster as it is after the ledger has recorded an addition.
+func WithNewServer(c *assess.Cluster, i topology.Instance, isCopied bool) *assess.Cluster {
+	return c.With(func(x *failover.Case) {
+		x.Snapshot.Instances = append(xslices.Filter(x.Snapshot.Instances, func(o topology.Instance) bool {
+			return o.Addr != i.Addr
+		}), i)
+		if isCopied {
+			x.Records = x.Records.With(i.Addr, func(r *failover.Record) { r.Cloning = &failover.Cloning{Since: i.ReadAt} })
+		}
+	})
+}
+
+// planRejoin returns the steps that replace the data of a server, or else the one that attaches it.
+func planRejoin(c *assess.Cluster, op *failover.Operation) ([]failover.Step, *failover.Refusal) {
+	c = without(c, op)
+	if op.IsAutomatic {
+		steps := xslices.Filter(repair.WantedRepairs(c), func(s failover.Step) bool {
+			return isClone(s) && s.Target == op.Instance
+		})
+		if len(steps) == 0 {
+			return nil, refuse("policy", op.Instance, "check `remora status`", "the policy no longer asks for a copy")
+		}
+		return steps, nil
+	}
+	isNew := op.Kind == failover.AddServer && op.Clone // the request has checked its data
+	steps, no := repair.PlanRejoin(c, failover.RejoinRequest{Instance: op.Instance, Discard: op.Discard, Clone: op.Clone,
+		Restored: op.Restored, AllowDataLoss: op.AllowDataLoss || isNew, Donor: op.Donor})
+	if isNew {
+		steps = xslices.Filter(steps, isClone)
+	}
+	return steps, no
+}
+
+// without assesses the cluster without an operation, which would otherwise refuse its own steps.
+func without(c *assess.Cluster, op *failover.Operation) *assess.Cluster {
+	return c.With(func(x *failover.Case) {
+		x.Operations = xslices.Filter(x.Operations, func(o failover.Operation) bool { return o.ID != op.ID })
+	})
+}
+
+// refuseUnhealthy requires that all servers work. Only a stop of replication on `next` is accepted,
+// because an old primary may be unable to follow the upgraded one.
+func refuseUnhealthy(c *assess.Cluster, next *assess.Server) *failover.Refusal {
+	const remedy = "repair the cluster first; see `remora status`"
+	if no := c.RefuseInactive(); no != nil {
+		return no
+	}
+	for _, i := range c.Servers {
+		switch d := c.Downtime(i.Addr); {
+		case !i.Fresh():
+			return refuse("stale", i.Addr, remedy, "%s is unavailable (%s)", i.Addr, i.Reach.Describe())
+		case d != nil && (i != next || !d.IsDrain()):
+			return refuse("downtime", i.Addr, fmt.Sprintf("run `remora server undrain %s %s`", c.Snapshot.Cluster,
+				i.Addr.ShellWord()), "%s is drained or in downtime", i.Addr)
+		case c.OperationOn(i.Addr) != nil:
+			return refuseConflict(c.OperationOn(i.Addr))
+		case i.IsDoubted():
+			return refuse("incomplete", i.Addr, remedy, "%s", i.Trust.Message)
+		case i != c.Primary && i != next && (!i.Replicates() || !c.ReplicatesFrom(i.Addr, c.PrimaryAddr)):
+			return refuse("stopped", i.Addr, remedy, "%s does not replicate from primary %s", i.Addr, c.PrimaryAddr)
+		}
+	}
+	return nil
+}
+
+// refuseDrain says why clients would get errors, or could not commit, without a server. For the
+// primary, one of the replicas takes its place.
+func refuseDrain(c *assess.Cluster, i *assess.Server) *failover.Refusal {
+	if !c.Primary.Fresh() {
+		return refuse("primary", c.PrimaryAddr, "wait until the primary is reachable", "primary %s is unavailable",
+			c.PrimaryAddr)
+	}
+	if have, want := spareAcknowledgers(c, i), neededAcknowledgers(c); have < want {
+		return refuse("acknowledgements", i.Addr, "first add, start or undrain another semi-sync replica",
+			"each commit waits for %s, and without %s only %s could acknowledge it", phrase.Count(want, "replica"), i.Addr,
+			phrase.Count(max(have, 0), "replica"))
+	}
+	readers := xslices.Filter(c.Servers, func(o *assess.Server) bool { return c.Snapshot.Route.Serves(o.Addr) })
+	if c.Policy.Readers.Writer == policy.WriterNever && len(readers) > 0 && countWithout(c, readers, i) < 1 {
+		return refuse("readers", i.Addr, "first add another replica, or set readers.writer to `fallback` in the policy",
+			"without %s, no server would answer reads", i.Addr)
+	}
+	return nil
+}
+
+func neededAcknowledgers(c *assess.Cluster) int {
+	switch commits := c.Primary.Commits; {
+	case c.Policy.Durability == policy.SemiSync:
+		return max(c.WaitCount(c.Primary), commits.Required)
+	case commits.IsEnabled:
+		return max(1, commits.Required)
+	}
+	return -1
+}
+
+func spareAcknowledgers(c *assess.Cluster, i *assess.Server) int {
+	return countWithout(c, c.Acknowledgers(c.PrimaryAddr), i)
+}
+
+// countWithout counts the replicas of a list that stay in service without a server.
+func countWithout(c *assess.Cluster, replicas []*assess.Server, i *assess.Server) int {
+	n := len(xslices.Filter(replicas, func(o *assess.Server) bool {
+		op := c.OperationOn(o.Addr)
+		return o != i && c.Downtime(o.Addr) == nil && (op == nil || op.Instance != o.Addr || op.Kind == failover.DrainServer)
+	}))
+	if i == c.Primary {
+		n--
+	}
+	return n
+}
+
+// warnings says what is different while one of some servers is stopped.
+func warnings(c *assess.Cluster, servers []*assess.Server) (list []string) {
+	var needed []topology.Addr
+	for _, i := range servers {
+		if c.Primary.Fresh() && (countWithout(c, c.DirectReplicas, i) < 1 ||
+			c.Policy.Durability == policy.SemiSync && spareAcknowledgers(c, i) <= neededAcknowledgers(c)) {
+			needed = append(needed, i.Addr)
+		}
+		if below := c.ReplicasOf(i.Addr); i != c.Primary && len(below) > 0 {
+			list = append(list, fmt.Sprintf("While %s is stopped, its replicas get no transactions: %s.", i.Addr,
+				topology.JoinAddrs(assess.Addrs(below))))
+		}
+	}
+	if len(needed) > 0 {
+		list = append(list, fmt.Sprintf("No automatic failover is possible while %s%s is stopped, because too few "+
+			"replicas remain.", phrase.When(len(needed) > 1, "one of "), topology.JoinAddrs(needed)))
+	}
+	return list
+}
+
+func switchoverRequest(op *failover.Operation) *failover.Request {
+	return &failover.Request{ID: op.Switchover, Kind: failover.KindSwitchover, To: op.To, By: op.By,
+		Timeout: op.SwitchoverTimeout, Reason: fmt.Sprintf("%s (operation %s)%s", op, op.ID, phrase.Colon(op.Reason))}
+}
+
+// refuseSwitchover is the dry run of the switchover of an operation.
+func refuseSwitchover(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
+	r := switchoverRequest(op)
+	r.ID = ""
+	d := decision.Decide(c.With(func(x *failover.Case) { x.Request = r }), nil)
+	switch {
+	case d.Intent == nil && len(d.Refusals) > 0:
+		return &d.Refusals[0]
+	case d.Intent == nil || c.Intent != nil:
+		return refuse("open_intent", "", "check `remora status`", "%s", d.Message)
+	}
+	if to := c.Server(d.Intent.To); to.IsOlderThan(c.Primary) {
+		return refuse("older", to.Addr, "upgrade that server first, or choose another one with --to",
+			"%s runs version %s, which is older than %s on primary %s", to.Addr, to.Version, c.Primary.Version, c.PrimaryAddr)
+	}
+	return nil
+}
+
+func refuse(rule string, subject topology.Addr, remedy, format string, args ...any) *failover.Refusal {
+	return &failover.Refusal{Rule: rule, Subject: subject, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+}

@@ -1,0 +1,126 @@
+package ledger
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/api/event"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// BeginOperation stores a new long operation, and gives it an ID. An addition also records its
+// server; one that gets a copy counts as empty from now on.
+type BeginOperation struct {
+	Operation failover.Operation `json:"operation"`
+}
+
+func (b *BeginOperation) cluster() string { return b.Operation.Cluster }
+
+func (b *BeginOperation) change(s *State, c *Cluster, e entry) Result {
+	op := b.Operation
+	op.ID = fmt.Sprintf("%s-op%d", c.Name, c.OperationCount+1)
+	switch other := c.Operations.Conflict(&op); {
+	case c.Operations.Find(op.Request) != nil:
+		return Result{} // the client has repeated its request
+	case !op.IsOpen() || op.Request == "":
+		return refuse(RuleCommand, "the operation has ended or has no request ID")
+	case c.Observed:
+		return refuse(RuleObserved, "cluster %s is in observe mode", c.Name)
+	case other != nil:
+		return refuse(RuleInUse, "%s is %s (operation %s)", other, other.State, other.ID)
+	case op.IsRejoin() && op.Instance == c.Route.Writer:
+		return refuse(RuleInUse, "%s is the primary", op.Instance)
+	}
+	if op.Kind == failover.AddServer {
+		if c.Instances = topology.SortAddrs(append(slices.Clone(c.Instances), op.Instance)); op.Clone {
+			c.Records = c.Records.With(op.Instance, func(r *failover.Record) {
+				r.Cloning = &failover.Cloning{Donor: op.Tasks[0].Donor, Since: e.at}
+			})
+		}
+		c.forgetIdentity(op.Instance)
+	}
+	for _, old := range c.Operations {
+		if (old.State == failover.OperationFailed || old.State == failover.OperationExpired) && op.Repeats(&old) {
+			old.State, old.Message, old.Remedy = failover.OperationCancelled, "operation "+op.ID+" has replaced it", ""
+			s.storeOperation(c, e, old)
+		}
+	}
+	if n := slices.IndexFunc(c.Operations, func(o failover.Operation) bool { return !o.IsOpen() }); n >= 0 &&
+		len(c.Operations) >= KeptOperations {
+		c.Operations = slices.Concat(c.Operations[:n], c.Operations[n+1:])
+	}
+	c.OperationCount++
+	c.Operations = append(slices.Clone(c.Operations), failover.Operation{ID: op.ID})
+	s.storeOperation(c, e, op)
+	return Result{}
+}
+
+// UpdateOperation replaces the version of an operation on which a decision was based.
+type UpdateOperation struct{ failover.OperationChange }
+
+func (u *UpdateOperation) cluster() string { return u.Operation.Cluster }
+
+func (u *UpdateOperation) change(s *State, c *Cluster, e entry) Result {
+	op, old := u.Operation, c.Operations.Find(u.Operation.ID)
+	switch {
+	case old == nil || old.ID != op.ID:
+		return refuse(RuleUnknown, "operation %q does not exist", op.ID)
+	case old.Version != op.Version:
+		return refuse(RuleStale, "operation %s has just changed; try again", op.ID)
+	case op.IsOpen() && c.Operations.Conflict(&op) != nil:
+		return refuse(RuleInUse, "operation %s uses the same server", c.Operations.Conflict(&op).ID)
+	case u.Drain != nil && c.Intent != nil:
+		return c.refuseRunning()
+	case u.Drain != nil && (u.Drain.Instance == c.Route.Writer || !c.knows(u.Drain.Instance)):
+		return refuse(RuleInUse, "%s is not a replica", u.Drain.Instance)
+	}
+	if u.Drain != nil {
+		c.setDowntime(c.Downtimes, *u.Drain)
+	}
+	if u.Undrain != "" {
+		c.Downtimes = without(c.Downtimes, u.Undrain)
+	}
+	s.storeOperation(c, e, op)
+	return Result{}
+}
+
+// storeOperation replaces an operation, and adds an event for a new state or a finished server.
+func (s *State) storeOperation(c *Cluster, e entry, op failover.Operation) {
+	c.Operations = slices.Clone(c.Operations)
+	stored := c.Operations.Find(op.ID)
+	old := *stored
+	op.Version, op.ChangedAt, op.Progress = old.Version+1, e.at, failover.Progress{}
+	*stored = op
+	note := func(a topology.Addr, text string) {
+		x := changed(event.OperationChanged, c.Name, a, e.by, "%s (operation %s) %s.", phrase.Capitalize(op.String()), op.ID,
+			text)
+		x.Details = map[string]string{"operation": op.ID, "kind": string(op.Kind), "state": string(op.State)}
+		s.note(e, x)
+	}
+	if t := old.Current(); t != nil && len(op.Tasks) > 1 && slices.ContainsFunc(op.Tasks, func(x failover.Task) bool {
+		return x.Instance == t.Instance && x.Phase == failover.PhaseDone
+	}) {
+		note(t.Instance, "has finished "+string(t.Instance))
+	}
+	if op.State != old.State {
+		verb := cmp.Or(map[failover.OperationState]string{failover.OperationFailed: "has", failover.OperationSucceeded: "has",
+			failover.OperationExpired: "has"}[op.State], "is")
+		note(op.Instance, fmt.Sprintf("%s %s%s", verb, op.State, phrase.Colon(op.Message)))
+	}
+}
+
+// pauseOperations pauses the operations that would change the primary, because another recovery
+// has begun.
+func (s *State) pauseOperations(c *Cluster, e entry) {
+	for _, op := range c.Operations {
+		if (op.Kind == failover.RollingRestart || op.Kind == failover.ScheduledSwitchover) && op.IsOpen() &&
+			op.State != failover.OperationPaused && !c.Intent.Is(op.Switchover) {
+			op.State, op.Message = failover.OperationPaused, fmt.Sprintf("%s %s has paused it", c.Intent.Kind, c.Intent.ID)
+			op.Remedy = fmt.Sprintf("when the cluster is healthy, run `remora operation resume %s`", op.ID)
+			s.storeOperation(c, e, op)
+		}
+	}
+}

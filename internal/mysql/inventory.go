@@ -1,0 +1,155 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
+)
+
+// Login is an account that an operator lends for one request.
+type Login struct{ User, Password string }
+
+// withLogin returns an executor that logs in with another account. The caller must close it.
+func (s *Servers) withLogin(login Login) *Servers {
+	cfg := *s.cfg.current()
+	// Errors hide both passwords of a configuration.
+	cfg.User, cfg.Password, cfg.ReplicationUser, cfg.ReplicationPassword = login.User, login.Password, "", cfg.Password
+	other := NewServers(&cfg, s.log)
+	other.Confirm = s.Confirm
+	return other
+}
+
+// Inventory is [Servers.ExamineDonor] with all variables and the contents of the server. It uses
+// Remora's own account if login is nil.
+func (s *Servers) Inventory(ctx context.Context, addr topology.Addr, login *Login) doctor.Server {
+	if login != nil {
+		s = s.withLogin(*login)
+		defer s.Close()
+	}
+	found := s.ExamineDonor(ctx, addr)
+	if found.Error != "" {
+		return found
+	}
+	if err := s.as(ctx, opExamine, addr, func(ctx context.Context, a *actor) error {
+		return (&examiner{actor: a, found: &found}).inventory(ctx)
+	}); err != nil {
+		found.State, found.Error = nil, topology.ErrorText(err)
+	}
+	return found
+}
+
+// maxSamples limits the objects that one check of an upgrade names.
+const maxSamples = 10
+
+func (e *examiner) inventory(ctx context.Context) (failure error) {
+	read := func(query string) sqltext.Result {
+		res, err := e.session.QueryOne(ctx, query)
+		failure = cmp.Or(failure, e.fail(sqltext.Plain("%s", query), err))
+		return res
+	}
+	x := doctor.Inventory{SeesAll: parseGrants(read("SHOW GRANTS")).has("SELECT"), Plugins: map[string]string{},
+		Heartbeats: map[string]uint64{}, Samples: map[string][]string{}}
+	e.found.Variables = read("SHOW GLOBAL VARIABLES").Pairs()
+	for _, row := range read("SELECT TABLE_SCHEMA AS name, ENGINE AS engine, SUM(DATA_LENGTH + INDEX_LENGTH) AS size" +
+		" FROM information_schema.TABLES WHERE " + doctor.OfApplications + " GROUP BY 1, 2 UNION ALL" +
+		" SELECT DISTINCT ROUTINE_SCHEMA, NULL, 0 FROM information_schema.ROUTINES" +
+		" WHERE ROUTINE_SCHEMA NOT IN ('mysql', 'sys')") {
+		size, _ := strconv.ParseUint(row["size"], 10, 64) // NULL for views
+		x.Databases, x.Bytes = append(x.Databases, row["name"]), x.Bytes+size
+		if row["engine"] != "" {
+			x.Engines = append(x.Engines, row["engine"])
+		}
+	}
+	x.Databases, x.Engines = slices.Compact(slices.Sorted(slices.Values(x.Databases))),
+		slices.Compact(slices.Sorted(slices.Values(x.Engines)))
+	for _, row := range read("SELECT PLUGIN_NAME AS name, PLUGIN_LIBRARY AS file FROM information_schema.PLUGINS" +
+		" WHERE PLUGIN_STATUS = 'ACTIVE'") {
+		x.Plugins[row["name"]] = row["file"]
+	}
+	e.optionalInventory(ctx, &x)
+	e.found.Inventory = x
+	return cmp.Or(failure, ctx.Err())
+}
+
+// optionalInventory reads the parts whose tables may be missing, or need further privileges.
+func (e *examiner) optionalInventory(ctx context.Context, x *doctor.Inventory) {
+	rows, _ := e.session.QueryOne(ctx, "SELECT cluster, MAX(sequence) AS newest FROM "+heartbeatTable+" GROUP BY 1")
+	for _, row := range rows {
+		x.Heartbeats[row["cluster"]], _ = strconv.ParseUint(row["newest"], 10, 64)
+	}
+	configured := "SELECT VARIABLE_NAME AS name FROM performance_schema.variables_info" +
+		" WHERE VARIABLE_SOURCE NOT IN ('COMPILED', 'DYNAMIC')"
+	if e.found.State.Flavor == "mariadb" {
+		configured = "SELECT VARIABLE_NAME AS name FROM information_schema.SYSTEM_VARIABLES" +
+			" WHERE GLOBAL_VALUE_ORIGIN IN ('CONFIG', 'COMMAND-LINE')"
+	}
+	rows, _ = e.session.QueryOne(ctx, configured)
+	for _, row := range rows {
+		x.Configured = append(x.Configured, strings.ToLower(row["name"]))
+	}
+	for _, check := range doctor.UpgradeChecks {
+		if check.Query == "" || check.Product != e.found.State.Flavor {
+			continue
+		}
+		if rows, err := e.session.QueryOne(ctx, check.Query); err == nil {
+			x.Samples[check.Name] = nil
+			for _, row := range rows[:min(len(rows), maxSamples)] {
+				x.Samples[check.Name] = append(x.Samples[check.Name], strconv.QuoteToASCII(row.Get("name", "data")))
+			}
+		}
+	}
+}
+
+// CreateAccount gives Remora's own account all privileges on a server that will get a copy. So no
+// later step needs the login. The copy replaces this account. `name` is the account on the primary,
+// such as 'remora'@'%'. No statement is written to the binary log.
+func (s *Servers) CreateAccount(ctx context.Context, addr topology.Addr, login Login, name string) error {
+	password, other := s.cfg.current().Password, s.withLogin(login)
+	defer other.Close()
+	return other.as(ctx, "create_account", addr, func(ctx context.Context, a *actor) error {
+		r, err := a.read(ctx)
+		if err != nil {
+			return err
+		}
+		if !a.mayReceivePasswords() {
+			return a.failed("%w", errPasswordNeeded)
+		}
+		var create sqltext.Builder
+		create.Add("CREATE USER %s", name)
+		create.Secret(" IDENTIFIED BY ", password)
+		list := []sqltext.Statement{sqltext.Plain("SET SESSION sql_log_bin=0"), sqltext.Plain("DROP USER IF EXISTS %s", name),
+			create.Statement(), sqltext.Plain("GRANT ALL ON *.* TO %s", name)}
+		if r.State.SuperReadOnly {
+			list = slices.Insert(list, 1, sqltext.Plain("SET GLOBAL super_read_only=0"))
+		}
+		for _, statement := range list {
+			if err = a.do(ctx, statement); err != nil {
+				break
+			}
+		}
+		if r.State.SuperReadOnly {
+			err = errors.Join(err, a.restoreSuperReadOnly(ctx))
+		}
+		return err
+	})
+}
+
+// CloneProgress returns how many bytes MySQL's CLONE has copied to a server, and how many it
+// expects.
+func (s *Servers) CloneProgress(ctx context.Context, addr topology.Addr) (copied, total uint64, err error) {
+	err = s.as(ctx, opExamine, addr, func(ctx context.Context, a *actor) error {
+		res, err := a.session.QueryOne(ctx, "SELECT SUM(DATA) AS copied, SUM(ESTIMATE) AS total"+
+			" FROM performance_schema.clone_progress p, performance_schema.clone_status s WHERE s.STATE = 'In Progress'")
+		copied, _ = strconv.ParseUint(res.First()["copied"], 10, 64) // NULL before the start
+		total, _ = strconv.ParseUint(res.First()["total"], 10, 64)
+		return err
+	})
+	return copied, total, err
+}

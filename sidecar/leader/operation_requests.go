@@ -1,0 +1,260 @@
+package leader
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/operation"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/hooks"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/sidecar/config"
+)
+
+// inventoryTime limits the examination of servers before an operation.
+const inventoryTime = 20 * time.Second
+
+// Operations returns the operations of the cluster with their progress, the newest last.
+func (ctl *Controller) Operations() failover.Operations {
+	return ctl.operations.withProgress(ctl.operations.list())
+}
+
+// BeginOperation checks an order, and stores it unless the request is a dry run. It does not wait
+// for the operation. A repeated request returns the operation of the first one.
+func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationRequest) (failover.Operation, error) {
+	o := ctl.operations
+	if known := ctl.Operations().Find(r.ID); known != nil && !r.DryRun {
+		return *known, nil
+	}
+	if !r.StartAt.IsZero() && r.StartAt.Before(o.now()) {
+		return failover.Operation{}, fmt.Errorf("%w: the start time is in the past", api.ErrBadInput)
+	}
+	ctl.Tests.testNow(ctx, ctl.cluster)
+	c, unread := ctl.readAll(ctx, nil)
+	op, no := operation.Plan(c, r.Order, o.now())
+	var refusals []failover.Refusal
+	var prepare func(context.Context) error
+	switch {
+	case unread != "" && !r.DryRun:
+		refusals = append(refusals, notRead(unread))
+	case r.Kind == failover.AddServer:
+		op, prepare, refusals = o.planAddition(ctx, c, &r)
+	case no != nil:
+		refusals = append(refusals, *no)
+	case r.Kind == failover.RollingRestart:
+		refusals = o.checkRestarts(ctx, c, &op, r.Force)
+	}
+	for n := range refusals {
+		refusals[n].Overridable = false // that field is about forced recoveries
+	}
+	if len(refusals) > 0 {
+		return op, &api.RefusedError{Refusals: refusals,
+			Message: fmt.Sprintf("%s: %s was refused, and nothing was changed: %s", ctl.cluster, &op, refusals[0].Message)}
+	}
+	if r.DryRun {
+		return op, nil
+	}
+	if prepare != nil {
+		if err := prepare(ctx); err != nil {
+			return op, fmt.Errorf("%s: Remora could not create its account on %s: %w", ctl.cluster, r.Instance, err)
+		}
+	}
+	op.Request = r.ID
+	return o.begin(ctx, op)
+}
+
+// begin stores a planned operation, and returns it with its ID.
+func (o *operations) begin(ctx context.Context, op failover.Operation) (failover.Operation, error) {
+	res, err := o.Proposer.Commit(ctx, ledger.Command{By: op.By, At: o.now(),
+		BeginOperation: &ledger.BeginOperation{Operation: op}})
+	if res.Refused != "" {
+		return op, &api.RefusedError{Message: res.Refused}
+	}
+	if stored := o.list().Find(op.Request); stored != nil {
+		return *stored, nil
+	}
+	return op, errors.Join(err, fmt.Errorf("%w: the operation may have begun; try again", api.ErrNotLeader))
+}
+
+// beginClone makes the clone that a repair asks for an operation.
+func (o *operations) beginClone(ctx context.Context, c *assess.Cluster, step failover.Step) {
+	op := failover.Operation{Request: rand.Text(), Cluster: o.cluster, IsAutomatic: true, State: failover.OperationRunning,
+		StartedAt: o.now(), Tasks: []failover.Task{{Instance: step.Target, Phase: failover.PhaseWaiting}},
+		Order: failover.Order{Kind: failover.RejoinServer, Instance: step.Target, Clone: true, Reason: step.Reason,
+			Timeout: c.Policy.Clone.Timeout}}
+	if c.Operations.Conflict(&op) != nil {
+		return
+	}
+	if _, err := o.begin(ctx, op); err != nil {
+		o.Log.Warn("clone not started", "instance", step.Target, "error", err)
+	}
+}
+
+// ControlOperation pauses, resumes or cancels an operation.
+func (ctl *Controller) ControlOperation(ctx context.Context, id string, r api.ControlRequest) (failover.Operation,
+	error) {
+	o := ctl.operations
+	if !o.deciding.take(ctx) {
+		return failover.Operation{}, ctx.Err()
+	}
+	defer o.deciding.end()
+	c, _ := ctl.readAll(ctx, nil)
+	op := o.list().Find(id)
+	if op == nil {
+		return failover.Operation{}, fmt.Errorf("operation %.100q of cluster %s: %w", id, ctl.cluster, api.ErrNotFound)
+	}
+	changed, no := operation.Control(c, *op, operation.Signal(r.Action), r.By, o.now())
+	if no != nil {
+		return *op, &api.RefusedError{Message: ctl.cluster + ": " + no.Message, Refusals: []failover.Refusal{*no}}
+	}
+	var refused *ledger.RefusedError
+	if err := o.update(ctx, r.By, failover.OperationChange{Operation: changed}); errors.As(err, &refused) {
+		return *op, &api.RefusedError{Message: err.Error()}
+	} else if err != nil {
+		return *op, err
+	}
+	return changed, nil
+}
+
+// checkRestarts checks the command of a rolling restart, and the servers before a major upgrade.
+func (o *operations) checkRestarts(ctx context.Context, c *assess.Cluster, op *failover.Operation,
+	isForced bool) (refusals []failover.Refusal) {
+	for _, t := range op.Tasks {
+		if _, err := restartCommand(o.Config.Current(), op.Command, t.Instance); err != nil {
+			return []failover.Refusal{{Rule: "command", Subject: t.Instance, Message: err.Error(),
+				Remedy: "correct the configuration file on each voter, and run `remora config reload`"}}
+		}
+	}
+	if op.Series == "" || o.adapters.Provisioner == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
+	defer cancel()
+	servers := make([]doctor.Server, len(c.Servers))
+	var running sync.WaitGroup
+	for n, i := range c.Servers {
+		running.Go(func() { servers[n] = o.adapters.Provisioner.Inventory(ctx, i.Addr, nil) })
+	}
+	running.Wait()
+	obstacles, warnings := doctor.CheckUpgrade(servers, op.Series)
+	op.Warnings = append(op.Warnings, warnings...)
+	for _, no := range obstacles {
+		if isForced && no.Overridable {
+			op.Warnings = append(op.Warnings, "Overridden: "+phrase.Sentence(no.Message))
+		} else {
+			refusals = append(refusals, no)
+		}
+	}
+	return refusals
+}
+
+// restartCommand returns the command line that restarts a server, before its placeholders are
+// replaced.
+func restartCommand(cfg *config.Config, name string, a topology.Addr) (string, error) {
+	line, ok := cfg.Commands[name]
+	switch unknown := (policy.CloneOrder{Instance: a, Primary: a}).UnknownPlaceholder(line); {
+	case !ok:
+		return "", fmt.Errorf("`commands` in the configuration file on %s has no entry %.100q", cfg.Node, name)
+	case unknown != "":
+		return "", fmt.Errorf("the command %q contains %s, but a rolling restart has only {cluster}, {instance} and "+
+			"{primary}; the last two also accept the suffix Host or Port", name, unknown)
+	case !cfg.Lists(a):
+		return "", fmt.Errorf("neither the seeds nor discovery.allow in the configuration file on %s list %s", cfg.Node, a)
+	}
+	return line, nil
+}
+
+// commandError describes the failure of a command with the end of its output; nil for a success.
+func commandError(out hooks.Result) error {
+	if out.Err == nil {
+		return nil
+	}
+	const shown = 300
+	text := []rune(out.Output)
+	return fmt.Errorf("%w%s", out.Err, phrase.When(len(text) > 0, ". Its output ends with: %s",
+		string(text[max(0, len(text)-shown):])))
+}
+
+// planAddition examines a new server, and decides whether it needs a copy. Only `prepare` changes
+// the server; it is nil if Remora's account works there.
+func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api.OperationRequest) (
+	op failover.Operation, prepare func(context.Context) error, _ []failover.Refusal) {
+	op.Order = r.Order
+	if no := o.refuseAddress(c, &op); no != nil {
+		return op, nil, []failover.Refusal{*no}
+	}
+	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
+	defer cancel()
+	inventory := func(a topology.Addr) doctor.Server { return o.adapters.Provisioner.Inventory(ctx, a, nil) }
+	x := doctor.Addition{Policy: c.Policy, Cluster: o.cluster, MayDeleteData: r.Clone, Target: inventory(r.Instance),
+		Primary: inventory(c.PrimaryAddr), Members: c.Servers}
+	if login := (*mysql.Login)(r.Login); x.Target.Error != "" && login != nil {
+		x.Target, x.LacksAccount = o.adapters.Provisioner.Inventory(ctx, r.Instance, login), true
+		prepare = func(ctx context.Context) error {
+			return o.adapters.Provisioner.CreateAccount(ctx, r.Instance, *login, x.Primary.Account.Name)
+		}
+	}
+	needsCopy, refusals := x.CheckTarget()
+	if len(refusals) > 0 {
+		return op, nil, refusals
+	}
+	order := r.Order
+	order.Clone = needsCopy
+	op, no := operation.Plan(operation.WithNewServer(c, topology.Instance{Addr: r.Instance, State: x.Target.State,
+		Reach: topology.Up, ReadAt: c.Snapshot.TakenAt}, needsCopy), order, o.now())
+	switch {
+	case no != nil && !needsCopy:
+		no.Remedy = "restore a recent backup of this cluster. Or add --clone, which deletes the data of the server"
+		fallthrough
+	case no != nil:
+		return op, nil, []failover.Refusal{*no}
+	case !needsCopy:
+		return op, nil, nil
+	}
+	step := failover.Step{Act: failover.Clone, Target: r.Instance, Source: op.Tasks[0].Donor}
+	if why := whyNoCloneCommand(o.Config.Current(), o.Ports.Consensus.State().Spec(o.cluster), step); why != "" {
+		return op, nil, []failover.Refusal{{Rule: "command", Message: why, Remedy: "then try again"}}
+	}
+	op.Warnings, refusals = x.CheckCopy(inventory(step.Source))
+	return op, prepare, refusals
+}
+
+// refuseAddress refuses an addition before any password is sent to the server.
+func (o *operations) refuseAddress(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
+	a := op.Instance
+	no := func(rule, remedy, format string, args ...any) *failover.Refusal {
+		return &failover.Refusal{Rule: rule, Subject: a, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+	}
+	state := o.Ports.Consensus.State()
+	switch known, of := c.Server(c.Resolve(a)), o.Observer.ClusterOf(a); {
+	case c.RefuseInactive() != nil:
+		return c.RefuseInactive()
+	case o.adapters.Provisioner == nil || !c.Primary.Fresh() || c.Intent != nil:
+		return no("primary", "wait until `remora status` shows a healthy primary", "the primary is unavailable")
+	case of != "" && of != o.cluster || slices.Contains(c.Foreign, a) || c.Policy.Server(a).Ignore:
+		return no("target", "remove it there first", "%s belongs to another cluster, or the policy ignores it", a)
+	case known != nil && (known == c.Primary || known.Addr != a ||
+		known.WasRead() && known.Record.Cloning == nil && !known.Executed.Empty()):
+		return no("target", fmt.Sprintf("to replace its data, run `remora rejoin %s %s --clone`", o.cluster, a.ShellWord()),
+			"%s is already a server of cluster %s", a, o.cluster)
+	case !o.Config.Current().Lists(a):
+		return no("allow", "add it to discovery.allow on each voter, and run `remora config reload`",
+			"the configuration file on %s does not allow %s to receive passwords", o.Config.Node, a)
+	case o.Config.Current().MySQL.For(state.Spec(o.cluster).Account).ReplicationUser == "":
+		return no("replication_account", "set mysql.replication_user and its password",
+			"Remora has no account with which %s could replicate", a)
+	}
+	return nil
+}

@@ -1,0 +1,328 @@
+package leader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/operation"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/hooks"
+	"github.com/remora-ha/remora/internal/ledger"
+)
+
+// operationPoll is the time between two decisions about an operation that waits.
+const operationPoll = 250 * time.Millisecond
+
+// operations executes the long operations of a cluster, each in its own goroutine. They never hold
+// the turn of the controller while they wait or work, so they cannot delay a failover.
+type operations struct {
+	*Controller
+	// deciding makes decisions wait for each other. Otherwise two drains could each count on the
+	// server of the other one.
+	deciding turn
+
+	mu       sync.Mutex
+	progress map[string]failover.Progress // by ID, of those that have a goroutine
+}
+
+func (o *operations) list() failover.Operations {
+	return o.Ports.Consensus.State().Clusters[o.cluster].Operations
+}
+
+// withProgress returns a copy of a list with what this leader is doing.
+func (o *operations) withProgress(list failover.Operations) failover.Operations {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	list = slices.Clone(list)
+	for n := range list {
+		if list[n].IsOpen() {
+			list[n].Progress = o.progress[list[n].ID]
+		}
+	}
+	return list
+}
+
+func (o *operations) note(id string, change func(*failover.Progress)) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	p := o.progress[id]
+	change(&p)
+	o.progress[id] = p
+}
+
+// now returns the time of the fleet, to which scheduled starts refer.
+func (o *operations) now() time.Time { return time.Now().Add(-o.Evidence.ClockError(time.Now())) }
+
+// startDue starts the goroutines of open operations.
+func (o *operations) startDue(ctx context.Context) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, op := range o.list() {
+		if _, isRunning := o.progress[op.ID]; !op.IsOpen() || isRunning {
+			continue
+		}
+		o.progress[op.ID] = failover.Progress{}
+		o.background.Go(func() {
+			defer o.wake()
+			for ctx.Err() == nil && o.advance(ctx, op.ID) {
+			}
+			o.mu.Lock()
+			defer o.mu.Unlock()
+			delete(o.progress, op.ID)
+		})
+	}
+}
+
+// advance does the next action of an operation. It returns false if the operation is not open.
+func (o *operations) advance(ctx context.Context, id string) bool {
+	c := o.assessed()
+	op := c.Operations.Find(id)
+	if op == nil || !op.IsOpen() {
+		return false
+	}
+	a := operation.Next(c, *op, o.now())
+	if a.Change != nil || a.HasWork() {
+		a = o.decide(ctx, id)
+	}
+	o.note(id, func(p *failover.Progress) {
+		since := p.BlockedSince
+		if *p = (failover.Progress{Activity: a.Activity}); a.IsBlocked {
+			if p.BlockedSince = since; since.IsZero() {
+				p.BlockedSince = o.now()
+			}
+		}
+	})
+	switch {
+	case a.HasWork():
+		o.work(ctx, id, &a)
+	case a.Rehearse != "":
+		o.Tests.test(ctx, o.cluster, a.Rehearse, true)
+		fallthrough
+	case a.Change == nil:
+		async.Sleep(ctx, operationPoll)
+	}
+	return true
+}
+
+// decide reads all servers again, and commits the change of the next action. If that fails, the
+// action only waits.
+func (o *operations) decide(ctx context.Context, id string) operation.Action {
+	if !o.deciding.take(ctx) {
+		return operation.Action{}
+	}
+	defer o.deciding.end()
+	c, unread := o.readAll(ctx, nil)
+	op := c.Operations.Find(id)
+	if op == nil || !op.IsOpen() || ctx.Err() != nil {
+		return operation.Action{}
+	}
+	a := operation.Next(c, *op, o.now())
+	switch transfer := o.handoverReason(); {
+	case transfer != "":
+		return operation.Action{Activity: transfer}
+	case unread != "" && (a.HasWork() || a.Change != nil && a.Change.Drain != nil):
+		return operation.Action{Activity: notRead(unread).Message, IsBlocked: true}
+	case a.Change == nil:
+		return a
+	}
+	if err := o.update(ctx, "", *a.Change); err != nil {
+		return operation.Action{Activity: err.Error()}
+	}
+	return a
+}
+
+func (o *operations) update(ctx context.Context, by string, change failover.OperationChange) error {
+	op := &change.Operation
+	op.Progress = failover.Progress{}
+	_, err := o.Proposer.Commit(ctx, ledger.Command{By: by, At: o.now(),
+		UpdateOperation: &ledger.UpdateOperation{OperationChange: change}})
+	if t := op.Current(); err == nil && t != nil {
+		o.Log.Info("operation changed", "operation", op.ID, "state", op.State, "instance", t.Instance, "phase", t.Phase,
+			"why", op.Message)
+	} else if err == nil {
+		o.Log.Info("operation changed", "operation", op.ID, "state", op.State, "why", op.Message)
+	}
+	return err
+}
+
+// errRepeat says that work has changed nothing, and that the next decision may repeat it.
+var errRepeat = errors.New("the step must be planned again")
+
+// work does the work of an action, and commits its result. If the term ends first, the next leader
+// finds the phase without a result.
+func (o *operations) work(ctx context.Context, id string, a *operation.Action) {
+	var results []failover.StepResult
+	var err error
+	switch op := o.list().Find(id); {
+	case op == nil:
+		return
+	case a.Switchover != nil:
+		err = o.switchOver(ctx, a.Switchover)
+	case a.Restart != "":
+		err = o.runCommand(ctx, op, a.Restart)
+	default:
+		results, err = o.runSteps(ctx, op, a.Steps)
+	}
+	for ctx.Err() == nil && !errors.Is(err, errRepeat) {
+		failure, op := "", o.list().Find(id)
+		if err != nil {
+			failure = topology.ErrorText(err)
+		}
+		if op == nil || !op.IsOpen() ||
+			o.update(ctx, "", failover.OperationChange{Operation: operation.After(*op, results, failure, o.now())}) == nil {
+			return
+		}
+		async.Sleep(ctx, operationPoll)
+	}
+	async.Sleep(ctx, operationPoll)
+}
+
+// switchOver requests a switchover, unless its ID is known, and waits for its end.
+func (o *operations) switchOver(ctx context.Context, r *failover.Request) error {
+	if _, err := o.Recover(ctx, api.RecoveryRequest{Request: *r}); errors.Is(err, api.ErrNotLeader) {
+		return errRepeat
+	} else if err != nil {
+		return err
+	}
+	return o.awaitLedger(ctx, func(cl *ledger.Cluster) (bool, error) {
+		rec := cl.Ended(r.ID)
+		if rec != nil && rec.Outcome != failover.Succeeded {
+			return true, fmt.Errorf("%s ended as %s: %s", rec.Intent.ID, rec.Outcome, rec.Error)
+		}
+		return cl.Intent == nil, nil
+	})
+}
+
+// awaitLedger waits until the ledger meets a condition.
+func (o *operations) awaitLedger(ctx context.Context, isDone func(*ledger.Cluster) (bool, error)) error {
+	for {
+		state, changed := o.Ports.Consensus.Watch()
+		if done, err := isDone(new(state.Clusters[o.cluster])); done {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// runCommand runs the command of a rolling restart. The end of the term does not kill it, because
+// half an upgrade is worse than an unknown result.
+func (o *operations) runCommand(ctx context.Context, op *failover.Operation, a topology.Addr) error {
+	line, err := restartCommand(o.Config.Current(), op.Command, a)
+	if err != nil {
+		return err
+	}
+	values := policy.CloneOrder{Cluster: o.cluster, Instance: a,
+		Primary: o.Ports.Consensus.State().Clusters[o.cluster].Route.Writer}
+	ended := make(chan hooks.Result, 1)
+	go func() {
+		out := o.Ports.Commands.Run(context.WithoutCancel(ctx), hooks.Command{Args: hooks.Shell(values.Expand(line)),
+			Env: values.Environment(), Timeout: op.Timeout.D()})
+		o.Log.Info("restart command ended", "operation", op.ID, "instance", a, "exit", out.Exit, "took", out.Took,
+			"output", out.Output)
+		ended <- out
+	}()
+	select {
+	case out := <-ended:
+		return commandError(out)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// runSteps executes steps until one fails that is not optional. A cancellation ends a copy.
+func (o *operations) runSteps(ctx context.Context, op *failover.Operation, steps []failover.Step) (
+	results []failover.StepResult, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Act == failover.Clone }) {
+		go func() {
+			defer cancel()
+			_ = o.awaitLedger(ctx, func(cl *ledger.Cluster) (bool, error) {
+				now := cl.Operations.Find(op.ID)
+				return now == nil || now.IsCancelling, nil
+			})
+		}()
+		if steps, err = o.readyClone(ctx, steps, op.Donor == ""); err != nil {
+			return nil, err
+		}
+	}
+	for _, step := range steps {
+		o.note(op.ID, func(p *failover.Progress) { p.Activity = step.String() })
+		res, err := o.runStep(ctx, step)
+		if errors.Is(err, errRepeat) {
+			return nil, err
+		}
+		o.Log.Info("operation step ended", "operation", op.ID, "step", step.String(), "why", step.Reason, "took", res.Took,
+			"error", res.Error)
+		if results = append(results, res); err != nil && !step.Optional {
+			return results, err
+		}
+	}
+	return results, nil
+}
+
+// runStep executes one step. A short one runs as a repair, so it does not run together with another
+// repair of the server, and a recovery cancels it.
+func (o *operations) runStep(ctx context.Context, step failover.Step) (failover.StepResult, error) {
+	if step.Act.Info().Executor == failover.ByLeader {
+		res, err := o.executor.execute(ctx, step)
+		if step.Act == failover.Clone { // the next attempt prefers another donor
+			o.memory.countAttempt(res, err, o.Ports.Consensus.State().Spec(o.cluster).Policy.Repair)
+		}
+		return res, err
+	}
+	writer := o.Ports.Consensus.State().Clusters[o.cluster].Route.Writer
+	stepCtx, running, err := o.repairs.beginExclusive(ctx, step)
+	if err != nil {
+		return failover.StepResult{}, errRepeat
+	}
+	defer o.repairs.finish(running)
+	if o.Ports.Consensus.State().Clusters[o.cluster].Route.Writer != writer {
+		return failover.StepResult{}, errRepeat
+	}
+	res, err := o.executor.execute(stepCtx, step)
+	if err != nil && stepCtx.Err() != nil {
+		return res, errRepeat
+	}
+	return res, err
+}
+
+// noteCopy records how far the copy to a server has come. It began at the given time.
+func (o *operations) noteCopy(a topology.Addr, copied, total uint64, began time.Time) {
+	for _, op := range o.list() {
+		if op.IsRejoining() && op.Instance == a {
+			o.note(op.ID, func(p *failover.Progress) {
+				p.Copied, p.Total, p.Remaining = copied, max(total, copied), 0
+				if copied > 0 {
+					left := time.Since(began).Seconds() * float64(p.Total-copied) / float64(copied)
+					p.Remaining = policy.Duration(time.Duration(min(left, 1e8)) * time.Second)
+				}
+			})
+		}
+	}
+}
+
+// workUnderWay describes work that the end of the term would interrupt; empty if there is none.
+func (t *Term) workUnderWay() string {
+	state := t.Ports.Consensus.State()
+	for _, name := range state.ClusterNames() {
+		for _, op := range state.Clusters[name].Operations {
+			if task := op.Current(); op.IsOpen() && task != nil && task.Phase.DependsOnLeader() {
+				return fmt.Sprintf("operation %s is working on %s (phase %s)", op.ID, task.Instance, task.Phase)
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,81 @@
+package sidecar
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+)
+
+// BeginOperation starts or schedules a long operation.
+func (s *Sidecar) BeginOperation(ctx context.Context, cluster string, r api.OperationRequest) (failover.Operation,
+	error) {
+	if err := validateOperation(&r); err != nil {
+		return failover.Operation{}, fmt.Errorf("%w: %w", api.ErrBadInput, err)
+	}
+	ctl, err := s.controller(cluster)
+	if err != nil {
+		return failover.Operation{}, err
+	}
+	return ctl.BeginOperation(ctx, r)
+}
+
+var seriesPattern = regexp.MustCompile(`^([1-9]\d?\.\d\d?)?$`)
+
+// validateOperation refuses the fields that do not belong to the kind of a request.
+func validateOperation(r *api.OperationRequest) error {
+	used := failover.Order{Kind: r.Kind, Instance: r.Instance, Timeout: r.Timeout, Reason: r.Reason, By: r.By}
+	switch r.Kind {
+	case failover.AddServer:
+		used.Clone, used.Donor = r.Clone, r.Donor
+	case failover.DrainServer:
+		used.To, used.EndReadsAfter = r.To, r.EndReadsAfter
+	case failover.RollingRestart:
+		used.Instance, used.Command, used.Series, used.EndReadsAfter = "", r.Command, r.Series, r.EndReadsAfter
+		used.To, used.StartAt, used.PauseBeforeSwitchover = r.To, r.StartAt, r.PauseBeforeSwitchover
+	case failover.ScheduledSwitchover:
+		used.Instance, used.To, used.StartAt, used.SwitchoverTimeout = "", r.To, r.StartAt, r.SwitchoverTimeout
+	}
+	switch isOfCluster := r.Kind == failover.RollingRestart || r.Kind == failover.ScheduledSwitchover; {
+	case used != r.Order || r.Login != nil && r.Kind != failover.AddServer:
+		return fmt.Errorf("the request has a field that does not apply to the operation %q", r.Kind)
+	case r.ID == "" && !r.DryRun:
+		return errors.New("the request requires an id, so that a retry does not start a second operation")
+	case r.Instance == "" && !isOfCluster:
+		return errors.New("the instance (host:port) is missing")
+	case r.Command == "" && r.Kind == failover.RollingRestart:
+		return errors.New("the name of the command is missing")
+	case min(r.Timeout, r.SwitchoverTimeout, r.EndReadsAfter) < 0:
+		return errors.New("a duration is negative")
+	case !seriesPattern.MatchString(r.Series):
+		return fmt.Errorf("invalid release series %.20q; expected two numbers, such as 8.4", r.Series)
+	}
+	return nil
+}
+
+// Operations returns the last operations of a cluster.
+func (s *Sidecar) Operations(cluster string) (failover.Operations, error) {
+	ctl, err := s.controller(cluster)
+	if err != nil {
+		return nil, err
+	}
+	return append(failover.Operations{}, ctl.Operations()...), nil
+}
+
+// ControlOperation pauses, resumes or cancels an operation.
+func (s *Sidecar) ControlOperation(ctx context.Context, cluster, id string, r api.ControlRequest) (failover.Operation,
+	error) {
+	if !slices.Contains([]string{"pause", "resume", "repeat", "cancel"}, r.Action) {
+		return failover.Operation{}, fmt.Errorf("%w: invalid action %.20q; expected pause, resume, repeat or cancel",
+			api.ErrBadInput, r.Action)
+	}
+	ctl, err := s.controller(cluster)
+	if err != nil {
+		return failover.Operation{}, err
+	}
+	return ctl.ControlOperation(ctx, id, r)
+}

@@ -1,0 +1,337 @@
+package fleet_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/test/fleet"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+// workshop is a fleet under load whose commands can restart, upgrade and copy its servers.
+type workshop struct {
+	*fleet.Fleet
+	t    *testing.T
+	ctx  context.Context
+	load *lab.Load
+
+	service string
+	mu      sync.Mutex
+	calls   []string
+	// during runs in the middle of each restart, while the server is stopped. Set it before the
+	// operation.
+	during func(s *lab.Server) error
+}
+
+func newWorkshop(t *testing.T, version, upgrade lab.Version) *workshop {
+	t.Helper()
+	program, err := version.Program()
+	newer, missing := upgrade.Program()
+	if err := errors.Join(err, missing); err != nil {
+		t.Skip("NOT TESTED: ", err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
+	t.Cleanup(cancel)
+	l, w := lab.ForTest(t, lab.Options{}), &workshop{t: t, ctx: ctx, during: func(*lab.Server) error { return nil }}
+	w.service, err = l.Service(ctx, "servers", func(ctx context.Context, args []string) error {
+		return w.serve(ctx, args[0], args[1], newer)
+	})
+	must(t, err)
+	script, err := filepath.Abs("../../packaging/tools/clone-mariadb")
+	must(t, err)
+	o := fleet.Options{Policy: "anti_flap: 0s", Commands: map[string]string{"patch": w.service + " restart {instance}",
+		"upgrade": w.service + " upgrade {instance}", "fence": "false {donorPort}"},
+		Topology: lab.Spec{Server: lab.ServerOptions{Flavor: version.Flavor(), Program: program, SemiSync: true,
+			ExtraArgs: []string{"--innodb-fast-shutdown=1"}}}}
+	if version.Flavor() == lab.MariaDB {
+		o.Policy += fmt.Sprintf("\nclone:\n  command: DONOR_SHELL=%[1]s/ssh-{donorPort} TARGET_SHELL=%[1]s/ssh-{instancePort} %[2]s",
+			l.Dir(), script)
+	}
+	w.Fleet, err = fleet.Start(ctx, l, o)
+	must(t, err)
+	w.load, err = w.Load(ctx, lab.LoadOptions{Writers: 3, Pace: 20 * time.Millisecond})
+	must(t, err)
+	return w
+}
+
+func (w *workshop) serve(ctx context.Context, verb, addr, newer string) error {
+	w.mu.Lock()
+	s := w.DB.ByAddr(addr)
+	w.calls = append(w.calls, verb+" "+s.Name)
+	w.mu.Unlock()
+	switch verb {
+	case "upgrade":
+		return s.Upgrade(ctx, newer)
+	case "stop":
+		return s.Stop(ctx)
+	case "start":
+		return s.Start(ctx)
+	}
+	return errors.Join(s.Stop(ctx), w.during(s), s.Start(ctx))
+}
+
+func (w *workshop) run(args ...string) output {
+	w.t.Helper()
+	out := remora(w.t, w.ctx, w.Fleet, "", args...)
+	w.t.Logf("remora %s\n%+v", strings.Join(args, " "), out)
+	return out
+}
+
+func (w *workshop) wantCalls(want ...string) {
+	w.t.Helper()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !slices.Equal(w.calls, want) {
+		w.t.Errorf("the commands did %q, want %q", w.calls, want)
+	}
+}
+
+// read sends reads through a proxy until stop is called, and fails the test after an error.
+func (w *workshop) read() (stop func()) {
+	db, err := (*lab.Host)(nil).Connect(w.Proxies[0].ClientAddr, lab.AppUser)
+	must(w.t, err)
+	ctx, cancel := context.WithCancel(w.ctx)
+	var running sync.WaitGroup
+	for range 3 {
+		running.Go(func() {
+			for ctx.Err() == nil {
+				query := fmt.Sprintf("SELECT /* hostgroup=%d */ SLEEP(0.3)", fleet.ReaderHostgroup)
+				if _, err := db.ExecContext(w.ctx, query); err != nil {
+					w.t.Errorf("a read has failed: %v", err)
+					return
+				}
+			}
+		})
+	}
+	return func() { cancel(); running.Wait(); _ = db.Close() }
+}
+
+// verify checks the acknowledged rows, and compares the tables of all running servers.
+func (w *workshop) verify(wantsNoError bool, tables string) {
+	w.t.Helper()
+	must(w.t, w.Converged(w.ctx))
+	w.load.Stop()
+	primary, err := w.Primary(w.ctx)
+	must(w.t, err)
+	verdict, err := w.load.Verify(w.ctx, primary.DB())
+	must(w.t, err)
+	if len(verdict.Lost) > 0 {
+		w.t.Errorf("acknowledged writes are lost: %v", verdict)
+	}
+	if failures := w.load.Window(time.Now().Add(-time.Hour), time.Now()).Failures; wantsNoError && len(failures) > 0 {
+		w.t.Errorf("clients got errors: %v", failures)
+	}
+	w.t.Logf("%d writes were acknowledged", len(w.load.Acked()))
+	must(w.t, w.CaughtUp(w.ctx))
+	for table := range strings.FieldsSeq(tables) {
+		want, err := primary.Row(w.ctx, "CHECKSUM TABLE "+table)
+		must(w.t, err)
+		for _, s := range w.DB.Servers {
+			if got, err := s.Row(w.ctx, "CHECKSUM TABLE "+table); s.Running() && got["Checksum"] != want["Checksum"] {
+				w.t.Errorf("%s differs on %s: %v and %v (%v)", table, s.Name, got, want, err)
+			}
+		}
+	}
+}
+
+func (w *workshop) wantRecoveries(want int) {
+	w.t.Helper()
+	list, err := w.Recoveries(w.ctx)
+	if must(w.t, err); len(list) != want {
+		w.t.Errorf("%d recoveries, want %d: %+v", len(list), want, list)
+	}
+}
+
+func (w *workshop) operation() (op failover.Operation) {
+	if c, err := state(w.ctx, w.Fleet); err == nil && len(c.Operations) > 0 {
+		return c.Operations[0]
+	}
+	return op
+}
+
+// replaceLeader kills the leader, and starts it again when another one leads.
+func (w *workshop) replaceLeader() error {
+	old, err := w.Leader(w.ctx)
+	if err != nil {
+		return err
+	}
+	return errors.Join(old.Kill(), lab.Eventually(w.ctx, "a new leader", 20*time.Millisecond, func() (bool, string) {
+		_, err := w.Leader(w.ctx)
+		return err == nil, fmt.Sprint(err)
+	}), old.Start(w.ctx))
+}
+
+func defaultVersion() lab.Version { return lab.Version(lab.DefaultFlavor()) }
+
+func TestARollingUpgrade(t *testing.T) {
+	from, to, series := lab.Version("mariadb"), lab.Version("mariadb-11.8"), "11.8"
+	if lab.DefaultFlavor() == lab.MySQL {
+		from, to, series = "mysql-8.0", "mysql-8.4", "8.4"
+	}
+	w := newWorkshop(t, from, to)
+	upgrade := []string{"rolling-restart", fleet.Cluster, "--command", "upgrade", "--upgrade-to", series}
+	if primary := w.DB.Primary(); from.Flavor() == lab.MySQL {
+		must(t, primary.Exec(w.ctx, "CREATE USER old IDENTIFIED WITH mysql_native_password BY 'x'"))
+		w.run(upgrade...).want(t, 3, "mysql_native_password", "old@%")
+		must(t, primary.Exec(w.ctx, "DROP USER old"))
+		must(t, w.CaughtUp(w.ctx))
+	}
+	stop := w.read()
+	w.run(upgrade...).want(t, 0, "No automatic failover is possible", "succeeded")
+	stop()
+	w.run(upgrade...).want(t, 0, "it already runs "+series)
+	w.wantCalls("upgrade db1", "upgrade db2", "upgrade db0")
+	w.wantRecoveries(1)
+	w.verify(true, "lab.writes")
+}
+
+func TestARollingRestartThroughItsTroubles(t *testing.T) {
+	w := newWorkshop(t, defaultVersion(), defaultVersion())
+	db := w.DB.Servers
+	defer w.read()()
+
+	w.run("server", "drain", fleet.Cluster, db[1].Addr).want(t, 0)
+	w.run("server", "drain", fleet.Cluster, db[2].Addr).want(t, 3, "could acknowledge")
+	must(t, db[1].Restart(w.ctx))
+	w.run("server", "drain", fleet.Cluster, db[1].Addr).want(t, 0)
+	w.run("rolling-restart", fleet.Cluster, "--command", "patch").want(t, 3, "is drained")
+	w.run("server", "undrain", fleet.Cluster, db[1].Addr).want(t, 0)
+	w.run("rolling-restart", fleet.Cluster, "--command", "fence").want(t, 3, "{donorPort}")
+
+	w.during = func(s *lab.Server) error {
+		if s == db[1] {
+			return w.replaceLeader()
+		}
+		return nil
+	}
+	w.run("rolling-restart", fleet.Cluster, "--command", "patch", "--pause-before-switchover").want(t, 8, "is unknown")
+	eventually(t, w.ctx, "the end of the command", func() (bool, string) { return db[1].Running(), "" })
+	w.run("status").want(t, 7, "drained")
+	w.run("operation", "resume").want(t, 8, "needs a confirmation")
+	w.wantRecoveries(0)
+	w.run("operation", "resume").want(t, 0, "succeeded")
+	w.wantCalls("restart db1", "restart db2", "restart db0")
+	w.wantRecoveries(1)
+	w.verify(true, "lab.writes")
+}
+
+// fill gives the cluster a table of REMORA_COPY_MB megabytes, or else of a few.
+func (w *workshop) fill() {
+	primary := w.DB.Primary()
+	size, _ := strconv.Atoi(os.Getenv("REMORA_COPY_MB"))
+	must(w.t, primary.Exec(w.ctx, "CREATE TABLE lab.large (id INT AUTO_INCREMENT PRIMARY KEY, v TEXT) CHARACTER SET ascii"))
+	for range max(size, 8) / 2 {
+		must(w.t, primary.Exec(w.ctx, "INSERT INTO lab.large (v) VALUES (REPEAT(UUID(), 200))"+
+			strings.Repeat(", (REPEAT(UUID(), 200))", 279)))
+	}
+	if primary.Flavor() == lab.MySQL {
+		must(w.t, primary.Exec(w.ctx, "GRANT CLONE_ADMIN, BACKUP_ADMIN ON *.* TO remora@`%`"))
+	}
+	must(w.t, w.CaughtUp(w.ctx))
+}
+
+// emptyServer starts a server that has only the account of root, and that restarts after a CLONE.
+func (w *workshop) emptyServer(name string) *lab.Server {
+	s, err := w.Lab.Server(w.ctx, lab.ServerOptions{Name: name, SemiSync: true})
+	must(w.t, err)
+	drop := []string{"SET sql_log_bin=0", "DROP USER remora, repl, app, monitor"}
+	if s.Flavor() == lab.MySQL {
+		drop = slices.Concat([]string{"SET GLOBAL super_read_only=0"}, drop, []string{"SET GLOBAL super_read_only=1"})
+		ended := s.Ended()
+		go func() {
+			select {
+			case <-ended:
+				_ = s.Start(w.ctx) // the test notices a server that is missing
+			case <-w.ctx.Done():
+			}
+		}()
+	}
+	must(w.t, s.Exec(w.ctx, drop...))
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.DB.Servers = append(w.DB.Servers, s)
+	for _, s := range w.DB.Servers {
+		if s.Flavor() == lab.MariaDB {
+			must(w.t, s.WriteShell(filepath.Join(w.Lab.Dir(), fmt.Sprint("ssh-", s.Port)), w.service))
+		}
+	}
+	return s
+}
+
+func (w *workshop) addCommand(s *lab.Server, more ...string) []string {
+	file := filepath.Join(w.t.TempDir(), "password")
+	must(w.t, os.WriteFile(file, []byte(lab.RootUser.Password+"\n"), 0o600))
+	return append([]string{"server", "add", fleet.Cluster, s.Addr, "--user", "root", "--password-file", file}, more...)
+}
+
+func TestAServerIsAdded(t *testing.T) {
+	w := newWorkshop(t, defaultVersion(), defaultVersion())
+	w.fill()
+	s := w.emptyServer("db3")
+	w.run("server", "add", fleet.Cluster, s.Addr).want(t, 3, "--user")
+	must(t, s.Exec(w.ctx, "SET GLOBAL server_id=1"))
+	w.run(w.addCommand(s)...).want(t, 3, "same server_id")
+	must(t, s.Exec(w.ctx, fmt.Sprint("SET GLOBAL server_id=", s.ServerID)))
+	w.run(w.addCommand(s, "--dry-run")...).want(t, 0, "copy from "+w.DB.Servers[1].Addr)
+	if row, err := s.Row(w.ctx, "SELECT User FROM mysql.user WHERE User='remora'"); row != nil || err != nil {
+		t.Errorf("a refusal or a dry run has created an account: %v, %v", row, err)
+	}
+
+	stop := w.read()
+	w.run(w.addCommand(s)...).want(t, 0, "succeeded")
+	w.run("switchover", fleet.Cluster, "--to", s.Addr).want(t, 0)
+	stop()
+	w.verify(true, "lab.writes lab.large")
+	for n, sidecar := range w.Sidecars {
+		for _, file := range []string{sidecar.LogFile(), filepath.Join(w.DataDir(n), "raft.db")} {
+			if text, err := os.ReadFile(file); err != nil || strings.Contains(string(text), lab.RootUser.Password) {
+				t.Errorf("%s contains the password, or is missing: %v", file, err)
+			}
+		}
+	}
+}
+
+// TestFaultsDuringAnAddition runs with REMORA_LONG=1.
+func TestFaultsDuringAnAddition(t *testing.T) {
+	if os.Getenv("REMORA_LONG") == "" {
+		t.Skip("it needs REMORA_LONG=1")
+	}
+	for _, victim := range []string{"leader", "donor", "primary"} {
+		t.Run(victim, func(t *testing.T) {
+			w := newWorkshop(t, defaultVersion(), defaultVersion())
+			w.fill()
+			s := w.emptyServer("db3")
+			w.run(w.addCommand(s, "--no-wait")...).want(t, 0)
+			eventually(t, w.ctx, "the copy", func() (bool, string) {
+				p := w.operation().Progress
+				return p.Copied > 0 && p.Copied < p.Total, p.String()
+			})
+			switch victim {
+			case "leader":
+				must(t, w.replaceLeader())
+			case "donor":
+				must(t, w.DB.Servers[1].Kill())
+			default:
+				must(t, w.DB.Primary().Kill())
+			}
+			if out := w.run("operation", "show", "--wait"); out.code != 0 {
+				out.want(t, 8, "remora operation resume")
+				eventually(t, w.ctx, "a new copy", func() (bool, string) {
+					out := w.run("operation", "resume")
+					return out.code == 0, fmt.Sprint(out)
+				})
+			}
+			w.verify(victim == "leader", "lab.writes lab.large")
+		})
+	}
+}
