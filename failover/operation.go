@@ -206,7 +206,10 @@ func (o *Operation) IsOpen() bool {
 
 // Current returns the task that has begun and not ended; nil if there is none.
 func (o *Operation) Current() *Task {
-	if n := slices.IndexFunc(o.Tasks, func(t Task) bool { return t.Phase != PhaseWaiting && t.Phase != PhaseDone }); n >= 0 {
+	if n := slices.IndexFunc(o.Tasks, func(t Task) bool {
+		return t.Phase != PhaseWaiting &&
+			t.Phase != PhaseDone
+	}); n >= 0 {
 		return &o.Tasks[n]
 	}
 	return nil

@@ -94,8 +94,8 @@ func (c *Cluster) LagOf(i *topology.Instance) *topology.Duration {
 	return src.Lag
 }
 
-// DescribeBacklog says what a replica still lacks of a goal, or by how much it lags; empty if it has
-// caught up. A delayed replica only has to receive the goal.
+// DescribeBacklog says what a replica still lacks of a goal, or by how much it lags; empty if it
+// has caught up. A delayed replica only has to receive the goal.
 func (c *Cluster) DescribeBacklog(s *Server, goal gtid.Set) string {
 	has := s.Executed
 	if s.IsDelayed() {

@@ -273,7 +273,7 @@ func TestReadsAreWithdrawnBeforeAClone(t *testing.T) {
 	b := primary("a").replica("b").serving("b")
 	through := func(want ...string) {
 		t.Helper()
-		if got := routing.NodesStillReading(&b.c.Snapshot, at("b")); !slices.Equal(got, want) {
+		if got, _ := routing.NodesStillReading(&b.c.Snapshot, at("b")); !slices.Equal(got, want) {
 			t.Errorf("reads go through %v, want %v", got, want)
 		}
 	}

@@ -94,7 +94,8 @@ func Control(c *assess.Cluster, op failover.Operation, signal Signal, by string,
 	op.Tasks = slices.Clone(op.Tasks)
 	t, hasFailed := cmp.Or(op.Current(), &failover.Task{}), op.State == failover.OperationFailed
 	switch {
-	case signal == Cancel && (hasFailed || op.State == failover.OperationExpired || op.State == failover.OperationCancelled ||
+	case signal == Cancel && (hasFailed || op.State == failover.OperationExpired ||
+		op.State == failover.OperationCancelled ||
 		op.IsOpen() && op.IsCancelling && !t.Phase.DependsOnLeader() && t.Phase != failover.PhaseDraining):
 		op.State, op.Message, op.Remedy = failover.OperationCancelled, by+" has cancelled it", ""
 		if d := c.Downtime(t.Instance); d != nil && d.IsDrain() {

@@ -33,7 +33,9 @@ type Action struct {
 	IsBlocked bool
 	Change    *failover.OperationChange
 
+	// Steps are valid only as long as Primary is the primary. That does not apply to a copy.
 	Steps      []failover.Step
+	Primary    topology.Addr
 	Switchover *failover.Request
 	// Restart is the server for which the command of the operation runs.
 	Restart topology.Addr
@@ -303,7 +305,8 @@ func (t *turn) replaceData() Action {
 	return a
 }
 
-// attaching starts replication. The source is chosen only now, because the primary may have changed.
+// attaching starts replication. The source is chosen only now, because the primary may have
+// changed.
 func (t *turn) attaching() Action {
 	var steps []failover.Step
 	var no *failover.Refusal
@@ -325,7 +328,7 @@ func (t *turn) attaching() Action {
 	case len(steps) == 0:
 		return t.enter(failover.PhaseCatchingUp)
 	}
-	return Action{Activity: steps[0].String(), Steps: steps}
+	return Action{Activity: steps[0].String(), Steps: steps, Primary: t.PrimaryAddr}
 }
 
 // catchingUp waits until a replica does everything that the policy expects of it. The usual rules

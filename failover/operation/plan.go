@@ -101,10 +101,11 @@ func planRestarts(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 	if no := refuseUnhealthy(c, nil); no != nil {
 		return no
 	}
-	op.Tasks, op.Warnings = nil, append(warnings(c, servers), op.Warnings...)
+	isDue := func(i *assess.Server) bool { return op.Series == "" || i.Series != op.Series }
+	op.Tasks, op.Warnings = nil, warnings(c, xslices.Filter(servers, isDue))
 	for _, i := range servers {
 		t := failover.Task{Instance: i.Addr, Phase: failover.PhaseWaiting, Series: i.Series}
-		if op.Series != "" && i.Series == op.Series {
+		if !isDue(i) {
 			t.Phase = failover.PhaseDone
 		} else if no := refuseDrain(c, i); no != nil {
 			return no
@@ -171,7 +172,7 @@ func refuseUnhealthy(c *assess.Cluster, next *assess.Server) *failover.Refusal {
 		case !i.Fresh():
 			return refuse("stale", i.Addr, remedy, "%s is unavailable (%s)", i.Addr, i.Reach.Describe())
 		case d != nil && (i != next || !d.IsDrain()):
-			return refuse("downtime", i.Addr, fmt.Sprintf("run `remora server undrain %s %s`", c.Snapshot.Cluster,
+			return refuse("drained", i.Addr, fmt.Sprintf("run `remora server undrain %s %s`", c.Snapshot.Cluster,
 				i.Addr.ShellWord()), "%s is drained or in downtime", i.Addr)
 		case c.OperationOn(i.Addr) != nil:
 			return refuseConflict(c.OperationOn(i.Addr))
@@ -193,8 +194,7 @@ func refuseDrain(c *assess.Cluster, i *assess.Server) *failover.Refusal {
 	}
 	if have, want := spareAcknowledgers(c, i), neededAcknowledgers(c); have < want {
 		return refuse("acknowledgements", i.Addr, "first add, start or undrain another semi-sync replica",
-			"each commit waits for %s, and without %s only %s could acknowledge it", phrase.Count(want, "replica"), i.Addr,
-			phrase.Count(max(have, 0), "replica"))
+			"each commit waits for %s, and without %s too few could acknowledge it", phrase.Count(want, "replica"), i.Addr)
 	}
 	readers := xslices.Filter(c.Servers, func(o *assess.Server) bool { return c.Snapshot.Route.Serves(o.Addr) })
 	if c.Policy.Readers.Writer == policy.WriterNever && len(readers) > 0 && countWithout(c, readers, i) < 1 {

@@ -61,14 +61,15 @@ func (c *ClonePolicy) validate(bad func(key string, value any, allowed string)) 
 	if c.Timeout <= 0 {
 		bad("clone.timeout", c.Timeout, "more than 0s")
 	}
-	if unknown := (CloneOrder{Instance: "a:1", Donor: "a:1", Primary: "a:1"}).UnknownPlaceholder(c.Command); unknown != "" {
+	if unknown := (CloneOrder{Instance: "a:1", Donor: "a:1",
+		Primary: "a:1"}).UnknownPlaceholder(c.Command); unknown != "" {
 		bad("clone.command", unknown, "{cluster}, {instance}, {donor} or {primary}; the last three also accept the "+
 			"suffix Host or Port, as in {instanceHost}")
 	}
 }
 
-// UnknownPlaceholder returns the first placeholder of a command that has no value; empty if there is
-// none.
+// UnknownPlaceholder returns the first placeholder of a command that has no value; empty if there
+// is none.
 func (o CloneOrder) UnknownPlaceholder(command string) string {
 	for _, m := range clonePlaceholder.FindAllStringSubmatch(command, -1) {
 		if _, ok := o.values()[m[2]]; !ok {

@@ -152,7 +152,8 @@ func (a *app) order(ctx context.Context, f *fleet, args []string, o *orderOption
 func (a *app) operationRequest(args []string, o *orderOptions) (r api.OperationRequest, err error) {
 	r = o.OperationRequest
 	r.ID, r.By = a.newID(), a.user()
-	for to, text := range map[*topology.Addr]string{&r.To: o.to, &r.Donor: o.from, &r.Instance: strings.Join(args[1:], "")} {
+	for to, text := range map[*topology.Addr]string{&r.To: o.to, &r.Donor: o.from, &r.Instance: strings.Join(args[1:],
+		"")} {
 		if text != "" {
 			if *to, err = topology.ParseAddr(text); err != nil {
 				return r, err

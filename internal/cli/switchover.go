@@ -35,7 +35,8 @@ For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora
 			}
 			if r.Force = force; at != "" {
 				return a.order(ctx, f, args, &orderOptions{at: at, OperationRequest: api.OperationRequest{DryRun: dry,
-					Order: failover.Order{Kind: failover.ScheduledSwitchover, To: r.To, Reason: r.Reason, SwitchoverTimeout: r.Timeout}}})
+					Order: failover.Order{Kind: failover.ScheduledSwitchover, To: r.To, Reason: r.Reason,
+						SwitchoverTimeout: r.Timeout}}})
 			}
 			if dry || force {
 				reply, err := dryRun(ctx, f, args[0], r)

@@ -22,7 +22,7 @@ type Inventory struct {
 	SeesAll bool
 	// Databases are those of applications that have tables or routines.
 	Databases []string
-	// Bytes is the size of their tables and indexes, by the statistics of the server.
+	// Bytes is the size of all tables and indexes.
 	Bytes uint64
 	// Engines are the storage engines of their tables.
 	Engines []string

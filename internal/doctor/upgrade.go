@@ -57,7 +57,7 @@ var UpgradeChecks = []UpgradeCheck{
 		Query:   columnsWhere + "COLUMN_NAME IN ('manual', 'parallel', 'qualify', 'tablesample')",
 		Message: "these names become reserved words, so statements fail and can stop replication unless they quote them: NAMES"},
 	{Name: "foreign_keys", Product: "mysql", Since: "8.4", IsWarning: true,
-		Message: "the new version rejects a new foreign key to a column that is not unique, which would stop replication. " +
+		Message: "the server rejects a new foreign key to a column that is not unique, which would stop replication. " +
 			"Change no schema during the upgrade"},
 	{Name: "prepared_xa", Product: "mysql", Query: "XA RECOVER",
 		Message: "the upgrade would fail, because these XA transactions are prepared: NAMES",
@@ -65,7 +65,7 @@ var UpgradeChecks = []UpgradeCheck{
 	{Name: "removed_options", Product: "mariadb", Since: "11.4", IsWarning: true,
 		Options: []string{"date_format", "datetime_format", "innodb_change_buffer_max_size", "innodb_change_buffering",
 			"innodb_defragment", "max_tmp_tables", "time_format"},
-		Message: "the new version no longer has these options: NAMES"},
+		Message: "these options no longer exist: NAMES"},
 	{Name: "replication_tls", Product: "mariadb", Since: "11.4", IsWarning: true,
 		Message: "new replication channels and clients verify TLS by default, and refuse an older server without it. " +
 			"Existing channels and Remora's own keep their settings"},

@@ -86,10 +86,16 @@ func (e *examiner) optionalInventory(ctx context.Context, x *doctor.Inventory) {
 	}
 	configured := "SELECT VARIABLE_NAME AS name FROM performance_schema.variables_info" +
 		" WHERE VARIABLE_SOURCE NOT IN ('COMPILED', 'DYNAMIC')"
+	files := "INNODB_TABLESPACES"
 	if e.found.State.Flavor == "mariadb" {
+		files = "INNODB_SYS_TABLESPACES"
 		configured = "SELECT VARIABLE_NAME AS name FROM information_schema.SYSTEM_VARIABLES" +
 			" WHERE GLOBAL_VALUE_ORIGIN IN ('CONFIG', 'COMMAND-LINE')"
 	}
+	// The statistics of tables can be much too low.
+	rows, _ = e.session.QueryOne(ctx, "SELECT SUM(FILE_SIZE) AS size FROM information_schema."+files)
+	size, _ := strconv.ParseUint(rows.First()["size"], 10, 64)
+	x.Bytes = max(x.Bytes, size)
 	rows, _ = e.session.QueryOne(ctx, configured)
 	for _, row := range rows {
 		x.Configured = append(x.Configured, strings.ToLower(row["name"]))

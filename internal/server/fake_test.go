@@ -394,13 +394,15 @@ func (n *fakeNode) Move(_ context.Context, cluster string, r api.MoveRequest) (a
 	return api.MoveReply{Moves: r.Moves}, n.note(cluster, r)
 }
 
-func (n *fakeNode) BeginOperation(_ context.Context, cluster string, r api.OperationRequest) (failover.Operation, error) {
+func (n *fakeNode) BeginOperation(_ context.Context, cluster string, r api.OperationRequest) (failover.Operation,
+	error) {
 	return failover.Operation{Order: r.Order}, n.note(cluster, r)
 }
 
 func (n *fakeNode) Operations(string) (failover.Operations, error) { return failover.Operations{}, nil }
 
-func (n *fakeNode) ControlOperation(_ context.Context, cluster, id string, r api.ControlRequest) (failover.Operation, error) {
+func (n *fakeNode) ControlOperation(_ context.Context, cluster, id string, r api.ControlRequest) (failover.Operation,
+	error) {
 	return failover.Operation{ID: id}, n.note(cluster, r)
 }
 

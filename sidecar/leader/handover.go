@@ -225,8 +225,8 @@ func (t *Term) requiredTime(self *fitness) time.Duration {
 }
 
 // mayHandOver says whether this node may transfer the leadership now. It waits for handoverPause
-// and for a running copy, discard or restart command, because a transfer would interrupt that. If the disk of this
-// node hangs, it does not wait.
+// and for a running copy, discard or restart command, because a transfer would interrupt that. If
+// the disk of this node hangs, it does not wait.
 func (t *Term) mayHandOver(self *fitness) bool {
 	return len(self.trouble) > 0 || !time.Now().Before(*t.NextHandover) && (self.isDeaf || t.workUnderWay() == "")
 }

@@ -169,7 +169,7 @@ func (o *operations) work(ctx context.Context, id string, a *operation.Action) {
 	case a.Restart != "":
 		err = o.runCommand(ctx, op, a.Restart)
 	default:
-		results, err = o.runSteps(ctx, op, a.Steps)
+		results, err = o.runSteps(ctx, op, a.Steps, a.Primary)
 	}
 	for ctx.Err() == nil && !errors.Is(err, errRepeat) {
 		failure, op := "", o.list().Find(id)
@@ -242,8 +242,8 @@ func (o *operations) runCommand(ctx context.Context, op *failover.Operation, a t
 }
 
 // runSteps executes steps until one fails that is not optional. A cancellation ends a copy.
-func (o *operations) runSteps(ctx context.Context, op *failover.Operation, steps []failover.Step) (
-	results []failover.StepResult, err error) {
+func (o *operations) runSteps(ctx context.Context, op *failover.Operation, steps []failover.Step,
+	primary topology.Addr) (results []failover.StepResult, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Act == failover.Clone }) {
@@ -260,7 +260,7 @@ func (o *operations) runSteps(ctx context.Context, op *failover.Operation, steps
 	}
 	for _, step := range steps {
 		o.note(op.ID, func(p *failover.Progress) { p.Activity = step.String() })
-		res, err := o.runStep(ctx, step)
+		res, err := o.runStep(ctx, step, primary)
 		if errors.Is(err, errRepeat) {
 			return nil, err
 		}
@@ -275,7 +275,8 @@ func (o *operations) runSteps(ctx context.Context, op *failover.Operation, steps
 
 // runStep executes one step. A short one runs as a repair, so it does not run together with another
 // repair of the server, and a recovery cancels it.
-func (o *operations) runStep(ctx context.Context, step failover.Step) (failover.StepResult, error) {
+func (o *operations) runStep(ctx context.Context, step failover.Step, primary topology.Addr) (failover.StepResult,
+	error) {
 	if step.Act.Info().Executor == failover.ByLeader {
 		res, err := o.executor.execute(ctx, step)
 		if step.Act == failover.Clone { // the next attempt prefers another donor
@@ -283,13 +284,12 @@ func (o *operations) runStep(ctx context.Context, step failover.Step) (failover.
 		}
 		return res, err
 	}
-	writer := o.Ports.Consensus.State().Clusters[o.cluster].Route.Writer
 	stepCtx, running, err := o.repairs.beginExclusive(ctx, step)
 	if err != nil {
 		return failover.StepResult{}, errRepeat
 	}
 	defer o.repairs.finish(running)
-	if o.Ports.Consensus.State().Clusters[o.cluster].Route.Writer != writer {
+	if o.Ports.Consensus.State().Clusters[o.cluster].Route.Writer != primary {
 		return failover.StepResult{}, errRepeat
 	}
 	res, err := o.executor.execute(stepCtx, step)

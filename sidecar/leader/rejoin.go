@@ -17,8 +17,9 @@ import (
 	"github.com/remora-ha/remora/internal/ledger"
 )
 
-// Rejoin checks an operator's request, and makes it an operation. Unless the request says otherwise,
-// it waits for the end. The rejoin continues if the operator disconnects or the leader changes.
+// Rejoin checks an operator's request, and makes it an operation. Unless the request says
+// otherwise, it waits for the end. The rejoin continues if the operator disconnects or the leader
+// changes.
 func (ctl *Controller) Rejoin(ctx context.Context, r api.RejoinRequest) (api.RejoinReply, error) {
 	steps, op, err := ctl.beginRejoin(ctx, r)
 	switch {
@@ -91,7 +92,8 @@ func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (st
 // acceptRestored commits that the data of an instance are complete, because an operator confirmed
 // it after an incomplete clone. This is valid even if the instance cannot rejoin now: it may be the
 // last candidate for a promotion.
-func (ctl *Controller) acceptRestored(ctx context.Context, r api.RejoinRequest, refusal *failover.Refusal) (words string,
+func (ctl *Controller) acceptRestored(ctx context.Context, r api.RejoinRequest,
+	refusal *failover.Refusal) (words string,
 	err error) {
 	if !r.Restored || r.DryRun || refusal != nil && slices.Contains([]string{"request", "busy"}, refusal.Rule) {
 		return "", nil

@@ -424,7 +424,7 @@ func TestNoCloneStartsWithoutAPrimary(t *testing.T) {
 		fake.AdvanceTime(5 * time.Second)
 		s.set(fake.A, true)
 		fake.AdvanceTime(2 * time.Second)
-		err := d.rejoiner.cloner.clone(context.Background(), failover.Step{Act: failover.Clone, Target: fake.B,
+		err := d.executor.leaderActs[failover.Clone](context.Background(), failover.Step{Act: failover.Clone, Target: fake.B,
 			Source: fake.A})
 		if err == nil || !strings.Contains(err.Error(), "nothing was changed") || len(clonings(s.main())) != 0 {
 			t.Errorf("%v, recorded are %+v", err, clonings(s.main()))

@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -263,12 +264,13 @@ func TestARecoveryCancelsTheRepointOfARejoin(t *testing.T) {
 		step := checked(failover.Step{Act: failover.Repoint, Target: fake.C, Source: fake.A})
 		began := time.Now()
 		time.AfterFunc(time.Second, d.repairs.cancelAll)
-		if res := d.rejoiner.runStep(context.Background(), step); res.Error == "" ||
+		if res, err := d.operations.runStep(context.Background(), step, fake.A); !errors.Is(err, errRepeat) ||
 			time.Since(began) != time.Second+cancelDelay {
 			t.Errorf("after %s: %+v", time.Since(began), res)
 		}
 		s.begin(t, failover.KindFailover)
-		if res := d.rejoiner.runStep(context.Background(), step); !strings.Contains(res.Error, "a recovery is running") {
+		if res, err := d.operations.runStep(context.Background(), step, fake.A); !errors.Is(err, errRepeat) ||
+			res.Node != "" {
 			t.Errorf("in a recovery: %+v", res)
 		}
 	})

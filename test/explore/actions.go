@@ -215,6 +215,10 @@ func init() { // some of the functions read the table
 			stops | hitsClients | outOfService, removeNode},
 		"change-policy": {"remora config apply", 0, "", 0, true, degrades, changePolicy},
 		"downtime":      {"remora downtime begin", server, "", 0, true, degrades, downtime},
+		"rolling-restart": {"remora rolling-restart; ends when an operator has completed or cancelled it", 0, "", 0, true,
+			degrades, rollingRestart},
+		"replace-server": {"the replica is drained and emptied, and remora server add fills it", server, "", 0, true,
+			degrades | changesReplication, replaceServer},
 		"follow-advice": {"remora rejoin, as the findings advise", 0, "", 0, false, 0, followAdvice},
 
 		// Order and time.
@@ -239,6 +243,7 @@ func init() { // some of the functions read the table
 		"expect-same-rows": {"the server has exactly the rows of the primary", server, "", 0, false, expects,
 			expectSameRows},
 		"expect-readiness":   {"the rehearsal has this result", 0, "a level of readiness", 0, false, expects, expectReadiness},
+		"expect-operation":   {"the newest operation succeeds without help", 0, "", 0, false, expects, expectOperation},
 		"expect-no-loss":     {"the primary has all acknowledged rows", 0, "", 0, false, expects, expectNoLoss},
 		"expect-no-errors":   {"no write through this node has failed", sidecar, "", 0, false, expects, expectNoErrors},
 		"expect-no-recovery": {"no failover or switchover is recorded", 0, "", 0, false, expects, expectNoRecovery},

@@ -49,6 +49,8 @@ var (
 		{2, "reinstall", "proxy1", ""},
 		{2, "pause transfer-leader ack", "", ""},
 		{1, "downtime", "replica1 primary", ""},
+		{5, "rolling-restart", "", ""},
+		{4, "replace-server", "replica1 replica2", ""},
 		{3, "idle", "", ""},
 		{5, "kill stop freeze freeze power-off fill-disk stall-disk isolate cut-from-primary", "replica1 replica2 replicas",
 			""},
@@ -135,7 +137,7 @@ func (g generator) word(list string) string { return pick(g, strings.Split(list,
 
 func (g generator) environment() Environment {
 	e := Environment{
-		Version: pick[lab.Version](g, "mariadb", "mariadb", "mariadb", "mariadb", "mysql-8.0", "mysql-8.0", "mysql-8.4",
+		Version: pick[lab.Version](g, "mariadb", "mariadb", "mariadb", "mariadb-11.8", "mysql-8.0", "mysql-8.0", "mysql-8.4",
 			"mysql-9"),
 		Servers: pick(g, 2, 2, 3, 3, 3, 3, 3, 4, 5), Nodes: pick(g, 1, 3), Appliers: pick(g, 0, 4),
 		SemiSync: g.percent(55), FastDisks: g.percent(35), ServerDefaults: g.percent(50), DNS: g.percent(30),
@@ -146,8 +148,9 @@ func (g generator) environment() Environment {
 	e.SharedHosts = e.Nodes > 1 && g.percent(50)
 	e.OwnSemiSync = !e.SemiSync && g.percent(30)
 	e.NativePassword = e.Version == "mysql-8.0" && g.percent(40)
-	if next := map[lab.Version]lab.Version{"mysql-8.0": "mysql-8.4", "mysql-8.4": "mysql-9"}[e.Version]; g.percent(35) {
-		e.ReplicaVersion = next
+	newer := map[lab.Version]lab.Version{"mariadb": "mariadb-11.8", "mysql-8.0": "mysql-8.4", "mysql-8.4": "mysql-9"}
+	if g.percent(25) {
+		e.ReplicaVersion = newer[e.Version]
 	}
 	return e
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -410,35 +409,7 @@ func followAdvice(ctx context.Context, r *run, _ call) (undo, error) {
 	return nil, nil
 }
 
-// cloneCommand is `clone.command` for MariaDB. It asks serveClones through files, because only the
-// lab can start a server.
-func (s *site) cloneCommand() string {
-	return fmt.Sprintf("cd %s && echo {donor} {instance} >clone.new && mv clone.new clone.request && "+
-		"until test -e clone.result; do sleep 0.2; done && mv clone.result clone.old && grep -q ok clone.old", s.lab.Dir())
-}
-
-func (r *run) serveClones(ctx context.Context) {
-	file := func(suffix string) string { return filepath.Join(r.lab.Dir(), "clone."+suffix) }
-	for sleep(ctx, 200*time.Millisecond) {
-		request, err := os.ReadFile(file("request"))
-		if err != nil {
-			continue
-		}
-		donor, target, _ := strings.Cut(strings.TrimSpace(string(request)), " ")
-		result := "ok"
-		if err := errors.Join(os.Remove(file("request")), r.clone(ctx, r.serverAt(donor), r.serverAt(target))); err != nil {
-			r.note("the clone failed: %v", err)
-			result = "failed"
-		}
-		if err := errors.Join(os.WriteFile(file("new"), []byte(result), 0o600),
-			os.Rename(file("new"), file("result"))); err != nil {
-			r.note("the clone has no result: %v", err)
-		}
-	}
-}
-
-// clone does what the example in docs/how-to/incidents.md does, with a snapshot instead of
-// mariabackup.
+// clone does what packaging/tools/clone-mariadb does, with a snapshot instead of mariadb-backup.
 func (r *run) clone(ctx context.Context, donor, target *component) error {
 	if donor == nil || target == nil || r.has(donor, unusable) || r.has(target, unusable) {
 		return errors.New("a server cannot be reached")

@@ -122,7 +122,11 @@ func (rn Runner) Run(ctx context.Context, s Scenario) (result Result) {
 func (r *run) setUp(ctx context.Context, l *lab.Lab, env Environment, binary string, needs feature) (err error) {
 	bounded, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
-	if r.site, err = startSite(bounded, l, env, binary, needs); err != nil {
+	service, err := l.Service(ctx, "servers", r.serve)
+	if err != nil {
+		return err
+	}
+	if r.site, err = startSite(bounded, l, env, binary, service, needs); err != nil {
 		return fmt.Errorf("start the installation: %w", err)
 	}
 	if env.NativePassword && env.ReplicaVersion != "" { // the application cannot log in to the replicas
@@ -157,7 +161,6 @@ func (r *run) setUp(ctx context.Context, l *lab.Lab, env Environment, binary str
 			r.sample(ctx)
 		}
 	})
-	r.background.Go(func() { r.serveClones(ctx) })
 	for _, c := range r.components(server | sidecar) {
 		r.background.Go(func() { r.supervise(ctx, c) })
 	}

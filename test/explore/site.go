@@ -21,6 +21,8 @@ type site struct {
 	lab    *lab.Lab
 	env    Environment
 	binary string
+	// service is the program of the sidecars' commands.
+	service string
 
 	network  *lab.Network // nil: everything runs on loopback
 	toolHost *lab.Host
@@ -35,8 +37,8 @@ type site struct {
 }
 
 // startSite starts all processes. The features say which ones the steps need.
-func startSite(ctx context.Context, l *lab.Lab, env Environment, binary string, needs feature) (*site, error) {
-	s := &site{lab: l, env: env, binary: binary, ports: map[string][]int{}}
+func startSite(ctx context.Context, l *lab.Lab, env Environment, binary, service string, needs feature) (*site, error) {
+	s := &site{lab: l, env: env, binary: binary, service: service, ports: map[string][]int{}}
 	for i := range env.servers() {
 		s.servers = append(s.servers, &component{kind: server, index: i})
 	}
@@ -279,7 +281,7 @@ func (s *site) secretFile(name string) string { return filepath.Join(s.lab.Dir()
 
 func (s *site) startSidecars(ctx context.Context, needs feature) error {
 	err := s.lab.Exec(ctx, s.binary, "secret", "new", s.secretFile("fleet"))
-	for _, u := range []lab.User{lab.RemoraUser, lab.ReplUser, lab.AdminUser} {
+	for _, u := range []lab.User{lab.RemoraUser, lab.ReplUser, lab.AdminUser, lab.RootUser} {
 		err = errors.Join(err, os.WriteFile(s.secretFile(u.Name), []byte(u.Password), 0o600))
 	}
 	keys, keysErr := lab.PublicKeys()
@@ -350,7 +352,7 @@ lease: {file: %q}
 secret: {file: %q}
 mysql: {user: remora, password: {file: %q}, replication_user: repl, replication_password: {file: %q}, %s}
 proxysql: {admin: %q, user: admin, password: {file: %q}, drain_time: 100ms}
-commands: {clone: %q}
+commands: {clone: "%s clone {donor} {instance}", restart: "%s restart {instance}"}
 clusters:
   main:
     seeds: [%s]
@@ -358,6 +360,6 @@ clusters:
     policy: {%s}
 `, nodeName(i), strings.Join(nodes, ", "), dataDir, s.leaseFile(i), s.secretFile("fleet"),
 		s.secretFile(lab.RemoraUser.Name), s.secretFile(lab.ReplUser.Name), security, s.proxies[i].AdminAddr,
-		s.secretFile(lab.AdminUser.Name), s.cloneCommand(),
+		s.secretFile(lab.AdminUser.Name), s.service, s.service,
 		strings.Join(seeds, ", "), strings.Join(append(policy, s.env.Policy), ", "))
 }

@@ -54,7 +54,8 @@ func newWorkshop(t *testing.T, version, upgrade lab.Version) *workshop {
 		Topology: lab.Spec{Server: lab.ServerOptions{Flavor: version.Flavor(), Program: program, SemiSync: true,
 			ExtraArgs: []string{"--innodb-fast-shutdown=1"}}}}
 	if version.Flavor() == lab.MariaDB {
-		o.Policy += fmt.Sprintf("\nclone:\n  command: DONOR_SHELL=%[1]s/ssh-{donorPort} TARGET_SHELL=%[1]s/ssh-{instancePort} %[2]s",
+		o.Policy += fmt.Sprintf("\nclone:\n  command: 'DONOR_SHELL=%[1]s/ssh-{donorPort} "+
+			"TARGET_SHELL=%[1]s/ssh-{instancePort} %[2]s'",
 			l.Dir(), script)
 	}
 	w.Fleet, err = fleet.Start(ctx, l, o)
@@ -87,12 +88,14 @@ func (w *workshop) run(args ...string) output {
 	return out
 }
 
-func (w *workshop) wantCalls(want ...string) {
+// wantEachOnce checks that the command ran once for each server, and last for the first primary.
+func (w *workshop) wantEachOnce(verb string) {
 	w.t.Helper()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !slices.Equal(w.calls, want) {
-		w.t.Errorf("the commands did %q, want %q", w.calls, want)
+	want := []string{verb + " db0", verb + " db1", verb + " db2"}
+	if !slices.Equal(slices.Sorted(slices.Values(w.calls)), want) || w.calls[2] != want[0] {
+		w.t.Errorf("the commands did %q", w.calls)
 	}
 }
 
@@ -190,7 +193,7 @@ func TestARollingUpgrade(t *testing.T) {
 	w.run(upgrade...).want(t, 0, "No automatic failover is possible", "succeeded")
 	stop()
 	w.run(upgrade...).want(t, 0, "it already runs "+series)
-	w.wantCalls("upgrade db1", "upgrade db2", "upgrade db0")
+	w.wantEachOnce("upgrade")
 	w.wantRecoveries(1)
 	w.verify(true, "lab.writes")
 }
@@ -215,12 +218,14 @@ func TestARollingRestartThroughItsTroubles(t *testing.T) {
 		return nil
 	}
 	w.run("rolling-restart", fleet.Cluster, "--command", "patch", "--pause-before-switchover").want(t, 8, "is unknown")
-	eventually(t, w.ctx, "the end of the command", func() (bool, string) { return db[1].Running(), "" })
-	w.run("status").want(t, 7, "drained")
+	eventually(t, w.ctx, "the status to show the restarted server", func() (bool, string) {
+		out := remora(t, w.ctx, w.Fleet, "", "status").stdout
+		return strings.Contains(out, "stopped, drained") && strings.Contains(out, "remora operation show"), out
+	})
 	w.run("operation", "resume").want(t, 8, "needs a confirmation")
 	w.wantRecoveries(0)
 	w.run("operation", "resume").want(t, 0, "succeeded")
-	w.wantCalls("restart db1", "restart db2", "restart db0")
+	w.wantEachOnce("restart")
 	w.wantRecoveries(1)
 	w.verify(true, "lab.writes")
 }
@@ -229,7 +234,8 @@ func TestARollingRestartThroughItsTroubles(t *testing.T) {
 func (w *workshop) fill() {
 	primary := w.DB.Primary()
 	size, _ := strconv.Atoi(os.Getenv("REMORA_COPY_MB"))
-	must(w.t, primary.Exec(w.ctx, "CREATE TABLE lab.large (id INT AUTO_INCREMENT PRIMARY KEY, v TEXT) CHARACTER SET ascii"))
+	must(w.t, primary.Exec(w.ctx, "CREATE TABLE lab.large (id INT AUTO_INCREMENT PRIMARY KEY, v TEXT) CHARACTER SET "+
+		"ascii"))
 	for range max(size, 8) / 2 {
 		must(w.t, primary.Exec(w.ctx, "INSERT INTO lab.large (v) VALUES (REPEAT(UUID(), 200))"+
 			strings.Repeat(", (REPEAT(UUID(), 200))", 279)))
@@ -242,7 +248,7 @@ func (w *workshop) fill() {
 
 // emptyServer starts a server that has only the account of root, and that restarts after a CLONE.
 func (w *workshop) emptyServer(name string) *lab.Server {
-	s, err := w.Lab.Server(w.ctx, lab.ServerOptions{Name: name, SemiSync: true})
+	s, err := w.Lab.Server(w.ctx, lab.ServerOptions{Name: name, SemiSync: true, ExtraArgs: []string{"--read-only=ON"}})
 	must(w.t, err)
 	drop := []string{"SET sql_log_bin=0", "DROP USER remora, repl, app, monitor"}
 	if s.Flavor() == lab.MySQL {
@@ -282,7 +288,10 @@ func TestAServerIsAdded(t *testing.T) {
 	must(t, s.Exec(w.ctx, "SET GLOBAL server_id=1"))
 	w.run(w.addCommand(s)...).want(t, 3, "same server_id")
 	must(t, s.Exec(w.ctx, fmt.Sprint("SET GLOBAL server_id=", s.ServerID)))
-	w.run(w.addCommand(s, "--dry-run")...).want(t, 0, "copy from "+w.DB.Servers[1].Addr)
+	plan := w.run(w.addCommand(s, "--dry-run")...)
+	if plan.want(t, 0, "copy from"); strings.Contains(plan.stdout, w.DB.Primary().Addr) {
+		t.Errorf("the donor is the primary: %s", plan.stdout)
+	}
 	if row, err := s.Row(w.ctx, "SELECT User FROM mysql.user WHERE User='remora'"); row != nil || err != nil {
 		t.Errorf("a refusal or a dry run has created an account: %v, %v", row, err)
 	}
@@ -320,7 +329,7 @@ func TestFaultsDuringAnAddition(t *testing.T) {
 			case "leader":
 				must(t, w.replaceLeader())
 			case "donor":
-				must(t, w.DB.Servers[1].Kill())
+				must(t, w.DB.ByAddr(string(w.operation().Tasks[0].Donor)).Kill())
 			default:
 				must(t, w.DB.Primary().Kill())
 			}

@@ -14,14 +14,15 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// Each node is a bare Debian system with a real systemd. `make test-release` runs this test.
-func TestThePackageUnderSystemd(t *testing.T) {
+// newSystemdSite makes each node a bare Debian system with a real systemd. It also returns their
+// first processes, and two versions of the package.
+func newSystemdSite(t *testing.T) (s *site, pids, debs []string) {
+	t.Helper()
 	base, debs := os.Getenv("REMORA_DEBIAN_ROOT"), strings.Fields(os.Getenv("REMORA_DEBS"))
 	if base == "" || len(debs) != 2 {
 		t.Skip("`make test-release` runs it")
 	}
-	s := newSite(t)
-	var pids []string
+	s = newSite(t)
 	s.command = func(i int, line string) *exec.Cmd {
 		line = strings.Replace(line, "apt ", "apt --yes --no-install-recommends ", 1)
 		cmd := exec.CommandContext(s.ctx, "nsenter", "--all", "--target", pids[i], "sh", "-c", "cd /srv; "+line)
@@ -35,6 +36,12 @@ func TestThePackageUnderSystemd(t *testing.T) {
 			return strings.Contains(out, "running") || strings.Contains(out, "degraded"), out
 		})
 	}
+	return s, pids, debs
+}
+
+// `make test-release` runs this test.
+func TestThePackageUnderSystemd(t *testing.T) {
+	s, _, _ := newSystemdSite(t)
 	s.followTheTutorial()
 
 	began := time.Now()

@@ -111,7 +111,8 @@ func (mariadbEngine) initialise(ctx context.Context, mariadbd, data string) erro
 	return nil
 }
 
-// toolOf returns a program of the same version as a server: the one beside it, or else that on PATH.
+// toolOf returns a program of the same version as a server: the one beside it, or else that on
+// PATH.
 func toolOf(server, name string) (string, error) {
 	if path, err := exec.LookPath(filepath.Join(filepath.Dir(server), name)); err == nil {
 		return path, nil

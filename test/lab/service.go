@@ -25,7 +25,8 @@ until [ -e $call.result ]; do [ -d %[1]s ] && sleep 0.05 || exit 1; done
 result=$(cat $call.result && rm $call.result)
 [ -z "$result" ] || ! echo "$result"
 `, dir)
-	if err := errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, name), []byte(script), 0o755)); err != nil {
+	if err := errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, name), []byte(script),
+		0o755)); err != nil {
 		return "", err
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -69,7 +70,8 @@ func (s *Server) Upgrade(ctx context.Context, program string) error {
 	if err != nil {
 		return err
 	}
-	out, err := s.opts.Host.Output(exec.CommandContext(ctx, tool, "--no-defaults", "--host="+s.Host, fmt.Sprint("--port=", s.Port),
+	out, err := s.opts.Host.Output(exec.CommandContext(ctx, tool, "--no-defaults", "--host="+s.Host,
+		fmt.Sprint("--port=", s.Port),
 		"--user="+RootUser.Name, "--password="+RootUser.Password, "--skip-ssl", "--force"))
 	if err != nil {
 		return fmt.Errorf("mariadb-upgrade of %s: %w\n%s", s.Name, err, out)
@@ -77,15 +79,18 @@ func (s *Server) Upgrade(ctx context.Context, program string) error {
 	return nil
 }
 
-// WriteShell writes a program that runs a command line like ssh on the host of a MariaDB server. The
-// clients log in to this server, and `systemctl` calls a [Lab.Service] with the verb and the address.
+// WriteShell writes a program that runs a command line like ssh on the host of a MariaDB server.
+// The clients log in to this server, and `systemctl` calls a [Lab.Service] with the verb and the
+// address.
 func (s *Server) WriteShell(file, service string) error {
 	home := filepath.Join(s.Dir(), "shell")
 	backup, err := toolOf(s.program, "mariadb-backup")
 	return errors.Join(err, os.MkdirAll(home, 0o755),
-		os.WriteFile(filepath.Join(home, "my.cnf"), fmt.Appendf(nil, "[client]\nhost=%s\nport=%d\nuser=%s\npassword=%s\nskip-ssl\n",
-			s.Host, s.Port, RootUser.Name, RootUser.Password), 0o600),
-		os.WriteFile(filepath.Join(home, "systemctl"), fmt.Appendf(nil, "#!/bin/sh\nexec %s $1 %s\n", service, s.Addr), 0o755),
+		os.WriteFile(filepath.Join(home, "my.cnf"),
+			fmt.Appendf(nil, "[client]\nhost=%s\nport=%d\nuser=%s\npassword=%s\nskip-ssl\n",
+				s.Host, s.Port, RootUser.Name, RootUser.Password), 0o600),
+		os.WriteFile(filepath.Join(home, "systemctl"), fmt.Appendf(nil, "#!/bin/sh\nexec %s $1 %s\n", service, s.Addr),
+			0o755),
 		os.WriteFile(file, fmt.Appendf(nil, "#!/bin/sh\nMYSQL_HOME=%s PATH=%[1]s:%s:$PATH exec sh -c \"$1\"\n", home,
 			filepath.Dir(backup)), 0o755))
 }

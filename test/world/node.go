@@ -111,6 +111,10 @@ func (n *node) start() error {
 	ports.Consensus = raftPort{p.raft, p}
 	servers := acts{p, raftPort{p.raft, p}, sidecar.CheckIdentity(&ports, Cluster)}
 	ports.Adapters = func(string) leader.Adapters { return leader.Adapters{Servers: servers} }
+	if n.w.options.Restart != nil {
+		ports.Commands = restarter{p}
+		ports.Adapters = func(string) leader.Adapters { return leader.Adapters{Servers: servers, Tester: restarter{p}} }
+	}
 	p.sidecar = sidecar.New(cfg, ports, log, "world")
 	n.w.mu.Lock()
 	n.running = p

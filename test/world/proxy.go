@@ -297,6 +297,11 @@ func (x *proxyServer) abandon() {
 // read returns the current state of the proxy; the caller holds the mutex.
 func (x *proxyServer) read(route topology.Route) topology.Proxy {
 	p := topology.Proxy{Epoch: x.applied, Mode: topology.Fenced, Version: "2.7.1"}
+	for _, r := range route.Readers { // the clients of the world do not read
+		if r.Leaving {
+			p.Unused = append(p.Unused, r.Addr)
+		}
+	}
 	for _, a := range slices.Sorted(maps.Keys(x.rows)) {
 		switch st := x.rows[a]; {
 		case st == online && (p.Mode != topology.Open || p.Writer == route.Writer):

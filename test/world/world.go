@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -39,6 +40,8 @@ type Options struct {
 	// DelayBatch returns by how much the network delays the batch of a step, beyond the end of the
 	// step; 0 for the usual delivery.
 	DelayBatch func(node string, step failover.Step) time.Duration
+	// Restart is the command "restart" of the sidecars; nil: they have no commands.
+	Restart func(a topology.Addr) error
 }
 
 // timing contains all time settings. They are longer than the defaults, in proportion, because each
@@ -187,7 +190,7 @@ func (w *World) config(name string) config.Config {
 	if w.options.Share > 0 {
 		cfg.Sharding = config.Sharding{MinInstances: 0, PrimaryObservers: w.options.Share, ReplicaObservers: 1}
 	}
-	cfg.Policy = p
+	cfg.Policy, cfg.Commands = p, map[string]string{"restart": "{instance}"}
 	var seeds []topology.Addr
 	for _, s := range w.servers {
 		seeds = append(seeds, s.addr)
@@ -295,6 +298,10 @@ func (w *World) committed(p *process, cmd ledger.Command, res ledger.Result) {
 		what = "commit the route to " + string(cmd.CommitRoute.Writer)
 	case cmd.Conclude != nil:
 		what = "conclude: " + string(cmd.Conclude.Outcome)
+	case cmd.UpdateOperation != nil:
+		op := &cmd.UpdateOperation.Operation
+		task := cmp.Or(op.Current(), &failover.Task{})
+		what = fmt.Sprintf("operation %s %s %s", op.State, task.Phase, task.Instance)
 	case cmd.SetRoute != nil:
 		what = "set the route to " + string(cmd.SetRoute.Writer)
 	default:

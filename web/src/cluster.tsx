@@ -10,6 +10,7 @@ import { RecoveryTable } from './history';
 import { noCluster, useCluster } from './live';
 import { ClusterMap } from './map';
 import { Durability, Notices, Readiness, pausesOf } from './notices';
+import { Operations } from './operations';
 import { Page } from './page';
 import type { Act, Action } from './server';
 import { adviceFor } from './answer';
@@ -117,6 +118,7 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
         <Notices cluster={cluster} />
         <ClusterMap cluster={cluster} act={act} />
       </Section>
+      <Operations list={cluster.operations} />
       <div class="two">
         <Findings cluster={cluster} act={act} />
         <Changes name={name} list={history} />

@@ -46,7 +46,8 @@ export function Findings({ cluster, act }: { cluster: Cluster; act: Act }): JSX.
         {downtimes.map((downtime) => (
           <li key={downtime.instance}>
             <h3 class="st paused">
-              <Name>{downtime.instance}</Name> is in downtime until {time(downtime.until)}&nbsp;UTC
+              <Name>{downtime.instance}</Name>{' '}
+              {downtime.until ? `is in downtime until ${time(downtime.until)}\u00a0UTC` : 'is drained'}
             </h3>
             <p>
               {downtime.by && (

@@ -53,7 +53,9 @@ export function serverState(instance: Instance, cluster: Cluster): { tone: Tone;
       : instance.read_only
         ? 'read-only'
         : 'accepts writes';
-  if (downtime) return { tone: 'paused', word: 'Downtime', text: `until ${time(downtime.until)}\u00a0UTC · ${text}` };
+  if (downtime && !downtime.until) return { tone: 'paused', word: 'Drained', text };
+  if (downtime?.until)
+    return { tone: 'paused', word: 'Downtime', text: `until ${time(downtime.until)}\u00a0UTC · ${text}` };
   if (role !== 'replica') return { tone: 'warn', word: 'Not replicating', text };
   if (partly) return { tone: 'warn', word: 'Replica', text: partly };
   if (instance.io === 'connecting' && instance.sql === 'yes') return { tone: 'warn', word: 'Not connected', text };

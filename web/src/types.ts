@@ -477,6 +477,360 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/clusters/{cluster}/operations": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the long operations */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Operations"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/clusters/{cluster}/operations/add": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Add a server */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["OperationRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Operation"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/clusters/{cluster}/operations/drain": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Take a server out of service */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["OperationRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Operation"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/clusters/{cluster}/operations/rolling_restart": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Restart or upgrade all servers */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["OperationRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Operation"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/clusters/{cluster}/operations/switchover": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Schedule a switchover */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["OperationRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Operation"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/clusters/{cluster}/operations/undrain": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Return a server to service */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["OperationRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Operation"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/clusters/{cluster}/operations/{id}/control": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Pause, resume or cancel an operation */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                    id: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["ControlRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Operation"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/clusters/{cluster}/pause": {
         parameters: {
             query?: never;
@@ -2599,8 +2953,8 @@ export interface components {
             observed_writer?: components["schemas"]["ObservedWriter"];
             /** @description Rescued lists the transactions that were saved as SQL, the newest last. */
             rescued?: components["schemas"]["Rescued"][];
-            /** @description Rejoins are the rejoins that are running or have failed. */
-            rejoins?: components["schemas"]["Rejoining"][];
+            /** @description Operations are the long operations that are open, or have failed or expired recently. */
+            operations?: components["schemas"]["Operations"];
             /** @description Records are the records of the servers in the ledger. */
             records?: components["schemas"]["Records"];
             /** @description Claims are the transactions of replicas that the leader has not found on the primary yet. */
@@ -2749,6 +3103,8 @@ export interface components {
             /** @description Last is the last ended recovery, without its steps. */
             last?: components["schemas"]["Recovery"];
             downtimes: components["schemas"]["Downtime"][] | null;
+            /** @description Operations are the long operations that are open, or have failed or expired recently. */
+            operations?: components["schemas"]["Operations"];
             /** @description Paused is the pause in force. It is omitted if Remora acts automatically. */
             paused?: components["schemas"]["Paused"];
             /** @description Observed says that another tool controls the cluster. */
@@ -2797,6 +3153,13 @@ export interface components {
             version: number;
             /** @description DryRun checks the request and changes nothing. */
             dry_run?: boolean;
+            /** @description By names the person or program that made the request. */
+            by?: string;
+        };
+        /** @description ControlRequest changes the state of an operation. */
+        ControlRequest: {
+            /** @description Action is pause, resume, cancel, or repeat: resume, and run the command again. */
+            action: string;
             /** @description By names the person or program that made the request. */
             by?: string;
         };
@@ -2957,13 +3320,17 @@ export interface components {
             instance: string;
             /**
              * Format: date-time
-             * @description Until is the end of the downtime.
+             * @description Until is the end of the downtime. A drain has none.
              */
-            until: string;
+            until?: string;
             /** @description Reason is the operator's explanation. */
             reason?: string;
             /** @description By names the person or program that made the request. */
             by?: string;
+            /** @description Operation is the ID of the operation that has drained the instance. */
+            operation?: string;
+            /** @description WasStopped says that a person had stopped replication before the drain. */
+            was_stopped?: boolean;
         };
         /** @description DowntimeRequest starts a downtime of an instance, or ends it if For is zero. */
         DowntimeRequest: {
@@ -3446,6 +3813,13 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
+        /** @description Login is an account of a database server. */
+        Login: {
+            /** @description User is the name of the account. */
+            user: string;
+            /** @description Password is the password of the account. */
+            password: string;
+        };
         /** @description Loss says which transactions a recovery has lost, as far as it is known. */
         Loss: {
             /**
@@ -3671,6 +4045,139 @@ export interface components {
             /** @description Reach is the result of its last probe. */
             reach: string;
         };
+        /** @description Operation is the record of a long operation in the ledger. */
+        Operation: {
+            /** @description ID identifies the operation for people, as in "main-op3". A dry run has none. */
+            id?: string;
+            /** @description Request is the ID of the operator's request. */
+            request?: string;
+            /** @description Cluster is the name of the cluster. */
+            cluster: string;
+            /** @description Kind is the kind of operation. In a request, the route determines it. */
+            kind?: string;
+            /** @description Instance is the server to add, rejoin, drain or undrain. */
+            instance?: string;
+            /** @description Clone replaces all data of Instance with a copy (add, rejoin). */
+            clone?: boolean;
+            /** @description Donor is the server to copy. If it is empty, Remora chooses one. */
+            donor?: string;
+            /** @description Discard reverts the transactions that the primary lacks (rejoin). */
+            discard?: boolean;
+            /** @description AllowDataLoss continues if such transactions cannot be saved (rejoin). */
+            allow_data_loss?: boolean;
+            /** @description Restored confirms that the data are complete (rejoin). */
+            restored?: boolean;
+            /** @description Command names the entry of `commands` that restarts one server (rolling restart). */
+            command?: string;
+            /** @description Series is the release series to which the command upgrades, such as "8.4". */
+            series?: string;
+            /** @description PauseBeforeSwitchover pauses a rolling restart when only the primary remains. */
+            pause_before_switchover?: boolean;
+            /** @description To is the new primary of the switchover. If it is empty, Remora chooses one. */
+            to?: string;
+            /**
+             * Format: date-time
+             * @description StartAt is the time of the start. Without it, the operation starts at once.
+             */
+            start_at?: string;
+            /** @description Timeout limits each phase of a server. The default is one hour, or clone.timeout for a copy. */
+            timeout?: string;
+            /** @description SwitchoverTimeout replaces switchover.timeout of the policy. */
+            switchover_timeout?: string;
+            /**
+             * @description EndReadsAfter is how long a drain waits for sessions that still read. They get errors when the
+             *     server stops. With zero, the drain fails at Timeout instead.
+             */
+            end_reads_after?: string;
+            /** @description Reason is the operator's explanation. */
+            reason?: string;
+            /** @description By names the person or program that made the request. */
+            by?: string;
+            /** @description IsAutomatic says that the policy has asked for it. */
+            is_automatic?: boolean;
+            /** @description State is scheduled, running, paused, failed, succeeded, cancelled or expired. */
+            state: string;
+            /** @description IsCancelling says that it ends as soon as that leaves no server half done. */
+            is_cancelling?: boolean;
+            /** @description Message says why it has this state, unless that is obvious. */
+            message?: string;
+            /** @description Remedy is the next step for an operator, if it has stopped. */
+            remedy?: string;
+            /** @description Warnings are what an operator should know before the start. */
+            warnings?: string[];
+            tasks: components["schemas"]["Task"][] | null;
+            /** @description Switchover is the request ID of its last switchover. */
+            switchover?: string;
+            /** @description Steps are the last steps that it has executed on servers. */
+            steps?: components["schemas"]["StepResult"][];
+            /**
+             * Format: date-time
+             * @description StartedAt is when it started. It is omitted before its scheduled time.
+             */
+            started_at?: string;
+            /**
+             * Format: date-time
+             * @description ChangedAt is the time of the last change of this record.
+             */
+            changed_at?: string;
+            /** @description Version counts the changes of this record. */
+            version?: number;
+            /** @description Progress is what the leader is doing now. The ledger does not store it. */
+            progress?: components["schemas"]["Progress"];
+        };
+        /** @description OperationRequest asks for a long operation. */
+        OperationRequest: {
+            /** @description ID is required, except for a dry run. A request with a known ID returns that operation. */
+            id?: string;
+            /** @description Kind is the kind of operation. In a request, the route determines it. */
+            kind?: string;
+            /** @description Instance is the server to add, rejoin, drain or undrain. */
+            instance?: string;
+            /** @description Clone replaces all data of Instance with a copy (add, rejoin). */
+            clone?: boolean;
+            /** @description Donor is the server to copy. If it is empty, Remora chooses one. */
+            donor?: string;
+            /** @description Discard reverts the transactions that the primary lacks (rejoin). */
+            discard?: boolean;
+            /** @description AllowDataLoss continues if such transactions cannot be saved (rejoin). */
+            allow_data_loss?: boolean;
+            /** @description Restored confirms that the data are complete (rejoin). */
+            restored?: boolean;
+            /** @description Command names the entry of `commands` that restarts one server (rolling restart). */
+            command?: string;
+            /** @description Series is the release series to which the command upgrades, such as "8.4". */
+            series?: string;
+            /** @description PauseBeforeSwitchover pauses a rolling restart when only the primary remains. */
+            pause_before_switchover?: boolean;
+            /** @description To is the new primary of the switchover. If it is empty, Remora chooses one. */
+            to?: string;
+            /**
+             * Format: date-time
+             * @description StartAt is the time of the start. Without it, the operation starts at once.
+             */
+            start_at?: string;
+            /** @description Timeout limits each phase of a server. The default is one hour, or clone.timeout for a copy. */
+            timeout?: string;
+            /** @description SwitchoverTimeout replaces switchover.timeout of the policy. */
+            switchover_timeout?: string;
+            /**
+             * @description EndReadsAfter is how long a drain waits for sessions that still read. They get errors when the
+             *     server stops. With zero, the drain fails at Timeout instead.
+             */
+            end_reads_after?: string;
+            /** @description Reason is the operator's explanation. */
+            reason?: string;
+            /** @description By names the person or program that made the request. */
+            by?: string;
+            /** @description Login is an account with all privileges on an empty server (add). Remora does not store it. */
+            login?: components["schemas"]["Login"];
+            /** @description Force starts an upgrade in spite of obstacles that the command may remove. */
+            force?: boolean;
+            /** @description DryRun checks the request and changes nothing. */
+            dry_run?: boolean;
+        };
+        /** @description Operations are those of one cluster, the newest last. */
+        Operations: components["schemas"]["Operation"][];
         /** @description PauseReply lists the recoveries that have already started. */
         PauseReply: {
             running: string[] | null;
@@ -4034,6 +4541,22 @@ export interface components {
              */
             active?: boolean;
         };
+        /** @description Progress describes the present moment of an operation. */
+        Progress: {
+            /** @description Activity says what Remora does or waits for. */
+            activity?: string;
+            /** @description Copied is the number of bytes that a copy has transferred. */
+            copied?: number;
+            /** @description Total is the estimated size of the copy, in bytes. */
+            total?: number;
+            /** @description Remaining is the estimated time until the end of the copy. */
+            remaining?: string;
+            /**
+             * Format: date-time
+             * @description BlockedSince is since when a problem has prevented progress.
+             */
+            blocked_since?: string;
+        };
         /** @description PropertiesRequest changes the tags or the promotion rule of an instance. */
         PropertiesRequest: {
             /** @description Instance is the address of the server, as host:port. */
@@ -4266,6 +4789,8 @@ export interface components {
         };
         /** @description RejoinReply is the result of a rejoin or of a dry run. */
         RejoinReply: {
+            /** @description Operation is the ID of the operation. */
+            operation?: string;
             /** @description Plan lists the planned steps of a dry run. */
             plan?: components["schemas"]["Step"][];
             /** @description Rows is the number of row changes that a dry run would revert. */
@@ -4293,26 +4818,14 @@ export interface components {
              *     them. It ends all doubts about the instance, and accepts its present identity.
              */
             restored?: boolean;
+            /** @description Donor is the server to copy. If it is empty, Remora chooses one. */
+            donor?: string;
             /** @description By names the person or program that made the request. */
             by?: string;
             /** @description DryRun checks the request and changes nothing. */
             dry_run?: boolean;
-        };
-        /** @description Rejoining is a rejoin that is running or has failed, as far as this leader knows. */
-        Rejoining: {
-            /** @description Instance is the address of the server, as host:port. */
-            instance: string;
-            /** @description Activity describes the current step. */
-            activity: string;
-            /**
-             * Format: date-time
-             * @description Since is when the rejoin started.
-             */
-            since: string;
-            /** @description By names the person or program that made the request. */
-            by?: string;
-            /** @description Error says why the rejoin failed. It is empty while the rejoin is running. */
-            error?: string;
+            /** @description NoWait returns as soon as the operation has begun. */
+            no_wait?: boolean;
         };
         /** @description ReloadReply lists the keys that differ between the file of a node and its running configuration. */
         ReloadReply: {
@@ -4841,6 +5354,29 @@ export interface components {
              */
             unknown?: string;
         };
+        /** @description Task is the part of an operation that concerns one server. */
+        Task: {
+            /** @description Instance is the address of the server, as host:port. */
+            instance: string;
+            /**
+             * @description Phase is waiting, switching, draining, command, copying, reverting, starting, attaching,
+             *     catching_up or done.
+             */
+            phase: string;
+            /**
+             * Format: date-time
+             * @description Since is when the phase began.
+             */
+            since?: string;
+            /** @description Donor is the server from which it gets a copy. */
+            donor?: string;
+            /** @description Run is the run of the server before the command. */
+            run?: string;
+            /** @description Series is the release series of the server before the command. */
+            series?: string;
+            /** @description Goal contains the transactions that the primary had when the server began to catch up. */
+            goal?: string;
+        };
         /** @description Threads selects replication threads. */
         Threads: {
             /** @description Receiver is the IO thread. */
@@ -5185,6 +5721,8 @@ export interface components {
             readers?: string[];
             /** @description Failures are the servers of the cluster that the proxy has just failed to use. */
             failures?: components["schemas"]["TopologyServerFailure"][];
+            /** @description Unused are the readers that get no new reads, and on which no session has a connection any more. */
+            unused?: string[];
             /** @description Users are the users of the proxy whose default hostgroup belongs to the cluster, sorted. */
             users?: string[];
             /**
@@ -5765,6 +6303,7 @@ export type ClusterStatus = components['schemas']['ClusterStatus'];
 export type Config = components['schemas']['Config'];
 export type ConfigReply = components['schemas']['ConfigReply'];
 export type ConfigRequest = components['schemas']['ConfigRequest'];
+export type ControlRequest = components['schemas']['ControlRequest'];
 export type Decision = components['schemas']['Decision'];
 export type DoctorAdvice = components['schemas']['DoctorAdvice'];
 export type DoctorClusterReadiness = components['schemas']['DoctorClusterReadiness'];
@@ -5801,6 +6340,7 @@ export type KVReply = components['schemas']['KVReply'];
 export type LastRecovery = components['schemas']['LastRecovery'];
 export type LeaderReply = components['schemas']['LeaderReply'];
 export type LeaderRequest = components['schemas']['LeaderRequest'];
+export type Login = components['schemas']['Login'];
 export type Loss = components['schemas']['Loss'];
 export type LossNotice = components['schemas']['LossNotice'];
 export type LostPart = components['schemas']['LostPart'];
@@ -5818,6 +6358,9 @@ export type NodeList = components['schemas']['NodeList'];
 export type NodeStatus = components['schemas']['NodeStatus'];
 export type ObservedWriter = components['schemas']['ObservedWriter'];
 export type Observer = components['schemas']['Observer'];
+export type Operation = components['schemas']['Operation'];
+export type OperationRequest = components['schemas']['OperationRequest'];
+export type Operations = components['schemas']['Operations'];
 export type PauseReply = components['schemas']['PauseReply'];
 export type PauseRequest = components['schemas']['PauseRequest'];
 export type Paused = components['schemas']['Paused'];
@@ -5841,6 +6384,7 @@ export type PolicySemiSyncPolicy = components['schemas']['PolicySemiSyncPolicy']
 export type PolicyServerRule = components['schemas']['PolicyServerRule'];
 export type PolicySwitchover = components['schemas']['PolicySwitchover'];
 export type PrivilegedSession = components['schemas']['PrivilegedSession'];
+export type Progress = components['schemas']['Progress'];
 export type PropertiesRequest = components['schemas']['PropertiesRequest'];
 export type ProxyCount = components['schemas']['ProxyCount'];
 export type Readiness = components['schemas']['Readiness'];
@@ -5853,7 +6397,6 @@ export type Refusal = components['schemas']['Refusal'];
 export type Rehearsed = components['schemas']['Rehearsed'];
 export type RejoinReply = components['schemas']['RejoinReply'];
 export type RejoinRequest = components['schemas']['RejoinRequest'];
-export type Rejoining = components['schemas']['Rejoining'];
 export type ReloadReply = components['schemas']['ReloadReply'];
 export type RemoraEvent = components['schemas']['RemoraEvent'];
 export type RemoveRequest = components['schemas']['RemoveRequest'];
@@ -5880,6 +6423,7 @@ export type Status = components['schemas']['Status'];
 export type Step = components['schemas']['Step'];
 export type StepResult = components['schemas']['StepResult'];
 export type Stopped = components['schemas']['Stopped'];
+export type Task = components['schemas']['Task'];
 export type Threads = components['schemas']['Threads'];
 export type TokenReply = components['schemas']['TokenReply'];
 export type TokenRequest = components['schemas']['TokenRequest'];

@@ -1,0 +1,282 @@
+package world
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/sidecar"
+)
+
+// workshop is a world whose servers can be restarted by a command.
+type workshop struct {
+	*World
+	t *testing.T
+
+	restartsMu sync.Mutex
+	restarts   []topology.Addr
+	failure    error // of the command, instead of a restart
+}
+
+func inWorkshop(t *testing.T, o Options, afterStep func(w *workshop, n int, node, what string), do func(w *workshop)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		w := &workshop{t: t}
+		if o.Restart = w.restart; afterStep != nil {
+			o.AfterStep = func(n int, node, what string) { afterStep(w, n, node, what) }
+		}
+		w.World = New(o)
+		defer w.Close()
+		if err := w.Start(); err != nil {
+			t.Fatal(err)
+		}
+		w.Wait(3 * time.Second)
+		do(w)
+		w.Finish()
+		if len(w.failures) > 0 || t.Failed() {
+			t.Errorf("%q\n%s", w.failures, strings.Join(w.trace, "\n"))
+		}
+	})
+}
+
+func (w *workshop) restart(a topology.Addr) error {
+	w.restartsMu.Lock()
+	w.restarts = append(w.restarts, a)
+	failure := w.failure
+	w.restartsMu.Unlock()
+	if failure == nil {
+		w.server(a).crash(false)
+		w.Wait(2 * time.Second)
+		w.server(a).restart(false)
+	}
+	return failure
+}
+
+func (w *workshop) restarted() []topology.Addr {
+	w.restartsMu.Lock()
+	defer w.restartsMu.Unlock()
+	return slices.Clone(w.restarts)
+}
+
+// ask sends a request to the leader, as soon as there is one.
+func (w *workshop) ask(send func(context.Context, *sidecar.Sidecar) error) (err error) {
+	w.await(time.Minute, func() bool {
+		n := w.leading()
+		if err = api.ErrNotLeader; n != nil {
+			w.mu.Lock()
+			p := n.running
+			w.mu.Unlock()
+			if p != nil {
+				err = send(p.ctx, p.sidecar)
+			}
+		}
+		return err == nil || errors.As(err, new(*api.RefusedError))
+	})
+	return err
+}
+
+func (w *workshop) begin(order failover.Order) error {
+	id := fmt.Sprint(order, time.Now())
+	return w.ask(func(ctx context.Context, s *sidecar.Sidecar) error {
+		_, err := s.BeginOperation(ctx, Cluster, api.OperationRequest{ID: id, Order: order})
+		return err
+	})
+}
+
+func (w *workshop) last() (op failover.Operation) {
+	_ = w.ask(func(_ context.Context, s *sidecar.Sidecar) error {
+		list, err := s.Operations(Cluster)
+		if len(list) > 0 {
+			op = list[len(list)-1]
+		}
+		return err
+	})
+	return op
+}
+
+func (w *workshop) control(action string) error {
+	id := w.last().ID
+	return w.ask(func(ctx context.Context, s *sidecar.Sidecar) error {
+		_, err := s.ControlOperation(ctx, Cluster, id, api.ControlRequest{Action: action})
+		return err
+	})
+}
+
+// settled waits until the newest operation needs a person or has ended.
+func (w *workshop) settled(want ...failover.OperationState) (op failover.Operation) {
+	w.t.Helper()
+	w.await(15*time.Minute, func() bool {
+		op = w.last()
+		return !op.IsOpen() || op.State == failover.OperationPaused && op.Current() == nil && !op.IsCancelling
+	})
+	if !slices.Contains(want, op.State) {
+		w.t.Errorf("the operation is %+v, want %s", op, want)
+	}
+	return op
+}
+
+func (w *workshop) must(err error) {
+	w.t.Helper()
+	if err != nil {
+		w.t.Error(err)
+	}
+}
+
+// complete does what the remedies say, until the operation has succeeded.
+func (w *workshop) complete() {
+	for range 3 {
+		if w.settled(failover.OperationSucceeded, failover.OperationFailed, failover.OperationPaused).Remedy == "" {
+			break
+		}
+		if w.Wait(15 * time.Second); w.control("resume") != nil {
+			w.must(w.control("repeat"))
+		}
+	}
+	w.settled(failover.OperationSucceeded)
+	if got := w.restarted(); len(got) != len(w.servers) || len(topology.SortAddrs(slices.Clone(got))) != len(got) {
+		w.t.Errorf("the command ran for %v", got)
+	}
+}
+
+var rollingRestart = failover.Order{Kind: failover.RollingRestart, Command: "restart"}
+
+// The fault follows each commit of the operation, and each step of its switchover, in turn.
+func TestARollingRestartSurvivesAFaultInEachState(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string]func(w *workshop, node string){
+		"leader": func(w *workshop, node string) {
+			w.node(node).kill()
+			time.AfterFunc(time.Second, w.node(node).restart)
+		},
+		"primary": func(w *workshop, _ string) {
+			w.mu.Lock()
+			primary := w.server(w.checks.now.Route.Writer)
+			w.mu.Unlock()
+			primary.crash(false)
+			time.AfterFunc(10*time.Second, func() { primary.restart(false) })
+		},
+	} {
+		var struck []string
+		for step := 1; len(struck) == step-1 && !t.Failed(); step++ {
+			inWorkshop(t, Options{Seed: uint64(step), Servers: 3, SemiSync: true}, func(w *workshop, n int, node, what string) {
+				if n == step {
+					struck = append(struck, what)
+					w.event("the %s is killed after %q", name, what)
+					fault(w, node)
+				}
+			}, func(w *workshop) {
+				w.must(w.begin(rollingRestart))
+				w.complete()
+				w.Wait(11 * time.Second)
+			})
+		}
+		for _, phase := range []string{"draining", "command", "starting", "attaching", "catching_up", "switching",
+			"promote"} {
+			if !strings.Contains(strings.Join(struck, "\n"), phase) {
+				t.Errorf("the %s was never killed in the phase %s: %q", name, phase, struck)
+			}
+		}
+	}
+}
+
+func TestARollingRestartStopsAtTheFirstFailure(t *testing.T) {
+	inWorkshop(t, Options{SemiSync: true}, nil, func(w *workshop) {
+		w.failure = errors.New("it exited with code 1")
+		w.must(w.begin(rollingRestart))
+		w.settled(failover.OperationFailed)
+		if w.Wait(time.Minute); len(w.restarted()) != 1 || w.control("resume") == nil {
+			w.t.Errorf("it ran for %v, or continues although the server has not restarted", w.restarted())
+		}
+		w.failure, w.restarts = nil, nil
+		w.must(w.control("repeat"))
+		w.complete()
+	})
+}
+
+func TestPauseAndCancelLeaveNoServerStopped(t *testing.T) {
+	for action, state := range map[string]failover.OperationState{"pause": failover.OperationPaused,
+		"cancel": failover.OperationCancelled} {
+		for phase, restarts := range map[failover.Phase]int{failover.PhaseDraining: 0, failover.PhaseCommand: 1} {
+			var once sync.Once
+			inWorkshop(t, Options{SemiSync: true}, func(w *workshop, _ int, _, what string) {
+				if strings.Contains(what, string(phase)) {
+					once.Do(func() { time.AfterFunc(0, func() { w.must(w.control(action)) }) })
+				}
+			}, func(w *workshop) {
+				w.must(w.begin(rollingRestart))
+				w.settled(state)
+				w.Wait(10 * time.Second)
+				w.mu.Lock()
+				drained := w.checks.now.Downtimes
+				w.mu.Unlock()
+				if len(w.restarted()) != restarts || len(drained) > 0 {
+					w.t.Errorf("%s while %s: restarted %v, drained %v", action, phase, w.restarted(), drained)
+				}
+			})
+		}
+	}
+}
+
+func TestTwoDrainsNeverTakeTheLastAcknowledger(t *testing.T) {
+	inWorkshop(t, Options{SemiSync: true}, nil, func(w *workshop) {
+		var running sync.WaitGroup
+		for _, s := range w.servers[1:] {
+			running.Go(func() { _ = w.begin(failover.Order{Kind: failover.DrainServer, Instance: s.addr}) })
+		}
+		running.Wait()
+		w.Wait(70 * time.Second)
+		w.mu.Lock()
+		drained := w.checks.now.Downtimes
+		w.mu.Unlock()
+		if len(drained) != 1 {
+			w.t.Fatalf("drained are %v", drained)
+		}
+		if err := w.begin(failover.Order{Kind: failover.DrainServer, Instance: w.servers[0].addr}); err == nil {
+			w.t.Error("the primary is drained too")
+		}
+		for _, kind := range []failover.OperationKind{failover.DrainServer, failover.UndrainServer, failover.UndrainServer} {
+			w.must(w.begin(failover.Order{Kind: kind, Instance: drained[0].Instance}))
+			w.settled(failover.OperationSucceeded)
+		}
+	})
+}
+
+func TestAScheduledSwitchover(t *testing.T) {
+	for name, tt := range map[string]struct {
+		meanwhile func(w *workshop)
+		want      failover.OperationState
+	}{
+		"runs":         {func(*workshop) {}, failover.OperationSucceeded},
+		"is cancelled": {func(w *workshop) { w.must(w.control("cancel")) }, failover.OperationCancelled},
+		"is missed": {func(w *workshop) {
+			for _, n := range w.nodes {
+				n.kill()
+				time.AfterFunc(11*time.Minute, n.restart)
+			}
+			w.Wait(11 * time.Minute)
+		}, failover.OperationExpired},
+	} {
+		inWorkshop(t, Options{}, nil, func(w *workshop) {
+			w.must(w.begin(failover.Order{Kind: failover.ScheduledSwitchover, StartAt: time.Now().Add(20 * time.Second)}))
+			if w.Wait(10 * time.Second); w.last().State != failover.OperationScheduled {
+				w.t.Errorf("%s: before its time it is %s", name, w.last().State)
+			}
+			tt.meanwhile(w)
+			w.settled(tt.want)
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			if hasSwitched := w.checks.now.Route.Writer != w.servers[0].addr; hasSwitched != (name == "runs") {
+				w.t.Errorf("%s: the primary is %s", name, w.checks.now.Route.Writer)
+			}
+		})
+	}
+}

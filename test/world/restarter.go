@@ -1,0 +1,43 @@
+package world
+
+import (
+	"context"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/hooks"
+)
+
+// restarter gives a sidecar what a rolling restart needs: a command, and rehearsals that pass.
+type restarter struct{ p *process }
+
+// Run implements leader.Commands. The command line is the address of a server.
+func (r restarter) Run(ctx context.Context, c hooks.Command) hooks.Result {
+	if err := r.p.enter(ctx); err != nil {
+		return hooks.Result{Err: err}
+	}
+	return hooks.Result{Err: r.p.node.w.options.Restart(topology.Addr(c.Args[len(c.Args)-1]))}
+}
+
+// Test implements leader.Tester.
+func (restarter) Test(_ context.Context, a topology.Addr, _ bool) failover.ServerTest {
+	return failover.ServerTest{Instance: a, At: time.Now(), Rehearsed: failover.Rehearsed{At: time.Now()}}
+}
+
+// Login implements leader.Tester.
+func (r restarter) Login(ctx context.Context, a topology.Addr, _ bool) failover.ServerTest {
+	return r.Test(ctx, a, false)
+}
+
+// LongTransactions implements leader.Tester.
+func (restarter) LongTransactions(context.Context, topology.Addr) ([]string, error) { return nil, nil }
+
+// SessionUsers implements leader.Tester.
+func (restarter) SessionUsers(context.Context, topology.Addr) ([]string, error) { return nil, nil }
+
+// AwaitShortTransactions implements leader.Tester.
+func (restarter) AwaitShortTransactions(context.Context, topology.Addr) error { return nil }
+
+// RemembersInsertIDs implements leader.Tester.
+func (restarter) RemembersInsertIDs(context.Context, topology.Addr) (bool, error) { return false, nil }
