@@ -107,3 +107,21 @@ func TestADialogStaysOpenIfItFollowsAnotherOneAtOnce(t *testing.T) {
 	})()`)
 	p.sees("remora pause orders")
 }
+
+func TestAnOperationShowsItsProgressAndCanBePaused(t *testing.T) {
+	s := allHealthy()
+	s.clusters["orders"].Operations = failover.Operations{{ID: "orders-op3", Cluster: "orders",
+		State: failover.OperationRunning, Order: failover.Order{Kind: failover.AddServer, Instance: "db4:3306"},
+		Tasks:    []failover.Task{{Instance: "db4:3306", Phase: failover.PhaseCopying}},
+		Progress: failover.Progress{Activity: "clone db4:3306 from db2:3306", Copied: 3e9, Total: 12e9, Remaining: 240e9}}}
+	m := serve(t, s)
+	p := open(t, m, "/ui/clusters/orders", desktop)
+	p.sees("Addition of db4:3306")
+	p.sees("3.0 GB of 12.0 GB, about 4")
+	p.click("Pause…")
+	p.click("Pause the operation")
+	p.until("!document.querySelector('dialog')")
+	if done := m.requests(); !strings.HasPrefix(done, "POST /v1/clusters/orders/operations/orders-op3/control ") {
+		t.Errorf("the page sent %s", done)
+	}
+}

@@ -133,7 +133,7 @@ func (c *Cluster) TrustsHistories() bool { return c.Policy.GTID != policy.GTIDDe
 // unavailable returns what a source cannot send to a replica that continues at a position. Only the
 // default gtid mode considers that.
 func (c *Cluster) unavailable(source *Server, position gtid.Set) gtid.Set {
-	if c.Policy.GTID == policy.GTIDLastExecuted || !c.TrustsHistories() {
+	if c.Policy.GTID == policy.GTIDLastExecuted || !c.TrustsHistories() || !source.WasRead() {
 		return gtid.Set{}
 	}
 	st, purged := source.state, c.purged(source)

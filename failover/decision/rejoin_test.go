@@ -51,7 +51,7 @@ func TestPlanRejoin(t *testing.T) {
 		{"the primary is dead", saved().kill("b"), "a", discard, "refused primary"},
 		{"a server with replicas", saved().replica("d", under("a")), "a", discard, "refused replicas: a:3306 is still the replication source of d:3306"},
 		{"discard and clone in one request", saved(), "a", failover.RejoinRequest{Discard: true, Clone: true}, "refused request"},
-		{"a second request during the first", saved().rejoins("a", ""), "a", discard, "refused busy: a rejoin of a:3306 is already running (step: clone"},
+		{"a second request during the first", saved().rejoins("a", ""), "a", discard, "refused busy: the rejoin of a:3306 is already running (operation main-op1): clone"},
 		{"again after a failure", saved().rejoins("a", "no disk"), "a", discard, "save errant transactions of a:3306, revert errant transactions on a:3306"},
 	}
 	for _, tt := range tests {

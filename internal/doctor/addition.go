@@ -141,8 +141,8 @@ func (x *Addition) checkSettings(list *refusals) {
 		list.add("log_in", a, "add its public key to mysql.public_keys on each node, or verify TLS",
 			"Remora could not log in to %s after its restart: %s", a, t.SessionsRefused)
 	}
-	if n := len(t.State.Replicas); n > 0 {
-		list.add("replicas", a, "choose another server", "%s is the source of %s", a, phrase.Count(n, "replica"))
+	if t.is.HasReplicas() {
+		list.add("replicas", a, "choose another server", "other servers replicate from %s", a)
 	}
 }
 

@@ -66,6 +66,13 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 			return &BeginMoves{Cluster: p.cluster(), List: failover.MoveList{ID: "m",
 				Moves: []failover.Move{{Instance: p.addr(), Action: action}}, Replicating: []topology.Addr{p.addr()}}}
 		},
+		func() any { return &BeginOperation{Operation: p.operation()} },
+		func() any {
+			op := p.operation()
+			op.ID, op.Version = op.Cluster+"-op1", 1
+			return &UpdateOperation{failover.OperationChange{Operation: op, Undrain: p.addr(),
+				Drain: &failover.Downtime{Instance: p.addr(), Operation: op.ID}}}
+		},
 		func() any { return &EndMove{Cluster: p.cluster(), ID: "m", Error: p.pick("", "", "it failed")} },
 		func() any { return &EndManual{Cluster: p.cluster(), Instances: []topology.Addr{p.addr()}} },
 		func() any {
@@ -259,4 +266,12 @@ func clonings(c Cluster) (list []topology.Addr) {
 		}
 	}
 	return list
+}
+
+func (p *randomLog) operation() failover.Operation {
+	order := failover.Order{Kind: failover.OperationKind(p.pick("add", "drain", "rolling_restart")), Instance: p.addr(),
+		Clone: true}
+	return failover.Operation{Cluster: p.cluster(), Request: p.pick("r1", "r2"), Order: order,
+		State: failover.OperationState(p.pick("running", "running", "failed")),
+		Tasks: []failover.Task{{Instance: order.Instance, Phase: failover.PhaseWaiting}}}
 }

@@ -25,8 +25,8 @@ func (b *BeginOperation) change(s *State, c *Cluster, e entry) Result {
 	switch other := c.Operations.Conflict(&op); {
 	case c.Operations.Find(op.Request) != nil:
 		return Result{} // the client has repeated its request
-	case !op.IsOpen() || op.Request == "":
-		return refuse(RuleCommand, "the operation has ended or has no request ID")
+	case !op.IsOpen() || op.Request == "" || len(op.Tasks) == 0:
+		return refuse(RuleCommand, "the operation has ended, or has no request ID or no server")
 	case c.Observed:
 		return refuse(RuleObserved, "cluster %s is in observe mode", c.Name)
 	case other != nil:

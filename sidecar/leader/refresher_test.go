@@ -294,7 +294,7 @@ func TestARejoinUsesTheReadingsOfOtherSidecars(t *testing.T) {
 		refused("stale")
 		answers(fake.A, fake.B, fake.C)
 		f.beat()
-		if _, err := f.Rejoin(context.Background(), rejoin(false, false, false)); err != nil {
+		if _, err := f.Rejoin(context.Background(), rejoin(false, false, true)); err != nil {
 			t.Errorf("b and its primary were read when they were asked for: %v", err)
 		}
 

@@ -37,7 +37,7 @@ var rules = []rule{
 		pkg:     "failover/decision",
 		pure:    true,
 		imports: model + "failover/diagnosis failover/assess failover/plan failover/promotion failover/repair failover/moves",
-		tests:   "failover/guard failover/routing",
+		tests:   "failover/guard failover/operation failover/routing",
 	},
 	{pkg: "failover/operation", pure: true,
 		imports: model + "failover/assess failover/decision failover/moves failover/repair failover/routing"},
@@ -271,7 +271,8 @@ var rules = []rule{
 	{pkg: "test/walker", imports: model + "internal/ledger sidecar sidecar/config sidecar/leader"},
 	{
 		pkg: "test/world",
-		imports: model + "api internal/consensus internal/ledger internal/peer proxysql sidecar sidecar/config " +
+		imports: model + "api internal/consensus internal/hooks internal/ledger internal/peer proxysql sidecar " +
+			"sidecar/config " +
 			"sidecar/leader sidecar/lease sidecar/monitor sidecar/proxy " +
 			"github.com/anishathalye/porcupine github.com/hashicorp/raft",
 	},

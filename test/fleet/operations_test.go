@@ -246,23 +246,25 @@ func (w *workshop) fill() {
 	must(w.t, w.CaughtUp(w.ctx))
 }
 
-// emptyServer starts a server that has only the account of root, and that restarts after a CLONE.
-func (w *workshop) emptyServer(name string) *lab.Server {
+// unlocked surrounds statements for a read-only server.
+func (w *workshop) unlocked(statements ...string) []string {
+	if w.DB.Primary().Flavor() == lab.MariaDB {
+		return statements
+	}
+	return slices.Concat([]string{"SET GLOBAL super_read_only=0"}, statements, []string{"SET GLOBAL super_read_only=1"})
+}
+
+// emptyServer starts a server that has only the account of root. It restarts after a CLONE.
+func (w *workshop) emptyServer(name string, willBeCloned bool) *lab.Server {
 	s, err := w.Lab.Server(w.ctx, lab.ServerOptions{Name: name, SemiSync: true, ExtraArgs: []string{"--read-only=ON"}})
 	must(w.t, err)
-	drop := []string{"SET sql_log_bin=0", "DROP USER remora, repl, app, monitor"}
-	if s.Flavor() == lab.MySQL {
-		drop = slices.Concat([]string{"SET GLOBAL super_read_only=0"}, drop, []string{"SET GLOBAL super_read_only=1"})
-		ended := s.Ended()
+	must(w.t, s.Exec(w.ctx, w.unlocked("DROP USER remora, repl, app, monitor")...))
+	if ended := s.Ended(); s.Flavor() == lab.MySQL && willBeCloned {
 		go func() {
-			select {
-			case <-ended:
-				_ = s.Start(w.ctx) // the test notices a server that is missing
-			case <-w.ctx.Done():
-			}
+			<-ended
+			_ = s.Start(w.ctx) // the test notices a server that is missing
 		}()
 	}
-	must(w.t, s.Exec(w.ctx, drop...))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.DB.Servers = append(w.DB.Servers, s)
@@ -283,7 +285,7 @@ func (w *workshop) addCommand(s *lab.Server, more ...string) []string {
 func TestAServerIsAdded(t *testing.T) {
 	w := newWorkshop(t, defaultVersion(), defaultVersion())
 	w.fill()
-	s := w.emptyServer("db3")
+	s := w.emptyServer("db3", true)
 	w.run("server", "add", fleet.Cluster, s.Addr).want(t, 3, "--user")
 	must(t, s.Exec(w.ctx, "SET GLOBAL server_id=1"))
 	w.run(w.addCommand(s)...).want(t, 3, "same server_id")
@@ -297,9 +299,24 @@ func TestAServerIsAdded(t *testing.T) {
 	}
 
 	stop := w.read()
-	w.run(w.addCommand(s)...).want(t, 0, "succeeded")
+	if w.run(w.addCommand(s)...).want(t, 0, "succeeded"); t.Failed() {
+		t.FailNow()
+	}
 	w.run("switchover", fleet.Cluster, "--to", s.Addr).want(t, 0)
 	stop()
+
+	restored := w.emptyServer("db4", false)
+	must(t, restored.Exec(w.ctx, w.unlocked("CREATE DATABASE other", "CREATE TABLE other.t (id INT PRIMARY KEY)")...))
+	w.run(w.addCommand(restored)...).want(t, 3, "has data (other)", "--clone")
+	must(t, errors.Join(restored.Kill(), restored.CopyFrom(w.ctx, s), os.RemoveAll(restored.DataDir()+"/auto.cnf"),
+		restored.Start(w.ctx)))
+	if restored.Flavor() == lab.MariaDB {
+		must(t, restored.Exec(w.ctx, "SET GLOBAL gtid_slave_pos=@@gtid_binlog_pos"))
+	}
+	out := w.run("server", "add", fleet.Cluster, restored.Addr)
+	if out.want(t, 0, "succeeded"); strings.Contains(out.stderr, "copy") {
+		t.Errorf("a restored backup is copied: %s", out.stderr)
+	}
 	w.verify(true, "lab.writes lab.large")
 	for n, sidecar := range w.Sidecars {
 		for _, file := range []string{sidecar.LogFile(), filepath.Join(w.DataDir(n), "raft.db")} {
@@ -319,7 +336,7 @@ func TestFaultsDuringAnAddition(t *testing.T) {
 		t.Run(victim, func(t *testing.T) {
 			w := newWorkshop(t, defaultVersion(), defaultVersion())
 			w.fill()
-			s := w.emptyServer("db3")
+			s := w.emptyServer("db3", true)
 			w.run(w.addCommand(s, "--no-wait")...).want(t, 0)
 			eventually(t, w.ctx, "the copy", func() (bool, string) {
 				p := w.operation().Progress

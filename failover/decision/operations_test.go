@@ -1,0 +1,82 @@
+package decision_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/operation"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/routing"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+func one[T any](t *rapid.T, label string, of ...T) T { return rapid.SampledFrom(of).Draw(t, label) }
+
+// drawOperation adds an operation in any state to a case, and may drain its server.
+func drawOperation(t *rapid.T, c *failover.Case) failover.Operation {
+	a, now := one[topology.Addr](t, "server", "a:3306", "b:3306", "b:3306", "c:3306", "z:3306"), c.Snapshot.TakenAt
+	op := failover.Operation{ID: "main-op1", StartedAt: now, Order: failover.Order{Timeout: policy.Duration(time.Hour),
+		Kind: one(t, "kind", failover.AddServer, failover.RejoinServer, failover.DrainServer, failover.UndrainServer,
+			failover.RollingRestart, failover.RollingRestart, failover.RollingRestart, failover.ScheduledSwitchover)},
+		State: one(t, "state", failover.OperationRunning, failover.OperationRunning, failover.OperationPaused)}
+	phases := map[failover.OperationKind][]failover.Phase{
+		failover.AddServer:     {failover.PhaseCopying, failover.PhaseAttaching, failover.PhaseCatchingUp},
+		failover.RejoinServer:  {failover.PhaseCopying, failover.PhaseReverting, failover.PhaseAttaching},
+		failover.DrainServer:   {failover.PhaseSwitching, failover.PhaseDraining},
+		failover.UndrainServer: {failover.PhaseStarting, failover.PhaseAttaching, failover.PhaseCatchingUp},
+		failover.RollingRestart: {failover.PhaseSwitching, failover.PhaseDraining, failover.PhaseDraining,
+			failover.PhaseCommand, failover.PhaseStarting, failover.PhaseAttaching, failover.PhaseCatchingUp},
+		failover.ScheduledSwitchover: {failover.PhaseSwitching},
+	}[op.Kind]
+	op.Tasks = []failover.Task{{Instance: a, Since: now, Phase: one(t, "phase", append(phases, failover.PhaseWaiting)...)}}
+	if op.Kind != failover.RollingRestart && op.Kind != failover.ScheduledSwitchover {
+		op.Instance, op.Clone = a, op.IsRejoin() && one(t, "clone", false, true)
+	}
+	if one(t, "is drained", false, true, true) {
+		c.Downtime = []failover.Downtime{{Instance: a, Operation: op.ID}}
+	}
+	if one(t, "has no reads", false, true) {
+		c.Snapshot.Route.Readers = nil
+	}
+	c.Operations = failover.Operations{op}
+	return op
+}
+
+// No decision fails for a server without a reading, and no server is stopped that clients need.
+func TestOperationsInAnyState(t *testing.T) {
+	for restarts, round := 0, 0; restarts < 3 || round < 30; round++ {
+		rapid.Check(t, func(t *rapid.T) {
+			input := decision.DrawIncompleteCase(t)
+			now, before := input.Snapshot.TakenAt, assess.Of(input)
+			with := *input
+			op := drawOperation(t, &with)
+			operation.Plan(before, op.Order, now)
+			c := assess.Of(&with)
+			decision.Examine(c)
+			operation.Control(c, op, one(t, "signal", operation.Pause, operation.Resume, operation.Repeat, operation.Cancel), "", now)
+			a := operation.Next(c, op, now)
+			if a.HasWork() && c.Intent != nil || a.Change != nil && a.Change.Drain != nil && a.Change.Drain.Instance == c.PrimaryAddr {
+				t.Fatalf("%+v during %+v", a, c.Intent)
+			}
+			if a.Restart == "" {
+				return
+			}
+			restarts++
+			others := slices.DeleteFunc(c.Acknowledgers(c.PrimaryAddr), func(s *assess.Server) bool { return s.Addr == a.Restart })
+			if nodes, _ := routing.NodesStillReading(&c.Snapshot, a.Restart); len(nodes) > 0 || a.Restart == c.PrimaryAddr ||
+				op.Tasks[0].Phase != failover.PhaseDraining || op.State != failover.OperationRunning || c.Downtime(a.Restart) == nil ||
+				c.Policy.Durability == policy.SemiSync && len(others) < c.WaitCount(c.Primary) {
+				t.Fatalf("%s is restarted in %+v", a.Restart, op)
+			}
+		})
+		if round > 300 || t.Failed() {
+			t.Fatalf("stopped after %d restarts", restarts)
+		}
+	}
+}
