@@ -114,6 +114,8 @@ type Operation struct {
 	State OperationState `json:"state"`
 	// IsCancelling says that it ends as soon as that leaves no server half done.
 	IsCancelling bool `json:"is_cancelling,omitempty"`
+	// IsInterrupted says that it has failed because the result of its work is unknown.
+	IsInterrupted bool `json:"is_interrupted,omitempty"`
 	// Message says why it has this state, unless that is obvious.
 	Message string `json:"message,omitempty"`
 	// Remedy is the next step for an operator, if it has stopped.
@@ -150,7 +152,8 @@ type Task struct {
 	Run string `json:"run,omitempty"`
 	// Series is the release series of the server before the command.
 	Series string `json:"series,omitempty"`
-	// Goal contains the transactions that the primary had when the server began to catch up.
+	// Goal contains the transactions that the primary had when the server began to catch up, or
+	// when its reads had ended.
 	Goal gtid.Set `json:"goal,omitzero"`
 }
 
@@ -215,12 +218,24 @@ func (o *Operation) Current() *Task {
 	return nil
 }
 
+// IsResting says that the operation is paused, and changes nothing until an operator acts. A rolling
+// restart first returns its current server to service.
+func (o *Operation) IsResting() bool {
+	t := o.Current()
+	return o.State == OperationPaused && !o.IsCancelling &&
+		(t == nil || o.Kind != RollingRestart && !t.Phase.DependsOnLeader())
+}
+
 // Uses says that an open operation needs a server for itself.
 func (o *Operation) Uses(a topology.Addr) bool {
 	t := o.Current()
 	return o.IsOpen() && a != "" &&
 		(o.Instance == a || t != nil && (t.Instance == a || t.Phase == PhaseCopying && t.Donor == a))
 }
+
+// NeedsAdmin says that the operation runs a command of the configuration file, or sends a password to
+// a new server.
+func (k OperationKind) NeedsAdmin() bool { return k == AddServer || k == RollingRestart }
 
 // IsRejoin says that the operation makes a server a replica.
 func (o *Operation) IsRejoin() bool { return o.Kind == AddServer || o.Kind == RejoinServer }
@@ -241,17 +256,22 @@ type Operations []Operation
 
 // Find returns the operation with an ID, or with that of its request; nil if there is none.
 func (l Operations) Find(id string) *Operation {
-	if n := slices.IndexFunc(l, func(o Operation) bool { return id != "" && (o.ID == id || o.Request == id) }); n >= 0 {
-		return &l[n]
+	n := slices.IndexFunc(l, func(o Operation) bool { return o.ID == id })
+	if n < 0 { // a client chooses the ID of its request
+		n = slices.IndexFunc(l, func(o Operation) bool { return o.Request == id })
 	}
-	return nil
+	if n < 0 || id == "" {
+		return nil
+	}
+	return &l[n]
 }
 
 // Conflict returns an open operation that cannot run together with o; nil if there is none.
 func (l Operations) Conflict(o *Operation) *Operation {
 	t := cmp.Or(o.Current(), &Task{})
 	for n := range l {
-		if x := &l[n]; x.ID != o.ID && (x.IsOpen() && o.Repeats(x) || x.Uses(o.Instance) || x.Uses(t.Instance)) {
+		if x := &l[n]; x.ID != o.ID && (x.IsOpen() && o.Repeats(x) || x.Uses(o.Instance) || x.Uses(t.Instance) ||
+			t.Phase == PhaseCopying && x.Uses(t.Donor)) {
 			return x
 		}
 	}

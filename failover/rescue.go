@@ -97,6 +97,9 @@ type Cloning struct {
 	Donor topology.Addr `json:"donor"`
 	// Since is when the clone started.
 	Since time.Time `json:"since"`
+	// AwaitsOperator says that the policy must not repeat the clone. An operator has cancelled it, or
+	// its command may still be running.
+	AwaitsOperator bool `json:"awaits_operator,omitempty"`
 }
 
 // RejoinRequest asks to make an instance a replica of the primary again.

@@ -101,9 +101,9 @@ func (c *Cluster) DescribeBacklog(s *Server, goal gtid.Set) string {
 	if s.IsDelayed() {
 		has = s.Received
 	}
-	missing := goal.Intersect(c.Primary.Executed.set).Subtract(has.set).Count()
+	missing := c.CountMissing(has, goal)
 	switch lag, isKnown := c.staleness(s); {
-	case missing > 0 && c.UsesGTID && c.TrustsHistories():
+	case missing > 0:
 		return phrase.Count(missing, "transaction") + " left"
 	case !isKnown:
 		return "its lag is not known yet"
@@ -111,4 +111,13 @@ func (c *Cluster) DescribeBacklog(s *Server, goal gtid.Set) string {
 		return "its lag is " + phrase.Duration(lag)
 	}
 	return ""
+}
+
+// CountMissing counts the transactions of a goal that the primary has and a history lacks. It returns
+// zero if GTIDs prove nothing in this cluster.
+func (c *Cluster) CountMissing(has History, goal gtid.Set) uint64 {
+	if !c.UsesGTID || !c.TrustsHistories() {
+		return 0
+	}
+	return goal.Intersect(c.Primary.Executed.set).Subtract(has.set).Count()
 }

@@ -35,6 +35,9 @@ func drawOperation(t *rapid.T, c *failover.Case) failover.Operation {
 		failover.ScheduledSwitchover: {failover.PhaseSwitching},
 	}[op.Kind]
 	op.Tasks = []failover.Task{{Instance: a, Since: now, Phase: one(t, "phase", append(phases, failover.PhaseWaiting)...)}}
+	if p := assess.Of(c).Primary; p.WasRead() && one(t, "has a goal", false, true, true) {
+		op.Tasks[0].Goal = p.Executed.Set()
+	}
 	if op.Kind != failover.RollingRestart && op.Kind != failover.ScheduledSwitchover {
 		op.Instance, op.Clone = a, op.IsRejoin() && one(t, "clone", false, true)
 	}

@@ -97,11 +97,7 @@ func Control(c *assess.Cluster, op failover.Operation, signal Signal, by string,
 	case signal == Cancel && (hasFailed || op.State == failover.OperationExpired ||
 		op.State == failover.OperationCancelled ||
 		op.IsOpen() && op.IsCancelling && !t.Phase.DependsOnLeader() && t.Phase != failover.PhaseDraining):
-		op.State, op.Message, op.Remedy = failover.OperationCancelled, by+" has cancelled it", ""
-		if d := c.Downtime(t.Instance); d != nil && d.IsDrain() {
-			op.Remedy = fmt.Sprintf("%s is still drained; run `remora server undrain %s %s`", t.Instance, op.Cluster,
-				t.Instance.ShellWord())
-		}
+		return cancelled(c, op, by+" has cancelled it"), nil
 	case !op.IsOpen() && (!hasFailed || signal == Pause):
 		return op, refuse("ended", "", "start a new operation", "%s has ended: %s", &op, op.State)
 	case signal == Cancel:
@@ -112,6 +108,16 @@ func Control(c *assess.Cluster, op failover.Operation, signal Signal, by string,
 		return resume(c, op, signal == Repeat, now)
 	}
 	return op, nil
+}
+
+func cancelled(c *assess.Cluster, op failover.Operation, why string) failover.Operation {
+	op.State, op.Message, op.Remedy = failover.OperationCancelled, why, ""
+	t := cmp.Or(op.Current(), &failover.Task{})
+	if d := c.Downtime(t.Instance); d != nil && d.IsDrain() {
+		op.Remedy = fmt.Sprintf("%s is still drained; run `remora server undrain %s %s`", t.Instance, op.Cluster,
+			t.Instance.ShellWord())
+	}
+	return op
 }
 
 func resume(c *assess.Cluster, op failover.Operation, repeats bool, now time.Time) (failover.Operation,
@@ -135,7 +141,7 @@ func resume(c *assess.Cluster, op failover.Operation, repeats bool, now time.Tim
 	case t.Phase == failover.PhaseSwitching, t.Phase.DependsOnLeader():
 		t.Phase = failover.PhaseWaiting
 	}
-	t.Since, t.Goal = now, gtid.Set{}
+	t.Since, t.Goal, op.IsInterrupted = now, gtid.Set{}, false
 	op.State, op.IsCancelling, op.Message, op.Remedy = failover.OperationRunning, false, "", ""
 	if op.StartedAt.IsZero() {
 		op.State = failover.OperationScheduled

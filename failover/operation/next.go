@@ -115,7 +115,10 @@ func (t *turn) scheduled() Action {
 	}
 	switch {
 	case t.now.Sub(t.op.StartAt) > StartWindow:
-		why := cmp.Or(no, &failover.Refusal{Message: "no leader was available"}).Message
+		why := "no leader was available"
+		if no != nil && t.op.Progress.Activity != "" { // otherwise this leader is new
+			why = no.Message
+		}
 		t.op.State, t.op.Remedy = failover.OperationExpired, "schedule it again"
 		t.op.Message = fmt.Sprintf("it could not start within %s after its time: %s", phrase.Duration(StartWindow), why)
 		return t.commit()
@@ -130,7 +133,7 @@ func (t *turn) scheduled() Action {
 func (t *turn) paused() Action {
 	switch {
 	case t.task != nil && (t.task.Phase == failover.PhaseDraining || t.task.Phase == failover.PhaseSwitching &&
-		t.Intent == nil && t.server == t.Primary):
+		t.Intent == nil && (t.server == t.Primary || t.op.Kind == failover.RollingRestart)):
 		return t.withdraw()
 	case t.op.IsCancelling:
 		t.op.State = failover.OperationCancelled
@@ -139,10 +142,20 @@ func (t *turn) paused() Action {
 	return Action{}
 }
 
-// withdraw returns a server to service that this operation has drained, and that was not stopped.
+// withdraw returns a server to service that this operation has drained, and that was not stopped. If
+// the command was about to be repeated, the server may be half upgraded, and stays drained.
 func (t *turn) withdraw() Action {
+	d := t.Downtime(t.task.Instance)
+	if t.task.Run != "" && d != nil {
+		t.task.Phase = failover.PhaseCommand
+		if t.op = failed(t.op, "the command was not repeated"+phrase.Colon(t.op.Message)); t.op.IsCancelling {
+			t.op = cancelled(t.Cluster, t.op, t.op.Message)
+		}
+		return t.commit()
+	}
+	t.task.Run = ""
 	a := t.enter(failover.PhaseWaiting)
-	if d := t.Downtime(t.task.Instance); d != nil && d.Operation == t.op.ID {
+	if d != nil && d.Operation == t.op.ID {
 		a.Change.Undrain = d.Instance
 	}
 	return a
@@ -175,12 +188,7 @@ func (t *turn) begin() Action {
 }
 
 func (t *turn) drain() Action {
-	if t.op.Kind == failover.RollingRestart {
-		if no := refuseUnhealthy(t.Cluster, t.server); no != nil {
-			return t.blocked(no)
-		}
-	}
-	switch no := refuseDrain(t.Cluster, t.server); {
+	switch no := t.refuseStop(); {
 	case no != nil:
 		return t.blocked(no)
 	case t.server == t.Primary:
@@ -192,6 +200,16 @@ func (t *turn) drain() Action {
 			Reason: cmp.Or(t.op.Reason, t.op.String()), WasStopped: t.server.Record.Held.Any()}
 	}
 	return a
+}
+
+// refuseStop says why the server must not be stopped now.
+func (t *turn) refuseStop() *failover.Refusal {
+	if t.op.Kind == failover.RollingRestart {
+		if no := refuseUnhealthy(t.Cluster, t.server); no != nil {
+			return no
+		}
+	}
+	return refuseDrain(t.Cluster, t.server)
 }
 
 func (t *turn) switchOver() Action {
@@ -211,7 +229,8 @@ func (t *turn) switchOver() Action {
 // switching repeats the request until the primary has changed. Its ID prevents a second switchover.
 func (t *turn) switching() Action {
 	switch {
-	case t.server != t.Primary && t.op.Kind == failover.ScheduledSwitchover:
+	case t.server != t.Primary && t.op.Kind == failover.ScheduledSwitchover &&
+		cmp.Or(t.op.To, t.PrimaryAddr) == t.PrimaryAddr:
 		return t.enter(failover.PhaseDone)
 	case t.server != t.Primary:
 		return t.enter(failover.PhaseWaiting)
@@ -227,7 +246,7 @@ func (t *turn) draining() Action {
 	if t.server == t.Primary || t.Downtime(a) == nil {
 		return t.withdraw()
 	}
-	if no := refuseDrain(t.Cluster, t.server); no != nil {
+	if no := t.refuseStop(); no != nil {
 		return t.blocked(no)
 	}
 	nodes, hasNewReads := routing.NodesStillReading(&t.Snapshot, a)
@@ -235,7 +254,12 @@ func (t *turn) draining() Action {
 		return t.await("end these sessions, or repeat the command with --end-reads-after",
 			"the reads on %s to end (ProxySQL on %s)", a, phrase.List(nodes))
 	}
-	if t.op.Kind == failover.DrainServer {
+	switch {
+	case neededAcknowledgers(t.Cluster) > 0 && t.setsGoal():
+		return t.commit()
+	case !hasReceivers(t.Cluster, t.server, t.task.Goal):
+		return t.await("find out why they are slow", "other replicas to receive the commits that %s has acknowledged", a)
+	case t.op.Kind == failover.DrainServer:
 		return t.enter(failover.PhaseDone)
 	}
 	t.task.Run = cmp.Or(t.server.Run(), t.server.Record.Run)
@@ -250,6 +274,7 @@ func (t *turn) interrupted() Action {
 	if t.task.Phase == failover.PhaseCopying && t.Policy.Clone.Command == "" {
 		return t.enter(failover.PhaseWaiting)
 	}
+	t.op.IsInterrupted = true
 	t.op = failed(t.op, "the leader changed, so the result of "+describeWork(&t.op)+" is unknown")
 	return t.commit()
 }
@@ -269,7 +294,7 @@ func (t *turn) starting() Action {
 		t.op.Remedy = fmt.Sprintf("run `remora operation cancel %s`, and start again with --upgrade-to %s", t.op.ID, i.Series)
 	}
 	d, next := t.Downtime(i.Addr), failover.PhaseAttaching
-	if i == t.Primary || d != nil && d.WasStopped && !i.Replicates() {
+	if i == t.Primary || !i.Replicates() && (d != nil && d.WasStopped || d == nil && i.Record.Held.Any()) {
 		next = failover.PhaseDone
 		t.op.Warnings = append(slices.Clone(t.op.Warnings), phrase.When(i != t.Primary,
 			"Replication on %s stays stopped, because somebody had stopped it before the drain.", i.Addr))
@@ -288,7 +313,10 @@ func (t *turn) replaceData() Action {
 		return t.enter(failover.PhaseAttaching)
 	}
 	steps, no := planRejoin(t.Cluster, &t.op)
-	if no != nil {
+	switch {
+	case no != nil && no.Rule == "contained": // the last leader has completed the copy
+		return t.enter(failover.PhaseAttaching)
+	case no != nil:
 		return t.blocked(no)
 	}
 	last := steps[len(steps)-1]
@@ -341,23 +369,41 @@ func (t *turn) catchingUp() Action {
 	if no := t.refuseBroken(); no != nil {
 		return t.blocked(no)
 	}
-	if t.task.Goal.Empty() && !t.Primary.Executed.Empty() {
-		t.task.Goal = t.Primary.Executed.Set()
+	if slices.ContainsFunc(t.Between(i), (*assess.Server).IsDelayed) { // it is meant to be behind
+		return t.enter(failover.PhaseDone)
+	}
+	if t.setsGoal() {
 		return t.commit()
 	}
 	if behind := t.DescribeBacklog(i, t.task.Goal); behind != "" {
 		return t.await("wait, or find out why the replica is slow", "%s to catch up: %s", i.Addr, behind)
 	}
-	no := t.refuseUntested()
+	no := refuseUntested(t.Cluster, i)
 	test := t.LastTest(i.Addr)
 	if test == nil || t.Snapshot.TakenAt.Sub(test.At) > t.now.Sub(t.task.Since) ||
 		no != nil && t.Snapshot.TakenAt.Sub(test.At) > retestAfter {
-		return Action{Activity: "testing " + string(i.Addr), Rehearse: i.Addr, IsBlocked: no != nil}
+		a := t.await("see `remora doctor`", "the rehearsal of %s", i.Addr)
+		if no != nil {
+			a = t.blocked(no)
+		}
+		if a.Change == nil {
+			a.Rehearse = i.Addr
+		}
+		return a
 	}
 	if no = cmp.Or(no, t.refuseUnused()); no != nil {
 		return t.blocked(no)
 	}
 	return t.enter(failover.PhaseDone)
+}
+
+// setsGoal notes what the primary has now, unless the task has a goal.
+func (t *turn) setsGoal() bool {
+	if !t.task.Goal.Empty() || t.Primary.Executed.Empty() {
+		return false
+	}
+	t.task.Goal = t.Primary.Executed.Set()
+	return true
 }
 
 const seeStatus = "see `remora status`"
@@ -381,12 +427,11 @@ func (t *turn) refuseBroken() *failover.Refusal {
 }
 
 // refuseUntested returns what the rehearsal has found on the server.
-func (t *turn) refuseUntested() *failover.Refusal {
-	i := t.server
-	if list := t.WhyStepsFail(i); len(list) > 0 {
+func refuseUntested(c *assess.Cluster, i *assess.Server) *failover.Refusal {
+	if list := c.WhyStepsFail(i); len(list) > 0 {
 		return &list[0]
 	}
-	if why := t.DescribeRefusedUsers(i.Addr); why != "" {
+	if why := c.DescribeRefusedUsers(i.Addr); why != "" {
 		return refuse("users", i.Addr, "correct these accounts, or load their authentication plugin", "%s", why)
 	}
 	if i.Unread != "" {
@@ -398,7 +443,7 @@ func (t *turn) refuseUntested() *failover.Refusal {
 // refuseUnused says that the server does not yet acknowledge or serve reads, although it should.
 func (t *turn) refuseUnused() *failover.Refusal {
 	i := t.server
-	acknowledges := t.Policy.Durability == policy.SemiSync && !i.IsDelayed() && i.ChannelTo(t.PrimaryAddr) != nil
+	acknowledges := t.Policy.Durability == policy.SemiSync && i.CanAcknowledge() && i.ChannelTo(t.PrimaryAddr) != nil
 	switch {
 	case acknowledges && (i.Acknowledges(t.PrimaryAddr).Answer != assess.Yes || i.Record.Acks.Discarded != nil):
 		return refuse("acknowledgements", i.Addr, "see `remora doctor`", "%s does not acknowledge commits yet", i.Addr)

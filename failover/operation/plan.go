@@ -16,6 +16,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
@@ -115,6 +116,10 @@ func planRestarts(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 				return no
 			}
 		}
+		if no := refuseUntested(c, i); no != nil && isDue(i) {
+			op.Warnings = append(op.Warnings, fmt.Sprintf("The operation will stop after %s, unless the command corrects "+
+				"this: %s", i.Addr, phrase.Sentence(no.Message)))
+		}
 		op.Tasks = append(op.Tasks, t)
 	}
 	return nil
@@ -160,8 +165,8 @@ func without(c *assess.Cluster, op *failover.Operation) *assess.Cluster {
 	})
 }
 
-// refuseUnhealthy requires that all servers work. Only a stop of replication on `next` is accepted,
-// because an old primary may be unable to follow the upgraded one.
+// refuseUnhealthy requires that all servers work, except for `next` if that is drained. It also accepts
+// a stop of replication on `next`, because an old primary may be unable to follow the upgraded one.
 func refuseUnhealthy(c *assess.Cluster, next *assess.Server) *failover.Refusal {
 	const remedy = "repair the cluster first; see `remora status`"
 	if no := c.RefuseInactive(); no != nil {
@@ -169,9 +174,10 @@ func refuseUnhealthy(c *assess.Cluster, next *assess.Server) *failover.Refusal {
 	}
 	for _, i := range c.Servers {
 		switch d := c.Downtime(i.Addr); {
+		case i == next && d != nil && d.IsDrain():
 		case !i.Fresh():
 			return refuse("stale", i.Addr, remedy, "%s is unavailable (%s)", i.Addr, i.Reach.Describe())
-		case d != nil && (i != next || !d.IsDrain()):
+		case d != nil:
 			return refuse("drained", i.Addr, fmt.Sprintf("run `remora server undrain %s %s`", c.Snapshot.Cluster,
 				i.Addr.ShellWord()), "%s is drained or in downtime", i.Addr)
 		case c.OperationOn(i.Addr) != nil:
@@ -212,6 +218,14 @@ func neededAcknowledgers(c *assess.Cluster) int {
 		return max(1, commits.Required)
 	}
 	return -1
+}
+
+// hasReceivers says that enough of the other acknowledging replicas have received some transactions.
+// Otherwise commits would wait for them after the stop of a server.
+func hasReceivers(c *assess.Cluster, i *assess.Server, goal gtid.Set) bool {
+	return countWithout(c, xslices.Filter(c.Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool {
+		return c.CountMissing(o.Received, goal) == 0
+	}), i) >= neededAcknowledgers(c)
 }
 
 func spareAcknowledgers(c *assess.Cluster, i *assess.Server) int {

@@ -33,7 +33,8 @@ func otherFlavor(s *selection, x *Candidate) string {
 }
 
 func beingRejoined(s *selection, x *Candidate) string {
-	return phrase.When(s.ActiveRejoin(x.Addr) != nil, "Remora is rejoining %s to the cluster", x.Addr)
+	op := s.ActiveRejoin(x.Addr)
+	return phrase.When(op != nil && !op.IsResting(), "Remora is rejoining %s to the cluster", x.Addr)
 }
 
 func mustNot(_ *selection, x *Candidate) string {

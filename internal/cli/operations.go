@@ -133,7 +133,7 @@ func (a *app) followOperation(ctx context.Context, f *fleet, cluster, id string)
 	for answered := time.Now(); ; {
 		list, err := f.ask("operation "+id).Operations(ctx, cluster)
 		if op := list.Find(id); op != nil {
-			if answered = time.Now(); hasSettled(op) {
+			if answered = time.Now(); !op.IsOpen() || op.IsResting() {
 				return a.conclude(op)
 			}
 			if key := phrase.WithoutDurations(withoutDigits(op.Progress.String())) + phases(op); op.Progress.Activity != "" &&
@@ -147,13 +147,6 @@ func (a *app) followOperation(ctx context.Context, f *fleet, cluster, id string)
 				"operation show %[1]s --wait`", id)))
 		}
 	}
-}
-
-// hasSettled says that nothing more happens without a person.
-func hasSettled(op *failover.Operation) bool {
-	t := op.Current()
-	return !op.IsOpen() || op.State == failover.OperationPaused && !op.IsCancelling &&
-		(t == nil || op.Kind != failover.RollingRestart && !t.Phase.DependsOnLeader())
 }
 
 func (a *app) conclude(op *failover.Operation) error {

@@ -161,8 +161,10 @@ func (x *Addition) whyNoBackup() string {
 	return ""
 }
 
-// slowCopy is the speed in bytes per second that Remora assumes for a copy with its catch-up.
-const slowCopy = 10e6
+// CopyTime returns how long a slow copy takes with its catch-up: a minute, and a second for 10 MB.
+func (x *Inventory) CopyTime() time.Duration {
+	return time.Minute + time.Duration(min(x.Bytes/10e6, 1e8))*time.Second
+}
 
 // CheckCopy compares the server with its donor. Call [Addition.CheckTarget] first.
 func (x *Addition) CheckCopy(donor Server) (warnings []string, _ []failover.Refusal) {
@@ -184,7 +186,7 @@ func (x *Addition) CheckCopy(donor Server) (warnings []string, _ []failover.Refu
 	if days, _ := strconv.ParseFloat(x.Primary.Variables["expire_logs_days"], 64); kept == 0 {
 		kept = days * 24 * 3600
 	}
-	if needed := 60 + float64(from.Inventory.Bytes)/slowCopy; kept > 0 && kept < needed {
+	if needed := from.Inventory.CopyTime().Seconds(); kept > 0 && kept < needed {
 		seconds := func(n float64) string { return phrase.Duration(time.Duration(min(n, 1e9)) * time.Second) }
 		list.add("retention", x.Primary.Addr, fmt.Sprintf("raise binlog_expire_logs_seconds to at least %.0f on all "+
 			"servers", needed+1), "primary %s keeps its binary logs for %s, but a copy of %s may take %s", x.Primary.Addr,
@@ -210,6 +212,11 @@ func (x *Addition) compareWith(from *Server, list *refusals) {
 			return name == "clone" // Remora installs it
 		})
 		same = append(same, "character_set_server", "collation_server", "innodb_data_file_path")
+		for _, s := range []*Server{t, from} {
+			if size, err := strconv.Atoi(s.Variables["max_allowed_packet"]); err == nil && size < 2<<20 {
+				list.add("settings", s.Addr, "raise it", "CLONE needs a max_allowed_packet of 2 MB on %s", s.Addr)
+			}
+		}
 	}
 	for _, name := range needed {
 		if _, isActive := t.Inventory.Plugins[name]; !isActive {

@@ -104,6 +104,11 @@ func (d *EndDowntime) change(s *State, c *Cluster, e entry) Result {
 	if len(kept) == len(c.Downtimes) {
 		return refuse(RuleDone, "%s is not in downtime", d.Instance)
 	}
+	for _, op := range c.Operations {
+		if t := op.Current(); op.IsOpen() && t != nil && t.Instance == d.Instance && t.Phase == failover.PhaseCommand {
+			return refuse(RuleInUse, "operation %s is restarting %s", op.ID, d.Instance)
+		}
+	}
 	c.Downtimes = kept
 	s.note(e, changed(event.DowntimeEnded, c.Name, d.Instance, "", "Ended the downtime for %s.", d.Instance))
 	return Result{}

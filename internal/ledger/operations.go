@@ -83,6 +83,12 @@ func (u *UpdateOperation) change(s *State, c *Cluster, e entry) Result {
 	if u.Undrain != "" {
 		c.Downtimes = without(c.Downtimes, u.Undrain)
 	}
+	if x := c.Records.Of(op.Instance).Cloning; x != nil && op.IsRejoin() {
+		c.Records = c.Records.With(op.Instance, func(r *failover.Record) {
+			r.Cloning = &failover.Cloning{Donor: x.Donor, Since: x.Since,
+				AwaitsOperator: op.IsInterrupted || op.State == failover.OperationCancelled}
+		})
+	}
 	s.storeOperation(c, e, op)
 	return Result{}
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
@@ -45,8 +46,11 @@ func (s *Servers) Inventory(ctx context.Context, addr topology.Addr, login *Logi
 	return found
 }
 
-// maxSamples limits the objects that one check of an upgrade names.
-const maxSamples = 10
+// These limit the objects that one check of an upgrade names, and the bytes of a name.
+const (
+	maxSamples      = 10
+	maxSampleLength = 200
+)
 
 func (e *examiner) inventory(ctx context.Context) (failure error) {
 	read := func(query string) sqltext.Result {
@@ -107,7 +111,8 @@ func (e *examiner) optionalInventory(ctx context.Context, x *doctor.Inventory) {
 		if rows, err := e.session.QueryOne(ctx, check.Query); err == nil {
 			x.Samples[check.Name] = nil
 			for _, row := range rows[:min(len(rows), maxSamples)] {
-				x.Samples[check.Name] = append(x.Samples[check.Name], strconv.QuoteToASCII(row.Get("name", "data")))
+				name := phrase.Clip(row.Get("name", "data"), maxSampleLength)
+				x.Samples[check.Name] = append(x.Samples[check.Name], strconv.QuoteToASCII(name))
 			}
 		}
 	}
@@ -126,6 +131,9 @@ func (s *Servers) CreateAccount(ctx context.Context, addr topology.Addr, login L
 		}
 		if !a.mayReceivePasswords() {
 			return a.failed("%w", errPasswordNeeded)
+		}
+		if !strings.HasPrefix(name, sqltext.Quote(s.cfg.current().User)+"@") {
+			return a.failed("the primary calls Remora's account %.100s", name)
 		}
 		var create sqltext.Builder
 		create.Add("CREATE USER %s", name)

@@ -273,12 +273,18 @@ func (s *server) clusterRoutes() []route {
 	}
 }
 
-// operationRoutes are the requests about long operations. Those that run a command of the file, or
-// send Remora's password to a new server, need the role admin.
+// operationRoutes are the requests about long operations. To resume one, a caller needs the same role
+// as to begin it.
 func (s *server) operationRoutes() []route {
 	const path = "/v1/clusters/{cluster}/operations"
-	begin := func(kind failover.OperationKind, need access.Role) route {
-		return route{"POST " + path + "/" + string(kind), need,
+	roleFor := func(kind failover.OperationKind) access.Role {
+		if kind.NeedsAdmin() {
+			return access.Admin
+		}
+		return access.Operate
+	}
+	begin := func(kind failover.OperationKind) route {
+		return route{"POST " + path + "/" + string(kind), roleFor(kind),
 			onLeader(s, func(r *http.Request, q api.OperationRequest) (any, error) {
 				q.Kind = kind
 				return s.node.BeginOperation(r.Context(), r.PathValue("cluster"), q)
@@ -288,11 +294,18 @@ func (s *server) operationRoutes() []route {
 		{"GET " + path, access.Read, onLeader(s, func(r *http.Request, _ none) (any, error) {
 			return s.node.Operations(r.PathValue("cluster"))
 		})},
-		begin(failover.AddServer, access.Admin), begin(failover.RollingRestart, access.Admin),
-		begin(failover.DrainServer, access.Operate), begin(failover.UndrainServer, access.Operate),
-		begin(failover.ScheduledSwitchover, access.Operate),
+		begin(failover.AddServer), begin(failover.RollingRestart), begin(failover.DrainServer),
+		begin(failover.UndrainServer), begin(failover.ScheduledSwitchover),
 		{"POST " + path + "/{id}/control", access.Operate,
 			onLeader(s, func(r *http.Request, q api.ControlRequest) (any, error) {
+				list, err := s.node.Operations(r.PathValue("cluster"))
+				if err != nil {
+					return nil, err
+				}
+				if op := list.Find(r.PathValue("id")); op != nil && q.Action != "pause" && q.Action != "cancel" &&
+					!callerOf(r).role.Includes(roleFor(op.Kind)) {
+					return nil, fmt.Errorf("%w: resuming %s requires the %s role", api.ErrForbidden, op, roleFor(op.Kind))
+				}
 				return s.node.ControlOperation(r.Context(), r.PathValue("cluster"), r.PathValue("id"), q)
 			})},
 	}

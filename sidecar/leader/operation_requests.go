@@ -200,7 +200,7 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 	inventory := func(a topology.Addr) doctor.Server { return o.adapters.Provisioner.Inventory(ctx, a, nil) }
 	x := doctor.Addition{Policy: c.Policy, Cluster: o.cluster, MayDeleteData: r.Clone, Target: inventory(r.Instance),
 		Primary: inventory(c.PrimaryAddr), Members: c.Servers}
-	if login := (*mysql.Login)(r.Login); x.Target.Error != "" && login != nil {
+	if login := (*mysql.Login)(r.Login); x.Target.Denied && login != nil {
 		x.Target, x.LacksAccount = o.adapters.Provisioner.Inventory(ctx, r.Instance, login), true
 		prepare = func(ctx context.Context) error {
 			return o.adapters.Provisioner.CreateAccount(ctx, r.Instance, *login, x.Primary.Account.Name)
@@ -227,7 +227,11 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 	if why := whyNoCloneCommand(o.Config.Current(), o.Ports.Consensus.State().Spec(o.cluster), step); why != "" {
 		return op, nil, []failover.Refusal{{Rule: "command", Message: why, Remedy: "then try again"}}
 	}
-	op.Warnings, refusals = x.CheckCopy(inventory(step.Source))
+	donor := inventory(step.Source)
+	if r.Timeout == 0 {
+		op.Timeout = max(op.Timeout, policy.Duration(donor.Inventory.CopyTime()))
+	}
+	op.Warnings, refusals = x.CheckCopy(donor)
 	return op, prepare, refusals
 }
 

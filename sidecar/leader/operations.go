@@ -16,6 +16,7 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // operationPoll is the time between two decisions about an operation that waits.
@@ -246,7 +247,14 @@ func (o *operations) runSteps(ctx context.Context, op *failover.Operation, steps
 	primary topology.Addr) (results []failover.StepResult, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if slices.ContainsFunc(steps, func(s failover.Step) bool { return s.Act == failover.Clone }) {
+	if clone, ok := xslices.Find(steps, func(s failover.Step) bool { return s.Act == failover.Clone }); ok {
+		defer func(began time.Time) { // the policy waits before its next attempt, and prefers another donor
+			res := failover.StepResult{Step: clone, Started: began, Took: topology.Duration(time.Since(began))}
+			if err != nil {
+				res.Error = topology.ErrorText(err)
+			}
+			o.memory.countAttempt(res, err, o.Ports.Consensus.State().Spec(o.cluster).Policy.Repair)
+		}(time.Now())
 		go func() {
 			defer cancel()
 			_ = o.awaitLedger(ctx, func(cl *ledger.Cluster) (bool, error) {
@@ -278,11 +286,7 @@ func (o *operations) runSteps(ctx context.Context, op *failover.Operation, steps
 func (o *operations) runStep(ctx context.Context, step failover.Step, primary topology.Addr) (failover.StepResult,
 	error) {
 	if step.Act.Info().Executor == failover.ByLeader {
-		res, err := o.executor.execute(ctx, step)
-		if step.Act == failover.Clone { // the next attempt prefers another donor
-			o.memory.countAttempt(res, err, o.Ports.Consensus.State().Spec(o.cluster).Policy.Repair)
-		}
-		return res, err
+		return o.executor.execute(ctx, step)
 	}
 	stepCtx, running, err := o.repairs.beginExclusive(ctx, step)
 	if err != nil {

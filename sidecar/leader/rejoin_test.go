@@ -257,18 +257,18 @@ func TestACloneByCommand(t *testing.T) {
 		if _, err := d.Rejoin(patient, rejoin(false, true, false)); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("error after the client disconnected: %v", err)
 		}
-		found("RejoinUnderWay: Remora is rejoining b:3306; the step \"clone b:3306 from a:3306\" has been running for")
+		found("RejoinUnderWay: the rejoin of b:3306 (operation main-op1) started 1m1s ago: clone b:3306 from a:3306")
 		if _, err := d.Rejoin(context.Background(), rejoin(false, true, false)); err == nil ||
-			!strings.Contains(err.Error(), "clone b:3306 from a:3306, started") {
+			!strings.Contains(err.Error(), "is already running (operation main-op1)") {
 			t.Errorf("a second one: %v", err)
 		}
 		if under := s.leading().workUnderWay(); !strings.Contains(under,
-			"b:3306 in cluster main is being rejoined (clone b:3306 from a:3306)") {
+			"operation main-op1 is working on b:3306") {
 			t.Errorf("under way is %q", under)
 		}
 		_, err := s.leading().ChooseLeader(api.LeaderRequest{})
 		if refused := (*api.RefusedError)(nil); !errors.As(err, &refused) ||
-			!strings.Contains(err.Error(), "clone b:3306 from a:3306") {
+			!strings.Contains(err.Error(), "operation main-op1") {
 			t.Errorf("handing over meanwhile: %v", err)
 		}
 		if s.leading().mayHandOver(&fitness{unreachable: []topology.Addr{fake.A}}) ||
@@ -331,6 +331,34 @@ func TestACloneByPolicy(t *testing.T) {
 	})
 }
 
+func TestThePolicyDoesNotRepeatACloneWithAnUnknownResult(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := diverged(t, func(p *policy.Policy) {
+			p.Rejoin, p.Clone.Command = policy.RejoinClone, "copy {donor} {instance}"
+		})
+		s.cfg.Discovery.Allow = []string{"*"}
+		s.answers(func(string) (hooks.Result, time.Duration) { return hooks.Result{}, time.Hour })
+		_, end := s.lead(1)
+		fake.AdvanceTime(20 * time.Second)
+		end()
+		s.lead(2)
+		fake.AdvanceTime(40 * time.Second)
+		s.want("commands", s.lines(), "copy a:3306 b:3306")
+	})
+}
+
+func TestThePolicyWaitsAfterACloneThatCouldNotStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := diverged(t, func(p *policy.Policy) { p.Rejoin, p.Clone.Command = policy.RejoinClone, "copy {donor} {instance}" })
+		s.cfg.Clusters, s.cfg.Discovery.Allow = nil, []string{"other"}
+		s.lead(1)
+		fake.AdvanceTime(20 * time.Second)
+		if n := s.main().OperationCount; n == 0 || n > 5 {
+			t.Errorf("%d operations", n)
+		}
+	})
+}
+
 // The next leader must know that the data of a server were being replaced, because the server
 // itself may still report its old transactions.
 func TestAClone(t *testing.T) {
@@ -375,7 +403,7 @@ func TestAClone(t *testing.T) {
 				fake.AdvanceTime(5 * time.Second)
 				told := slices.ContainsFunc(d.LastVerdict().Findings,
 					func(f failover.Finding) bool { return f.Code == "RejoinFailed" })
-				if whole := len(clonings(s.main())) == 0; whole != tc.whole || told == tc.whole {
+				if whole := len(clonings(s.main())) == 0; whole != tc.whole || told != (err != nil) {
 					t.Errorf("recorded are %+v, the next leader finds %v", clonings(s.main()), d.LastVerdict().Findings)
 				}
 			})

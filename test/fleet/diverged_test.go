@@ -154,23 +154,17 @@ func TestADivergedPrimaryIsClonedAnew(t *testing.T) {
 
 	leader, err := f.Leader(ctx)
 	must(t, err)
-	cut := make(chan struct{})
-	go func() {
-		defer close(cut)
-		remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr, "--clone", "--yes").want(t, 5)
-	}()
+	first := make(chan output, 1)
+	go func() { first <- remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr, "--clone", "--yes") }()
 	eventually(t, ctx, "files are copied", func() (bool, string) {
 		row, err := old.Row(ctx, "SELECT STATE AS state FROM performance_schema.clone_progress WHERE STAGE='FILE COPY'")
 		return row["state"] == "In Progress", fmt.Sprint(row, err)
 	})
 	must(t, leader.Kill())
-	<-cut
-	found(t, ctx, f, "RejoinFailed", old.Addr)
-	remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr).want(t, 3, "treats the cloned data as incomplete",
-		"--restored")
+	found(t, ctx, f, "RejoinUnderWay", old.Addr)
 	must(t, leader.Start(ctx))
 
-	// MySQL goes on with the clone; the second one waits for its end.
+	// MySQL goes on with the clone; that of the next leader waits for its end.
 	back := make(chan error, 1)
 	ended := old.Ended()
 	go func() { // what systemd does
@@ -181,14 +175,13 @@ func TestADivergedPrimaryIsClonedAnew(t *testing.T) {
 			back <- ctx.Err()
 		}
 	}()
-	second := make(chan output, 1)
-	go func() { second <- remora(t, ctx, f, "", "rejoin", fleet.Cluster, old.Addr, "--clone", "--yes") }()
 	eventually(t, ctx, "a second CLONE is refused", func() (bool, string) {
 		row, err := old.Row(ctx, "SHOW GLOBAL STATUS LIKE 'Com_clone'")
 		return row["Value"] == "2", fmt.Sprint(row, err)
 	})
 	must(t, old.Exec(ctx, "SET GLOBAL clone_max_data_bandwidth=0"))
-	(<-second).want(t, 0, old.Addr+" is a replica of the primary again")
+	<-first // its request may have ended with the leader
+	remora(t, ctx, f, "", "operation", "show", "--wait").want(t, 0, "succeeded")
 	must(t, <-back)
 	must(t, f.Converged(ctx))
 	if row, err := old.Row(ctx, "SELECT COUNT(*) AS n FROM lab.writes WHERE writer=900"); err != nil || row["n"] != "0" {

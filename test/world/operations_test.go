@@ -180,7 +180,7 @@ func TestARollingRestartSurvivesAFaultInEachState(t *testing.T) {
 			})
 		}
 		for _, phase := range []string{"draining", "command", "starting", "attaching", "catching_up", "switching",
-			"promote"} {
+			"commit the route"} {
 			if !strings.Contains(strings.Join(struck, "\n"), phase) {
 				t.Errorf("the %s was never killed in the phase %s: %q", name, phase, struck)
 			}
@@ -197,6 +197,29 @@ func TestARollingRestartStopsAtTheFirstFailure(t *testing.T) {
 			w.t.Errorf("it ran for %v, or continues although the server has not restarted", w.restarted())
 		}
 		w.failure, w.restarts = nil, nil
+		w.must(w.control("repeat"))
+		w.complete()
+	})
+}
+
+// A repeated command needs a healthy cluster too, and its server may be half upgraded.
+func TestARepeatedCommandThatCannotStartKeepsTheDrain(t *testing.T) {
+	inWorkshop(t, Options{Servers: 4}, nil, func(w *workshop) {
+		w.failure = errors.New("it exited with code 1")
+		w.must(w.begin(rollingRestart))
+		w.settled(failover.OperationFailed)
+		w.servers[3].crash(false)
+		w.failure, w.restarts = nil, nil
+		w.must(w.control("repeat"))
+		op := w.settled(failover.OperationFailed)
+		w.mu.Lock()
+		drained := w.checks.now.Downtimes
+		w.mu.Unlock()
+		if len(w.restarted()) > 0 || len(drained) != 1 || !strings.Contains(op.Message, "is unavailable") {
+			w.t.Errorf("restarted %v, drained %v: %s", w.restarted(), drained, op.Message)
+		}
+		w.servers[3].restart(false)
+		w.Wait(15 * time.Second)
 		w.must(w.control("repeat"))
 		w.complete()
 	})
@@ -258,7 +281,7 @@ func TestAScheduledSwitchover(t *testing.T) {
 		"runs":         {func(*workshop) {}, failover.OperationSucceeded},
 		"is cancelled": {func(w *workshop) { w.must(w.control("cancel")) }, failover.OperationCancelled},
 		"is missed": {func(w *workshop) {
-			for _, n := range w.nodes {
+			for _, n := range w.nodes[:3] {
 				n.kill()
 				time.AfterFunc(11*time.Minute, n.restart)
 			}

@@ -47,8 +47,8 @@ func (t *TLS) clause(word string) string {
 			fmt.Fprintf(&b, ", %s_SSL_%s=%s", word, file.option, sqltext.Quote(file.name))
 		}
 	}
-	if t.Verify {
-		fmt.Fprintf(&b, ", %s_SSL_VERIFY_SERVER_CERT=1", word)
+	if t.On || t.Verify { // MariaDB 11.4 verifies by default
+		fmt.Fprintf(&b, ", %s_SSL_VERIFY_SERVER_CERT=%d", word, number(t.Verify))
 	}
 	return b.String()
 }
