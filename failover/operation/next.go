@@ -380,10 +380,10 @@ func (t *turn) catchingUp() Action {
 	}
 	no := refuseUntested(t.Cluster, i)
 	test := t.LastTest(i.Addr)
-	if test == nil || t.Snapshot.TakenAt.Sub(test.At) > t.now.Sub(t.task.Since) ||
-		no != nil && t.Snapshot.TakenAt.Sub(test.At) > retestAfter {
+	isCurrent := test != nil && t.Snapshot.TakenAt.Sub(test.At) <= t.now.Sub(t.task.Since)
+	if !isCurrent || no != nil && t.Snapshot.TakenAt.Sub(test.At) > retestAfter {
 		a := t.await("see `remora doctor`", "the rehearsal of %s", i.Addr)
-		if no != nil {
+		if isCurrent {
 			a = t.blocked(no)
 		}
 		if a.Change == nil {

@@ -99,6 +99,20 @@ func TestARefusalNamesTheTokenAndBothRoles(t *testing.T) {
 	wantAsked(t, n)
 }
 
+func TestOnlyAnAdminResumesARollingRestart(t *testing.T) {
+	n := leading()
+	url := serve(t, n, "secret")
+	for _, role := range []access.Role{access.Operate, access.Admin} {
+		c := client(t, url, withToken(n, string(role), role))
+		for action, isForAll := range map[string]bool{"pause": true, "cancel": true, "resume": false, "repeat": false} {
+			_, err := c.ControlOperation(t.Context(), "main", "main-op9", api.ControlRequest{Action: action})
+			if errors.Is(err, api.ErrForbidden) == (isForAll || role == access.Admin) {
+				t.Errorf("%s by %s: %v", action, role, err)
+			}
+		}
+	}
+}
+
 func TestAnExpiredOrRevokedTokenIsRefused(t *testing.T) {
 	n := leading()
 	s := serve(t, n, "secret")

@@ -399,7 +399,9 @@ func (n *fakeNode) BeginOperation(_ context.Context, cluster string, r api.Opera
 	return failover.Operation{Order: r.Order}, n.note(cluster, r)
 }
 
-func (n *fakeNode) Operations(string) (failover.Operations, error) { return failover.Operations{}, nil }
+func (n *fakeNode) Operations(string) (failover.Operations, error) {
+	return failover.Operations{{ID: "main-op9", Order: failover.Order{Kind: failover.RollingRestart}}}, nil
+}
 
 func (n *fakeNode) ControlOperation(_ context.Context, cluster, id string, r api.ControlRequest) (failover.Operation,
 	error) {

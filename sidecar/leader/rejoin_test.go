@@ -350,7 +350,6 @@ func TestThePolicyDoesNotRepeatACloneWithAnUnknownResult(t *testing.T) {
 func TestThePolicyWaitsAfterACloneThatCouldNotStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := diverged(t, func(p *policy.Policy) { p.Rejoin, p.Clone.Command = policy.RejoinClone, "copy {donor} {instance}" })
-		s.cfg.Clusters, s.cfg.Discovery.Allow = nil, []string{"other"}
 		s.lead(1)
 		fake.AdvanceTime(20 * time.Second)
 		if n := s.main().OperationCount; n == 0 || n > 5 {
