@@ -61,7 +61,7 @@ var rejoinProblems = []Problem{
 					return op.IsRejoin() && op.Instance == i.Addr && op.State == failover.OperationFailed
 				})
 				switch {
-				case c.ActiveRejoin(i.Addr) != nil:
+				case c.ActiveRejoin(i.Addr) != nil, hasFailed && op.Kind == failover.AddServer: // see OperationStopped
 				case i.Record.Cloning != nil:
 					found = append(found, hitf(i.Addr, "%s. Run `remora rejoin` with --clone to clone again, or "+
 						"with --restored if you have restored the data yourself%s",
@@ -75,15 +75,15 @@ var rejoinProblems = []Problem{
 	},
 	{
 		Code: "OperationStopped", Priority: weak, Title: "Planned work on the cluster has stopped",
-		Meaning: "A rolling restart, a drain, an undrain or a scheduled switchover has failed, is paused, or has missed " +
-			"its time.",
+		Meaning: "An addition, a rolling restart, a drain, an undrain or a scheduled switchover has failed, is paused, or " +
+			"has missed its time.",
 		Remedy: "Follow the next step that `remora operation show` prints, or cancel the operation.",
 		propose: func(_ *assess.Cluster, h hit) []advice.Action {
 			return []advice.Action{advice.ReviewOperation.Now().Using("remora operation show " + h.evidence[0])}
 		},
 		match: func(c *assess.Cluster) (found []hit) {
 			for _, op := range c.Operations {
-				if !op.IsRejoin() && op.Remedy != "" {
+				if op.Kind != failover.RejoinServer && op.Remedy != "" {
 					found = append(found, hitAt("", fmt.Sprintf("%s has stopped: %s", &op, op.Message), op.ID))
 				}
 			}

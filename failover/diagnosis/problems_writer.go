@@ -128,7 +128,7 @@ var writerProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				if !c.Primary.Fresh() || !i.Fresh() || c.Promoting(i.Addr) || i.MultiSource() ||
-					c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+					c.ReplicatesFrom(i.Addr, c.PrimaryAddr) || i.Record.Cloning != nil {
 					return "", false
 				}
 				extra := i.Below(c.Primary).Extra()

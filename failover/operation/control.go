@@ -64,8 +64,8 @@ func failed(op failover.Operation, why string) failover.Operation {
 		op.Remedy = fmt.Sprintf("make sure that the command has ended, and check %s, which stays drained. If the "+
 			"command has done its work, %s. To run it again, add --repeat", t.Instance, resumeCommand(&op))
 	case failover.PhaseCopying:
-		op.Remedy = fmt.Sprintf("make sure that %s runs, and that no copy is running there. To copy again, %s", t.Instance,
-			resumeCommand(&op))
+		op.Remedy = fmt.Sprintf("correct the cause. Make sure that %s runs, and that no copy is running there. To copy "+
+			"again, %s", t.Instance, resumeCommand(&op))
 	default:
 		op.Remedy = "correct the cause. Then " + resumeCommand(&op)
 	}

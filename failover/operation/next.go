@@ -469,7 +469,7 @@ func (t *turn) await(remedy, format string, args ...any) Action {
 	if t.now.Sub(t.task.Since) > t.op.Timeout.D() {
 		return t.fail(refuse("timeout", t.task.Instance, remedy, "Remora waited %s for %s", t.op.Timeout, what))
 	}
-	return Action{Activity: "waiting for " + what}
+	return Action{Activity: "waiting for " + what + phrase.When(t.op.IsCancelling, "; cancel again to stop waiting")}
 }
 
 // blocked waits a moment for the end of a problem, such as missing readings after an election.

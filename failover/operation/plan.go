@@ -85,6 +85,7 @@ func planTasks(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 		if no := refuseDrain(c, i); no != nil || i != c.Primary {
 			return no
 		}
+		op.Warnings = append(op.Warnings, fmt.Sprintf("%s is the primary, so Remora switches over first.", i.Addr))
 		return refuseSwitchover(c, op)
 	}
 	return nil
@@ -154,6 +155,10 @@ func planRejoin(c *assess.Cluster, op *failover.Operation) ([]failover.Step, *fa
 		Restored: op.Restored, AllowDataLoss: op.AllowDataLoss || isNew, Donor: op.Donor})
 	if isNew {
 		steps = xslices.Filter(steps, isClone)
+	}
+	if isNew && no != nil && no.Rule == "clone_command" {
+		no.Remedy = "define the command, and run `remora config reload` and `remora config apply`; see " +
+			"docs/how-to/servers.md#copy-a-server"
 	}
 	return steps, no
 }

@@ -201,6 +201,10 @@ func viewOperation(p *page, op *failover.Operation) {
 	p.label("Why", plain, phrase.When(op.Message != "", "%s", phrase.Sentence(op.Message)))
 	p.label("Now", plain, op.Progress.String())
 	p.label("Do", bold, phrase.When(op.Remedy != "", "%s", phrase.Sentence(op.Remedy)))
+	if op.Kind == failover.DrainServer && op.State == failover.OperationSucceeded {
+		p.label("Next", bold, fmt.Sprintf("You can stop the server. Afterwards, run `remora server undrain %s %s`.", op.Cluster,
+			op.Instance.ShellWord()))
+	}
 	p.gap()
 	t := &table{head: []string{"SERVER", "PHASE", "SINCE"}}
 	if op.ID == "" {
@@ -232,7 +236,7 @@ func plannedSteps(op *failover.Operation, n int) string {
 		return phrase.When(n == len(op.Tasks)-1, "%s%s, ", phrase.When(op.PauseBeforeSwitchover, "pause, "), switchover) +
 			fmt.Sprintf("drain, run %q, undrain", op.Command)
 	case op.Kind == failover.DrainServer:
-		return "switch over if it is the primary, then end its reads"
+		return "end its reads, and wait for the last one"
 	case op.Kind == failover.ScheduledSwitchover:
 		return switchover
 	default:

@@ -196,6 +196,9 @@ func (x *Addition) CheckCopy(donor Server) (warnings []string, _ []failover.Refu
 		warnings = append(warnings, fmt.Sprintf("The copy deletes these databases on %s: %s.", t.Addr,
 			phrase.Clip(strings.Join(data, ", "), 200)))
 	}
+	if x.Policy.Clone.Command != "" {
+		warnings = append(warnings, "These checks do not test clone.command, or its access to the hosts.")
+	}
 	if from.Addr == x.Primary.Addr {
 		warnings = append(warnings, "The donor is the primary, so the copy can slow down applications.")
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -134,7 +135,7 @@ func (o *operations) checkRestarts(ctx context.Context, c *assess.Cluster, op *f
 	for _, t := range op.Tasks {
 		if _, err := restartCommand(o.Config.Current(), op.Command, t.Instance); err != nil {
 			return []failover.Refusal{{Rule: "command", Subject: t.Instance, Message: err.Error(),
-				Remedy: "correct the configuration file on each voter, and run `remora config reload`"}}
+				Remedy: "correct the name, or the file on each voter. After a change of the file, run `remora config reload`"}}
 		}
 	}
 	if op.Series == "" || o.adapters.Provisioner == nil {
@@ -166,7 +167,8 @@ func restartCommand(cfg *config.Config, name string, a topology.Addr) (string, e
 	line, ok := cfg.Commands[name]
 	switch unknown := (policy.CloneOrder{Instance: a, Primary: a}).UnknownPlaceholder(line); {
 	case !ok:
-		return "", fmt.Errorf("`commands` in the configuration file on %s has no entry %.100q", cfg.Node, name)
+		return "", fmt.Errorf("`commands` in the configuration file on %s has no entry %.100q; it has %q", cfg.Node,
+			name, slices.Sorted(maps.Keys(cfg.Commands)))
 	case unknown != "":
 		return "", fmt.Errorf("the command %q contains %s, but a rolling restart has only {cluster}, {instance} and "+
 			"{primary}; the last two also accept the suffix Host or Port", name, unknown)

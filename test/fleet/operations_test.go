@@ -332,16 +332,25 @@ func TestFaultsDuringAnAddition(t *testing.T) {
 	if os.Getenv("REMORA_LONG") == "" {
 		t.Skip("it needs REMORA_LONG=1")
 	}
-	for _, victim := range []string{"leader", "donor", "primary"} {
-		t.Run(victim, func(t *testing.T) {
+	phases := []failover.Phase{failover.PhaseWaiting, failover.PhaseCopying, failover.PhaseAttaching,
+		failover.PhaseCatchingUp}
+	for _, fault := range []string{"leader waiting", "leader copying", "leader attaching", "leader catching_up",
+		"donor copying", "primary copying"} {
+		t.Run(fault, func(t *testing.T) {
+			victim, phase, _ := strings.Cut(fault, " ")
 			w := newWorkshop(t, defaultVersion(), defaultVersion())
 			w.fill()
 			s := w.emptyServer("db3", true)
 			w.run(w.addCommand(s, "--no-wait")...).want(t, 0)
-			eventually(t, w.ctx, "the copy", func() (bool, string) {
-				p := w.operation().Progress
-				return p.Copied > 0 && p.Copied < p.Total, p.String()
-			})
+			must(t, lab.Eventually(w.ctx, "the phase", 5*time.Millisecond, func() (bool, string) {
+				op := w.operation()
+				if len(op.Tasks) == 0 || slices.Index(phases, op.Tasks[0].Phase) < slices.Index(phases, failover.Phase(phase)) ||
+					phase == "copying" && op.Progress.Copied == 0 {
+					return false, fmt.Sprint(op)
+				}
+				t.Logf("the %s is killed in the phase %s: %s", victim, op.Tasks[0].Phase, op.Progress)
+				return true, ""
+			}))
 			switch victim {
 			case "leader":
 				must(t, w.replaceLeader())

@@ -40,10 +40,17 @@
     - name: Run remora init join
       ansible.builtin.command:
         argv: "{{ ['remora', 'init', 'join'] + own }}"
-        stdin: "{{ remora_export.stdout }}"
+        stdin: "{{ remora_export.stdout | string }}"
         creates: /etc/remora/config.yaml
+      register: remora_join
+      failed_when: false
       no_log: true
       when: inventory_hostname != remora_first
+
+    - name: Check that the node has joined
+      ansible.builtin.fail:
+        msg: "{{ remora_join.stderr | default(remora_join.msg) }}"
+      when: remora_join.rc | default(0) != 0
   vars:
     own: [--address, "{{ inventory_hostname }}={{ remora_address }}", --proxysql, "{{ remora_proxysql }}",
           --proxysql-user, "{{ remora_proxysql_user }}", --proxysql-password-file, "{{ remora_private.path }}/proxysql"]
