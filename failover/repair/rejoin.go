@@ -326,7 +326,7 @@ func autoClone(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 			IsExhausted(c, failover.Step{Act: failover.Discard, Target: i.Addr}))
 	leaves := i.IsReplica() && c.Server(c.SourceOf(i.Addr)) == nil
 	wanted := c.Policy.Rejoin == policy.RejoinClone && needed && !leaves &&
-		(i.Record.Cloning == nil || !i.Record.Cloning.AwaitsOperator) &&
+		c.ActiveRejoin(i.Addr) == nil && (i.Record.Cloning == nil || !i.Record.Cloning.AwaitsOperator) &&
 		i.IsFullyReadOnly() && c.Downtime(i.Addr) == nil && len(c.ReplicasOf(i.Addr)) == 0
 	if !wanted || !c.Primary.Fresh() || refuseCloneFromPrimary(c, i) != nil {
 		return failover.Step{}, false

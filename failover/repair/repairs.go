@@ -55,7 +55,8 @@ func WantedRepairs(c *assess.Cluster) []failover.Step {
 			add(breakRing(c))
 		case i.Writable():
 			add(fenceRogueWriter(c, i))
-		case c.ActiveRejoin(i.Addr) != nil:
+		// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
+		case c.ActiveRejoin(i.Addr) != nil && (i.Record.Cloning == nil || c.ActiveRejoin(i.Addr).Current() != nil):
 		case i.MultiSource():
 			add(moveChannel(c, i))
 		case i.Record.Cloning != nil:

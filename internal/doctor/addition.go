@@ -73,7 +73,7 @@ func (l *refusals) refuseUnread(servers []Server) bool {
 			l.add("log_in", s.Addr, "for a new server, name an account with all privileges with --user, and its password "+
 				"with --password-file", "Remora cannot log in to %s: %s", s.Addr, s.Error)
 		case !s.read():
-			l.add("stale", s.Addr, "make sure that the server runs, and that the sidecars can log in",
+			l.add("stale", s.Addr, "make sure that the server runs, and that the sidecars can log in. A new server needs --user",
 				"Remora cannot query %s: %s", s.Addr, s.Error)
 		case !s.Inventory.SeesAll:
 			l.add("privileges", s.Addr, "grant SELECT ON *.* to that account", "%s may not list the tables of %s",

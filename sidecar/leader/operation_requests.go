@@ -202,7 +202,7 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 	inventory := func(a topology.Addr) doctor.Server { return o.adapters.Provisioner.Inventory(ctx, a, nil) }
 	x := doctor.Addition{Policy: c.Policy, Cluster: o.cluster, MayDeleteData: r.Clone, Target: inventory(r.Instance),
 		Primary: inventory(c.PrimaryAddr), Members: c.Servers}
-	if login := (*mysql.Login)(r.Login); x.Target.Denied && login != nil {
+	if login := (*mysql.Login)(r.Login); x.Target.Error != "" && login != nil {
 		x.Target, x.LacksAccount = o.adapters.Provisioner.Inventory(ctx, r.Instance, login), true
 		prepare = func(ctx context.Context) error {
 			return o.adapters.Provisioner.CreateAccount(ctx, r.Instance, *login, x.Primary.Account.Name)
