@@ -107,6 +107,9 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 		p.recordEvents,
 		func() any { return &Expire{} },
 	}
+	if p.s.Clusters["main"].Intent != nil && rapid.Bool().Draw(p.t, "continues the recovery") {
+		ops = []func() any{p.abort, p.pause, p.anchor, p.retarget, p.commitRoute, p.conclude}
+	}
 	op := rapid.SampledFrom(ops).Draw(p.t, "op")()
 	return command(fmt.Sprintf("c%d", index), at, op), -1
 }

@@ -366,6 +366,11 @@ func TestFaultsDuringAnAddition(t *testing.T) {
 					return out.code == 0, fmt.Sprint(out)
 				})
 			}
+			for _, s := range w.DB.Servers[:3] {
+				if !s.Running() {
+					must(t, s.Start(w.ctx))
+				}
+			}
 			w.verify(victim == "leader", "lab.writes lab.large")
 		})
 	}

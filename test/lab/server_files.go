@@ -37,5 +37,6 @@ func (s *Server) replaceData(ctx context.Context, from string) error {
 	if s.Running() {
 		return fmt.Errorf("replace the data of %s: it runs", s.Name)
 	}
-	return s.lab.Exec(ctx, "sh", "-c", `find "$0" -mindepth 1 -delete && cp -a "$1/." "$0" && sync -f "$0"`, s.data, from)
+	return s.lab.Exec(ctx, "sh", "-c", `find "$0" -mindepth 1 -delete && cp -a "$1/." "$0" && rm -f "$0"/*.lock &&
+		sync -f "$0"`, s.data, from)
 }

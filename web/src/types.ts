@@ -3030,6 +3030,11 @@ export interface components {
              * @description Since is when the clone started.
              */
             since: string;
+            /**
+             * @description AwaitsOperator says that the policy must not repeat the clone. An operator has cancelled it, or
+             *     its command may still be running.
+             */
+            awaits_operator?: boolean;
         };
         /** @description ClusterRow is the overview of one cluster. */
         ClusterRow: {
@@ -4099,6 +4104,8 @@ export interface components {
             state: string;
             /** @description IsCancelling says that it ends as soon as that leaves no server half done. */
             is_cancelling?: boolean;
+            /** @description IsInterrupted says that it has failed because the result of its work is unknown. */
+            is_interrupted?: boolean;
             /** @description Message says why it has this state, unless that is obvious. */
             message?: string;
             /** @description Remedy is the next step for an operator, if it has stopped. */
@@ -5374,7 +5381,10 @@ export interface components {
             run?: string;
             /** @description Series is the release series of the server before the command. */
             series?: string;
-            /** @description Goal contains the transactions that the primary had when the server began to catch up. */
+            /**
+             * @description Goal contains the transactions that the primary had when the server began to catch up, or
+             *     when its reads had ended.
+             */
             goal?: string;
         };
         /** @description Threads selects replication threads. */
