@@ -218,8 +218,8 @@ func (o *Operation) Current() *Task {
 	return nil
 }
 
-// IsResting says that the operation is paused, and changes nothing until an operator acts. A rolling
-// restart first returns its current server to service.
+// IsResting says that the operation is paused, and changes nothing until an operator acts. A
+// rolling restart first returns its current server to service.
 func (o *Operation) IsResting() bool {
 	t := o.Current()
 	return o.State == OperationPaused && !o.IsCancelling &&
@@ -233,8 +233,8 @@ func (o *Operation) Uses(a topology.Addr) bool {
 		(o.Instance == a || t != nil && (t.Instance == a || t.Phase == PhaseCopying && t.Donor == a))
 }
 
-// NeedsAdmin says that the operation runs a command of the configuration file, or sends a password to
-// a new server.
+// NeedsAdmin says that the operation runs a command of the configuration file, or sends a password
+// to a new server.
 func (k OperationKind) NeedsAdmin() bool { return k == AddServer || k == RollingRestart }
 
 // IsRejoin says that the operation makes a server a replica.

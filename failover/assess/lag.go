@@ -113,8 +113,8 @@ func (c *Cluster) DescribeBacklog(s *Server, goal gtid.Set) string {
 	return ""
 }
 
-// CountMissing counts the transactions of a goal that the primary has and a history lacks. It returns
-// zero if GTIDs prove nothing in this cluster.
+// CountMissing counts the transactions of a goal that the primary has and a history lacks. It
+// returns zero if GTIDs prove nothing in this cluster.
 func (c *Cluster) CountMissing(has History, goal gtid.Set) uint64 {
 	if !c.UsesGTID || !c.TrustsHistories() {
 		return 0

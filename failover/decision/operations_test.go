@@ -62,18 +62,23 @@ func TestOperationsInAnyState(t *testing.T) {
 			operation.Plan(before, op.Order, now)
 			c := assess.Of(&with)
 			decision.Examine(c)
-			operation.Control(c, op, one(t, "signal", operation.Pause, operation.Resume, operation.Repeat, operation.Cancel), "", now)
+			operation.Control(c, op, one(t, "signal", operation.Pause, operation.Resume, operation.Repeat, operation.Cancel),
+				"", now)
 			a := operation.Next(c, op, now)
-			if a.HasWork() && c.Intent != nil || a.Change != nil && a.Change.Drain != nil && a.Change.Drain.Instance == c.PrimaryAddr {
+			if a.HasWork() && c.Intent != nil || a.Change != nil && a.Change.Drain != nil &&
+				a.Change.Drain.Instance == c.PrimaryAddr {
 				t.Fatalf("%+v during %+v", a, c.Intent)
 			}
 			if a.Restart == "" {
 				return
 			}
 			restarts++
-			others := slices.DeleteFunc(c.Acknowledgers(c.PrimaryAddr), func(s *assess.Server) bool { return s.Addr == a.Restart })
+			others := slices.DeleteFunc(c.Acknowledgers(c.PrimaryAddr), func(s *assess.Server) bool {
+				return s.Addr == a.Restart
+			})
 			if nodes, _ := routing.NodesStillReading(&c.Snapshot, a.Restart); len(nodes) > 0 || a.Restart == c.PrimaryAddr ||
-				op.Tasks[0].Phase != failover.PhaseDraining || op.State != failover.OperationRunning || c.Downtime(a.Restart) == nil ||
+				op.Tasks[0].Phase != failover.PhaseDraining || op.State != failover.OperationRunning ||
+				c.Downtime(a.Restart) == nil ||
 				c.Policy.Durability == policy.SemiSync && len(others) < c.WaitCount(c.Primary) {
 				t.Fatalf("%s is restarted in %+v", a.Restart, op)
 			}

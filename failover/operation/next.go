@@ -142,8 +142,8 @@ func (t *turn) paused() Action {
 	return Action{}
 }
 
-// withdraw returns a server to service that this operation has drained, and that was not stopped. If
-// the command was about to be repeated, the server may be half upgraded, and stays drained.
+// withdraw returns a server to service that this operation has drained, and that was not stopped.
+// If the command was about to be repeated, the server may be half upgraded, and stays drained.
 func (t *turn) withdraw() Action {
 	d := t.Downtime(t.task.Instance)
 	if t.task.Run != "" && d != nil {

@@ -170,8 +170,9 @@ func without(c *assess.Cluster, op *failover.Operation) *assess.Cluster {
 	})
 }
 
-// refuseUnhealthy requires that all servers work, except for `next` if that is drained. It also accepts
-// a stop of replication on `next`, because an old primary may be unable to follow the upgraded one.
+// refuseUnhealthy requires that all servers work, except for `next` if that is drained. It also
+// accepts a stop of replication on `next`, because an old primary may be unable to follow the
+// upgraded one.
 func refuseUnhealthy(c *assess.Cluster, next *assess.Server) *failover.Refusal {
 	const remedy = "repair the cluster first; see `remora status`"
 	if no := c.RefuseInactive(); no != nil {
@@ -225,8 +226,8 @@ func neededAcknowledgers(c *assess.Cluster) int {
 	return -1
 }
 
-// hasReceivers says that enough of the other acknowledging replicas have received some transactions.
-// Otherwise commits would wait for them after the stop of a server.
+// hasReceivers says that enough of the other acknowledging replicas have received some
+// transactions. Otherwise commits would wait for them after the stop of a server.
 func hasReceivers(c *assess.Cluster, i *assess.Server, goal gtid.Set) bool {
 	return countWithout(c, xslices.Filter(c.Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool {
 		return c.CountMissing(o.Received, goal) == 0

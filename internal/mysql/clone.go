@@ -245,3 +245,16 @@ func (a *actor) tablesWithoutInnoDB(ctx context.Context) []string {
 	}
 	return append([]string{}, xslices.Map(rows, func(row sqltext.Row) string { return strings.Clone(row["name"]) })...)
 }
+
+// CloneProgress returns how many bytes MySQL's CLONE has copied to a server, and how many it
+// expects.
+func (s *Servers) CloneProgress(ctx context.Context, addr topology.Addr) (copied, total uint64, err error) {
+	err = s.as(ctx, opExamine, addr, func(ctx context.Context, a *actor) error {
+		res, err := a.session.QueryOne(ctx, "SELECT SUM(DATA) AS copied, SUM(ESTIMATE) AS total"+
+			" FROM performance_schema.clone_progress p, performance_schema.clone_status s WHERE s.STATE = 'In Progress'")
+		copied, _ = strconv.ParseUint(res.First()["copied"], 10, 64) // NULL before the start
+		total, _ = strconv.ParseUint(res.First()["total"], 10, 64)
+		return err
+	})
+	return copied, total, err
+}

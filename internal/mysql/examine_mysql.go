@@ -13,3 +13,6 @@ func (e *examiner) mysqlOrigins(ctx context.Context) (err error) {
 	}
 	return err
 }
+
+const configuredOnMySQL = "SELECT VARIABLE_NAME AS name FROM performance_schema.variables_info" +
+	" WHERE VARIABLE_SOURCE NOT IN ('COMPILED', 'DYNAMIC')"

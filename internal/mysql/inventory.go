@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
 
@@ -88,9 +89,7 @@ func (e *examiner) optionalInventory(ctx context.Context, x *doctor.Inventory) {
 	for _, row := range rows {
 		x.Heartbeats[row["cluster"]], _ = strconv.ParseUint(row["newest"], 10, 64)
 	}
-	configured := "SELECT VARIABLE_NAME AS name FROM performance_schema.variables_info" +
-		" WHERE VARIABLE_SOURCE NOT IN ('COMPILED', 'DYNAMIC')"
-	files := "INNODB_TABLESPACES"
+	configured, files := configuredOnMySQL, "INNODB_TABLESPACES"
 	if e.found.State.Flavor == "mariadb" {
 		files = "INNODB_SYS_TABLESPACES"
 		configured = "SELECT VARIABLE_NAME AS name FROM information_schema.SYSTEM_VARIABLES" +
@@ -141,7 +140,7 @@ func (s *Servers) CreateAccount(ctx context.Context, addr topology.Addr, login L
 		list := []sqltext.Statement{sqltext.Plain("SET SESSION sql_log_bin=0"), sqltext.Plain("DROP USER IF EXISTS %s", name),
 			create.Statement(), sqltext.Plain("GRANT ALL ON *.* TO %s", name)}
 		if r.State.SuperReadOnly {
-			list = slices.Insert(list, 1, sqltext.Plain("SET GLOBAL super_read_only=0"))
+			list = slices.Insert(list, 1, sqltext.Plain(dialect.SuperReadOnlyOff))
 		}
 		for _, statement := range list {
 			if err = a.do(ctx, statement); err != nil {
@@ -153,17 +152,4 @@ func (s *Servers) CreateAccount(ctx context.Context, addr topology.Addr, login L
 		}
 		return err
 	})
-}
-
-// CloneProgress returns how many bytes MySQL's CLONE has copied to a server, and how many it
-// expects.
-func (s *Servers) CloneProgress(ctx context.Context, addr topology.Addr) (copied, total uint64, err error) {
-	err = s.as(ctx, opExamine, addr, func(ctx context.Context, a *actor) error {
-		res, err := a.session.QueryOne(ctx, "SELECT SUM(DATA) AS copied, SUM(ESTIMATE) AS total"+
-			" FROM performance_schema.clone_progress p, performance_schema.clone_status s WHERE s.STATE = 'In Progress'")
-		copied, _ = strconv.ParseUint(res.First()["copied"], 10, 64) // NULL before the start
-		total, _ = strconv.ParseUint(res.First()["total"], 10, 64)
-		return err
-	})
-	return copied, total, err
 }

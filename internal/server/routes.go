@@ -273,8 +273,8 @@ func (s *server) clusterRoutes() []route {
 	}
 }
 
-// operationRoutes are the requests about long operations. To resume one, a caller needs the same role
-// as to begin it.
+// operationRoutes are the requests about long operations. To resume one, a caller needs the same
+// role as to begin it.
 func (s *server) operationRoutes() []route {
 	const path = "/v1/clusters/{cluster}/operations"
 	roleFor := func(kind failover.OperationKind) access.Role {
