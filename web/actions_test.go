@@ -110,10 +110,12 @@ func TestADialogStaysOpenIfItFollowsAnotherOneAtOnce(t *testing.T) {
 
 func TestAnOperationShowsItsProgressAndCanBePaused(t *testing.T) {
 	s := allHealthy()
-	s.clusters["orders"].Operations = failover.Operations{{ID: "orders-op3", Cluster: "orders",
+	orders := s.clusters["orders"]
+	orders.Operations = failover.Operations{{ID: "orders-op3", Cluster: "orders",
 		State: failover.OperationRunning, Order: failover.Order{Kind: failover.AddServer, Instance: "db4:3306"},
 		Tasks:    []failover.Task{{Instance: "db4:3306", Phase: failover.PhaseCopying}},
 		Progress: failover.Progress{Activity: "clone db4:3306 from db2:3306", Copied: 3e9, Total: 12e9, Remaining: 240e9}}}
+	s.clusters["orders"] = orders
 	m := serve(t, s)
 	p := open(t, m, "/ui/clusters/orders", desktop)
 	p.sees("Addition of db4:3306")
