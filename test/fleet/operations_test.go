@@ -308,8 +308,10 @@ func TestAServerIsAdded(t *testing.T) {
 	restored := w.emptyServer("db4", false)
 	must(t, restored.Exec(w.ctx, w.unlocked("CREATE DATABASE other", "CREATE TABLE other.t (id INT PRIMARY KEY)")...))
 	w.run(w.addCommand(restored)...).want(t, 3, "has data (other)", "--clone")
+	w.run("pause", fleet.Cluster).want(t, 0) // the snapshot freezes the primary
 	must(t, errors.Join(restored.Kill(), restored.CopyFrom(w.ctx, s), os.RemoveAll(restored.DataDir()+"/auto.cnf"),
 		restored.Start(w.ctx)))
+	w.run("resume", fleet.Cluster).want(t, 0)
 	if restored.Flavor() == lab.MariaDB {
 		must(t, restored.Exec(w.ctx, "SET GLOBAL gtid_slave_pos=@@gtid_binlog_pos"))
 	}
