@@ -116,8 +116,10 @@ func (c *Cluster) DescribeBacklog(s *Server, goal gtid.Set) string {
 // CountMissing counts the transactions of a goal that the primary has and a history lacks. It
 // returns zero if GTIDs prove nothing in this cluster.
 func (c *Cluster) CountMissing(has History, goal gtid.Set) uint64 {
-	if !c.UsesGTID || !c.TrustsHistories() {
+	// A MariaDB replica from a backup does not know the last transactions of earlier primaries.
+	goal = goal.Intersect(c.Primary.Executed.set)
+	if !c.UsesGTID || !c.TrustsHistories() || has.set.Contains(goal.Heads()) {
 		return 0
 	}
-	return goal.Intersect(c.Primary.Executed.set).Subtract(has.set).Count()
+	return max(1, goal.SubtractLinear(has.set).Count())
 }

@@ -28,7 +28,7 @@ func (c *Cluster) LostTransactions() []failover.LostPart {
 	}
 	var lost []failover.LostPart
 	for _, i := range c.Servers {
-		if i.Addr == c.Intent.To || i.state == nil || i.state.ManagedBy != "" {
+		if i.Addr == c.Intent.To || i.state == nil || i.state.ManagedBy != "" || i.Record.Cloning != nil {
 			continue
 		}
 		// A replica that was read later can have newer writes of the new primary. They are not lost.

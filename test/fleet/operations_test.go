@@ -285,6 +285,10 @@ func (w *workshop) addCommand(s *lab.Server, more ...string) []string {
 func TestAServerIsAdded(t *testing.T) {
 	w := newWorkshop(t, defaultVersion(), defaultVersion())
 	w.fill()
+	for _, n := range []int{1, 0} { // on MariaDB, the position of a backup names only the last primary
+		w.run("switchover", fleet.Cluster, "--to", w.DB.Servers[n].Addr).want(t, 0)
+	}
+	must(t, w.Converged(w.ctx))
 	s := w.emptyServer("db3", true)
 	w.run("server", "add", fleet.Cluster, s.Addr).want(t, 3, "--user")
 	must(t, s.Exec(w.ctx, "SET GLOBAL server_id=1"))
@@ -301,6 +305,12 @@ func TestAServerIsAdded(t *testing.T) {
 	stop := w.read()
 	if w.run(w.addCommand(s)...).want(t, 0, "succeeded"); t.Failed() {
 		t.FailNow()
+	}
+	if s.Flavor() == lab.MariaDB {
+		row, err := s.Row(w.ctx, "SELECT @@gtid_binlog_state AS state")
+		if !strings.Contains(row["state"], fmt.Sprintf("0-%d-", w.DB.Servers[1].ServerID)) {
+			t.Errorf("the copy does not know the earlier primary: %v, %v", row, err)
+		}
 	}
 	w.run("switchover", fleet.Cluster, "--to", s.Addr).want(t, 0)
 	stop()
@@ -367,6 +377,9 @@ func TestFaultsDuringAnAddition(t *testing.T) {
 					out := w.run("operation", "resume")
 					return out.code == 0, fmt.Sprint(out)
 				})
+			}
+			if out := w.run("status").stdout; strings.Contains(out, "LOST") {
+				t.Error("the data of the new server count as a loss")
 			}
 			for _, s := range w.DB.Servers[:3] {
 				if !s.Running() {
