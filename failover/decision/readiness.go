@@ -202,7 +202,7 @@ func (x *rehearsal) trySidecars() {
 		}
 		l := cmp.Or(s.LoginFailures, &topology.LoginFailures{})
 		for _, refused := range []topology.Refusals{l.Servers, l.Replication} {
-			if !s.Leads && refused.Count > 0 && x.Server(refused.First).Fresh() {
+			if !s.Leads && refused.Count > 0 && x.Server(refused.First).Fresh() && x.Record(refused.First).Cloning == nil {
 				x.fail("correct the passwords and the TLS settings on that node", "the sidecar on %s cannot log in to %s",
 					s.Node, refused)
 			}

@@ -40,6 +40,7 @@ type Accounts struct {
 	Changed  func(cluster string) // called when a result differs from the one before
 
 	denied sync.Map // the addresses of servers that deny the probes
+	runs   sync.Map // the run of each server at its last test
 
 	late     sync.Map // the addresses of servers whose last login took too long
 	mu       sync.Mutex
@@ -90,8 +91,8 @@ func (t *Accounts) postponed(a topology.Addr, now time.Time) bool {
 	return true
 }
 
-// probeHasLoggedIn says that a server answers this node's probes, and denied them at the last call.
-// So the account has changed there, and an earlier refusal is outdated.
+// probeHasLoggedIn says that a server answers this node's probes, and has denied them or restarted
+// since the last call. So its accounts may have changed, and an earlier refusal is outdated.
 func (t *Accounts) probeHasLoggedIn(a topology.Addr, own []topology.View) bool {
 	switch {
 	case len(own) == 0:
@@ -99,7 +100,11 @@ func (t *Accounts) probeHasLoggedIn(a topology.Addr, own []topology.View) bool {
 		t.denied.Store(a, true)
 	case own[0].Reach == topology.Answered:
 		_, wasDenied := t.denied.LoadAndDelete(a)
-		return wasDenied
+		if own[0].State == nil {
+			return wasDenied
+		}
+		run, isKnown := t.runs.Swap(a, own[0].State.Run())
+		return wasDenied || isKnown && run != own[0].State.Run()
 	}
 	return false
 }

@@ -306,6 +306,10 @@ func TestAServerIsAdded(t *testing.T) {
 	if w.run(w.addCommand(s)...).want(t, 0, "succeeded"); t.Failed() {
 		t.FailNow()
 	}
+	eventually(t, w.ctx, "the readiness", func() (bool, string) {
+		out := remora(t, w.ctx, w.Fleet, "", "status")
+		return out.code == 0, out.stdout
+	})
 	if s.Flavor() == lab.MariaDB {
 		row, err := s.Row(w.ctx, "SELECT @@gtid_binlog_state AS state")
 		if !strings.Contains(row["state"], fmt.Sprintf("0-%d-", w.DB.Servers[1].ServerID)) {
@@ -318,7 +322,7 @@ func TestAServerIsAdded(t *testing.T) {
 	restored := w.emptyServer("db4", false)
 	must(t, restored.Exec(w.ctx, w.unlocked("CREATE DATABASE other", "CREATE TABLE other.t (id INT PRIMARY KEY)")...))
 	w.run(w.addCommand(restored)...).want(t, 3, "has data (other)", "--clone")
-	w.run("pause", fleet.Cluster).want(t, 0) // the snapshot freezes the primary
+	w.run("pause", fleet.Cluster, "--reason", "the snapshot freezes the primary").want(t, 0)
 	must(t, errors.Join(restored.Kill(), restored.CopyFrom(w.ctx, s), os.RemoveAll(restored.DataDir()+"/auto.cnf"),
 		restored.Start(w.ctx)))
 	w.run("resume", fleet.Cluster).want(t, 0)
