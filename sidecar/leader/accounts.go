@@ -103,8 +103,9 @@ func (t *Accounts) probeHasLoggedIn(a topology.Addr, own []topology.View) bool {
 		if own[0].State == nil {
 			return wasDenied
 		}
-		run, isKnown := t.runs.Swap(a, own[0].State.Run())
-		return wasDenied || isKnown && run != own[0].State.Run()
+		before, _ := t.runs.Swap(a, own[0].State.Run())
+		run, _ := before.(string)
+		return wasDenied || own[0].State.RestartedSince(run)
 	}
 	return false
 }

@@ -9,8 +9,8 @@ steps:
   - and run db0 SELECT SLEEP(30)
   - and run db0 SELECT SLEEP(30)
   - and run db0 SELECT SLEEP(30)
+  - and run db0 SET GLOBAL max_connections=500+SLEEP(25)
   - sql db0 SET GLOBAL max_connections=10
   - expect-status root is running
   - expect-next fix connection-limit
   - wait 25s
-  - sql db0 SET GLOBAL max_connections=500
