@@ -230,6 +230,20 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
+		Name: "kill_timeout", Meaning: "rpl_semi_sync_slave_kill_conn_timeout is above 1 s on MariaDB 11.4 or newer.",
+		Why: "Before a semi-sync replica stops, it contacts its source. These versions cannot interrupt that, so a " +
+			"failover waits for this timeout if the primary is frozen or cut off.",
+		Remedy: "Set the variable to 1.",
+		look: servers(func(c *Cluster, s *Server, add adder) {
+			const name = "rpl_semi_sync_slave_kill_conn_timeout"
+			if text, ok := s.Variables[name]; ok && text != "1" && c.Policy.Durability == policy.SemiSync &&
+				compareSeries(s.is.Series, "11.4") >= 0 {
+				add(diagnostics.Hint, "Set it to 1, also in the option file.", "%s is %s s, which a failover may have to wait",
+					name, text)
+			}
+		}),
+	},
+	{
 		Name:    "appliers",
 		Meaning: "A replica is single-threaded, or does not preserve commit order.",
 		Why:     "A single applier thread may not keep up with concurrent writes. Parallel threads must preserve commit order.",

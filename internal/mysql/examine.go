@@ -30,7 +30,7 @@ var examined = []string{
 	"slave_exec_mode", "replica_exec_mode", "performance_schema", "skip_slave_start", "skip_replica_start",
 	"event_scheduler", "skip_name_resolve", "max_connect_errors",
 	"rpl_semi_sync_source_enabled", "rpl_semi_sync_master_enabled", "rpl_semi_sync_replica_enabled",
-	"rpl_semi_sync_slave_enabled",
+	"rpl_semi_sync_slave_enabled", "rpl_semi_sync_slave_kill_conn_timeout",
 }
 
 const opExamine = "examine"
