@@ -42,12 +42,14 @@ func TestMovesHaveStepsOrARefusal(t *testing.T) {
 		b           *build
 		moves, want string // want: the steps, or the rule of the refusal
 	}{
-		"down: the source must catch up":   {star(), "c>b", "stop_replica c, catch_up b, repoint c"},
-		"up: the source has everything":    {chain(), "c>a", "repoint c"},
-		"already there":                    {chain(), "c>b", ""},
-		"acknowledged transactions stay":   {star().semiSync(1), "c>b", "drain c, catch_up b, repoint c"},
-		"exchange a replica and a source":  {chain(), "c>a, b>c", "repoint c, stop_replica b, catch_up c, repoint b"},
-		"stop":                             {star(), "stop c", "stop_replica c"},
+		"down: the source must catch up":  {star(), "c>b", "stop_replica c, catch_up b, repoint c"},
+		"up: the source has everything":   {chain(), "c>a", "repoint c"},
+		"already there":                   {chain(), "c>b", ""},
+		"acknowledged transactions stay":  {star().semiSync(1), "c>b", "drain c, catch_up b, repoint c"},
+		"exchange a replica and a source": {chain(), "c>a, b>c", "repoint c, stop_replica b, catch_up c, repoint b"},
+		"stop":                            {star(), "stop c", "stop_replica c"},
+		"stop: the last copy is in the relay log": {primary("a").replica("b", stopped, has("0-1-7", "0-1-5")).
+			replica("c", has("0-1-5", "0-1-5")).semiSync(1), "stop b", "catch_up c"},
 		"start":                            {star(stopped), "start b", "start_replica b"},
 		"detach":                           {star(), "detach c", "stop_replica c, detach c"},
 		"attach":                           {star().orphan("d").held("d", failover.MoveDetach, at("a")), "attach d", "repoint d"},

@@ -127,18 +127,8 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r failover.RejoinRequest)
 	}
 	switch {
 	case r.Clone:
-		if why := whyClone(c, i); why == "" {
-			return refuse("contained", "rejoin it without --clone",
-				"%s does not need to be cloned: it is not empty, it can replicate, and primary %s has all of "+
-					"its transactions",
-				i.Addr, c.PrimaryAddr)
-		}
-		if why := whyNoClone(c, i); why != "" {
-			return refuse("clone_command", replaceAllData(c, i), "%s", why)
-		}
-		if d := c.Server(r.Donor); r.Donor != "" && (d == nil || d != c.Primary && !canDonate(c, d, i)) {
-			return refuse("donor", "choose another donor, or let Remora choose", "%s is not a healthy replica with "+
-				"all data and the version of %s", r.Donor, i.Addr)
+		if no := refuseClone(c, i, r.Donor); no != nil {
+			return nil, no
 		}
 		return append(steps, cloneStep(c, i, r.Donor)), nil
 	case pair.MustApplyFirst():
@@ -249,6 +239,24 @@ func mayRejoinManaged(c *assess.Cluster, i *assess.Server, r failover.RejoinRequ
 		return no("replicas", "first repoint the instance's replicas to the primary",
 			"%s is still the replication source of %s", i.Addr,
 			topology.JoinAddrs(assess.Addrs(list)))
+	}
+	return nil
+}
+
+// refuseClone says why an instance cannot get a copy. An empty donor lets Remora choose one.
+func refuseClone(c *assess.Cluster, i *assess.Server, donor topology.Addr) *failover.Refusal {
+	no := func(rule, remedy, format string, args ...any) *failover.Refusal {
+		return &failover.Refusal{Rule: rule, Subject: i.Addr, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+	}
+	switch d := c.Server(donor); {
+	case whyClone(c, i) == "":
+		return no("contained", "rejoin it without --clone", "%s does not need to be cloned: it is not empty, it can "+
+			"replicate, and primary %s has all of its transactions", i.Addr, c.PrimaryAddr)
+	case whyNoClone(c, i) != "":
+		return no("clone_command", replaceAllData(c, i), "%s", whyNoClone(c, i))
+	case donor != "" && (d == nil || d != c.Primary && !canDonate(c, d, i)):
+		return no("donor", "choose another donor, or let Remora choose", "%s is not a healthy replica with all data and "+
+			"the version of %s", donor, i.Addr)
 	}
 	return nil
 }

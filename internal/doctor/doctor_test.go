@@ -89,7 +89,9 @@ var sicknesses = []sick{
 	{"channel_heartbeat", diagnostics.Error, "y:3306", "performance_schema is OFF", "", shop(1, func(s *Server) { s.State.Sources[0].Heartbeat, s.Variables["performance_schema"] = 0, "OFF" })},
 	{"channel_heartbeat", diagnostics.Error, "b:3306", "heartbeat period of 30s", "", main(1, func(s *Server) { s.State.Sources[0].Heartbeat = 30 * second; s.Variables["slave_net_timeout"] = "20" })},
 	{"net_timeout", diagnostics.Warning, "b:3306", "slave_net_timeout is 3600 s", "SET GLOBAL slave_net_timeout = 60", main(1, variable("slave_net_timeout", "3600"))},
-	{"kill_timeout", diagnostics.Hint, "b:3306", "is 5 s", "", main(1, func(s *Server) { s.State.Version, s.Variables["rpl_semi_sync_slave_kill_conn_timeout"] = "11.8.9-MariaDB", "5" })},
+	{"kill_timeout", diagnostics.Hint, "b:3306", "is 5 s", "", main(1, func(s *Server) {
+		s.State.Version, s.Variables["rpl_semi_sync_slave_kill_conn_timeout"] = "11.8.9-MariaDB", "5"
+	})},
 	{"net_timeout", diagnostics.Warning, "y:3306", "replica_net_timeout is 3600 s", "SET PERSIST replica_net_timeout = 60", shop(1, variable("replica_net_timeout", "3600"))},
 	{"appliers", diagnostics.Hint, "b:3306", "one transaction at a time", "", main(1, variable("slave_parallel_threads", "0"))},
 	{"appliers", diagnostics.Error, "y:3306", "the 4 applier threads", "", shop(1, variable("replica_preserve_commit_order", "OFF"))},

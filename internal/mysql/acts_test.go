@@ -240,7 +240,7 @@ func TestAFrozenSourceDoesNotDelayActs(t *testing.T) {
 	s := servers(t, testConfig())
 	write(t, top.Servers[0], 1)
 	hasWritten(t, top.Servers[1], 1) // one replica has acknowledged it, but the other may be late
-	for _, s := range top.Servers { // what the doctor asks for; no statement interrupts this wait there
+	for _, s := range top.Servers {  // what the doctor asks for; no statement interrupts this wait there
 		must(t, s.Exec(testContext(t), "SET @a=0 /*M!110400 , GLOBAL rpl_semi_sync_slave_kill_conn_timeout=1 */"))
 	}
 	must(t, top.Servers[0].Freeze())
