@@ -111,6 +111,12 @@ func TestScreenshotsOfIncidents(t *testing.T) {
 	t.Run("loss", func(t *testing.T) {
 		f, old, node := start(t, false)
 		lab.Must(t, f.Converged(ctx))
+		healthy := visit(t, node+cluster, desktop)
+		healthy.sees("Failover: ready")
+		healthy.save(filepath.Join(dir, "cluster-healthy.png"), true)
+		healthy.click("Switch over")
+		healthy.sees("checks passed")
+		healthy.save(filepath.Join(dir, "switchover-dialog.png"), false)
 		for _, s := range f.DB.Servers[1:] {
 			lab.Must(t, s.StopReceiver(ctx))
 		}
@@ -120,11 +126,8 @@ func TestScreenshotsOfIncidents(t *testing.T) {
 		p.sees("Failover to ", "Clients of main can write")
 		lab.Must(t, old.Start(ctx))
 		p = visit(t, node+cluster, dark)
-		p.sees("saved")
+		p.sees("saved", "Failover to ")
 		p.save(filepath.Join(dir, "cluster-after-loss.png"), true)
-		p.click("Switch over")
-		p.sees("checks passed")
-		p.save(filepath.Join(dir, "switchover-dialog.png"), false)
 		p = visit(t, node+"/ui/", desktop)
 		p.sees("lost", "became the leader")
 		p.save(filepath.Join(dir, "fleet-after-loss.png"), true)
