@@ -41,6 +41,7 @@ var views = []struct {
 		"Where writes go",
 		func(p *tab) { p.click("Pause failover"); p.sees("What changes") },
 	},
+	{"move", "/ui/clusters/orders", partly, "db3:3306", func(p *tab) { p.click("db3:3306"); p.click("Move"); p.sees("Dry") }},
 	{"recovery", "/ui/recoveries/orders-16", partly, "Promote db2:3306", nil},
 	{"recovery-running", "/ui/recoveries/orders-17", acting, "Promote db3:3306", nil},
 	{"history", "/ui/history", partly, "Failover to db2:3306", nil},

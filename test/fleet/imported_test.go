@@ -174,6 +174,10 @@ func TestAClusterWithoutProxySQLFailsOver(t *testing.T) {
 	}
 	must(t, second.Kill())
 	third := m.primary(t, f, second)
+	eventually(t, ctx, "the end of the failover", func() (bool, string) { // the route changes first
+		out := m.run(t, "status", "-v").stdout
+		return !strings.Contains(out, "FailingOver"), out
+	})
 	m.run(t, "status", "-v").want(t, 7, "primary "+third.Addr, "the last failover was too recent")
 	if conn != nil {
 		must(t, zoo.Start(ctx))
