@@ -148,3 +148,19 @@ func resume(c *assess.Cluster, op failover.Operation, repeats bool, now time.Tim
 	}
 	return op, nil
 }
+
+// WithNextSteps tells the operator what follows each successful drain that is still in effect. It
+// changes the list.
+func WithNextSteps(list failover.Operations, downtimes []failover.Downtime) failover.Operations {
+	for n, op := range list {
+		isDrained := slices.ContainsFunc(downtimes, func(d failover.Downtime) bool {
+			return d.Instance == op.Instance && d.IsDrain()
+		})
+		isLatest := !slices.ContainsFunc(list[n+1:], func(o failover.Operation) bool { return o.Instance == op.Instance })
+		if op.Kind == failover.DrainServer && op.State == failover.OperationSucceeded && isDrained && isLatest {
+			list[n].Remedy = fmt.Sprintf("you can stop the server. Afterwards, run `remora server undrain %s %s`",
+				op.Cluster, op.Instance.ShellWord())
+		}
+	}
+	return list
+}

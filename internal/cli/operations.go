@@ -201,11 +201,6 @@ func viewOperation(p *page, op *failover.Operation) {
 	p.label("Why", plain, phrase.When(op.Message != "", "%s", phrase.Sentence(op.Message)))
 	p.label("Now", plain, op.Progress.String())
 	p.label("Do", bold, phrase.When(op.Remedy != "", "%s", phrase.Sentence(op.Remedy)))
-	if op.Kind == failover.DrainServer && op.State == failover.OperationSucceeded {
-		p.label("Next", bold, fmt.Sprintf("You can stop the server. Afterwards, run `remora server undrain %s %s`.",
-			op.Cluster,
-			op.Instance.ShellWord()))
-	}
 	p.gap()
 	t := &table{head: []string{"SERVER", "PHASE", "SINCE"}}
 	if op.ID == "" {

@@ -110,6 +110,20 @@ func (x *Addition) CheckTarget() (needsCopy bool, _ []failover.Refusal) {
 	return false, list
 }
 
+// RefuseSecondCopy returns why a failed copy must not be repeated without a new request, or nil.
+func RefuseSecondCopy(cluster string, t Server) *failover.Refusal {
+	var list refusals
+	if data := t.Inventory.Databases; list.refuseUnread(assessed(t)) && len(data) > 0 {
+		list.add("data", t.Addr, fmt.Sprintf("if nobody needs these data, run `remora server add %s %s --clone`", cluster,
+			t.Addr.ShellWord()), "%s has data (%s), which a new copy would delete", t.Addr,
+			phrase.Clip(strings.Join(data, ", "), 200))
+	}
+	if len(list) == 0 {
+		return nil
+	}
+	return &list[0]
+}
+
 func (x *Addition) checkSettings(list *refusals) {
 	const inFile = " in the option file of the server, and restart it"
 	t, a := &x.Target, x.Target.Addr

@@ -87,6 +87,12 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 		return p.done, fmt.Errorf("%w. Remora reverted the row changes but could not reset the GTID position, "+
 			"so you must clone the server", err)
 	}
+	if len(p.logState) > 0 {
+		state := sqltext.Quote(strings.Join(p.logState, ","))
+		if err := a.do(ctx, sqltext.Plain("SET GLOBAL gtid_binlog_state=%s", state)); err != nil {
+			a.log.Warn("earlier primaries not recorded in the GTID state", "error", err)
+		}
+	}
 	// MySQL would still report them as received. The next repoint deletes the relay log anyway.
 	if c := r.DefaultChannel(); c != nil && c.Delay == 0 && r.State.Flavor == string(gtid.MySQL) &&
 		!c.Received.Intersect(extra).Empty() {
@@ -117,6 +123,8 @@ func (a *actor) mayDiscard(ctx context.Context, state *topology.State) error {
 type discardPlan struct {
 	undo []binlog.Change // in their original order
 	done Discarded
+	// logState is gtid_binlog_state after the revert, on MariaDB.
+	logState []string
 }
 
 func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.Set) (discardPlan, error) {
@@ -168,6 +176,9 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 	p.done.From, err = h.position(r, extra)
 	if err != nil {
 		return p, a.failed("%w; clone the server instead", err)
+	}
+	if h.linear {
+		p.logState = h.logState(p.done.From)
 	}
 	return p, a.mayUseTags(ctx, r.State, p.done.From)
 }

@@ -119,6 +119,28 @@ func TestAfterADiscardTheGTIDNumbersContinue(t *testing.T) {
 	}
 }
 
+// gtid_slave_pos names only the last primary. Without the earlier ones, a failover would report
+// their transactions as missing.
+func TestADiscardKeepsTheHistoryOfEarlierPrimaries(t *testing.T) {
+	top := startReplication(t, lab.Spec{Servers: 2})
+	primary, replica := top.Servers[0], top.Servers[1]
+	if primary.Flavor() != lab.MariaDB {
+		t.Skip("MySQL has gtid_purged")
+	}
+	mayRescue(t, replica, true)
+	must(t, primary.Exec(testContext(t), "SET SESSION server_id=77", "INSERT INTO lab.writes VALUES (8, 8)",
+		"SET SESSION server_id=DEFAULT"))
+	write(t, primary, 1)
+	hasWritten(t, replica, 1)
+	base := look(t, replica).Executed
+	whileOpen(t, replica, "INSERT INTO lab.writes VALUES (9, 9)")
+	_, err := servers(t, testConfig()).Discard(testContext(t), addr(replica), since(t, replica, base), false)
+	must(t, err)
+	if got := look(t, replica).Executed; !got.Equal(base) {
+		t.Errorf("it has %s instead of %s", got, base)
+	}
+}
+
 // The replica of a server with errant transactions has them in its relay log too.
 func TestDiscardRemovesTransactionsFromTheRelayLog(t *testing.T) {
 	only(t, lab.MySQL, "on MariaDB, received transactions are not discarded")

@@ -285,7 +285,7 @@ func applicationSessions(list sqltext.Result, keep []string) []process {
 		forAll := strings.Contains(line["State"], "semi-sync ACK")
 		sessions = append(sessions, process{
 			id: uint64(line.Integer("Id")), user: user, host: line["Host"], command: command, age: age.D(),
-			since: elapsed(line["Since"]), database: line["db"],
+			since: elapsed(line, age.D()), database: line["db"],
 			waitsForAck: forAll, commits: forAll || commitState.MatchString(line["State"]),
 			waitsForTable: strings.HasPrefix(line["State"], "Waiting for table"),
 			waits:         strings.HasPrefix(line["State"], "Waiting for"), statement: statementKind(line["Info"]),
@@ -295,13 +295,18 @@ func applicationSessions(list sqltext.Result, keep []string) []process {
 	return sessions
 }
 
-// elapsed reads milliseconds. If they are not known, the session counts as idle for a long time.
-func elapsed(text string) time.Duration {
-	ms, err := strconv.ParseFloat(text, 64)
-	if err != nil {
+// elapsed returns how long a session has been idle, or how long its statement has run. Without the
+// milliseconds of performance_schema, an idle session counts as idle for a long time. The age of a
+// statement is a difference of whole seconds, so it can be one second too high.
+func elapsed(line sqltext.Row, age time.Duration) time.Duration {
+	ms, err := strconv.ParseFloat(line["Since"], 64)
+	switch {
+	case err == nil:
+		return time.Duration(ms * float64(time.Millisecond))
+	case line["Command"] == "Sleep":
 		return time.Hour
 	}
-	return time.Duration(ms * float64(time.Millisecond))
+	return max(0, age-time.Second)
 }
 
 // timeLeft returns the time until the deadline of ctx.

@@ -102,7 +102,8 @@ func (p process) isWorking() bool {
 func (a *actor) working(ctx context.Context) ([]process, error) {
 	d := a.session.dialect
 	query, withTransaction := d.OpenTransactions()
-	a.askAhead(ctx, query, d.Texts().Sessions)
+	a.askAhead(ctx, query, processList, d.Texts().Sessions) // see [actor.sessions]
+	defer a.session.keepAnswers(nil, nil)
 	res, err := a.ask(ctx, query)
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -49,6 +50,15 @@ func TestAPlannedSetReadOnlyWaitsOnlyForTransactions(t *testing.T) {
 	}
 	if look(t, primary).Writable() {
 		t.Error("it is open")
+	}
+}
+
+func TestAShortReadIsAwaitedWithoutPerformanceSchema(t *testing.T) {
+	for seconds, want := range map[string]bool{"0": true, "1": true, "2": false} {
+		row := sqltext.Row{"Id": "1", "User": "app", "Command": "Query", "Time": seconds, "Info": "SELECT SLEEP(0.3)"}
+		if got := applicationSessions(sqltext.Result{row}, nil)[0].isWorking(); got != want {
+			t.Errorf("Time %s: awaited is %v", seconds, got)
+		}
 	}
 }
 

@@ -19,6 +19,7 @@ const domainLimit = 10_000
 // domain.
 type history struct {
 	heads  map[string]string // by domain: the last transaction before the reverted ones
+	kept   gtid.Set          // the transactions that are not reverted
 	cut    map[string]bool   // domains with a reverted transaction
 	mixed  string            // a transaction after a reverted one
 	many   bool              // there are more domains than the limit
@@ -32,6 +33,7 @@ func newHistory(st *topology.State) *history {
 func domainOf(id string) string { domain, _, _ := strings.Cut(id, "-"); return domain }
 
 func (h *history) before(set gtid.Set) {
+	h.kept = set
 	for domain, entries := range dialect.Domains(set.Heads()) {
 		h.heads[domain] = entries[0]
 	}
@@ -43,7 +45,7 @@ func (h *history) unwanted(id gtid.Set) {
 	if !h.linear {
 		return
 	}
-	text := strings.NewReplacer("(", "", ")", "").Replace(id.String())
+	text := plainID.Replace(id.String())
 	switch domain := domainOf(text); {
 	case h.cut[domain]:
 		h.mixed = text
@@ -51,8 +53,29 @@ func (h *history) unwanted(id gtid.Set) {
 		h.many = true
 	default:
 		h.heads[domain] = text
+		h.kept = h.kept.Union(id)
 	}
 }
+
+// logState returns gtid_binlog_state for a position: the last transaction of each earlier primary,
+// and then the position. Without them, the server would seem to lack these transactions.
+func (h *history) logState(position gtid.Set) (entries []string) {
+	earlier := dialect.Domains(h.kept.Ends())
+	for domain, heads := range dialect.Domains(position) {
+		origin := func(id string) string { return id[:strings.LastIndex(id, "-")] }
+		for _, id := range earlier[domain] {
+			id = plainID.Replace(id)
+			if origin(id) != origin(heads[0]) && dialect.Sequence(id) < dialect.Sequence(heads[0]) {
+				entries = append(entries, id)
+			}
+		}
+		entries = append(entries, heads[0])
+	}
+	return entries
+}
+
+// plainID removes the parentheses with which a set shows a single transaction of MariaDB.
+var plainID = strings.NewReplacer("(", "", ")", "")
 
 // position returns the GTID position without the extra transactions.
 func (h *history) position(r *dialect.Reading, extra gtid.Set) (gtid.Set, error) {

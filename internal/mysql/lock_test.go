@@ -21,7 +21,8 @@ import (
 type relay struct {
 	addr     topology.Addr
 	requests atomic.Int32
-	holds    string // a request with this text waits for release
+	texts    sync.Map // of the requests, by their numbers
+	holds    string   // a request with this text waits for release
 	holding  chan struct{}
 	release  chan struct{}
 }
@@ -55,7 +56,7 @@ func (r *relay) forward(ctx context.Context, client, server net.Conn) {
 		if err != nil {
 			return
 		}
-		if r.requests.Add(1); r.holds != "" && strings.Contains(string(b[:n]), r.holds) {
+		if r.texts.Store(r.requests.Add(1), string(b[:n])); r.holds != "" && strings.Contains(string(b[:n]), r.holds) {
 			close(r.holding)
 			select {
 			case <-r.release:
@@ -96,9 +97,11 @@ func TestTheRequestsOfASwitchoverAndAFailover(t *testing.T) {
 		before := r.requests.Load()
 		must(t, s.Do(ctx, step))
 		if got := r.requests.Load() - before; got != want || !endsWithReading(cfg, r.addr) {
-			// A step reads again while a busy server is still working. A new request fails the repetition
-			// too.
-			lab.TooSlow(t, "%s needs %d requests instead of %d, or it does not end with a reading", step.Act, got, want)
+			for n := range got {
+				text, _ := r.texts.Load(before + n + 1)
+				t.Logf("request %d: %.300q", n+1, text)
+			}
+			t.Errorf("%s needs %d requests instead of %d, or it does not end with a reading", step.Act, got, want)
 		}
 	}
 	count(old, failover.Step{Act: failover.SetReadOnly, Drain: topology.Duration(time.Second), ProxiesDrained: true}, 2)

@@ -29,7 +29,8 @@ const inventoryTime = 20 * time.Second
 
 // Operations returns the operations of the cluster with their progress, the newest last.
 func (ctl *Controller) Operations() failover.Operations {
-	return ctl.operations.withProgress(ctl.operations.list())
+	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]
+	return operation.WithNextSteps(ctl.operations.withProgress(cl.Operations), cl.Downtimes)
 }
 
 // BeginOperation checks an order, and stores it unless the request is a dry run. It does not wait
@@ -117,6 +118,9 @@ func (ctl *Controller) ControlOperation(ctx context.Context, id string, r api.Co
 		return failover.Operation{}, fmt.Errorf("operation %.100q of cluster %s: %w", id, ctl.cluster, api.ErrNotFound)
 	}
 	changed, no := operation.Control(c, *op, operation.Signal(r.Action), r.By, o.now())
+	if no == nil && op.State == failover.OperationFailed && changed.IsOpen() {
+		no = o.refuseNewData(ctx, &changed)
+	}
 	if no != nil {
 		return *op, &api.RefusedError{Message: ctl.cluster + ": " + no.Message, Refusals: []failover.Refusal{*no}}
 	}
@@ -127,6 +131,17 @@ func (ctl *Controller) ControlOperation(ctx context.Context, id string, r api.Co
 		return *op, err
 	}
 	return changed, nil
+}
+
+// refuseNewData refuses to repeat the copy of an addition if the server has data. They may be newer
+// than the checks of the request.
+func (o *operations) refuseNewData(ctx context.Context, op *failover.Operation) *failover.Refusal {
+	if op.Kind != failover.AddServer || !op.Clone || op.Tasks[0].Phase != failover.PhaseWaiting {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
+	defer cancel()
+	return doctor.RefuseSecondCopy(o.cluster, o.adapters.Provisioner.Inventory(ctx, op.Instance, nil))
 }
 
 // checkRestarts checks the command of a rolling restart, and the servers before a major upgrade.

@@ -105,10 +105,10 @@ func (w *workshop) read() (stop func()) {
 	must(w.t, err)
 	ctx, cancel := context.WithCancel(w.ctx)
 	var running sync.WaitGroup
-	for range 3 {
+	for _, hostgroup := range []int{fleet.ReaderHostgroup, fleet.ReaderHostgroup, fleet.WriterHostgroup} {
 		running.Go(func() {
 			for ctx.Err() == nil {
-				query := fmt.Sprintf("SELECT /* hostgroup=%d */ SLEEP(0.3)", fleet.ReaderHostgroup)
+				query := fmt.Sprintf("SELECT /* hostgroup=%d */ SLEEP(0.3)", hostgroup)
 				if _, err := db.ExecContext(w.ctx, query); err != nil {
 					w.t.Errorf("a read has failed: %v", err)
 					return
@@ -379,6 +379,9 @@ func TestFaultsDuringAnAddition(t *testing.T) {
 				out.want(t, 8, "remora operation resume")
 				eventually(t, w.ctx, "a new copy", func() (bool, string) {
 					out := w.run("operation", "resume")
+					if strings.Contains(out.stderr, "--clone") { // the first copy has ended without its leader
+						out = w.run(w.addCommand(s, "--clone")...)
+					}
 					return out.code == 0, fmt.Sprint(out)
 				})
 			}

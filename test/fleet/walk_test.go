@@ -313,13 +313,19 @@ func (w *walker) begin(t *testing.T, ctx context.Context, o *one, leader int) (u
 func (w *walker) ask(t *testing.T, ctx context.Context, o *one, leader int, to string, within time.Duration) {
 	t.Helper()
 	eventually(t, ctx, "the switchover to be taken", func() (bool, string) {
-		bounded, cancel := context.WithTimeout(ctx, 2*time.Second)
+		bounded, cancel := context.WithCancel(ctx)
 		defer cancel()
+		go func() { // a leader that has stopped itself never answers
+			defer cancel()
+			_ = lab.Eventually(bounded, "a stop", 20*time.Millisecond, func() (bool, string) {
+				return slices.Contains(w.steps(), "stopped"), ""
+			})
+		}()
 		_, err := w.AskSwitchover(bounded, leader, to, within)
 		var refused *api.RefusedError
 		_, notBegun := os.Stat(w.order + ".steps")
-		// Ask again after a refusal, or if the request took too long on a busy host. Otherwise the next
-		// leader says that a switchover is under way, or over.
+		// Ask again if nothing has begun. Otherwise the next leader says that a switchover is under way,
+		// or over.
 		if notBegun != nil && (errors.As(err, &refused) || err != nil && w.Sidecars[leader].Running()) {
 			return false, err.Error()
 		}

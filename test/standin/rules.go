@@ -3,6 +3,7 @@ package standin
 import (
 	"bytes"
 	"regexp"
+	"strconv"
 	"strings"
 )
 
@@ -27,9 +28,17 @@ type rules struct {
 	needDigest bool
 }
 
-// match returns the target of a statement: the user's hostgroup, unless a rule overrides it.
+// hostgroupComment is the only query annotation of ProxySQL that the tests use.
+var hostgroupComment = regexp.MustCompile(`^SELECT /\* hostgroup=(\d+) \*/`)
+
+// match returns the target of a statement: the user's hostgroup, unless a comment or a rule
+// overrides it.
 func (r *rules) match(s *session, text []byte) target {
 	t := target{group: s.user.hostgroup, retries: -1, multiplex: -1}
+	if m := hostgroupComment.FindSubmatch(text); m != nil {
+		t.group, _ = strconv.Atoi(string(m[1]))
+		return t
+	}
 	if len(r.list) == 0 {
 		return t
 	}
