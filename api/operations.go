@@ -15,7 +15,8 @@ type OperationRequest struct {
 	failover.Order
 	// Login is an account with all privileges on an empty server (add). Remora does not store it.
 	Login *Login `json:"login,omitempty"`
-	// Force starts an upgrade in spite of obstacles that the command may remove.
+	// Force starts an upgrade in spite of obstacles that the command may remove, or a takeover
+	// while the other site accepts writes.
 	Force  bool `json:"force,omitempty"`
 	DryRun bool `json:"dry_run,omitempty"`
 }
@@ -50,4 +51,10 @@ func (c *Client) Operations(ctx context.Context, cluster string) (list failover.
 func (c *Client) ControlOperation(ctx context.Context, cluster, id string, r ControlRequest) (op failover.Operation,
 	err error) {
 	return op, c.Do(ctx, http.MethodPost, clusterPath(cluster, "operations/"+url.PathEscape(id)+"/control"), r, &op)
+}
+
+// ExchangeSiteReport sends the report of one site to the fleet of the other, and returns its report.
+func (c *Client) ExchangeSiteReport(ctx context.Context, cluster string, r failover.SiteReport) (
+	reply failover.SiteReport, err error) {
+	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "site-report"), r, &reply)
 }

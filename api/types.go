@@ -127,6 +127,8 @@ type ClusterStatus struct {
 	Operations failover.Operations `json:"operations,omitempty"`
 	// Paused is the pause in force. It is omitted if Remora acts automatically.
 	Paused *failover.Paused `json:"paused,omitempty"`
+	// Site describes a cluster with an upstream.
+	Site *failover.SiteStatus `json:"site,omitempty"`
 	// Observed says that another tool controls the cluster.
 	Observed bool `json:"observed"`
 	// Suppressed are the actions that Remora does not start because the cluster is paused or

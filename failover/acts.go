@@ -58,6 +58,12 @@ const (
 	Inject Act = "inject"
 	// Detach removes the source of Target: a primary, or a replica that is about to become one.
 	Detach Act = "detach"
+	// FollowUpstream lets Target, the primary, replicate from Source, a server of the upstream.
+	FollowUpstream Act = "follow_upstream"
+	// StopUpstream stops the IO thread of the channel from the upstream.
+	StopUpstream Act = "stop_upstream"
+	// LeaveUpstream removes that channel.
+	LeaveUpstream Act = "leave_upstream"
 	// RollBack commits the end of the intent, with Target as the primary again.
 	RollBack Act = "roll_back"
 	// Conclude commits the end of the intent.
@@ -174,6 +180,12 @@ var actTable = map[Act]ActInfo{
 	Detach: {Name: "detach TARGET", Executor: ByServers, Limit: usual,
 		Starts:  StartsNoReplication,
 		Effects: []EffectKind{DeletesRelayLog, EndsSessions, ClosesProxies}},
+	FollowUpstream: {Name: "let TARGET follow upstream SOURCE", Executor: ByServers, Limit: usual,
+		Starts: StartsNoReplication},
+	StopUpstream: {Name: "stop receiving from the upstream on TARGET", Executor: ByServers, Limit: usual,
+		Starts: StartsNoReplication},
+	LeaveUpstream: {Name: "remove the upstream channel of TARGET", Executor: ByServers, Limit: usual,
+		Starts: StartsNoReplication},
 	RollBack: {Name: "roll back to TARGET", Executor: ByLedger, Limit: usual,
 		Starts: StartsNoReplication},
 	Conclude: {Name: "finish", Executor: ByLedger, Limit: usual,

@@ -48,7 +48,7 @@ func AvailabilityOf(cluster string, w Writes, activity string, open *Intent) Ava
 		Possible: w.Possible, Cluster: cluster, Affected: w.Affected, Since: w.Since, Cause: w.Cause, Actions: w.Actions,
 		Activity: activity, Headline: map[Possible]string{
 			WritesPossible: "Clients of %s can write", WritesPartly: "Some clients of %s cannot write",
-			WritesImpossible: "Clients of %s cannot write",
+			WritesImpossible: "Clients of %s cannot write", WritesElsewhere: "Cluster %s is a standby",
 		}[w.Possible],
 	}
 	a.Headline = fmt.Sprintf(cmp.Or(a.Headline, "Remora cannot tell whether clients of %s can write"), cluster)
@@ -76,7 +76,7 @@ func worstAnswer(clusters []*Availability) Availability {
 	}
 	worst, affected := clusters[0], 0
 	for _, a := range clusters {
-		if a.Possible != WritesPossible {
+		if !a.Possible.IsNormal() {
 			affected++
 		}
 		if compareAnswers(a, worst) < 0 {
@@ -88,6 +88,11 @@ func worstAnswer(clusters []*Availability) Availability {
 		a := *worst
 		a.More = affected - 1
 		return a
+	case slices.ContainsFunc(clusters, func(a *Availability) bool { return a.Possible == WritesElsewhere }):
+		if len(clusters) == 1 {
+			return *worst
+		}
+		return Availability{Possible: WritesElsewhere, Headline: "Clients can write in all active clusters"}
 	case len(clusters) == 1:
 		return Availability{Possible: WritesPossible, Headline: "Clients can write"}
 	default:
@@ -99,7 +104,7 @@ func worstAnswer(clusters []*Availability) Availability {
 // Severity orders the answers: the worst has the highest number.
 func (p Possible) Severity() int {
 	switch p {
-	case WritesPossible:
+	case WritesPossible, WritesElsewhere:
 		return 0
 	case WritesPartly:
 		return 2
@@ -181,13 +186,18 @@ const (
 	WritesPartly     Possible = "partly" // through some proxies only
 	WritesImpossible Possible = "no"
 	WritesUnknown    Possible = "unknown"
+	WritesElsewhere Possible = "standby" // the proxies forward or refuse writes, as configured
 )
+
+// IsNormal says that writes go where they should.
+func (p Possible) IsNormal() bool { return p == WritesPossible || p == WritesElsewhere }
 
 // String returns the answer with its cause and the next step.
 func (w Writes) String() string {
 	words := map[Possible]string{
 		WritesPossible: "clients can write", WritesPartly: "some clients cannot write",
 		WritesImpossible: "clients cannot write", WritesUnknown: "it is unknown whether clients can write",
+		WritesElsewhere: "the cluster is a standby",
 	}[w.Possible]
 	if w.Cause != "" {
 		words += ". " + w.Cause
@@ -228,8 +238,8 @@ func (s Stopped) Next(p Possible, now time.Time) Stopped {
 		if s.Unknown.IsZero() && s.Last != "" {
 			next.Unknown = now
 		}
-	case p == WritesPossible || s.Last == "":
-	case s.Last == WritesPossible:
+	case p.IsNormal() || s.Last == "":
+	case s.Last.IsNormal():
 		next.Some = began
 		if p == WritesImpossible {
 			next.All = began

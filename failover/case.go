@@ -20,6 +20,10 @@ type Case struct {
 	Version  int               `json:"version"`
 	Snapshot topology.Snapshot `json:"snapshot"`
 	Policy   policy.Policy     `json:"policy"`
+	// Site is the record of a cluster with an upstream.
+	Site *Site `json:"site,omitempty"`
+	// Upstream describes the servers outside of the cluster that it follows, or may follow.
+	Upstream Upstream `json:"upstream,omitzero"`
 	// Intent is the open intent.
 	Intent *Intent `json:"intent,omitempty"`
 	// Last is the last ended recovery that had started.
@@ -221,6 +225,8 @@ type Verdict struct {
 	Blockers  []Refusal `json:"blockers,omitempty"`
 	Readiness Readiness `json:"readiness"`
 	Next      NextStep  `json:"next"`
+	// Site describes a cluster with an upstream.
+	Site *SiteStatus `json:"site,omitempty"`
 	// Warnings are what an operator must see at once, even if clients can write.
 	Warnings []string  `json:"warnings,omitempty"`
 	Findings []Finding `json:"findings"`

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover/gtid"
@@ -24,7 +25,15 @@ const (
 	UndrainServer       OperationKind = "undrain"
 	RollingRestart      OperationKind = "rolling_restart"
 	ScheduledSwitchover OperationKind = "switchover"
+	SiteSwitch          OperationKind = "site_switch"
+	SiteTakeover        OperationKind = "site_takeover"
+	SiteRejoin          OperationKind = "site_rejoin"
 )
+
+// IsOfSite says that the operation changes the record of the site.
+func (k OperationKind) IsOfSite() bool {
+	return k == SiteSwitch || k == SiteTakeover || k == SiteRejoin
+}
 
 // OperationState says whether an operation continues.
 type OperationState string
@@ -86,6 +95,8 @@ type Order struct {
 	PauseBeforeSwitchover bool `json:"pause_before_switchover,omitempty"`
 	// To is the new primary of the switchover. If it is empty, Remora chooses one.
 	To topology.Addr `json:"to,omitempty"`
+	// Holds makes the proxies hold writes during a site switch from an upstream without a fleet.
+	Holds bool `json:"holds,omitempty"`
 	// StartAt is the time of the start. Without it, the operation starts at once.
 	StartAt time.Time `json:"start_at,omitzero"`
 	// Timeout limits each phase of a server. The default is one hour, or clone.timeout for a copy.
@@ -197,6 +208,8 @@ func (o *Operation) String() string {
 		return cmp.Or(phrase.When(o.Series != "", "the rolling upgrade to %s", o.Series), "the rolling restart")
 	case ScheduledSwitchover:
 		return "the scheduled switchover"
+	case SiteSwitch, SiteTakeover, SiteRejoin:
+		return "the " + strings.ReplaceAll(string(o.Kind), "_", " ")
 	default:
 		return fmt.Sprintf("the %s of %s", o.Kind, o.Instance)
 	}
@@ -222,7 +235,7 @@ func (o *Operation) Current() *Task {
 // rolling restart first returns its current server to service.
 func (o *Operation) IsResting() bool {
 	t := o.Current()
-	return o.State == OperationPaused && !o.IsCancelling &&
+	return o.State == OperationPaused && !o.IsCancelling && !o.Kind.IsOfSite() &&
 		(t == nil || o.Kind != RollingRestart && !t.Phase.DependsOnLeader())
 }
 
@@ -268,9 +281,12 @@ func (l Operations) Find(id string) *Operation {
 
 // Conflict returns an open operation that cannot run together with o; nil if there is none.
 func (l Operations) Conflict(o *Operation) *Operation {
+	if o.Kind == SiteTakeover { // an emergency does not wait
+		return nil
+	}
 	t := cmp.Or(o.Current(), &Task{})
 	for n := range l {
-		if x := &l[n]; x.ID != o.ID && (x.IsOpen() && o.Repeats(x) || x.Uses(o.Instance) || x.Uses(t.Instance) ||
+		if x := &l[n]; x.ID != o.ID && x.Kind != SiteTakeover && (x.IsOpen() && o.Repeats(x) || x.Uses(o.Instance) || x.Uses(t.Instance) ||
 			t.Phase == PhaseCopying && x.Uses(t.Donor)) {
 			return x
 		}

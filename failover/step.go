@@ -66,6 +66,8 @@ type Step struct {
 	Delay policy.Duration `json:"delay,omitempty"`
 	// Effects are what the step destroys, and the settings of a person that it changes.
 	Effects []Effect `json:"effects,omitempty"`
+	// Upstream is set by the executor. The history does not contain this field.
+	Upstream *UpstreamPlan `json:"-"`
 	// Limits are set by the guard. The history does not contain this field.
 	Limits Limits `json:"-"`
 	// Optional steps may fail: the recovery continues, and a repair does the rest later.

@@ -64,12 +64,13 @@ func (a *Admin) prepareApply(t *task) {
 // still answer their statements. Without an open writer these are all servers of the writer
 // hostgroup (""). Otherwise they are those that runtime still uses there, except the new writer.
 func attachedTo(s *state, route topology.Route, hg Hostgroups) []topology.Addr {
-	if route.Mode == topology.Fenced || route.Writer == "" {
+	if route.Mode == topology.Fenced && !route.IsStandby || route.Writer == "" {
 		return []topology.Addr{""}
 	}
 	var list []topology.Addr
 	for _, r := range s.runtime {
-		if r.Hostgroup == hg.Writer && r.Status != offlineHard && r.addr() != route.Writer {
+		if r.Hostgroup == hg.Writer && r.Status != offlineHard && (r.addr() != route.Writer || route.IsStandby) &&
+			!slices.Contains(route.Forward, r.addr()) {
 			list = append(list, r.addr())
 		}
 	}
@@ -141,7 +142,7 @@ func (a *Admin) prepareOpening(ctx context.Context, tasks []*task) {
 // reopensWriter reports whether a route sends writes to the same server again after a pause,
 // because a switchover was rolled back. Remora has ended the connections to that server.
 func reopensWriter(s *state, route topology.Route, hg Hostgroups) bool {
-	return route.Mode == topology.Open && slices.ContainsFunc(s.runtime, func(r row) bool {
+	return route.Mode == topology.Open && !route.IsStandby && slices.ContainsFunc(s.runtime, func(r row) bool {
 		return r.Hostgroup == hg.Writer && r.addr() == route.Writer && r.Status == offlineSoft
 	})
 }

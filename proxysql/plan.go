@@ -13,6 +13,7 @@ type plan struct {
 	memory  []change // necessary changes in memory
 	runtime []change // differences in runtime
 	limit   bool     // max_num_online_servers must be set in memory
+	online int // the wanted max_num_online_servers
 	publish bool     // LOAD is necessary
 }
 
@@ -28,8 +29,9 @@ func makePlan(s *state, route topology.Route, hg Hostgroups, hasAttributes bool)
 		}
 	}
 	p.runtime = diffRuntime(s.runtime, loaded, hg)
-	p.limit = hasAttributes && s.limit != 1
-	p.publish = len(p.runtime) > 0 || hasAttributes && s.runtimeLimit != 1
+	p.online = onlineLimit(route)
+	p.limit = hasAttributes && s.limit != p.online
+	p.publish = len(p.runtime) > 0 || hasAttributes && s.runtimeLimit != p.online
 	for _, c := range s.claims {
 		p.publish = p.publish || isRuntime(c.table)
 	}
@@ -98,7 +100,7 @@ func (p plan) drift(s *state, hg Hostgroups) []string {
 		}
 	}
 	if p.limit || p.publish && len(p.runtime) == 0 && len(s.claims) == 0 {
-		list = append(list, fmt.Sprintf("hostgroup %d: max_num_online_servers is not 1", hg.Writer))
+		list = append(list, fmt.Sprintf("hostgroup %d: max_num_online_servers is not %d", hg.Writer, p.online))
 	}
 	return list
 }
@@ -120,10 +122,10 @@ func warnings(s *state, hg Hostgroups) []string {
 // ProxySQL has not applied the route.
 func exposed(s *state, route topology.Route, hg Hostgroups) bool {
 	for _, r := range s.runtime {
-		if r.Hostgroup != hg.Writer || r.Status == offlineHard {
+		if r.Hostgroup != hg.Writer || r.Status == offlineHard || forwards(route, r) {
 			continue
 		}
-		mine := route.Writer != "" && r.addr() == route.Writer
+		mine := route.Writer != "" && !route.IsStandby && r.addr() == route.Writer
 		switch {
 		case !mine, route.Mode == topology.Fenced:
 			return true

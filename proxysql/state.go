@@ -55,7 +55,7 @@ func names(columns []string, groups string) string {
 func (s *state) proxy(route topology.Route, hg Hostgroups) topology.Proxy {
 	p := topology.Proxy{Epoch: s.applied, Mode: topology.Fenced}
 	for _, r := range s.runtime {
-		if r.Hostgroup != hg.Writer {
+		if r.Hostgroup != hg.Writer || forwards(route, r) {
 			continue
 		}
 		a := r.addr()
@@ -65,6 +65,9 @@ func (s *state) proxy(route topology.Route, hg Hostgroups) topology.Proxy {
 		case r.Status == offlineSoft && (p.Mode == topology.Fenced || p.Mode == topology.Paused && p.Writer != route.Writer):
 			p.Writer, p.Mode = a, topology.Paused
 		}
+	}
+	if route.IsStandby && p.Writer == "" && p.Epoch == route.Epoch { // it does what the route says for the top server
+		p.Writer, p.Mode = route.Writer, route.Mode
 	}
 	return p
 }

@@ -143,12 +143,12 @@ func (gs guards) release(table string, columns []string) statement {
 	return statement{"release hostgroups", "DELETE FROM " + table + " WHERE " + names(columns, gs.held(false))}
 }
 
-// limitWriters stops all traffic to writer hostgroups that have two ONLINE servers. A hostgroup
+// limitWriters stops all traffic to writer hostgroups that have too many ONLINE servers. A hostgroup
 // with attributes ignores the global variables, so a new row starts with their values.
-func (gs guards) limitWriters(missing bool) statement {
+func (gs guards) limitWriters(missing bool, online int) statement {
 	if !missing {
 		return statement{"limit writers", fmt.Sprintf(
-			"UPDATE mysql_hostgroup_attributes SET max_num_online_servers = 1 WHERE hostgroup_id IN (%s)", gs.held(true))}
+			"UPDATE mysql_hostgroup_attributes SET max_num_online_servers = %d WHERE hostgroup_id IN (%s)", online, gs.held(true))}
 	}
 	variable := func(name, expr, otherwise string) string {
 		return fmt.Sprintf("COALESCE((SELECT %s FROM runtime_global_variables WHERE variable_name = '%s'), %s)", expr,
@@ -157,7 +157,7 @@ func (gs guards) limitWriters(missing bool) statement {
 	number := "CAST(variable_value AS INTEGER)"
 	return statement{"limit writers", fmt.Sprintf("INSERT OR IGNORE INTO mysql_hostgroup_attributes "+
 		"(hostgroup_id, max_num_online_servers, free_connections_pct, connection_warming, throttle_connections_per_sec, "+
-		"comment) SELECT held.hostgroup, 1, %s, %s, %s, '"+ownRow+"' FROM (%s) AS held", variable("mysql-free_connections_pct", number, "10"),
+		"comment) SELECT held.hostgroup, %d, %s, %s, %s, '"+ownRow+"' FROM (%s) AS held", online, variable("mysql-free_connections_pct", number, "10"),
 		variable("mysql-connection_warming", "CASE lower(variable_value) WHEN 'true' THEN 1 WHEN '1' THEN 1 ELSE 0 END",
 			"0"),
 		variable("mysql-throttle_connections_per_sec_to_hostgroup", number, "1000000"), gs.held(true))}

@@ -56,6 +56,12 @@ func want(route topology.Route, hg Hostgroups) map[place]wantedRow {
 		case topology.Fenced: // all rows are OFFLINE_HARD already
 		}
 	}
+	if route.IsStandby {
+		wanted[place{hg.Writer, route.Writer}] = wantedRow{Status: offlineHard}
+	}
+	for _, a := range route.Forward {
+		wanted[place{hg.Writer, a}] = wantedRow{Status: forwardStatus(route)}
+	}
 	for _, r := range route.Readers {
 		if r.Leaving || route.Mode == topology.Paused && r.Addr == route.Writer {
 			wanted[place{hg.Reader, r.Addr}] = wantedRow{Status: offlineSoft}
@@ -74,6 +80,32 @@ func want(route topology.Route, hg Hostgroups) map[place]wantedRow {
 		}
 	}
 	return wanted
+}
+
+// forwardStatus is the status of the rows that lead to the other site. A recovery within a standby
+// does not concern them.
+func forwardStatus(route topology.Route) status {
+	switch {
+	case route.Mode == topology.Fenced && !route.IsStandby:
+		return offlineHard
+	case route.HoldsForward:
+		return offlineSoft
+	}
+	return online
+}
+
+// forwards says that a route allows a row of the writer hostgroup that leads to the other site.
+func forwards(route topology.Route, r row) bool {
+	wanted := forwardStatus(route)
+	return slices.Contains(route.Forward, r.addr()) && wanted != offlineHard && (wanted == online || !r.Status.routed())
+}
+
+// onlineLimit is how many servers of the writer hostgroup may be ONLINE.
+func onlineLimit(route topology.Route) int {
+	if route.IsStandby {
+		return max(1, len(route.Forward))
+	}
+	return 1
 }
 
 // known returns all instances that the route names.

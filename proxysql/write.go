@@ -2,6 +2,7 @@ package proxysql
 
 import (
 	"context"
+	"github.com/remora-ha/remora/internal/xslices"
 	"slices"
 	"time"
 )
@@ -36,9 +37,15 @@ func statements(parts []part) []statement {
 	if len(missing) > 0 {
 		list = append(list, lacking.insert(missing))
 	}
-	for _, without := range []bool{true, false} {
-		if gs := guardsOf(parts, func(p part) bool { return p.plan.limit && (p.state.limit < 0) == without }); len(gs) > 0 {
-			list = append(list, gs.limitWriters(without))
+	for _, online := range slices.Compact(slices.Sorted(slices.Values(xslices.Map(parts, func(p part) int {
+		return p.plan.online
+	})))) {
+		for _, without := range []bool{true, false} {
+			if gs := guardsOf(parts, func(p part) bool {
+				return p.plan.limit && p.plan.online == online && (p.state.limit < 0) == without
+			}); len(gs) > 0 {
+				list = append(list, gs.limitWriters(without, online))
+			}
 		}
 	}
 	if gs := guardsOf(parts, func(p part) bool { return len(p.plan.memory) > 0 }); len(gs) > 0 {

@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"cmp"
 	"crypto/pbkdf2"
 	"crypto/sha256"
 	"encoding/hex"
@@ -11,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/mysql"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -29,19 +31,21 @@ type passwords struct {
 	proxyUser, proxy, agentToken string
 	accounts                     map[string]*mysql.Config // by name; "": the default
 	// digests identify the replication account of each name, and `all` identifies them together.
-	digests map[string]string
-	all     string
+	digests       map[string]string
+	all           string
+	listsUpstream func(topology.Addr) bool
 	// adapters contains a *mysql.Config for each adapterKey. Thousands of clusters share few of them.
 	adapters sync.Map
 }
 
 type adapterKey struct {
-	account string
+	account, upstream string
 	policy.Detection
 }
 
 func readPasswords(cfg *config.Config) (p *passwords, err error) {
-	p = &passwords{proxyUser: cfg.ProxySQL.User, accounts: map[string]*mysql.Config{}, digests: map[string]string{}}
+	p = &passwords{proxyUser: cfg.ProxySQL.User, accounts: map[string]*mysql.Config{}, digests: map[string]string{},
+		listsUpstream: cfg.ListsUpstream}
 	if p.proxy, err = cfg.ProxySQL.Password.Read(); err != nil {
 		return nil, fmt.Errorf("proxysql.password: %w", err)
 	}
@@ -99,11 +103,16 @@ func (l *logins) adapter(cluster string) *mysql.Config {
 }
 
 func (p *passwords) adapter(spec policy.Cluster) *mysql.Config {
-	key := adapterKey{p.accountOf(spec), spec.Policy.Detection}
+	key := adapterKey{p.accountOf(spec), cmp.Or(spec.Upstream.Account, p.accountOf(spec)), spec.Policy.Detection}
 	known, ok := p.adapters.Load(key)
 	if !ok {
 		own := *p.accounts[key.account]
 		own.Heartbeat, own.ProbeTimeout = key.Heartbeat, key.Timeout
+		if a := p.accounts[key.upstream]; a != nil {
+			own.Upstream = new(*a)
+			own.Upstream.User, own.Upstream.Password = a.ReplicationUser, a.ReplicationPassword
+			own.Upstream.Lists = p.listsUpstream
+		}
 		known, _ = p.adapters.LoadOrStore(key, own.Complete())
 	}
 	return known.(*mysql.Config)

@@ -39,8 +39,12 @@ func validateOperation(r *api.OperationRequest) error {
 		used.To, used.StartAt, used.PauseBeforeSwitchover = r.To, r.StartAt, r.PauseBeforeSwitchover
 	case failover.ScheduledSwitchover:
 		used.Instance, used.To, used.StartAt, used.SwitchoverTimeout = "", r.To, r.StartAt, r.SwitchoverTimeout
+	case failover.SiteSwitch:
+		used.Instance, used.Holds, used.SwitchoverTimeout = "", r.Holds, r.SwitchoverTimeout
+	case failover.SiteTakeover, failover.SiteRejoin:
+		used.Instance = ""
 	}
-	switch isOfCluster := r.Kind == failover.RollingRestart || r.Kind == failover.ScheduledSwitchover; {
+	switch isOfCluster := r.Kind == failover.RollingRestart || r.Kind == failover.ScheduledSwitchover || r.Kind.IsOfSite(); {
 	case used != r.Order || r.Login != nil && r.Kind != failover.AddServer:
 		return fmt.Errorf("the request has a field that does not apply to the operation %q", r.Kind)
 	case r.ID == "" && !r.DryRun:

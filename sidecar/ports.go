@@ -3,6 +3,7 @@ package sidecar
 import (
 	"context"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/access"
@@ -51,6 +52,9 @@ type Ports struct {
 	NodeClient func(addr string) leader.NodeClient
 	Peer       func(addr string) leader.Peer
 	Greet      func(ctx context.Context, addr string, h peer.Hello) (peer.HelloReply, error)
+
+	// TellSite is that of [leader.Ports].
+	TellSite func(ctx context.Context, site, cluster string, r failover.SiteReport) (failover.SiteReport, error)
 
 	// Fleet encrypts the connections to other sidecars; nil: they are not encrypted.
 	Fleet *access.Fleet

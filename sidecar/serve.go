@@ -257,7 +257,7 @@ func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll fu
 		}
 		s := known.(*mysql.Servers)
 		return leader.Adapters{Servers: s, Tester: s, Heartbeater: s, Rescuer: s, Locator: s, Examiner: s, Querier: s,
-			Provisioner: s}
+			Provisioner: s, Upstream: s}
 	}
 	return func() {
 		for _, servers := range all.Range {
@@ -281,6 +281,7 @@ func openFleet(cfg *config.Config, token string, ports *Ports, log *slog.Logger)
 	}
 	ports.Peer = func(addr string) leader.Peer { return client(addr) }
 	ports.NodeClient = func(addr string) leader.NodeClient { return client(addr) }
+	ports.TellSite = (&siteClients{cfg: cfg, log: log, links: map[string]*siteLink{}}).tell
 	ports.Greet = func(ctx context.Context, addr string, h peer.Hello) (peer.HelloReply, error) {
 		return client(addr).Hello(ctx, h)
 	}

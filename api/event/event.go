@@ -56,6 +56,7 @@ const (
 	InstanceChanged    Kind = "instance_changed"  // its tags or its promotion rule
 	ReplicaChanged     Kind = "replica_changed"   // a move has ended
 	OperationChanged   Kind = "operation_changed" // its state, or it has finished a server
+	SiteChanged Kind = "site_changed" // its state in a site switch or a takeover
 	Rejoin             Kind = "rejoin"
 	PrimaryWritable    Kind = "primary_writable" // by an operator
 	NodeRegistered     Kind = "node_registered"
@@ -77,7 +78,7 @@ const (
 var Kinds = []Kind{
 	FindingAppeared, FindingCleared, RecoveryStarted, RecoveryStep, RecoveryEnded, Suppressed, Paused, Resumed, Observed,
 	Managed, Acknowledged, DowntimeStarted, DowntimeEnded, InstanceDiscovered, InstanceForgotten, InstanceChanged,
-	ReplicaChanged, OperationChanged, Rejoin, PrimaryWritable, NodeRegistered, NodeDrained,
+	ReplicaChanged, OperationChanged, SiteChanged, Rejoin, PrimaryWritable, NodeRegistered, NodeDrained,
 	NodeRemoved, NodeFenced, LeaderChanged, TokenCreated, TokenRevoked, SettingFixed, ConfigChanged,
 	NoLeader, ProxyOverridden, FleetUpgraded, FleetRecovered,
 }

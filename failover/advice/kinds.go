@@ -48,6 +48,7 @@ const (
 	RestoreBackup    Kind = "restore_backup"
 	OpenByHand       Kind = "open_by_hand"
 	AttachByHand     Kind = "attach_by_hand"
+	TakeOverSite Kind = "take_over_site"
 	PromoteByHand    Kind = "promote_by_hand"
 	ChoosePrimary    Kind = "choose_primary"
 	ExcludeServer    Kind = "exclude_server"
@@ -99,6 +100,8 @@ var kinds = []Info{
 	{Kind: Switchover, Text: "Switch over to INSTANCE. DETAIL", Command: "remora switchover CLUSTER --to INSTANCE"},
 	{Kind: ForceSwitchover, Cost: CanLoseData, Forces: Switchover, Text: "Force a switchover to INSTANCE. DETAIL",
 		Command: "remora switchover CLUSTER --to INSTANCE --force"},
+	{Kind: TakeOverSite, Cost: CanLoseData, Page: "docs/how-to/standby.md#take-over",
+		Text: "If the other site is lost, make this one active.", Command: "remora site takeover CLUSTER"},
 	{Kind: SetWritable, Text: "Make INSTANCE writable, unless somebody has made it read-only on purpose.",
 		Command: "remora set-writable CLUSTER"},
 	{Kind: ForceWritable, Cost: CanLoseData, Forces: SetWritable, Page: afterFailover + "#accept-a-loss",

@@ -31,6 +31,8 @@ func (c *Cluster) Related(a topology.Addr) bool {
 type Cluster struct {
 	// Case is the input. Decisions use all of it except the instances of its snapshot.
 	*failover.Case
+	// Site is the record of the site. It is the zero value for a cluster without an upstream.
+	Site failover.Site
 	// Servers are all instances that the policy does not ignore, sorted by address.
 	Servers []*Server
 	// PrimaryAddr is the routed writer. While an intent is open and its end is not routed, it is the
@@ -138,11 +140,11 @@ func (c *Cluster) Promotion() *failover.Handover {
 func Of(input *failover.Case) *Cluster {
 	sorted := *input
 	sorted.Snapshot = input.Snapshot.Sorted()
-	c := &Cluster{Case: &sorted, snapshot: sorted.Snapshot, doubts: input.Records.Doubts()}
+	c := &Cluster{Case: &sorted, Site: siteOf(input), snapshot: sorted.Snapshot, doubts: input.Records.Doubts()}
 	c.snapshot.Instances = make([]topology.Instance, 0, len(sorted.Snapshot.Instances))
 	for n, i := range sorted.Snapshot.Instances {
 		isTwice := n > 0 && sorted.Snapshot.Instances[n-1].Addr == i.Addr // only possible in an edited snapshot
-		if !isTwice && !c.Policy.Server(i.Addr).Ignore {
+		if !isTwice && !c.Policy.Server(i.Addr).Ignore && !c.isOfOtherSite(i.State) {
 			c.snapshot.Instances = append(c.snapshot.Instances, i)
 		}
 	}

@@ -30,13 +30,12 @@ func dropOrigin(set gtid.Set, st *topology.State) gtid.Set {
 	return filterSet(set, func(entry string) bool { return !isWrittenBy(entry, st) })
 }
 
-// isWrittenBy says whether an entry of a set, in its text form, was written on a server.
+// isWrittenBy says whether an entry of a set, in its text form, has entered the cluster through a
+// server: it was written there, or the server has relayed it from the upstream.
 func isWrittenBy(entry string, st *topology.State) bool {
-	if st.ServerUUID != "" && strings.HasPrefix(entry, strings.ToLower(st.ServerUUID)+":") {
-		return true
-	}
-	parts := strings.SplitN(entry, "-", 3)
-	return len(parts) == 3 && !strings.Contains(entry, ":") && parts[1] == strconv.FormatUint(uint64(st.ServerID), 10)
+	origin := originOf(entry)
+	return origin == strings.ToLower(st.ServerUUID) || origin == strconv.FormatUint(uint64(st.ServerID), 10) ||
+		st.Siblings != nil && !slices.Contains(st.Siblings, origin)
 }
 
 func filterSet(set gtid.Set, keep func(entry string) bool) gtid.Set {

@@ -16,7 +16,7 @@ import (
 // reported as a possible loss. With semi_sync it is not, because no client knows these transactions
 // to be committed.
 func (c *Cluster) LostTransactions() []failover.LostPart {
-	if c.Intent == nil {
+	if c.Intent == nil || c.Site.State == failover.SiteStandby { // a standby gets them from its upstream again
 		return nil
 	}
 	to := c.Server(c.Intent.To)

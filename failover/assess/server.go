@@ -42,7 +42,8 @@ type Server struct {
 	Errant gtid.Set
 
 	cluster *Cluster
-	state   *topology.State
+	// read is the reading, and state is how the decisions see it; see upstream.go.
+	read, state *topology.State
 }
 
 // Settings describe a server for messages and for rules about its configuration.
@@ -93,15 +94,15 @@ type Channel struct {
 // newServer interprets the reading of one instance, without comparing it with others.
 func (c *Cluster) newServer(i *topology.Instance) *Server {
 	s := &Server{Addr: i.Addr, Identity: i.Identity, Reach: i.Reach, ReadAt: i.ReadAt, Views: i.Views, cluster: c,
-		state: i.State, Record: new(c.Records.Of(i.Addr))}
-	st := i.State
+		read: i.State, state: c.present(i), Record: new(c.Records.Of(i.Addr))}
+	st := s.state
 	if st == nil {
 		return s
 	}
 	s.Restarted, s.Traits, s.Commits = s.RestartedSince(s.Record.Run), traitsOf(st.Flavor), commitsOf(st.SemiSync)
 	s.Settings = Settings{Product: st.Flavor, Version: st.Version, ServerID: st.ServerID, ServerUUID: st.ServerUUID,
 		BinlogFormat: st.BinlogFormat, BinlogFilters: st.BinlogFilters, GTIDMode: st.GTIDMode,
-		LogBin: st.LogBin, GTIDStrict: st.GTIDStrict, SuperReadOnly: st.SuperReadOnly, ReportedAs: st.ReportedAs,
+		LogBin: st.LogBin, GTIDStrict: st.GTIDStrict, SuperReadOnly: s.read.SuperReadOnly, ReportedAs: st.ReportedAs,
 		LogsReplicated: st.LogBin && st.LogReplicaUpdates, LogClosed: st.LogClosed, MayLoseCommits: st.MayLoseCommits,
 		PersistedWritable: st.PersistedWritable, Events: st.Events, Connections: st.Connections,
 		MaxConnections: st.MaxConnections, Obstacle: st.Obstacle(), Unread: st.Unread}
@@ -109,14 +110,17 @@ func (c *Cluster) newServer(i *topology.Instance) *Server {
 		s.Series = strconv.Itoa(major) + "." + strconv.Itoa(minor)
 	}
 	for n := range st.Sources {
-		src := &st.Sources[n]
-		s.Channels = append(s.Channels, &Channel{Name: src.Channel, Addr: src.Addr, Source: c.snapshot.SourceOfChannel(src),
-			IO: src.IO, SQL: src.SQL, IOError: src.IOError, SQLError: src.SQLError, Filters: src.Filters, IOErrno: src.IOErrno,
-			SQLErrno: src.SQLErrno, Stops: stoppedBy(src), GTID: src.GTID, NeverConnected: src.NeverConnected, Delay: src.Delay,
-			Heartbeat: src.Heartbeat, Silence: src.Silence, SilenceLimit: c.silenceLimit(src), Applied: src.AppliedTo,
-			HasUntil: src.HasUntil, raw: src})
+		s.Channels = append(s.Channels, c.newChannel(&st.Sources[n]))
 	}
 	return s
+}
+
+func (c *Cluster) newChannel(src *topology.Source) *Channel {
+	return &Channel{Name: src.Channel, Addr: src.Addr, Source: c.snapshot.SourceOfChannel(src),
+		IO: src.IO, SQL: src.SQL, IOError: src.IOError, SQLError: src.SQLError, Filters: src.Filters, IOErrno: src.IOErrno,
+		SQLErrno: src.SQLErrno, Stops: stoppedBy(src), GTID: src.GTID, NeverConnected: src.NeverConnected, Delay: src.Delay,
+		Heartbeat: src.Heartbeat, Silence: src.Silence, SilenceLimit: c.silenceLimit(src), Applied: src.AppliedTo,
+		HasUntil: src.HasUntil, raw: src}
 }
 
 // Fresh says that the server is up, so that its reading is recent.

@@ -261,7 +261,7 @@ func decideIdle(c *assess.Cluster, findings []failover.Finding) failover.Decisio
 		c.PrimaryAddr, c.Snapshot.Route.Epoch, running, phrase.Count(under, "replica"), replicate)}
 	w := diagnosis.ClientWrites(c)
 	switch {
-	case w.Possible != failover.WritesPossible:
+	case !w.Possible.IsNormal():
 		w.Actions = advise(c, w.Actions)
 		d.Message += "; " + w.String()
 	case len(findings) > 0 && findings[0].Priority < diagnosis.Advice:
@@ -278,7 +278,7 @@ func decideIdle(c *assess.Cluster, findings []failover.Finding) failover.Decisio
 	switch {
 	case d.Activity != "":
 		d.Message += "; " + d.Activity
-	case w.Possible == failover.WritesPossible:
+	case w.Possible.IsNormal():
 		d.Message += "; nothing to do"
 	}
 	return d

@@ -16,6 +16,7 @@ func Examine(c *assess.Cluster) failover.Verdict {
 	v := failover.Verdict{Cluster: c.Snapshot.Cluster, Findings: diagnosis.Analyze(c),
 		Repairs: repair.Repairs(c)}
 	v.Writes, v.Blockers = diagnosis.ClientWrites(c), diagnosis.HeldBack(c)
+	v.Site = diagnosis.DescribeSite(c)
 	v.Readiness = rehearse(c, v.Blockers)
 	v.State = diagnosis.StateOf(c, &v)
 	v.Blockers = append(xslices.Filter(v.Blockers, isIntended), v.Readiness.Obstacles...)

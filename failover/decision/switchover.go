@@ -43,6 +43,9 @@ func primaryChecks(c *assess.Cluster) []assess.Precondition {
 	checks := []assess.Precondition{assess.MetCheck("no open recovery", "no recovery is running in cluster %s",
 		c.Snapshot.Cluster)}
 	switch {
+	case c.IsSiteClosed():
+		checks = append(checks, assess.FailedCheck("site", failover.Refusal{Rule: "site",
+			Message: fmt.Sprintf("this site is %s", c.Site.State), Remedy: "wait for the end of the site switch"}))
 	case c.Primary.ManagedBy() != "":
 		checks = append(checks, assess.FailedCheck("plain replication", promotion.FailoverGuards(c)[0]))
 	case !c.Primary.Fresh():
@@ -135,4 +138,20 @@ func proxyChecks(c *assess.Cluster) []assess.Precondition {
 	// A hung proxy never confirms that it has paused. So a forced switchover would be rolled back.
 	return []assess.Precondition{assess.FailedCheck("proxies",
 		failover.Refusal{Rule: "proxies", Message: strings.Join(behind, "; "), Remedy: change, Overridable: len(hung) == 0})}
+}
+
+// RefusePause says why the proxies could not hold writes and move them to another site now; nil if
+// they could.
+func RefusePause(c *assess.Cluster) *failover.Refusal {
+	if in := c.Intent; in != nil {
+		return &failover.Refusal{Rule: "open_intent", Message: fmt.Sprintf("%s %s is running", in.Kind, in.ID),
+			Remedy: "wait for its end"}
+	}
+	for _, x := range slices.Concat(primaryChecks(c), c.ForeignSources(), diagnosis.PrivilegedSessions(c), proxyChecks(c)) {
+		if !x.OK {
+			x.Refusal.Remedy = "correct this; see `remora status`"
+			return &x.Refusal
+		}
+	}
+	return nil
 }

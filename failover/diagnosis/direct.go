@@ -17,7 +17,7 @@ import (
 // WritableInstances returns the instances that accept writes.
 func WritableInstances(c *assess.Cluster) (list []topology.Addr) {
 	for _, i := range c.Servers {
-		if i.Fresh() && i.Writable() {
+		if i.IsOpen() {
 			list = append(list, i.Addr)
 		}
 	}
@@ -40,6 +40,8 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
 	startFleet := advice.Fix.Now().Saying("bring a majority of the sidecars back online")
 	w := failover.Writes{Possible: failover.WritesImpossible, Affected: "Clients that use the proxy on " + p.Node}
 	switch {
+	case len(writable) == 0 && s.Route.IsStandby:
+		w = failover.Writes{Possible: failover.WritesElsewhere, Cause: "This site was a standby when it last had a leader."}
 	case len(writable) == 0:
 		w.Cause = "This host cannot reach any writable server."
 		w.Actions = []advice.Action{startFleet, advice.PromoteByHand.On(primary).Saying("if the primary is down, promote " +
@@ -89,7 +91,7 @@ func CheckPrimary(c *assess.Cluster, primary topology.Addr) (refusal string, war
 			topology.JoinAddrs(assess.Addrs(c.Servers))), nil
 	case !i.Fresh():
 		return fmt.Sprintf("%s cannot be queried from this host", primary), nil
-	case !i.Writable():
+	case !i.IsOpen():
 		return fmt.Sprintf("%s is read-only; to promote a replica manually, see docs/how-to/emergency.md", primary), nil
 	case len(writable) > 1:
 		return fmt.Sprintf("more than one server is writable (%s); first run `SET GLOBAL read_only=1` on all of "+

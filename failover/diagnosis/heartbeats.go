@@ -31,7 +31,7 @@ func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
 	if c.IsChangingPrimary() || c.PrimaryAddr == "" || c.Primary.ManagedBy() != "" {
 		return plan
 	}
-	if c.Policy.Heartbeat.Interval > 0 && c.Primary.Fresh() && c.Primary.Writable() {
+	if c.Policy.Heartbeat.Interval > 0 && c.Primary.IsOpen() && c.Site.State.MayWrite() {
 		plan.Watched = c.Primary
 	}
 	if plan.Watched != nil && !c.Observed {
@@ -75,7 +75,7 @@ func mayReplicateHeartbeats(c *assess.Cluster) bool {
 		return i.CannotLogRows()
 	}
 	return c.RefuseInactive() == nil && c.Downtime(c.PrimaryAddr) == nil && c.UsesGTID &&
-		c.Policy.Repair.SaveErrant && len(c.OutsideSources()) == 0 && c.Primary.GTIDMode == "ON" &&
+		c.Policy.Repair.SaveErrant && len(c.OutsideSources()) == 0 && !c.FollowsUpstream() && c.Primary.GTIDMode == "ON" &&
 		!slices.ContainsFunc(c.Servers, refusesRows)
 }
 

@@ -27,7 +27,8 @@ var outsideProblems = []Problem{
 		Code: "PrimaryHasOutsideSource", Priority: Advice, Title: "Primary SUBJECT replicates from a server outside the " +
 			"cluster",
 		Meaning: "The primary replicates from a server outside the cluster. A failover would stop that replication.",
-		Remedy:  "After a failover, set up this replication again on the new primary.",
+		Remedy:  "Describe that source under `upstream` in the configuration of the cluster. Remora then carries the " +
+			"channel to each new primary. See docs/how-to/standby.md#an-outside-source.",
 		match: func(c *assess.Cluster) []hit {
 			sources := c.OutsideSources()
 			return hits(len(sources) > 0, func() hit {

@@ -35,7 +35,7 @@ var writerProblems = []Problem{
 		Remedy: "Follow the advice at the top of `remora status`. Run `SET GLOBAL read_only=0` on the primary only if " +
 			"nobody made it read-only on purpose, and if it has not lost transactions.",
 		match: func(c *assess.Cluster) []hit {
-			return hits(c.Intent == nil && c.Primary.Fresh() && !c.Primary.Writable(), func() hit {
+			return hits(c.Intent == nil && c.Primary.Fresh() && !c.Primary.Writable() && !c.IsSiteClosed(), func() hit {
 				return hitAt(c.PrimaryAddr, ReadOnlyPrimary(c))
 			})
 		},

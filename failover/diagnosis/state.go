@@ -48,7 +48,7 @@ func Summary(state failover.State, w failover.Writes, findings []failover.Findin
 		return fmt.Sprintf("Switching over from %s to %s", open.From, open.To)
 	case open != nil:
 		return fmt.Sprintf("Failing over from %s to %s", open.From, open.To)
-	case w.Possible != failover.WritesPossible && w.Cause != "":
+	case !w.Possible.IsNormal() && w.Cause != "":
 		first, _, _ := strings.Cut(w.Cause, ". ")
 		return strings.TrimSuffix(first, ".")
 	case len(findings) > 0 && findings[0].Priority < Advice:
@@ -119,7 +119,7 @@ func NextStep(c *assess.Cluster, v *failover.Verdict) (next failover.NextStep) {
 	}
 	x, needsWork := mainFinding(c, v.Findings)
 	switch {
-	case v.Writes.Possible != failover.WritesPossible:
+	case !v.Writes.Possible.IsNormal():
 		next.Cause, next.Actions = v.Writes.Cause, v.Writes.Actions
 	case c.Intent != nil:
 		next.Actions = []advice.Action{advice.Wait.Now().Saying("Remora is finishing the %s", c.Intent.Kind)}

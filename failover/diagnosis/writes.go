@@ -46,13 +46,16 @@ func NoRoute(c *assess.Cluster) failover.Refusal {
 
 // Possibilities are all values of Possible.
 var Possibilities = []failover.Possible{failover.WritesPossible, failover.WritesPartly, failover.WritesImpossible,
-	failover.WritesUnknown}
+	failover.WritesUnknown, failover.WritesElsewhere}
 
 // ClientWrites says whether clients can write. Its actions are only proposals.
 func ClientWrites(c *assess.Cluster) failover.Writes {
-	w := explainWrites(c)
+	w, isDecided := writesOfSite(c)
+	if !isDecided {
+		w = explainWrites(c)
+	}
 	switch {
-	case w.Possible == failover.WritesPossible:
+	case w.Possible.IsNormal():
 		return w
 	case w.Affected != "":
 	case w.Possible == failover.WritesUnknown:

@@ -105,7 +105,7 @@ func (k *check) sessions() (string, *failover.Refusal) {
 // does a switchover for clients that do not use ProxySQL, because nothing else moves them.
 func (k *check) clients() string {
 	i, limits := k.server, &k.step.Limits
-	isPlanned := k.Intent != nil && i.Addr == k.Intent.From && !k.isOutage()
+	isPlanned := k.Intent != nil && i.Addr == k.Intent.From && !k.isOutage() || k.Intent == nil && k.step.Drain > 0
 	if !isPlanned && (k.Intent != nil || i.Writable() && !i.IsReplica()) {
 		return fmt.Sprintf("ends all sessions of applications on %s", i.Addr)
 	}

@@ -100,6 +100,8 @@ func Control(c *assess.Cluster, op failover.Operation, signal Signal, by string,
 		return cancelled(c, op, by+" has cancelled it"), nil
 	case !op.IsOpen() && (!hasFailed || signal == Pause):
 		return op, refuse("ended", "", "start a new operation", "%s has ended: %s", &op, op.State)
+	case op.Kind.IsOfSite() && signal != Cancel:
+		return op, refuse("request", "", "cancel it, or repeat the command", "%s cannot be paused or resumed", &op)
 	case signal == Cancel:
 		op.State, op.IsCancelling, op.Message, op.Remedy = failover.OperationPaused, true, by+" has cancelled it", ""
 	case signal == Pause && op.State != failover.OperationPaused:

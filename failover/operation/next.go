@@ -76,6 +76,8 @@ func Next(c *assess.Cluster, op failover.Operation, now time.Time) Action {
 		t.server = c.Server(t.task.Instance)
 	}
 	switch {
+	case op.Kind.IsOfSite():
+		return t.ofSite()
 	case op.StartedAt.IsZero() && !op.IsCancelling:
 		return t.scheduled()
 	case t.task != nil && t.task.Phase.DependsOnLeader() && (!op.IsCancelling || t.completes()):

@@ -19,6 +19,8 @@ type Cluster struct {
 	Hostgroups topology.Hostgroups `yaml:"hostgroups,omitempty" json:"hostgroups"`
 	// Account names an entry of mysql.accounts in each node's file. Empty: the accounts of mysql.
 	Account string `yaml:"account,omitempty" json:"account,omitempty"`
+	// Upstream is missing unless the cluster replicates from outside, or has a standby.
+	Upstream Upstream `yaml:"upstream,omitempty" json:"upstream,omitzero"`
 	// Mode applies until the cluster is first discovered. Then `manage` and `release` change it.
 	Mode   Mode   `yaml:"mode" json:"mode"`
 	Policy Policy `yaml:"policy" json:"policy"`

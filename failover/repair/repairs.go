@@ -34,7 +34,7 @@ func Repairs(c *assess.Cluster) []failover.Step {
 
 // WantedRepairs returns all repairs that the policy allows, also those that have failed too often.
 func WantedRepairs(c *assess.Cluster) []failover.Step {
-	if c.Intent != nil || c.PrimaryAddr == "" {
+	if c.Intent != nil || c.PrimaryAddr == "" || !c.Site.Reverting.Empty() {
 		return nil
 	}
 	var steps []failover.Step

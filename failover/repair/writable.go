@@ -40,6 +40,8 @@ func refuseWritable(c *assess.Cluster) *failover.Refusal {
 		return new(c.RefuseObserved())
 	case c.Intent != nil:
 		return no("open_intent", "wait for the running recovery to finish", "%s %s is running", c.Intent.Kind, c.Intent.ID)
+	case c.IsSiteClosed() || c.Site.State == failover.SiteStandby:
+		return no("site", "see `remora site --help`", "this site is %s", c.Site.State)
 	case c.PrimaryAddr == "" || c.Snapshot.Route.Mode != topology.Open:
 		return no("route", seeStatus, "the proxies have no primary to send writes to")
 	case !c.Primary.Fresh():

@@ -54,6 +54,10 @@ func (r Route) VoteOf(l Link, v View) Vote {
 		return against("the server_uuid or server_id of %s has changed", l.Addr)
 	case isWriter && source != "" && source != l.Source:
 		return Vote{Against: fmt.Sprintf("primary %s replicates from %s", l.Addr, source), IsDemoted: !v.State.Writable()}
+	case isWriter && r.IsStandby:
+		if v.State.Upstream == nil || v.State.Writable() {
+			return against("%s is not the top server of a standby", l.Addr)
+		}
 	case isWriter && !v.State.Writable():
 		return against("primary %s is read-only", l.Addr)
 	case !isWriter && v.State.Writable():

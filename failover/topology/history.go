@@ -136,7 +136,7 @@ func (h *History) lost(s *State) (lost gtid.Set) {
 		lost = had.SubtractCertain(now)
 	}
 	switch {
-	case s.IsReplica() || s.Writable() || s.RestartedSince(before.Run()):
+	case s.IsReplica() || s.Upstream != nil || s.Writable() || s.RestartedSince(before.Run()):
 		return lost
 	case s.LogEmpty: // a reset removes all GTIDs until the position is set again, but no rows
 		return lost.Union(before.Lost.Intersect(h.lostBeforeReset))
@@ -172,7 +172,7 @@ func (s *State) withLost(o *State) *State {
 		return s
 	}
 	known := s.Lost.Union(o.Lost.SubtractCertain(s.Received()))
-	if s.sameRun(o) && !s.IsReplica() && !s.Writable() && !o.Writable() {
+	if s.sameRun(o) && !s.IsReplica() && s.Upstream == nil && !s.Writable() && !o.Writable() {
 		known = known.Union(o.Lost.Intersect(o.Executed)) // GTIDs that were used again, see [History.lost]
 	}
 	if known.Equal(s.Lost) {

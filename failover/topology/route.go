@@ -15,6 +15,12 @@ type Route struct {
 	// Writer is the instance that gets writes. It is empty if there is none.
 	Writer Addr `json:"writer,omitempty"`
 	Mode   Mode `json:"mode"`
+	// IsStandby says that Writer is the read-only top server of a standby, and gets no writes.
+	IsStandby bool `json:"is_standby,omitempty"`
+	// Forward are the addresses at the other site to which the proxies send writes.
+	Forward []Addr `json:"forward,omitempty"`
+	// HoldsForward says that these addresses get no new statements, but sessions can end there.
+	HoldsForward bool `json:"holds_forward,omitempty"`
 	// Readers are sorted by address.
 	Readers []Reader `json:"readers,omitempty"`
 	// Instances lists every instance of the cluster, so that a proxy can have a row for each and
@@ -46,6 +52,15 @@ func (r Route) Began() time.Time {
 		return r.At
 	}
 	return r.Since
+}
+
+// WithoutForwarding returns the route for programs that cannot forward writes. For them, a standby
+// has no writer.
+func (r Route) WithoutForwarding() Route {
+	if r.IsStandby && r.Mode != Observed {
+		r.Mode = Fenced
+	}
+	return r
 }
 
 // Mode says what a proxy does with the route's writer.
@@ -150,6 +165,7 @@ func (r Route) OpenTo(writer Addr) Route {
 			return x.Addr == writer || x.Addr == r.Writer
 		})
 	}
+	r.IsStandby, r.Forward, r.HoldsForward = false, nil, false
 	if r.Writer, r.Mode = writer, Open; !slices.ContainsFunc(r.Readers, func(x Reader) bool { return !x.Leaving }) {
 		r.Readers = []Reader{{Addr: writer}}
 	}

@@ -33,6 +33,8 @@ type Sidecar struct {
 	Node string `json:"node"`
 	// Leads says that the sidecar is the leader.
 	Leads bool `json:"leads,omitempty"`
+	// Started is the start time of its process. It is omitted before its first report.
+	Started time.Time `json:"started,omitzero"`
 	// ProbeGroup says that the sidecar monitors only a part of the instances. So it is normal that it
 	// has no view of the others.
 	ProbeGroup bool `json:"probe_group,omitempty"`

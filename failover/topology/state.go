@@ -113,6 +113,11 @@ type State struct {
 
 	// Sources contains one entry for each replication channel. A primary has none.
 	Sources []Source `json:"sources,omitempty"`
+	// Upstream is the channel [UpstreamChannel], which is not in Sources. Nil: there is none.
+	Upstream *Source `json:"upstream,omitempty"`
+	// Siblings are the IDs of the other servers of the cluster, if this one relays the transactions of
+	// an upstream. Only the assessment sets them.
+	Siblings []string `json:"-"`
 	// Replicas are the connected replicas, by their report_host.
 	Replicas []Addr   `json:"replicas,omitempty"`
 	SemiSync SemiSync `json:"semi_sync"`
@@ -147,6 +152,9 @@ type Events struct {
 	// AlteredAt is the Unix time of the last change of any event; 0 if none is enabled.
 	AlteredAt int64 `json:"altered_at,omitempty"`
 }
+
+// UpstreamChannel is the name of the channel on which a primary replicates from its upstream.
+const UpstreamChannel = "remora_upstream"
 
 // AccessDenied is the [Source.IOErrno] after a wrong password.
 const AccessDenied = 1045

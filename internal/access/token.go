@@ -22,14 +22,16 @@ const (
 	Sidecar Role = "sidecar" // also act as a member of the fleet
 	// Agent only lets a proxy register and get its routes. Only Sidecar includes it.
 	Agent Role = "agent"
+	// Site only lets the fleet of another site exchange reports. Only Sidecar includes it.
+	Site Role = "site"
 )
 
 var roles = []Role{Read, Operate, Admin, Sidecar}
 
 // Includes reports whether this role permits what the other one does.
 func (r Role) Includes(other Role) bool {
-	if other == Agent {
-		return r == Agent || r == Sidecar
+	if other == Agent || other == Site {
+		return r == other || r == Sidecar
 	}
 	have := slices.Index(roles, r)
 	return have >= 0 && have >= slices.Index(roles, other)
@@ -37,10 +39,10 @@ func (r Role) Includes(other Role) bool {
 
 // ParseTokenRole parses the role of a token. It returns an error for [Sidecar].
 func ParseTokenRole(text string) (Role, error) {
-	if r := Role(text); r == Read || r == Operate || r == Admin || r == Agent {
+	if r := Role(text); r == Read || r == Operate || r == Admin || r == Agent || r == Site {
 		return r, nil
 	}
-	return "", fmt.Errorf("invalid role %.40q: expected %s, %s, %s or %s", text, Read, Operate, Admin, Agent)
+	return "", fmt.Errorf("invalid role %.40q: expected %s, %s, %s, %s or %s", text, Read, Operate, Admin, Agent, Site)
 }
 
 // tokenPrefix makes tokens recognisable for people and secret scanners.

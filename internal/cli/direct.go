@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/topology"
@@ -92,7 +91,7 @@ func (a *app) orWithoutLeader(c *cobra.Command, run func(context.Context, *sidec
 func (a *app) directStatus(ctx context.Context, d *sidecar.Direct, clusters []string) error {
 	s := d.Status(ctx, clusters)
 	return errors.Join(a.give(s, func(p *page) { viewDirectStatus(p, &s) }),
-		exitIf(s.Availability.Possible != failover.WritesPossible, exitUnhealthy))
+		exitIf(!s.Availability.Possible.IsNormal(), exitUnhealthy))
 }
 
 func viewDirectStatus(p *page, s *api.Status) {

@@ -226,6 +226,8 @@ func plannedSteps(op *failover.Operation, n int) string {
 	const serve = "start replication, catch up, test, serve reads"
 	switchover := "switch over" + phrase.When(op.To != "", " to %s", op.To)
 	switch task := op.Tasks[n]; {
+	case op.Kind.IsOfSite():
+		return plannedSiteSteps[op.Kind]
 	case task.Phase == failover.PhaseDone:
 		return "none: it already runs " + op.Series
 	case op.Kind == failover.RollingRestart:

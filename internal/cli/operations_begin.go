@@ -138,6 +138,11 @@ func (a *app) order(ctx context.Context, f *fleet, args []string, o *orderOption
 			return err
 		}
 	}
+	if (r.Kind == failover.SiteTakeover || r.Kind == failover.SiteRejoin) && !o.yes {
+		if err := a.confirm(what, fmt.Sprintf("To continue, type the cluster's name (%s): ", cluster), cluster); err != nil {
+			return err
+		}
+	}
 	op, err := f.ask(what).BeginOperation(ctx, cluster, r) // the ID makes a repetition harmless
 	switch {
 	case err != nil:

@@ -47,6 +47,7 @@ The roles are:
   operate   also start switchovers, failovers, rejoins and downtimes
   admin     also manage tokens, nodes and the configuration
   agent     for agents only: register with the fleet and fetch the routes
+  site      for the fleet of another site only: exchange the states of the sites
 
 Create the first token on a host that runs a sidecar. On such a host, you do not need a token if
 you can read the configuration file. If API authentication is not enabled yet, the first token

@@ -44,7 +44,7 @@ func viewBrief(p *page, s *api.Status, columns int) {
 	}
 	for n := range clusters {
 		c := &clusters[n]
-		if len(clusters) > 1 && c.Writes.Possible == failover.WritesPossible && len(c.Next.Actions)+len(c.Operations) == 0 {
+		if len(clusters) > 1 && c.Writes.Possible.IsNormal() && len(c.Next.Actions)+len(c.Operations) == 0 {
 			quiet.add(c.Name, headline(c.Writes.Possible), c.Primary, phrase.Clip(c.Readiness.Message, 44))
 			continue
 		}
@@ -63,7 +63,7 @@ func viewBrief(p *page, s *api.Status, columns int) {
 func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 	start := strings.Count(b.b.String(), "\n")
 	b.headline(s, c)
-	if c.Next.Cause+c.Activity+operationsInBrief(c) != "" || len(c.Next.Actions) > 0 {
+	if c.Next.Cause+c.Activity+operationsInBrief(c) != "" || len(c.Next.Actions) > 0 || c.Site != nil {
 		b.gap()
 	}
 	b.field("Lost", bad, xslices.Join(c.Next.Losses, " ", func(x failover.LossNotice) string { return x.Message }), 1)
@@ -73,7 +73,10 @@ func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 	b.field("Why", plain, c.Next.Cause, 4)
 	b.field("Now", plain, phrase.When(c.Activity != "", "%s", phrase.Sentence(c.Activity)), 2)
 	b.actions(c.Next.Actions)
-	b.field("Work", plain, phrase.When(c.Writes.Possible == failover.WritesPossible, "%s", operationsInBrief(c)), 2)
+	b.field("Work", plain, phrase.When(c.Writes.Possible.IsNormal(), "%s", operationsInBrief(c)), 2)
+	if c.Site != nil {
+		b.field("Site", plain, c.Site.Message, 2)
+	}
 	b.gap()
 	b.table(briefIndent, serversInBrief(c))
 	b.gap()
@@ -89,7 +92,7 @@ func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 func (b screen) headline(s *api.Status, c *api.ClusterStatus) {
 	head, rest := headline(c.Writes.Possible), ""
 	switch since := c.Writes.Since; {
-	case c.Writes.Possible == failover.WritesPossible:
+	case c.Writes.Possible.IsNormal():
 		rest = "· " + string(c.State) + phrase.When(c.Observed, " · Observed only") + phrase.When(len(c.Next.Losses) > 0,
 			" · TRANSACTIONS WERE LOST")
 		if len(c.Next.Losses) > 0 {
@@ -217,11 +220,11 @@ func othersInBrief(s *api.Status, c *api.ClusterStatus) string {
 	var list []string
 	for _, g := range diagnosis.GroupFindings(c.Findings) {
 		x := g.Findings[0]
-		isExplained := x.Code == c.Next.Code || c.Writes.Possible != failover.WritesPossible && x.Instance == c.Primary ||
+		isExplained := x.Code == c.Next.Code || !c.Writes.Possible.IsNormal() && x.Instance == c.Primary ||
 			c.Recovery != nil && x.Instance == c.Recovery.Intent.From || x.Code == "Paused" ||
 			x.Instance != "" && c.Writes.Possible == failover.WritesImpossible && len(c.Next.Actions) > 0 &&
 				slices.Contains(c.Next.Actions[0].Instances, x.Instance)
-		if !isExplained && (x.Priority < diagnosis.Advice || c.Writes.Possible == failover.WritesPossible) {
+		if !isExplained && (x.Priority < diagnosis.Advice || c.Writes.Possible.IsNormal()) {
 			list = append(list, g.Title)
 		}
 	}

@@ -163,6 +163,8 @@ func headline(w failover.Possible) cell {
 	switch w {
 	case failover.WritesPossible:
 		return cell{"clients can write", good}
+	case failover.WritesElsewhere:
+		return cell{"standby", good}
 	case failover.WritesPartly:
 		return cell{"SOME CLIENTS CANNOT WRITE", bad}
 	case failover.WritesImpossible:
@@ -310,7 +312,7 @@ func parenthesis(parts ...string) string {
 // a recovery.
 func unhealthy(s *api.Status) bool {
 	return s.Leader == "" || len(s.Clusters) == 0 || slices.ContainsFunc(s.Clusters, func(c api.ClusterStatus) bool {
-		return c.Primary == "" || c.Writes.Possible != failover.WritesPossible ||
+		return c.Primary == "" || !c.Writes.Possible.IsNormal() ||
 			slices.ContainsFunc(c.Findings, func(f failover.Finding) bool { return f.Recovery != "" })
 	})
 }

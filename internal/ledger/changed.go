@@ -51,7 +51,7 @@ func (c *Cluster) sameAs(o *Cluster) bool {
 		sameList(c.Rescued, o.Rescued) && sameList(c.Records, o.Records) && c.Paused == o.Paused &&
 		c.Observed == o.Observed && sameList(c.HookRuns, o.HookRuns) &&
 		sameList(c.Promotable, o.Promotable) && sameList(c.EverListed, o.EverListed) && sameList(c.Overrides, o.Overrides) &&
-		c.Moves == o.Moves && sameList(c.Operations, o.Operations) && sameList(c.Properties, o.Properties)
+		c.Moves == o.Moves && c.Site == o.Site && sameList(c.Operations, o.Operations) && sameList(c.Properties, o.Properties)
 }
 
 func sameRoute(a, b *topology.Route) bool {

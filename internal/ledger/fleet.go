@@ -75,6 +75,7 @@ func (s *State) Recovered(r Recovery) *State {
 			c.Recoveries = withRecovery(c.Recoveries, rec)
 		}
 		c.Route, c.Promotable, c.EverListed, c.Intent, c.Recovery = topology.Route{}, nil, nil, nil, nil
+		c.Site = s.restoredSite(&c)
 		// What was still to be done may have been done or reverted since.
 		c.Moves, c.Recoveries = nil, slices.Clone(c.Recoveries)
 		for n := range c.Recoveries {

@@ -15,6 +15,8 @@ import (
 // server; one that gets a copy counts as empty from now on.
 type BeginOperation struct {
 	Operation failover.Operation `json:"operation"`
+	// Site is the record with which an operation of the site begins.
+	Site *failover.Site `json:"site,omitempty"`
 }
 
 func (b *BeginOperation) cluster() string { return b.Operation.Cluster }
@@ -33,6 +35,13 @@ func (b *BeginOperation) change(s *State, c *Cluster, e entry) Result {
 		return refuse(RuleInUse, "%s is %s (operation %s)", other, other.State, other.ID)
 	case op.IsRejoin() && op.Instance == c.Route.Writer:
 		return refuse(RuleInUse, "%s is the primary", op.Instance)
+	}
+	if b.Site != nil {
+		site := *b.Site
+		site.Operation = op.ID
+		if res := s.setSite(c, e, site); res.Refused != "" {
+			return res
+		}
 	}
 	if op.Kind == failover.AddServer {
 		if c.Instances = topology.SortAddrs(append(slices.Clone(c.Instances), op.Instance)); op.Clone {

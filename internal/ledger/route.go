@@ -12,7 +12,7 @@ import (
 
 func (r *SetRoute) cluster() string { return r.Cluster }
 
-func (r *SetRoute) change(_ *State, c *Cluster, e entry) Result {
+func (r *SetRoute) change(s *State, c *Cluster, e entry) Result {
 	switch {
 	case c.Intent != nil:
 		return c.refuseRunning()
@@ -25,6 +25,7 @@ func (r *SetRoute) change(_ *State, c *Cluster, e entry) Result {
 	if refusal.Refused != "" {
 		return refusal
 	}
+	s.beginAsStandby(c, e)
 	// After the first route nothing is promotable: a proxy that has never had one is not fenced.
 	c.setRoute(r.Writer, readers, r.Replication, e)
 	if r.Rows != nil {
@@ -74,6 +75,7 @@ func (c *Cluster) setRoute(writer topology.Addr, readers []topology.Reader, repl
 	}
 	c.Route = topology.Route{Cluster: c.Name, Epoch: e.epoch, Writer: writer, Mode: topology.Open, Readers: readers,
 		Replication: append([]topology.Link(nil), replication...), Rows: old.Rows, At: e.at, Since: since}
+	c.Route = c.Site.Shape(c.Route)
 	c.Records = c.Records.With(writer, endManual)
 	listed := c.Route.Listed()
 	if c.Observed { // no proxy holds an older route

@@ -84,6 +84,8 @@ type Cluster struct {
 	// Observed says that Remora only monitors the cluster. Another tool controls it, and the route
 	// follows what that tool does. [Manage] ends this, and [Release] starts it again.
 	Observed bool `json:"observed,omitempty"`
+	// Site is the record of a cluster with an upstream; nil: none.
+	Site *failover.Site `json:"site,omitempty"`
 	// Paused is the pause of this cluster; nil: none. It may have ended. See [State.PauseOf].
 	Paused *failover.Paused `json:"paused,omitempty"`
 }

@@ -21,6 +21,9 @@ type Config struct {
 	ReplicationUser     string `yaml:"replication_user" json:"replication_user"`
 	ReplicationPassword string `yaml:"replication_password" json:"-"`
 
+	// Upstream has the replication account for the servers of the upstream as its User; nil: none.
+	Upstream *Config `yaml:"-" json:"-"`
+
 	TLS TLS `yaml:"tls" json:"tls"`
 	// PublicKeys is a PEM file with the keys of servers that may receive the password although
 	// their certificate is not verified: public_key.pem for connections without TLS,

@@ -71,7 +71,7 @@ func (a *actor) endWrites(ctx context.Context) error {
 			"writable again", set.Redacted)
 	default:
 		if err = a.endAll(ctx); err == nil {
-			return nil
+			return a.closeUpstream(ctx, r)
 		}
 	}
 	if r != nil {

@@ -19,9 +19,15 @@ func (a *actor) promote(ctx context.Context, step failover.Step) error {
 	if err != nil {
 		return err
 	}
+	if a.upstream.Standby != "" {
+		return a.becomeTop(ctx, r, step)
+	}
 	semiSync, err := a.semiSync(r, step.SemiSync)
 	if err != nil {
 		return err
+	}
+	if r.Upstream != nil { // the top server of a standby
+		r.Channels = append(r.Channels, *r.Upstream)
 	}
 	err = a.testCommit(ctx, r)
 	if err == nil {
@@ -132,6 +138,9 @@ func (a *actor) setWritable(ctx context.Context, step failover.Step) error {
 	r, err := a.read(ctx)
 	if err != nil {
 		return err
+	}
+	if a.upstream.Standby != "" {
+		return a.becomeTop(ctx, r, step)
 	}
 	if step.Events != nil {
 		a.resumeEvents(ctx, r)

@@ -41,6 +41,7 @@ type Servers struct {
 	settings settings
 	kept     keptSessions // for heartbeats
 	held     keptSessions // for steps, see Hold
+	upstream keptSessions // see ReadUpstream
 	turns    sync.Map     // by address, see takeTurn
 }
 
@@ -57,6 +58,7 @@ func (s *Servers) Close() {
 	s.cancel()
 	s.acts.Wait()
 	s.CloseHeartbeatSessions()
+	s.CloseUpstreamSessions()
 	s.Release()
 }
 
@@ -80,6 +82,9 @@ var acts = map[failover.Act]func(*actor, context.Context, failover.Step) error{
 	failover.Detach:         (*actor).detach,
 	failover.Inject:         (*actor).inject,
 	failover.Clone:          (*actor).clone,
+	failover.FollowUpstream: (*actor).followUpstream,
+	failover.StopUpstream: (*actor).stopUpstream,
+	failover.LeaveUpstream: (*actor).leaveUpstream,
 }
 
 // Do executes an act on a server. An act without a function in acts is ErrNotServerAct.
@@ -120,6 +125,7 @@ func (s *Servers) forStep(ctx context.Context, step failover.Step,
 	defer context.AfterFunc(s.ctx, cancel)()
 	a := &actor{op: op, addr: addr, cfg: s.cfg.current(), confirm: s.Confirm,
 		lost: &s.lost, blocksWrites: step.BlocksWrites, limits: step.Limits,
+		upstream: *cmp.Or(step.Upstream, &failover.UpstreamPlan{}),
 		settings: &s.settings, refusals: &s.refusals, log: s.log.With("act", op, "instance", string(addr))}
 	mayLock, end := s.borrow(ctx, a)
 	defer end()
@@ -197,6 +203,7 @@ type actor struct {
 	blocksWrites bool // writes wait for the server, so it may end sessions
 	planned      bool // the act is part of a planned change, so commits may finish
 	limits       failover.Limits
+	upstream failover.UpstreamPlan
 	isIdle       bool                // no transaction was open when the proxies had paused
 	enableAcks   sqltext.Statement   // has to be executed if the server does not become read-only
 	restart      sqltext.Statement   // starts the replication that the act has stopped for a setting
@@ -282,7 +289,8 @@ func (a *actor) fail(st sqltext.Statement, err error) error {
 
 // quotesPassword says whether a text from the server contains a password.
 func (a *actor) quotesPassword(text string) bool {
-	for _, password := range []string{a.cfg.Password, a.cfg.ReplicationPassword} {
+	for _, password := range []string{a.cfg.Password, a.cfg.ReplicationPassword,
+		cmp.Or(a.cfg.Upstream, a.cfg).Password} {
 		quoted := sqltext.Quote(password)
 		if password != "" && (strings.Contains(text, password) || strings.Contains(text, quoted[1:len(quoted)-1])) {
 			return true

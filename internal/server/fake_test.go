@@ -423,3 +423,7 @@ func (n *fakeNode) LastKnownEvents() *ledger.Events { log, _ := n.Events(); retu
 func (n *fakeNode) TestHook(context.Context, string, api.HookTestRequest) (failover.HookResult, error) {
 	return failover.HookResult{}, nil
 }
+
+func (*fakeNode) ExchangeSiteReport(context.Context, string, failover.SiteReport) (failover.SiteReport, error) {
+	return failover.SiteReport{}, nil
+}

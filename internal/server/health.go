@@ -37,7 +37,7 @@ func (s *server) healthRoutes() []route {
 	})
 	primary := s.instanceHealth("this instance is not the primary, or writes are paused",
 		func(r topology.Route, a topology.Addr) bool {
-			return r.Writer == a && (r.Mode == topology.Open || r.Mode == topology.Observed)
+			return r.Writer == a && !r.IsStandby && (r.Mode == topology.Open || r.Mode == topology.Observed)
 		})
 	reader := s.instanceHealth("it gets no reads", topology.Route.Serves)
 	return []route{

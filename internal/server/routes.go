@@ -296,6 +296,8 @@ func (s *server) operationRoutes() []route {
 		})},
 		begin(failover.AddServer), begin(failover.RollingRestart), begin(failover.DrainServer),
 		begin(failover.UndrainServer), begin(failover.ScheduledSwitchover),
+		begin(failover.SiteSwitch), begin(failover.SiteTakeover), begin(failover.SiteRejoin),
+		{"POST /v1/clusters/{cluster}/site-report", access.Site, onCluster(s, s.node.ExchangeSiteReport)},
 		{"POST " + path + "/{id}/control", access.Operate,
 			onLeader(s, func(r *http.Request, q api.ControlRequest) (any, error) {
 				list, err := s.node.Operations(r.PathValue("cluster"))
@@ -437,7 +439,8 @@ func textField(in any, name string) *string {
 func (s *server) record(r *http.Request, in any) {
 	by := cmp.Or(textField(in, "By"), new(string))
 	*by = callerOf(r).sign(*by)
-	if r.Method != http.MethodGet && r.Method != http.MethodHead && !isInternal(s.needs[r.Pattern]) {
+	need := s.needs[r.Pattern]
+	if r.Method != http.MethodGet && r.Method != http.MethodHead && !isInternal(need) && need != access.Site {
 		s.log.Info("operator request", "method", r.Method, "path", fmt.Sprintf("%.200s", r.URL.Path), "by", *by, "address",
 			r.RemoteAddr, "forwarded_by", s.forwardedBy(r))
 	}

@@ -39,7 +39,8 @@ func (c *Config) CheckClusters(clusters, before map[string]Cluster) error {
 	report := func(path, format string, args ...any) {
 		errs = append(errs, fmt.Errorf("%s: %s", path, fmt.Sprintf(format, args...)))
 	}
-	given := Config{Policy: policy.Default(), Mode: Manage, Clusters: clusters, Commands: c.Commands, MySQL: c.MySQL}
+	given := Config{Policy: policy.Default(), Mode: Manage, Clusters: clusters, Commands: c.Commands, MySQL: c.MySQL,
+		Sites: c.Sites}
 	given.validateClusters(report)
 	given.validateReferences(report)
 	isKnown := map[[2]string]bool{} // by key and query
@@ -56,6 +57,13 @@ func (c *Config) CheckClusters(clusters, before map[string]Cluster) error {
 				report("clusters."+name+".policy."+key,
 					"a new query must first be defined in the configuration file of %s; add it there and run "+
 						"`remora config reload`", c.Node)
+			}
+		}
+		now, old := clusters[name].Upstream, before[name].Upstream
+		for _, a := range slices.Concat(now.Addresses, now.ForwardTo) {
+			if !c.ListsUpstream(a) && !old.Has(a) && !slices.Contains(old.ForwardTo, a) {
+				report("clusters."+name+".upstream", "the configuration file of %s does not list %s; add it there and run "+
+					"`remora config reload`", c.Node, a)
 			}
 		}
 		for _, seed := range clusters[name].Seeds {
@@ -129,9 +137,22 @@ func (c *Config) validateReferences(report reportFunc) {
 	for _, name := range slices.Sorted(maps.Keys(c.Clusters)) {
 		cl := c.Clusters[name]
 		check(cl.Policy, "clusters."+name+".policy")
-		if _, ok := c.MySQL.Accounts[cl.Account]; !ok && cl.Account != "" {
-			report("clusters."+name+".account", "%.60q is not defined in mysql.accounts", cl.Account)
-		}
+		c.validateNames(cl, "clusters."+name, report)
+	}
+}
+
+// validateNames checks that the accounts and the site of a cluster are defined.
+func (c *Config) validateNames(cl Cluster, at string, report reportFunc) {
+	if a, ok := c.MySQL.Accounts[cl.Account]; !ok && cl.Account != "" {
+		report(at+".account", "%.60q is not defined in mysql.accounts", cl.Account)
+	} else if ok && a.User == "" {
+		report(at+".account", "the account %q requires `user`", cl.Account)
+	}
+	if a, name := c.MySQL.Accounts[cl.Upstream.Account], cl.Upstream.Account; name != "" && a.ReplicationUser == "" {
+		report(at+".upstream.account", "mysql.accounts has no entry %.60q with a replication_user", name)
+	}
+	if _, ok := c.Sites[cl.Upstream.Site]; !ok && cl.Upstream.Site != "" {
+		report(at+".upstream.site", "%.60q is not defined in `sites`", cl.Upstream.Site)
 	}
 }
 
@@ -142,6 +163,9 @@ func (c *Config) Definitions() (keys []string) {
 	}
 	for name := range c.MySQL.Accounts {
 		keys = append(keys, "mysql.accounts."+name)
+	}
+	for name := range c.Sites {
+		keys = append(keys, "sites."+name)
 	}
 	slices.Sort(keys)
 	return keys
@@ -156,8 +180,11 @@ func Undefined(clusters map[string]Cluster, definitions []string) (keys []string
 		}
 	}
 	for _, cl := range clusters {
-		if cl.Account != "" {
-			need("mysql.accounts." + cl.Account)
+		for _, key := range []string{"mysql.accounts." + cl.Account, "mysql.accounts." + cl.Upstream.Account,
+			"sites." + cl.Upstream.Site} {
+			if !strings.HasSuffix(key, ".") {
+				need(key)
+			}
 		}
 		cl.Policy.WithCommands(func(_, name string) string {
 			need("commands." + name)

@@ -53,6 +53,8 @@ type Config struct {
 	Log       Log       `yaml:"log"`
 	Stores    `yaml:",inline"`
 	Webhooks  []Webhook `yaml:"webhooks,omitempty"`
+	// Sites are the fleets of other sites by name. Clusters refer to them in upstream.site.
+	Sites map[string]Site `yaml:"sites,omitempty"`
 	// Commands are command lines for /bin/sh by name. Policies refer to them as hooks or clone
 	// commands.
 	Commands map[string]string `yaml:"commands,omitempty"`

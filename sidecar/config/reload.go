@@ -11,7 +11,7 @@ import (
 // reloadable are the keys that a running sidecar takes from its file again, with all keys below
 // them. Read their values from [Config.Current]. The fleet has its own copy of the clusters.
 var reloadable = []string{
-	"secret", "tls", "accept_old", "mysql", "discovery", "commands", "proxysql.user", "proxysql.password", "proxysql.drain_time",
+	"secret", "tls", "accept_old", "mysql", "discovery", "commands", "sites", "proxysql.user", "proxysql.password", "proxysql.drain_time",
 	"log.level", "join", "nodes", "agent.token", "agent.leave_on_stop", "clusters", "policy", "mode",
 }
 

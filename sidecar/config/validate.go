@@ -39,6 +39,7 @@ func (c *Config) validate(report reportFunc) {
 	}
 	c.validateStores(report)
 	c.validateWebhooks(report)
+	c.validateSites(report)
 	for i, addr := range c.Join {
 		if host, err := splitAddr(addr); err != nil || host == "" {
 			report(fmt.Sprintf("join[%d]", i), "invalid address %q: expected host:port of a voter's API", addr)
@@ -196,8 +197,8 @@ func (c *Config) validateSecrets(report reportFunc) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.MySQL.Accounts)) {
 		at, a := "mysql.accounts."+name, c.MySQL.Accounts[name]
-		if a.User == "" {
-			report(at, "the account requires `user`")
+		if a.User == "" && a.ReplicationUser == "" {
+			report(at, "the account requires `user`, or for an upstream `replication_user`")
 		}
 		if !namePattern.MatchString(name) {
 			report(at, "an account name may contain only letters, digits, - and _")
@@ -364,6 +365,7 @@ func (c *Config) validateCluster(name string, used usedValues, report reportFunc
 			used.hostgroups[g.hg] = g.role + " hostgroup of " + name
 		}
 	}
+	validateUpstream(cl, at+".upstream", report)
 	validatePolicy(c.own(cl.Policy), at+".policy", func(path, format string, args ...any) {
 		if !inherited(c.Policy, strings.TrimPrefix(path, at+".policy."), fmt.Sprintf(format, args...)) {
 			report(path, format, args...)

@@ -154,8 +154,15 @@ func sameState(x, y *topology.State) bool {
 	return sameIdentity(x, y) && sameSettings(x, y) && sameEvents(x.Events, y.Events) && x.ManagedBy == y.ManagedBy &&
 		x.Lost.Empty() == y.Lost.Empty() && x.LostTail.Empty() == y.LostTail.Empty() &&
 		x.LogGap.Equal(y.LogGap) && x.Unread == y.Unread && slices.Equal(x.Replicas, y.Replicas) &&
-		sameSemiSync(x.SemiSync, y.SemiSync) &&
+		sameSemiSync(x.SemiSync, y.SemiSync) && sameUpstream(x.Upstream, y.Upstream) &&
 		slices.EqualFunc(x.Sources, y.Sources, func(a, b topology.Source) bool { return sameSource(&a, &b) })
+}
+
+func sameUpstream(x, y *topology.Source) bool {
+	if x == nil || y == nil {
+		return x == y
+	}
+	return sameSource(x, y)
 }
 
 func sameSettings(x, y *topology.State) bool {

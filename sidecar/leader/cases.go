@@ -18,6 +18,7 @@ import (
 // WithLeaderState adds to a case what only the leader remembers, such as earlier attempts.
 func (ctl *Controller) WithLeaderState(c failover.Case) failover.Case {
 	ctl.memory.remember(&c, time.Now())
+	ctl.site.facts(&c)
 	c.Operations = ctl.operations.withProgress(c.Operations)
 	c.FirstSeen.Ended = ctl.RecoveryEnds.At(ctl.cluster, c.Last)
 	c.PendingStatements = ctl.unsettled(&c)

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/routing"
+	"github.com/remora-ha/remora/failover/standby"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -81,6 +82,7 @@ type Controller struct {
 	names      *proxyNames
 	mover      *mover
 	operations *operations
+	site       *site
 	queries    *propertyQueries
 }
 
@@ -171,7 +173,11 @@ func (ctl *Controller) cycle(ctx context.Context, isUrgent bool) bool {
 	ctl.hooks.startDue(ctx, c)
 	ctl.mover.startDue(ctx)
 	ctl.operations.startDue(ctx)
+	ctl.site.startIfNeeded(ctx, c)
 	ctl.refresher.checkDoubts(ctx, c.Case, &v, !ctl.readersAt.IsZero())
+	if standby.IsUnwitnessed(c) {
+		return false
+	}
 	state := ctl.stateOf(ctx, c, &v, found, transfer != "")
 	return state == stateTakingOver || ctl.act(ctx, state, c, &v)
 }

@@ -48,6 +48,7 @@ type Adapters struct {
 	Locator     Locator     // nil if all servers have GTIDs
 	Examiner    Examiner    // nil: servers cannot be examined
 	Provisioner Provisioner // nil: no server can be added
+	Upstream UpstreamReader // nil: no cluster follows an upstream
 	Querier     Querier     // nil: the queries of policies do not run
 }
 
@@ -63,6 +64,9 @@ type Ports struct {
 	// TestLogin returns why a server refuses the account of a cluster that does not exist yet. It
 	// returns "" if the server accepts it or does not answer. Nil: no test.
 	TestLogin func(ctx context.Context, spec policy.Cluster, a topology.Addr) string
+
+	// TellSite sends a report to the fleet of another site, and returns its answer; nil: none.
+	TellSite func(ctx context.Context, site, cluster string, r failover.SiteReport) (failover.SiteReport, error)
 
 	NodeClient func(name string) NodeClient // accepts every node, including this one
 	Peer       func(name string) Peer
@@ -190,6 +194,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 		wake: ctl.wake, raft: deps.Ports.Consensus}
 	ctl.outages = &outages{cluster: cluster, log: deps.Log, proposer: t.Proposer, raft: deps.Ports.Consensus}
 	ctl.operations = &operations{Controller: ctl, deciding: make(turn, 1), progress: map[string]failover.Progress{}}
+	ctl.site = &site{Controller: ctl}
 	cloner := &dataCloner{cluster: cluster, cfg: deps.Config, log: deps.Log, proposer: t.Proposer,
 		raft: deps.Ports.Consensus, commands: deps.Ports.Commands, servers: ctl.adapters.Servers,
 		refresher: ctl.refresher, forgetDropped: deps.Tests.forgetDropped, provisioner: ctl.adapters.Provisioner,

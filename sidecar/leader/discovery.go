@@ -13,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/heartbeat"
 	"github.com/remora-ha/remora/sidecar/monitor"
@@ -140,7 +141,7 @@ func (s *discovery) isReleased() bool {
 // sources.
 func addressesIn(c *assess.Cluster) (named []topology.Addr) {
 	for _, i := range c.Snapshot.Instances {
-		if i.State == nil || c.MayBeForeignPrimary(c.Server(i.Addr)) {
+		if i.State == nil || c.Server(i.Addr) == nil || c.MayBeForeignPrimary(c.Server(i.Addr)) {
 			continue
 		}
 		if c.Snapshot.Route.Epoch == 0 {
@@ -177,9 +178,10 @@ func separateConsumers(c *failover.Case, cl *ledger.Cluster, seeds []topology.Ad
 	})
 }
 
-// forgetConsumers removes the consumers that have disconnected from the ledger.
+// forgetConsumers removes the consumers that have disconnected from the ledger, and the servers of the
+// upstream that were discovered before it was configured.
 func (s *discovery) forgetConsumers(ctx context.Context, c *assess.Cluster) {
-	for _, a := range diagnosis.DisconnectedConsumers(c) {
+	for _, a := range append(diagnosis.DisconnectedConsumers(c), xslices.Filter(c.Snapshot.Route.Instances, c.Upstream.Has)...) {
 		if _, err := s.proposer.Commit(ctx, ledger.Command{Forget: &ledger.Forget{Cluster: s.cluster, Addr: a}}); err != nil {
 			s.log.Debug("consumer not forgotten", "instance", a, "error", err)
 		}

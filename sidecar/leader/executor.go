@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/standby"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -89,6 +90,8 @@ func (e *executor) perform(ctx context.Context, step failover.Step) error {
 		e.noteReset(step.Target, time.Time{})
 		defer func() { e.noteReset(step.Target, time.Now()) }()
 	}
+	state := e.raft.State()
+	step.Upstream = standby.PlanFor(state.Spec(e.cluster).Upstream, state.Clusters[e.cluster].Site)
 	if act := e.leaderActs[step.Act]; act != nil {
 		return act(ctx, step)
 	}

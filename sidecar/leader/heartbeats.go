@@ -113,7 +113,7 @@ func (h *heartbeats) run(ctx context.Context) {
 		if h.survey.shared() {
 			plan.Replicas = nil // the leader cannot keep a session to each of thousands of servers
 		}
-		if primary := c.Snapshot.Route.Writer; primary != h.now.Primary {
+		if primary := c.Snapshot.Route.Writer; primary != h.now.Primary || !c.Site.State.MayWrite() {
 			h.now, h.rows, h.proofOf, h.retryAt = failover.Heartbeats{Primary: primary}, failover.HeartbeatRows{}, 0, time.Time{}
 		}
 		h.readReplicas(ctx, c, plan)

@@ -15,11 +15,15 @@ import (
 
 var (
 	clusterWrites = metric.Gauge("cluster_writes",
-		"Whether clients can write to the cluster: 1 for the label value that currently applies (yes, partly, no or "+
-			"unknown), otherwise 0.",
+		"Whether clients can write to the cluster: 1 for the label value that currently applies (yes, partly, no, "+
+			"unknown or standby), otherwise 0.",
 		"cluster", "possible")
 	clusterState = metric.Gauge("cluster_state",
 		"Always 1. The state label contains the current state of the cluster.", "cluster", "state")
+	siteState = metric.Gauge("cluster_site_state",
+		"Always 1 for a cluster with an upstream. The state label contains the state of this site.", "cluster", "state")
+	upstreamLag = metric.Gauge("cluster_upstream_lag_seconds",
+		"How far the primary is behind its upstream. Absent if it follows none, or if that is unknown.", "cluster")
 	clusterPaused = metric.Gauge("cluster_paused",
 		"1 if the cluster is paused with `remora pause`, otherwise 0.", "cluster")
 	clusterObserved = metric.Gauge("cluster_observed", "1 if the cluster is in observe mode, otherwise 0.", "cluster")
@@ -60,7 +64,7 @@ var (
 func Metrics(current func() *Term) metric.Collector {
 	return metric.Collector{
 		Metrics: append([]*metric.Metric{clusterWrites, clusterState, clusterPaused, clusterObserved, clusterFindings,
-			clusterDowntimes,
+			clusterDowntimes, siteState, upstreamLag,
 			failoverBlocked, lastRecovery, lostTransactions, instanceUp, instancePrimary, instanceLag, instanceProbe,
 			losses, readiness, readinessWarnings, voterTolerance, agentsTotal, agentsCurrent},
 			publish.StoreMetrics...),
@@ -95,6 +99,11 @@ func (ctl *Controller) sendMetrics(send metric.Send, history []failover.Recovery
 		send(clusterWrites, metric.Bool(p == v.Writes.Possible), ctl.cluster, string(p))
 	}
 	send(clusterState, 1, ctl.cluster, string(v.State))
+	if v.Site != nil {
+		if send(siteState, 1, ctl.cluster, string(v.Site.State)); v.Site.Behind != nil {
+			send(upstreamLag, v.Site.Behind.D().Seconds(), ctl.cluster)
+		}
+	}
 	send(clusterPaused, metric.Bool(c.Paused.Lasts(c.Snapshot.TakenAt)), ctl.cluster)
 	send(clusterObserved, metric.Bool(c.Observed), ctl.cluster)
 	for _, level := range failover.ReadinessLevels {

@@ -48,8 +48,12 @@ func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationReques
 	op, no := operation.Plan(c, r.Order, o.now())
 	var refusals []failover.Refusal
 	var prepare func(context.Context) error
+	var site *failover.Site
+	if r.Kind.IsOfSite() {
+		op, site, no = ctl.site.plan(ctx, c, &r)
+	}
 	switch {
-	case unread != "" && !r.DryRun:
+	case unread != "" && !r.DryRun && r.Kind != failover.SiteTakeover:
 		refusals = append(refusals, notRead(unread))
 	case r.Kind == failover.AddServer:
 		op, prepare, refusals = o.planAddition(ctx, c, &r)
@@ -74,13 +78,18 @@ func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationReques
 		}
 	}
 	op.Request = r.ID
-	return o.begin(ctx, op)
+	if site != nil {
+		o.Log.Info("site state changed", "state", site.State, "generation", site.Generation, "why", op.String())
+		defer ctl.site.news.Notify()
+	}
+	return o.begin(ctx, op, site)
 }
 
 // begin stores a planned operation, and returns it with its ID.
-func (o *operations) begin(ctx context.Context, op failover.Operation) (failover.Operation, error) {
+func (o *operations) begin(ctx context.Context, op failover.Operation, site *failover.Site) (failover.Operation,
+	error) {
 	res, err := o.Proposer.Commit(ctx, ledger.Command{By: op.By, At: o.now(),
-		BeginOperation: &ledger.BeginOperation{Operation: op}})
+		BeginOperation: &ledger.BeginOperation{Operation: op, Site: site}})
 	if res.Refused != "" {
 		return op, &api.RefusedError{Message: res.Refused}
 	}
@@ -99,7 +108,7 @@ func (o *operations) beginClone(ctx context.Context, c *assess.Cluster, step fai
 	if c.Operations.Conflict(&op) != nil {
 		return
 	}
-	if _, err := o.begin(ctx, op); err != nil {
+	if _, err := o.begin(ctx, op, nil); err != nil {
 		o.Log.Warn("clone not started", "instance", step.Target, "error", err)
 	}
 }

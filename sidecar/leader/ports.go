@@ -66,6 +66,13 @@ type Heartbeater interface {
 	CloseHeartbeatSessions(except ...topology.Addr)
 }
 
+// UpstreamReader reads the servers of an upstream. [mysql.Servers] describes the methods.
+type UpstreamReader interface {
+	ReadUpstream(ctx context.Context, addr topology.Addr) (readOnly bool, executed gtid.Set, err error)
+	IsRefusedLogin(err error) bool
+	CloseUpstreamSessions(except ...topology.Addr)
+}
+
 // Querier runs the queries of a policy. [mysql.Servers] describes the method.
 type Querier interface {
 	QueryValue(ctx context.Context, addr topology.Addr, query string) (string, error)

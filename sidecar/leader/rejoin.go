@@ -84,7 +84,7 @@ func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (st
 			Message: fmt.Sprintf("%s: %s%s cannot be rejoined: %s", ctl.cluster, trusted, r.Instance, refusal)}
 	case !r.DryRun:
 		op.Request = rand.Text()
-		op, err = ctl.operations.begin(ctx, op)
+		op, err = ctl.operations.begin(ctx, op, nil)
 	}
 	return steps, op, err
 }

@@ -60,7 +60,8 @@ func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []t
 		},
 		Operations: cl.Operations.Notable(now),
 		Moves:      cl.Moves, Records: cl.Records, Properties: cl.Properties, NeedsProxy: spec.UsesProxy(),
-		Policy: spec.Policy.WithProperties(cl.Properties, now), Intent: cl.Intent,
+		Policy: spec.Policy.WithProperties(cl.Properties, now).Excluding(spec.Upstream), Intent: cl.Intent,
+		Site: cl.Site, Upstream: failover.Upstream{Upstream: spec.Upstream},
 		Last: cl.Last(), Stopped: cl.Stopped(), NextID: cl.NextID(),
 		Downtime: s.evidence.Downtimes(cl.Downtimes, now), Rescued: cl.Rescued,
 		Request: request, Paused: s.evidence.Paused(state.PauseOf(cluster), now),
@@ -106,7 +107,7 @@ func (s *survey) sidecars(voters []string, now time.Time) []topology.Sidecar {
 		}
 		if leads || ok && now.Sub(said.LastHeartbeat) < s.cfg.Lease.TTL.D() {
 			list = append(list, topology.Sidecar{Node: name, Leads: leads, ProbeGroup: said.Shares, Problems: said.Trouble,
-				LoginFailures: said.LoginFailures})
+				LoginFailures: said.LoginFailures, Started: said.Started})
 		}
 	}
 	return list

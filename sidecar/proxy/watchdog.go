@@ -330,7 +330,8 @@ func (w *Watchdog) confirmOne(ctx context.Context, g *guarded, store Store) erro
 	if err := w.Confirmer.Confirm(ctx, route); err != nil {
 		return err
 	}
-	p, err := w.Proxy.Status(ctx, topology.Route{Cluster: g.name, Writer: route.Writer, Rows: route.Rows}, g.hostgroups())
+	p, err := w.Proxy.Status(ctx, topology.Route{Cluster: g.name, Writer: route.Writer, Rows: route.Rows,
+		IsStandby: route.IsStandby, Forward: route.Forward, HoldsForward: route.HoldsForward}, g.hostgroups())
 	switch {
 	case isRefused(err): // after a restart, the proxy is fenced
 		g.verified = 0

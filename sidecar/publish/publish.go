@@ -125,7 +125,7 @@ func (p *Publisher) keep(ctx context.Context, cluster string) {
 // Document returns the document that the store should contain. It returns false if the cluster has
 // no route yet, or if another tool controls it.
 func (p *Publisher) Document(cluster string) (topology.Document, bool) {
-	route := p.ledger.State().Clusters[cluster].Desired()
+	route := p.ledger.State().Clusters[cluster].Desired().WithoutForwarding()
 	if route.Epoch == 0 || route.Mode == topology.Observed {
 		return topology.Document{}, false
 	}

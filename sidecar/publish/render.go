@@ -132,7 +132,7 @@ func (p *Renderers) update(ctx context.Context, r Renderer, told map[string]last
 
 // send sends a route to a Renderer if it is new, or due again.
 func (p *Renderers) send(ctx context.Context, r Renderer, route topology.Route, last lastUpdate) lastUpdate {
-	if route.Epoch != last.epoch {
+	if route = route.WithoutForwarding(); route.Epoch != last.epoch {
 		last.since = time.Now()
 	}
 	a := templates.Assignment{Cluster: route.Cluster, Epoch: route.Epoch, Drains: route.Mode == topology.Paused &&

@@ -27,6 +27,8 @@ var rules = []rule{
 	{pkg: "failover/guard", pure: true, imports: model + "failover/assess"},
 	{pkg: "failover/repair", pure: true, imports: model + "failover/assess failover/guard failover/promotion"},
 	{pkg: "failover/moves", pure: true, imports: model + "failover/assess failover/guard failover/repair"},
+	{pkg: "failover/standby", pure: true, imports: model + "failover/assess failover/guard",
+		tests: "failover/decision failover/operation internal/ledger"},
 	{pkg: "failover/plan", pure: true, imports: model + "failover/assess failover/guard failover/promotion"},
 	{
 		pkg:     "failover/diagnosis",
@@ -40,7 +42,8 @@ var rules = []rule{
 		tests:   "failover/guard failover/operation failover/routing",
 	},
 	{pkg: "failover/operation", pure: true,
-		imports: model + "failover/assess failover/decision failover/moves failover/repair failover/routing"},
+		imports: model + "failover/assess failover/decision failover/moves failover/repair failover/routing " +
+			"failover/standby"},
 
 	// Other pure packages.
 	{pkg: "api/event", pure: true, imports: model},
@@ -148,7 +151,7 @@ var rules = []rule{
 		pkg: "sidecar/config",
 		imports: "api/event failover/diagnosis failover/policy failover/topology internal/access internal/atomicfile " +
 			"internal/host internal/kv/consul internal/kv/zookeeper internal/mysql proxysql sidecar/events templates " +
-			"gopkg.in/yaml.v3",
+			"internal/login gopkg.in/yaml.v3",
 	},
 	{
 		pkg:     "sidecar/events",
@@ -165,7 +168,7 @@ var rules = []rule{
 		pkg: "sidecar/leader",
 		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/assess " +
 			"failover/moves failover/operation failover/plan failover/promotion failover/repair failover/routing " +
-			"internal/async " +
+			"failover/standby internal/async " +
 			"internal/atomicfile internal/consensus internal/doctor internal/hooks internal/host " +
 			"internal/ledger internal/membership internal/metric internal/mysql internal/peer sidecar/config " +
 			"sidecar/events " +

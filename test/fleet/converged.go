@@ -81,7 +81,7 @@ func (f *Fleet) unwellServer(c api.ClusterStatus) string {
 		if srv == nil || !srv.Running() || srv.Frozen() {
 			continue
 		}
-		healthy := inst.Reach == "up" && (inst.Addr == c.Primary && !inst.ReadOnly ||
+		healthy := inst.Reach == "up" && (inst.Addr == c.Primary && inst.ReadOnly == (c.Writes.Possible == "standby") ||
 			inst.Addr != c.Primary && inst.ReadOnly && inst.IO == "yes" && inst.SQL == "yes")
 		if !healthy {
 			return fmt.Sprintf("%s is %s and %s, IO %q, SQL %q; %s", inst.Addr, inst.Role, inst.Reach, inst.IO,

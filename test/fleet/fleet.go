@@ -41,6 +41,10 @@ type Options struct {
 	Commands map[string]string
 	// Config is YAML that is added to each sidecar's configuration, such as webhooks.
 	Config string
+	// Upstream is YAML in one line for the cluster's `upstream:`.
+	Upstream string
+	// Host is where all processes run; nil for the machine itself.
+	Host *lab.Host
 	// Variables are set in every ProxySQL, by their full name.
 	Variables map[string]string
 	// PrepareProxies changes the proxies before the sidecars start; nil for nothing.
@@ -110,6 +114,10 @@ func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 	f := &Fleet{Lab: l, Binary: opts.Binary, Nodes: make([]*lab.Host, opts.Nodes),
 		RenewDiverged: !opts.Topology.Server.SemiSync}
 	var err error
+	if opts.Host != nil {
+		f.Nodes = slices.Repeat([]*lab.Host{opts.Host}, opts.Nodes)
+		opts.Topology.Hosts = slices.Repeat([]*lab.Host{opts.Host}, max(3, opts.Topology.Servers))
+	}
 	if opts.Hosts {
 		if err := f.startNetwork(ctx, &opts); err != nil {
 			return nil, err
@@ -175,6 +183,7 @@ func (f *Fleet) newProxy(ctx context.Context, o lab.ProxyOptions) (_ *lab.Proxy,
 		maps.Copy(f.variables, f.opts.Variables)
 	}
 	o.WriterHostgroup, o.StandIn, o.Variables = WriterHostgroup, f.opts.StandIn, f.variables
+	o.ServesOtherHosts = f.opts.Host != nil
 	return f.Lab.Proxy(ctx, o)
 }
 
@@ -322,7 +331,10 @@ func (f *Fleet) config(i int, nodes, dataDir string, opts Options) string {
 	if policy == "" {
 		policy = "{}"
 	}
-	mode, tls, ttl := "", "", ""
+	mode, tls, ttl, upstream := "", "", "", ""
+	if opts.Upstream != "" {
+		upstream = "\n    upstream: " + opts.Upstream
+	}
 	if opts.LeaseTTL > 0 {
 		ttl = fmt.Sprint(", ttl: ", opts.LeaseTTL)
 	}
@@ -351,11 +363,11 @@ log: {level: %s}
 %s%s%sclusters:
   %s:
     seeds: [%q]
-    hostgroups: {writer: %d, reader: %d}
+    hostgroups: {writer: %d, reader: %d}%s
     policy:
       %s
 %s`, i+1, dataDir, members, lab.RemoraUser.Name, lab.ReplUser.Name, f.keys, tls, f.Proxies[i].AdminAddr, lab.AdminUser.Name, f.LeaseFile(i), ttl, logLevel(), f.outside(i),
-		f.access(), opts.Config+mode, Cluster, f.DB.Servers[0].Addr, WriterHostgroup, ReaderHostgroup, policy, f.second())
+		f.access(), opts.Config+mode, Cluster, f.DB.Servers[0].Addr, WriterHostgroup, ReaderHostgroup, upstream, policy, f.second())
 }
 
 // DataDir is where sidecar i, from 0, keeps its log.

@@ -391,6 +391,9 @@ func TestFaultsDuringAnAddition(t *testing.T) {
 			for _, s := range w.DB.Servers[:3] {
 				if !s.Running() {
 					must(t, s.Start(w.ctx))
+					if victim == "donor" { // it has skip-replica-start, and the policy leaves it stopped
+						must(t, s.StartReplication(w.ctx))
+					}
 				}
 			}
 			w.verify(victim == "leader", "lab.writes lab.large")

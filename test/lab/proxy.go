@@ -38,6 +38,8 @@ type ProxyOptions struct {
 	Servers []ProxyServer
 	// Monitor turns ProxySQL's own monitor on.
 	Monitor bool
+	// ServesOtherHosts makes it accept clients at the address of its Host.
+	ServesOtherHosts bool
 	// Host is where it runs, listening on its loopback interface; nil for the machine itself.
 	Host *Host
 	// Variables are set last, by their full name, such as "mysql-connect_timeout_server_max".
@@ -172,6 +174,9 @@ func (l *Lab) newProxy(ctx context.Context, opts ProxyOptions) (*Proxy, error) {
 	}
 	if p.ClientAddr, err = l.Addr(); err != nil {
 		return nil, err
+	}
+	if opts.ServesOtherHosts {
+		p.ClientAddr = strings.Replace(p.ClientAddr, "127.0.0.1", opts.Host.IP, 1)
 	}
 	if p.admin, err = openDB(p.host.dsn(p.AdminAddr, AdminUser)); err != nil {
 		return nil, err

@@ -25,6 +25,8 @@ type Spec struct {
 	Server ServerOptions
 	// ServerArgs are added to one server's Server.ExtraArgs.
 	ServerArgs map[int][]string
+	// IsEmpty leaves the primary read-only and without any transaction, as the top server of a standby.
+	IsEmpty bool
 	// Hosts are where the servers run, in their order; none for the machine itself.
 	Hosts []*Host
 	// Adjust changes the options of the server with the given number; nil for no change.
@@ -97,8 +99,8 @@ func (l *Lab) Topology(ctx context.Context, spec Spec) (*Topology, error) {
 	if err := follow.Wait(); err != nil {
 		return nil, err
 	}
-	if err := t.startSemiSync(ctx); err != nil {
-		return nil, err
+	if err := t.startSemiSync(ctx); err != nil || spec.IsEmpty {
+		return t, err
 	}
 	if err := t.Primary().SetWritable(ctx, true); err != nil {
 		return nil, err

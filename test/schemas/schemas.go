@@ -170,7 +170,7 @@ var commonFields = map[string]string{
 	"epoch":    "Epoch is the number of the cluster's route. It only increases.",
 	"instance": "Instance is the address of the server, as host:port.",
 	"mode":     "Mode says whether the proxies send, pause or refuse writes.",
-	"possible": `Possible says whether clients can write: "yes", "partly", "no" or "unknown".`,
+	"possible": `Possible says whether clients can write: "yes", "partly", "no", "unknown", or "standby" for a standby cluster.`,
 	"reason":   "Reason is the operator's explanation.",
 	"taken_at": "TakenAt is when this data was collected.",
 	"took":     "Took is how long it ran.",

@@ -14,6 +14,8 @@ import (
 type Reading struct {
 	State    *topology.State
 	Channels []Channel
+	// Upstream is the channel [topology.UpstreamChannel], which is not in Channels; nil: none.
+	Upstream *Channel
 	// Unlisted is how many more semi-sync clients the server counts than it lists replicas. It reads
 	// the two one after the other.
 	Unlisted    int
@@ -70,6 +72,10 @@ func (r *Reading) Release() int {
 // addCommon adds what all servers report in the same way.
 func (r *Reading) addCommon(results map[string]sqltext.Result, vars sqltext.Row) {
 	r.addEvents(results)
+	if n := slices.IndexFunc(r.Channels, func(c Channel) bool { return c.Channel == topology.UpstreamChannel }); n >= 0 {
+		r.Upstream, r.State.Upstream = new(r.Channels[n]), new(r.Channels[n].Source)
+		r.Channels, r.State.Sources = slices.Delete(r.Channels, n, n+1), slices.Delete(r.State.Sources, n, n+1)
+	}
 	if replicas, ok := results[partReplicas]; ok && r.State.SemiSync.SourceEnabled {
 		r.Unlisted = max(0, r.State.SemiSync.Clients-len(replicas))
 	}
@@ -107,6 +113,10 @@ func (r *Reading) Detach() {
 	}
 	for i := range st.Sources {
 		detachSource(&st.Sources[i])
+	}
+	if st.Upstream != nil {
+		detachSource(st.Upstream)
+		detachSource(&r.Upstream.Source)
 	}
 	for i := range r.Channels {
 		detachSource(&r.Channels[i].Source)

@@ -1,0 +1,260 @@
+package assess
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// The decisions about replication know one way in which new transactions enter a cluster: through a
+// writable server. A channel from the upstream is a second one. So the assessment presents a server
+// with that channel as writable, and as the origin of what it relays. The same rules then fence it,
+// and replace the top server of a standby. Only package standby sees the difference.
+
+// upstreamValidFor is how long a reading of the upstream or a report of the other site is current.
+const upstreamValidFor = 3 * time.Second
+
+// siteOf returns the record of the site, or the one with which a new cluster begins.
+func siteOf(x *failover.Case) failover.Site {
+	if x.Site == nil && x.Upstream.Role == policy.RoleStandby && x.Snapshot.Route.Epoch == 0 {
+		return failover.Site{State: failover.SiteStandby}
+	}
+	return *cmp.Or(x.Site, &failover.Site{})
+}
+
+// FollowsUpstream says that the primary must replicate from the upstream.
+func (c *Cluster) FollowsUpstream() bool {
+	return c.Upstream.IsSet() && (c.Upstream.Role == policy.RoleWritable || c.Site.State == failover.SiteStandby)
+}
+
+// IsSiteClosed says that the site is between its roles, so that its primary gets no writes.
+func (c *Cluster) IsSiteClosed() bool {
+	return c.Site.State != "" && c.Site.State != failover.SiteActive && c.Site.State != failover.SiteStandby
+}
+
+// isOfOtherSite says that a server is the top server of a standby of this cluster.
+func (c *Cluster) isOfOtherSite(st *topology.State) bool {
+	if st == nil || st.Upstream == nil {
+		return false
+	}
+	source := c.Snapshot.Instance(c.Snapshot.Resolve(st.Upstream.Addr))
+	return source != nil && !c.Policy.Server(source.Addr).Ignore
+}
+
+// present returns a reading as the decisions about replication see it.
+func (c *Cluster) present(i *topology.Instance) *topology.State {
+	if i.State == nil || !c.Upstream.IsSet() && i.State.Upstream == nil {
+		return i.State
+	}
+	st, writer := *i.State, c.Snapshot.Route.Writer
+	if n := slices.IndexFunc(st.Sources, func(s topology.Source) bool { return c.Upstream.Has(s.Addr) }); n >= 0 {
+		st.Upstream, st.Sources = &st.Sources[n], slices.Concat(st.Sources[:n], st.Sources[n+1:])
+	}
+	isSettled := c.Intent == nil && i.Addr == writer
+	isTop := !st.IsReplica() && (writer == "" && !c.Site.State.MayWrite() ||
+		isSettled && c.Site.State == failover.SiteStandby)
+	if isTop || st.Upstream != nil && writer != "" && !(isSettled && c.Site.State.MayWrite()) {
+		st.ReadOnly, st.SuperReadOnly = false, false
+	}
+	st.Lost = st.Lost.Subtract(c.Site.Reverting).Subtract(c.Site.Reverted)
+	leads := i.Addr == writer || c.Promoting(i.Addr) && !st.IsReplica()
+	if leads && (c.FollowsUpstream() || c.Site.State == failover.SiteOpening) {
+		st.Siblings = c.originsExcept(i.Addr)
+	}
+	return &st
+}
+
+// originsExcept returns the IDs of the other servers. The list is never nil.
+func (c *Cluster) originsExcept(a topology.Addr) []string {
+	ids := []string{}
+	for _, i := range c.snapshot.Instances {
+		if id := i.Identity.ID(); i.Addr != a && i.State != nil {
+			ids = append(ids, strings.ToLower(i.State.ID()))
+		} else if i.Addr != a {
+			ids = append(ids, strings.ToLower(id))
+		}
+	}
+	return ids
+}
+
+// originOf returns the server_uuid or the server_id in an entry of a set.
+func originOf(entry string) string {
+	if uuid, _, isMySQL := strings.Cut(entry, ":"); isMySQL {
+		return uuid
+	}
+	_, rest, _ := strings.Cut(entry, "-")
+	id, _, _ := strings.Cut(rest, "-")
+	return id
+}
+
+// withoutRelayed removes the transactions that the primary can get from its upstream.
+func (c *Cluster) withoutRelayed(set gtid.Set) gtid.Set {
+	if !c.FollowsUpstream() {
+		return set
+	}
+	local := c.originsExcept("")
+	return filterSet(set, func(entry string) bool { return slices.Contains(local, originOf(entry)) })
+}
+
+// IsClosed says that a current reading shows that clients cannot write to a server. Unlike
+// [Server.Writable], it ignores a channel from the upstream.
+func (s *Server) IsClosed() bool { return s.Fresh() && isFullyReadOnly(s.read) }
+
+// IsOpen says that a current reading shows that clients can write to a server.
+func (s *Server) IsOpen() bool { return s.Fresh() && s.read.Writable() }
+
+// UpstreamChannel returns the channel from the upstream; nil if there is none.
+func (s *Server) UpstreamChannel() *Channel {
+	if !s.WasRead() || s.state.Upstream == nil {
+		return nil
+	}
+	x := s.cluster.newChannel(s.state.Upstream)
+	x.Received = whole(x.raw.Received)
+	return x
+}
+
+// UpstreamLag is the lag that the server reports for its channel from the upstream.
+func (s *Server) UpstreamLag() time.Duration {
+	if x := s.UpstreamChannel(); x != nil && x.raw.Lag != nil {
+		return x.raw.Lag.D()
+	}
+	return 0
+}
+
+// Has says that a history contains the newest transactions of a set.
+func (h History) Has(set gtid.Set) bool { return h.Contains(whole(set.Heads())) == Yes }
+
+// OtherSite returns the current report of the other site; nil if there is none.
+func (c *Cluster) OtherSite() *failover.SiteReport {
+	if c.Upstream.Site == "" || c.Snapshot.TakenAt.Sub(c.Upstream.HeardAt) > upstreamValidFor {
+		return nil
+	}
+	return c.Upstream.Report
+}
+
+// ReadableUpstream returns the current readings of the upstream that have succeeded.
+func (c *Cluster) ReadableUpstream() []failover.UpstreamReading {
+	return xslices.Filter(c.Upstream.Readings, func(r failover.UpstreamReading) bool {
+		return r.Error == "" && c.Upstream.Has(r.Addr) && c.Snapshot.TakenAt.Sub(r.At) <= upstreamValidFor
+	})
+}
+
+// UpstreamSource returns the server that the primary must follow. That is the primary of the other
+// site, or else the only writable server, or else the present source. Without one, it says why.
+func (c *Cluster) UpstreamSource() (_ *failover.UpstreamReading, why string) {
+	readable, present := c.ReadableUpstream(), c.Site.Source
+	if x := c.Primary.UpstreamChannel(); x != nil {
+		present = x.Addr
+	}
+	wanted := present
+	writable := xslices.Filter(readable, func(r failover.UpstreamReading) bool { return !r.ReadOnly })
+	switch other := c.OtherSite(); {
+	case other != nil && other.Primary != "":
+		wanted = other.Primary
+	case len(writable) == 1:
+		wanted = writable[0].Addr
+	case len(c.Upstream.Addresses) == 1:
+		wanted = c.Upstream.Addresses[0]
+	}
+	if r, ok := xslices.Find(readable, func(r failover.UpstreamReading) bool { return r.Addr == wanted }); ok {
+		return &r, ""
+	}
+	return nil, c.whyNoSource(wanted, len(writable))
+}
+
+func (c *Cluster) whyNoSource(wanted topology.Addr, writable int) string {
+	failed, hasFailed := xslices.Find(c.Upstream.Readings, func(r failover.UpstreamReading) bool {
+		return r.Error != "" && (r.Addr == wanted || wanted == "")
+	})
+	switch {
+	case wanted != "" && !c.Upstream.Has(wanted):
+		return fmt.Sprintf("upstream.addresses does not contain %s", wanted)
+	case writable > 1:
+		return "several servers of the upstream are writable"
+	case hasFailed:
+		return fmt.Sprintf("the leader cannot read %s: %s", failed.Addr, failed.Error)
+	}
+	return "the leader has found no writable server in the upstream"
+}
+
+// AheadOfUpstream returns the transactions of the primary that its source lacks, and that prevent
+// it from following that source. The source has lost them, or it has taken over without them. What
+// the servers of this cluster have written counts only after a takeover.
+func (c *Cluster) AheadOfUpstream() gtid.Set {
+	source, _ := c.UpstreamSource()
+	x := c.Primary.UpstreamChannel()
+	if !c.FollowsUpstream() || source == nil || !c.Primary.Fresh() || x != nil && x.Addr == source.Addr &&
+		x.IO == topology.ThreadYes {
+		return gtid.Set{}
+	}
+	has := c.Primary.state.Executed
+	if x != nil && x.SQL == topology.ThreadYes {
+		has = has.Union(x.raw.Received)
+	}
+	known, local := xslices.Map(strings.Split(source.Executed.String(), ","), originOf), c.originsExcept("")
+	return filterSet(has.SubtractLinear(source.Executed), func(entry string) bool {
+		origin := originOf(entry)
+		return c.Site.WasReplaced || slices.Contains(known, origin) ||
+			c.Site.State == failover.SiteStandby && !slices.Contains(local, origin)
+	})
+}
+
+// AheadOfPrimary returns the transactions of a set that the primary lacks, except those with its
+// origin: a standby may have received these after the last reading of the primary.
+func (c *Cluster) AheadOfPrimary(set gtid.Set) gtid.Set {
+	return dropOrigin(set.SubtractLinear(c.Primary.state.Executed), c.Primary.state)
+}
+
+// sharedDomain returns the last transactions that a writable MariaDB primary has written in the
+// GTID domains of its source. Both would then use the same sequence numbers.
+func (c *Cluster) sharedDomain(source *failover.UpstreamReading) gtid.Set {
+	own := keepOrigin(c.Primary.state.Executed.Heads(), c.Primary.read)
+	if c.Upstream.Role != policy.RoleWritable || own.Flavor() != gtid.MariaDB {
+		return gtid.Set{}
+	}
+	return own.Subtract(own.OutsideDomainsOf(source.Executed)).Subtract(source.Executed)
+}
+
+// WhyNotFollow says why Remora does not point the channel of the readable primary to the right
+// source; empty if it may.
+func (c *Cluster) WhyNotFollow() string {
+	source, why := c.UpstreamSource()
+	x := c.Primary.UpstreamChannel()
+	switch {
+	case x != nil && x.SQLErrno != 0:
+		return fmt.Sprintf("its SQL thread has stopped with error %d: %s", x.SQLErrno, x.SQLError)
+	case x != nil && x.IsStoppedManually() && !x.NeverConnected && c.Site.Follower == c.Primary.Follower():
+		return "somebody has stopped it"
+	case x != nil && x.Name != topology.UpstreamChannel && (!x.GTID || x.Filters != "" || x.Delay > 0):
+		return "Remora cannot carry this channel to another primary, because it has a filter or a delay, or uses no GTIDs"
+	case source == nil:
+		return why
+	case !c.sharedDomain(source).Empty():
+		return fmt.Sprintf("it writes in the GTID domain of %s; give this cluster another gtid_domain_id", source.Addr)
+	case !c.AheadOfUpstream().Empty():
+		return fmt.Sprintf("it has transactions that %s lacks", source.Addr)
+	}
+	return ""
+}
+
+// Follower identifies a run of a server, see [failover.Site.Follower].
+func (s *Server) Follower() string { return fmt.Sprint(s.Addr, " ", s.Run()) }
+
+// CodeStandbyDiverged is the finding for [Cluster.AheadOfUpstream].
+const CodeStandbyDiverged failover.Code = "UpstreamDiverged"
+
+// HasDiverged says that the primary has been ahead of its upstream for so long that the order of
+// the readings cannot explain it.
+func (c *Cluster) HasDiverged() bool {
+	return !c.AheadOfUpstream().Empty() && slices.ContainsFunc(c.ActiveFindings, func(x failover.ActiveFinding) bool {
+		return x.Code == CodeStandbyDiverged && c.Snapshot.TakenAt.Sub(x.Since) > upstreamValidFor
+	})
+}

@@ -1,0 +1,174 @@
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// upstreamProblems concern the upstream and the other site.
+var upstreamProblems = []Problem{
+	{
+		Code: "TwoActiveSites", Priority: urgent, Title: "Both sites accept writes",
+		Meaning: "Both sites are active in the same generation, because both were configured as active, or a person has " +
+			"started a takeover at each.",
+		Remedy: "Run `remora site takeover CLUSTER` at the site that must stay active. The other site then saves and " +
+			"reverts the transactions that this one lacks.",
+		match: func(c *assess.Cluster) []hit {
+			other := c.OtherSite()
+			return hits(other != nil && other.State.MayWrite() && c.Site.State == failover.SiteActive &&
+				other.Generation == c.Site.Generation, func() hit {
+				return hitf("", "this site and site %s are both active in generation %d", c.Upstream.Site, other.Generation)
+			})
+		},
+	},
+	{
+		Code: assess.CodeStandbyDiverged, Priority: broken, Repaired: true,
+		Title: "SUBJECT has transactions that its upstream lacks",
+		Meaning: "The upstream has lost these transactions, or the other site has taken over without them. Remora saves " +
+			"them as SQL. After a takeover, it also reverts them.",
+		Remedy: "Check that upstream.addresses is right, and review the transactions with `remora rescued list`. Then " +
+			"run `remora site rejoin CLUSTER`, or rebuild the servers. See docs/how-to/standby.md#a-diverged-standby.",
+		match: func(c *assess.Cluster) []hit {
+			extra := c.AheadOfUpstream().Union(c.Site.Reverting)
+			return hits(!extra.Empty(), func() hit {
+				state := "Remora is reverting them"
+				if c.Site.Reverting.Empty() {
+					state = "they are " + cmp.Or(c.SavingsOf(c.PrimaryAddr, extra).String(), "not saved yet")
+				}
+				return hitf(c.PrimaryAddr, "%s has %s that its upstream lacks (%s); %s%s", c.PrimaryAddr,
+					phrase.Count(extra.Count(), "transaction"), assess.ClipSet(extra), state, phrase.Colon(c.Upstream.StepError))
+			})
+		},
+	},
+	{
+		Code: "UpstreamStopped", Priority: broken, Repaired: true, Title: "SUBJECT does not replicate from the upstream",
+		Meaning: "The channel from the upstream is missing, stopped, or not connected to the right source. Remora starts " +
+			"it again, unless a person has stopped it or its SQL thread has an error.",
+		Remedy: "Correct the cause. To start the channel yourself, run `START REPLICA FOR CHANNEL 'remora_upstream'`, " +
+			"or `START SLAVE 'remora_upstream'` on MariaDB.",
+		match: func(c *assess.Cluster) []hit {
+			why := whyUpstreamStopped(c)
+			return hits(why != "", func() hit {
+				return hitf(c.PrimaryAddr, "%s does not follow the upstream as it should: %s", c.PrimaryAddr, why)
+			})
+		},
+	},
+	{
+		Code: "UpstreamLagging", Priority: weak, Title: "SUBJECT is behind the upstream",
+		Meaning: "The primary is further behind its upstream than lag.max allows. Its reads are that old, and a takeover " +
+			"would lose the writes that it has not received.",
+		Remedy: "Check the network between the sites, and the load on this server. Parallel replication may help.",
+		match: func(c *assess.Cluster) []hit {
+			behind := c.Upstream.Behind
+			return hits(behind != nil && *behind > c.Policy.Lag.Max && c.FollowsUpstream(), func() hit {
+				return hitf(c.PrimaryAddr, "%s is %s behind the upstream", c.PrimaryAddr, phrase.Duration(behind.D()))
+			})
+		},
+	},
+	{
+		Code: "OtherSiteUnavailable", Priority: weak, Title: "A site switch is not possible",
+		Meaning: "The fleet of the other site does not answer, or its standby could not take the writes.",
+		Remedy: "Run `remora status` at the other site, and check `sites` in the configuration file. If the active site " +
+			"is lost, see docs/how-to/standby.md#take-over.",
+		match: func(c *assess.Cluster) []hit {
+			switch other := c.OtherSite(); {
+			case c.Upstream.Site == "":
+			case other == nil && c.Upstream.ReportError != "":
+				return []hit{hitf("", "site %s does not answer: %s", c.Upstream.Site, c.Upstream.ReportError)}
+			case other != nil && other.Obstacle != "" && c.Site.State == failover.SiteActive:
+				return []hit{hitf("", "site %s could not take the writes: %s", c.Upstream.Site, other.Obstacle)}
+			}
+			return nil
+		},
+	},
+}
+
+// whyUpstreamStopped says why the primary does not replicate from the right source with Remora's
+// channel; empty if it does, or need not.
+func whyUpstreamStopped(c *assess.Cluster) string {
+	if !c.FollowsUpstream() || !c.Primary.Fresh() || c.Intent != nil || len(c.Upstream.Readings) == 0 ||
+		!c.AheadOfUpstream().Union(c.Site.Reverting).Empty() {
+		return ""
+	}
+	x := cmp.Or(c.Primary.UpstreamChannel(), &assess.Channel{})
+	if source, _ := c.UpstreamSource(); x.Runs() && x.Name == topology.UpstreamChannel &&
+		(source == nil || source.Addr == x.Addr) {
+		return ""
+	}
+	return cmp.Or(c.WhyNotFollow(), c.Upstream.StepError, x.IOError, "the channel is not running yet")
+}
+
+// writesOfSite is the answer to whether clients can write if the site is not active.
+func writesOfSite(c *assess.Cluster) (w failover.Writes, isDecided bool) {
+	site, other := c.Site, c.OtherSite()
+	switch {
+	case site.State == "" || site.State == failover.SiteActive || c.PrimaryAddr == "":
+		return w, false
+	case site.State == failover.SiteStandby && !site.Holds:
+		return writesOfStandby(c, other), true
+	case site.State == failover.SiteOpening:
+		why := cmp.Or(c.Upstream.StepError, "Remora is making "+string(c.PrimaryAddr)+" writable")
+		return impossible(fmt.Sprintf("This site is opening, because %s. %s", site.Message, phrase.Sentence(why)),
+			advice.Wait.Now()), c.Primary.Fresh() && c.Intent == nil
+	case site.State != failover.SiteAsking && site.State != failover.SiteWithdrawn:
+		return impossible("The proxies hold writes during a site switch.", advice.Wait.Now()), true
+	}
+	w = impossible(fmt.Sprintf("This site stays closed until site %s confirms that it is a standby, because %s.",
+		c.Upstream.Site, site.Message), advice.Wait.Now())
+	if other == nil || other.State == failover.SiteAsking {
+		w.Actions = []advice.Action{advice.Fix.Now().Saying("restore the connection to the fleet of site %s%s",
+			c.Upstream.Site, phrase.Colon(c.Upstream.ReportError)), advice.TakeOverSite.Now()}
+	}
+	return w, true
+}
+
+func writesOfStandby(c *assess.Cluster, other *failover.SiteReport) failover.Writes {
+	switch isLost := other == nil && len(c.ReadableUpstream()) == 0 && len(c.Upstream.Readings) > 0; {
+	case other != nil && other.State == failover.SiteStandby:
+		return impossible("Both sites are standbys.", advice.TakeOverSite.Now())
+	case isLost && len(c.Site.Forward) > 0:
+		w := impossible("This site is a standby that forwards writes, but its leader cannot reach the other site.",
+			advice.Investigate.Now().Saying("find out whether the other site is lost, or only cut off"),
+			advice.TakeOverSite.Now())
+		w.Possible = failover.WritesUnknown
+		return w
+	case len(c.Site.Forward) > 0:
+		return failover.Writes{Possible: failover.WritesElsewhere, Cause: fmt.Sprintf("The proxies forward writes to %s.",
+			topology.JoinAddrs(c.Site.Forward))}
+	}
+	return failover.Writes{Possible: failover.WritesElsewhere, Cause: "The proxies refuse writes."}
+}
+
+// DescribeSite returns the status of a cluster with an upstream; nil for other clusters.
+func DescribeSite(c *assess.Cluster) *failover.SiteStatus {
+	if !c.Upstream.IsSet() {
+		return nil
+	}
+	s := &failover.SiteStatus{State: cmp.Or(c.Site.State, failover.SiteActive), Generation: c.Site.Generation}
+	s.Message = string(s.State)
+	if x := c.Primary.UpstreamChannel(); c.FollowsUpstream() {
+		words := "lag unknown"
+		if s.Behind = c.Upstream.Behind; s.Behind != nil {
+			words = fmt.Sprintf("%.1f s behind", s.Behind.D().Seconds())
+		}
+		if x != nil && x.Runs() {
+			s.Source = x.Addr
+		}
+		s.Message += fmt.Sprintf(", %s, %s", cmp.Or(phrase.When(s.Source != "", "follows %s", s.Source),
+			"not replicating"), words)
+	}
+	if s.State == failover.SiteStandby {
+		s.Message += map[bool]string{true: ", forwards writes", false: ", refuses writes"}[len(c.Site.Forward) > 0]
+	}
+	if other := c.OtherSite(); other != nil {
+		s.Other = other.State
+	}
+	s.Message += phrase.When(c.Upstream.Site != "", "; site %s is %s", c.Upstream.Site, cmp.Or(s.Other, "not reporting"))
+	return s
+}

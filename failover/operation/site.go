@@ -1,0 +1,232 @@
+package operation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/standby"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// An operation of a site begins with a change of the site's record. Package standby continues from
+// there, and the operation only reports its progress.
+
+// PlanSite returns a new operation of a site with the record that begins it, or why it cannot run.
+// isForced allows a takeover while the upstream accepts writes.
+func PlanSite(c *assess.Cluster, order failover.Order, isForced bool, now time.Time) (failover.Operation, failover.Site,
+	*failover.Refusal) {
+	op := failover.Operation{Cluster: c.Snapshot.Cluster, Order: order, State: failover.OperationRunning, StartedAt: now,
+		Tasks: []failover.Task{{Instance: c.PrimaryAddr, Phase: failover.PhaseSwitching, Since: now}}}
+	op.Timeout = cmp.Or(op.Timeout, policy.Duration(defaultTimeout))
+	site := c.Site
+	switch other := c.Operations.Conflict(&op); {
+	case !c.Upstream.IsSet() || c.Upstream.Role == policy.RoleWritable:
+		return op, site, refuse("site", "", "see docs/how-to/standby.md", "cluster %s is neither a standby nor an active "+
+			"site", op.Cluster)
+	case c.Observed:
+		return op, site, new(c.RefuseObserved())
+	case c.PrimaryAddr == "" || site.State == "":
+		return op, site, refuse("route", "", "check `remora status`", "the primary is not known yet")
+	case op.Kind == failover.SiteTakeover:
+		return op, site, planTakeover(c, &op, &site, isForced)
+	case other != nil:
+		return op, site, refuseConflict(other)
+	case op.Kind == failover.SiteRejoin:
+		return op, site, refuseSiteRejoin(c, &op)
+	case c.Upstream.Site == "":
+		return op, site, planMigration(c, &op, &site)
+	}
+	site.State, site.Message = failover.SitePausing, "a site switch has begun"
+	return op, site, refuseSiteSwitch(c, &op)
+}
+
+func refuseSiteSwitch(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
+	const seeOther = "run `remora status` at the other site"
+	other := c.OtherSite()
+	switch {
+	case c.Site.State != failover.SiteActive:
+		return refuse("site", "", "run the switch at the active site. If that is lost, see `remora site takeover`",
+			"this site is %s", c.Site.State)
+	case op.Holds:
+		return refuse("request", "", "omit --hold", "a switch between two fleets always holds writes")
+	case other == nil:
+		return refuse("site", "", seeOther, "site %s does not report%s", c.Upstream.Site,
+			phrase.Colon(c.Upstream.ReportError))
+	case other.State != failover.SiteStandby || other.Generation != c.Site.Generation:
+		return refuse("site", "", seeOther, "site %s is %s in generation %d, and this one is active in generation %d",
+			c.Upstream.Site, other.State, other.Generation, c.Site.Generation)
+	case other.Obstacle != "":
+		return refuse("site", "", seeOther, "site %s cannot take the writes: %s", c.Upstream.Site, other.Obstacle)
+	}
+	if len(c.Upstream.ForwardTo) == 0 && c.NeedsProxy {
+		op.Warnings = append(op.Warnings, "upstream.forward_to is not set, so the proxies of this site will refuse writes.")
+	}
+	if no := cmp.Or(c.RefuseInactive(), refuseUnlisted(c), decision.RefusePause(c)); no != nil {
+		return no
+	}
+	if extra := c.AheadOfPrimary(other.Executed); !extra.Empty() {
+		return refuse("errant", other.Primary, "see docs/how-to/standby.md#transactions-of-the-standby",
+			"%s has transactions that primary %s lacks: %s", other.Primary, c.PrimaryAddr, assess.ClipSet(extra))
+	}
+	return nil
+}
+
+// refuseUnlisted requires that discovery stops at every server of the other site. Otherwise this
+// fleet could set the primary of that site read-only.
+func refuseUnlisted(c *assess.Cluster) *failover.Refusal {
+	other := cmp.Or(c.OtherSite(), &failover.SiteReport{})
+	if unlisted := xslices.Filter(other.Servers, func(a topology.Addr) bool { return !c.Upstream.Has(a) }); len(unlisted) > 0 {
+		return refuse("site", "", "add them, and run `remora config apply`",
+			"upstream.addresses lacks these servers of the other site: %s", topology.JoinAddrs(unlisted))
+	}
+	return nil
+}
+
+// RefuseActivation says why a standby could not take the writes in a switch now; nil if it could.
+func RefuseActivation(c *assess.Cluster) *failover.Refusal {
+	const remedy = "see `remora status`"
+	x, behind := c.Primary.UpstreamChannel(), c.Upstream.Behind
+	switch {
+	case c.Site.State != failover.SiteStandby:
+		return refuse("site", "", remedy, "this site is %s", c.Site.State)
+	case !c.Primary.Fresh() || x == nil || !x.Runs():
+		return refuse("stopped", c.PrimaryAddr, remedy, "%s does not replicate from the upstream", c.PrimaryAddr)
+	case x.Filters != "":
+		return refuse("filters", c.PrimaryAddr, "rebuild the standby without filters",
+			"%s has replication filters, so it lacks data that its GTIDs claim", c.PrimaryAddr)
+	case behind == nil || *behind > c.Policy.Switchover.MaxLag:
+		return refuse("lag", c.PrimaryAddr, "wait until it has caught up", "%s is behind its upstream by more than "+
+			"switchover.max_lag (%s)", c.PrimaryAddr, c.Policy.Switchover.MaxLag)
+	case c.Primary.IsDoubted():
+		return refuse("incomplete", c.PrimaryAddr, remedy, "%s", c.Primary.Trust.Message)
+	case len(c.Acknowledgers(c.PrimaryAddr)) < neededAcknowledgers(c):
+		return refuse("acknowledgements", c.PrimaryAddr, remedy, "too few replicas of %s could acknowledge commits",
+			c.PrimaryAddr)
+	}
+	return cmp.Or(c.RefuseInactive(), refuseUnlisted(c), decision.RefusePause(c))
+}
+
+// planMigration is the switch from an upstream without a fleet.
+func planMigration(c *assess.Cluster, op *failover.Operation, site *failover.Site) *failover.Refusal {
+	if site.State == failover.SiteActive {
+		return refuse("site", "", "see docs/how-to/migrate.md#the-way-back", "this site is already active, and no fleet "+
+			"manages its upstream")
+	}
+	for _, r := range c.Upstream.Readings {
+		if r.Error != "" {
+			return refuse("site", r.Addr, "if it no longer exists, remove it from upstream.addresses",
+				"the leader cannot read %s, which may accept writes: %s", r.Addr, r.Error)
+		}
+	}
+	site.Holds = op.Holds
+	op.Warnings = append(op.Warnings, fmt.Sprintf("This site opens when you have made %s read-only. Remora cannot "+
+		"prevent anybody from making the upstream writable again.", topology.JoinAddrs(c.Upstream.Addresses)))
+	return RefuseActivation(c)
+}
+
+func planTakeover(c *assess.Cluster, op *failover.Operation, site *failover.Site, isForced bool) *failover.Refusal {
+	other := c.OtherSite()
+	isAlive := other != nil && other.State.MayWrite() ||
+		slices.ContainsFunc(c.ReadableUpstream(), func(r failover.UpstreamReading) bool { return !r.ReadOnly })
+	switch {
+	case site.State.MayWrite() && (other == nil || !other.State.MayWrite()):
+		return refuse("site", "", "check `remora status`", "this site is already %s", site.State)
+	case c.Intent != nil || !c.Primary.Fresh() || !site.Reverting.Empty():
+		return refuse("primary", c.PrimaryAddr, "check `remora status`", "%s is unavailable, or is being changed",
+			c.PrimaryAddr)
+	case isAlive && !site.State.MayWrite() && !isForced:
+		return refuse("alive", "", "run `remora site switch`, which loses nothing. Or add --force",
+			"the other site still accepts writes")
+	}
+	op.Warnings = append(describeTakeoverLoss(c), "If the other site is only cut off, it accepts writes until it "+
+		"learns of the takeover. Stop its proxies or its primary if you can.")
+	if n := len(c.Acknowledgers(c.PrimaryAddr)); n < neededAcknowledgers(c) {
+		op.Warnings = append(op.Warnings, "Commits will wait, because too few replicas can acknowledge them.")
+	}
+	site.Generation = max(site.Generation, cmp.Or(c.Upstream.Report, &failover.SiteReport{}).Generation) + 1
+	if site.State == failover.SiteStandby && c.Upstream.Report != nil {
+		site.Events = cmp.Or(c.Upstream.Report.Events, site.Events)
+	}
+	site.State, site.Message = failover.SiteOpening, cmp.Or(op.By, "an operator")+" has started a takeover"
+	site.IsTakeover, site.WasReplaced, site.Forward, site.Holds = true, false, nil, false
+	return nil
+}
+
+// describeTakeoverLoss says which writes of the other site this one lacks.
+func describeTakeoverLoss(c *assess.Cluster) []string {
+	if c.Site.State != failover.SiteStandby {
+		return []string{"If the other site has accepted writes since this one was last open, they will be lost here."}
+	}
+	text := "It is unknown how far this site is behind, so any of the other site's writes may be lost."
+	if behind := c.Upstream.Behind; behind != nil {
+		text = fmt.Sprintf("The other site's writes of the last %s may be lost.", phrase.Duration(behind.D()))
+	}
+	has := c.Primary.Executed.Set()
+	if x := c.Primary.UpstreamChannel(); x != nil && x.SQL == topology.ThreadYes {
+		has = has.Union(x.Received.Set())
+	}
+	known := cmp.Or(c.Upstream.Report, &failover.SiteReport{}).Executed
+	for _, r := range c.Upstream.Readings {
+		known = known.Union(r.Executed)
+	}
+	if lost := known.SubtractLinear(has); !lost.Empty() {
+		return []string{text, fmt.Sprintf("At least %s will be lost: %s.", phrase.Count(lost.Count(), "transaction"),
+			assess.ClipSet(lost))}
+	}
+	return []string{text, "This site has all transactions that Remora has seen there."}
+}
+
+func refuseSiteRejoin(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
+	extra := c.AheadOfUpstream()
+	switch {
+	case c.Site.State != failover.SiteStandby || !c.HasDiverged():
+		return refuse("site", "", "check `remora status`", "this site is no standby that has diverged from its upstream")
+	case !c.IsSaved(c.PrimaryAddr, extra):
+		return refuse("last_copy", c.PrimaryAddr, "see `remora rescued list`. If they cannot be saved, rebuild the standby",
+			"the transactions %s are not completely saved", assess.ClipSet(extra))
+	}
+	op.Tasks[0].Phase = failover.PhaseAttaching
+	op.Warnings = []string{fmt.Sprintf("All servers of this site revert %s (%s), and lose their binary logs.",
+		phrase.Count(extra.Count(), "transaction"), assess.ClipSet(extra))}
+	return c.RefuseInactive()
+}
+
+// ofSite reports the progress of an operation of the site, and ends it.
+func (t *turn) ofSite() Action {
+	site, x := t.Site, t.Primary.UpstreamChannel()
+	isOwn, leaves := site.Operation == t.op.ID, t.op.Kind == failover.SiteSwitch && t.Upstream.Site != ""
+	isFollowing := site.State == failover.SiteStandby && x != nil && x.Runs()
+	isLate := t.now.Sub(t.op.StartedAt) > t.op.Timeout.D()
+	switch {
+	case !isOwn, leaves && (site.State == failover.SiteActive || site.WasReplaced),
+		t.op.Kind == failover.SiteTakeover && site.State == failover.SiteStandby:
+		return t.endOfSite(site.Message)
+	case len(standby.ProxiesBehind(t.Cluster)) > 0:
+	case site.State == failover.SiteActive, isFollowing && (leaves || t.op.Kind == failover.SiteRejoin):
+		t.task.Phase, t.task.Since = failover.PhaseDone, t.now
+		t.op.State, t.op.IsCancelling, t.op.Message, t.op.Remedy = failover.OperationSucceeded, false, "", ""
+		return t.commit()
+	case site.State != failover.SiteStandby:
+	case t.op.State == failover.OperationPaused:
+		return t.endOfSite(t.op.Message)
+	case isLate || leaves && t.Snapshot.TakenAt.Sub(t.LocalTime(site.Since)) > patience:
+		return t.endOfSite("this site is a standby, and Remora is still " + standby.Activity(t.Cluster))
+	}
+	return Action{Activity: standby.Activity(t.Cluster)}
+}
+
+func (t *turn) endOfSite(why string) Action {
+	if t.op.State = failover.OperationCancelled; !t.op.IsCancelling {
+		t.op.State, t.op.Message = failover.OperationFailed, why
+		t.op.Remedy = "check `remora status` at both sites. Then repeat the command"
+	}
+	return t.commit()
+}

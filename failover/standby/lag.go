@@ -1,0 +1,58 @@
+package standby
+
+import (
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// mostSamples limits the readings that a [Lag] keeps. Beyond that, it drops every second one.
+const mostSamples = 600
+
+// Lag measures how far a primary is behind its upstream: by the age of the oldest reading of the
+// source that has transactions which the primary lacks. That needs no common clock, and no table.
+// The zero value is ready for use.
+type Lag struct {
+	pending []failover.UpstreamReading // the oldest first
+	lastAt  time.Time                  // the time of the last reading of the source
+}
+
+// Note adds the current readings, and returns the lag; nil if it is unknown. If the source cannot
+// be read and sends nothing, the lag grows.
+func (l *Lag) Note(c *assess.Cluster) *policy.Duration {
+	if !c.FollowsUpstream() || !c.Primary.WasRead() {
+		*l = Lag{}
+		return nil
+	}
+	source, _ := c.UpstreamSource()
+	if source != nil && source.At.After(l.lastAt) {
+		l.pending, l.lastAt = append(l.pending, *source), source.At
+	}
+	// After a failover of the upstream, an older reading may have transactions that never arrive.
+	for n, r := range slices.Backward(l.pending) {
+		if c.Primary.Executed.Has(r.Executed) {
+			l.pending = l.pending[n+1:]
+			break
+		}
+	}
+	if len(l.pending) > mostSamples {
+		n := 0
+		l.pending = slices.DeleteFunc(l.pending, func(failover.UpstreamReading) bool { n++; return n%2 == 0 })
+	}
+	lag, x := c.Primary.UpstreamLag(), c.Primary.UpstreamChannel()
+	switch isCut := source == nil && (x == nil || x.IO != topology.ThreadYes); {
+	case isCut && l.lastAt.IsZero():
+		return nil
+	case len(l.pending) > 0 && (source != nil || isCut):
+		lag = max(lag, c.Primary.ReadAt.Sub(l.pending[0].At))
+	case isCut:
+		lag = c.Snapshot.TakenAt.Sub(l.lastAt)
+	case source != nil:
+		lag = 0
+	}
+	return new(policy.Duration(lag))
+}

@@ -1,0 +1,387 @@
+// Package standby decides about a cluster with an upstream: which source its primary follows, and
+// which of two sites accepts writes. Replication within each site is decided as in any other
+// cluster.
+//
+// The two fleets share no consensus. Each leader records the state of its own site, and tells the
+// other one. [Next] computes the next record from both, and [NextStep] what a server must do for
+// it. docs/explanation/sites.md explains why two sites never both accept writes.
+package standby
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+const (
+	// forwardedFor is how long sessions may keep using the other site after this one has opened.
+	forwardedFor = 30 * time.Second
+	// closedFor is how long an upstream without a fleet must be read-only and unchanged.
+	closedFor = 500 * time.Millisecond
+)
+
+// turn is one decision about a site.
+type turn struct {
+	*assess.Cluster
+	next  failover.Site
+	other *failover.SiteReport // nil if it does not report
+}
+
+var states = map[failover.SiteState]func(*turn){
+	"":                     func(t *turn) { t.enter(failover.SiteActive, "the cluster has an upstream now") },
+	failover.SiteActive:    (*turn).active,
+	failover.SitePausing:   (*turn).pausing,
+	failover.SiteSealing:   (*turn).sealing,
+	failover.SiteSealed:    (*turn).sealed,
+	failover.SiteWithdrawn: (*turn).withdrawn,
+	failover.SiteAsking:    (*turn).asking,
+	failover.SiteStandby:   (*turn).standby,
+	failover.SiteOpening:   (*turn).opening,
+}
+
+// Next returns the next record of the site; nil if it stays as it is. No step of [NextStep] may be
+// running.
+func Next(c *assess.Cluster) *failover.Site {
+	if !c.Upstream.IsSet() || c.Observed || c.PrimaryAddr == "" {
+		return nil
+	}
+	t := &turn{Cluster: c, next: c.Site, other: c.OtherSite()}
+	switch {
+	case t.isReplaced():
+		t.yield()
+	case IsUnwitnessed(c):
+		t.afterRestart()
+	default:
+		states[c.Site.State](t)
+		t.noteWitnesses()
+		t.noteSource()
+	}
+	if reflect.DeepEqual(t.next, c.Site) {
+		return nil
+	}
+	return &t.next
+}
+
+func (t *turn) enter(state failover.SiteState, format string, args ...any) {
+	t.next.State, t.next.Message, t.next.Holds = state, fmt.Sprintf(format, args...), false
+}
+
+// lasted is the time since the state began.
+func (t *turn) lasted() time.Duration { return t.Snapshot.TakenAt.Sub(t.LocalTime(t.Site.Since)) }
+
+// isReplaced says that the other site has the right to accept writes, and that this one is no
+// standby yet.
+func (t *turn) isReplaced() bool {
+	own, other := t.Site, t.other
+	return other != nil && own.State != failover.SiteStandby && other.State != failover.SiteStandby &&
+		(other.Generation > own.Generation ||
+			other.Generation == own.Generation && other.State.MayWrite() && !own.State.MayWrite())
+}
+
+func (t *turn) yield() {
+	if t.Site.State == failover.SiteSealed && !t.other.IsOpen && !t.other.IsTakeover && t.lasted() < t.timeout() {
+		return // a second route would delay the writes that the proxies hold
+	}
+	t.enter(failover.SiteStandby, "the other site %s in generation %d", map[bool]string{true: "has taken over",
+		false: "is " + string(t.other.State)}[t.other.IsTakeover], t.other.Generation)
+	t.next.WasReplaced, t.next.IsTakeover, t.next.Follower = t.other.IsTakeover, false, ""
+	t.next.Final, t.next.Witnesses, t.next.Forward = gtid.Set{}, nil, nil
+	t.forward()
+}
+
+// witnesses identifies the sidecar processes that are running.
+func witnesses(c *assess.Cluster) (list []string) {
+	for _, s := range c.Snapshot.Sidecars {
+		if !s.Started.IsZero() {
+			list = append(list, fmt.Sprint(s.Node, " ", s.Started.UnixMilli()))
+		}
+	}
+	return list
+}
+
+// IsUnwitnessed says that all sidecars of an active site have restarted, so that it may have missed
+// a takeover. The leader must change nothing until [Next] has decided about that.
+func IsUnwitnessed(c *assess.Cluster) bool {
+	return c.Upstream.Site != "" && !c.Observed && c.Site.State.MayWrite() && len(c.Site.Witnesses) > 0 &&
+		!slices.ContainsFunc(witnesses(c), func(w string) bool { return slices.Contains(c.Site.Witnesses, w) })
+}
+
+// afterRestart keeps a site open whose primary has accepted writes all the time.
+func (t *turn) afterRestart() {
+	switch {
+	case 2*len(witnesses(t.Cluster)) <= len(t.Snapshot.Observers), t.Reach(t.PrimaryAddr) == topology.Unclear:
+	case t.Primary.IsOpen() && !t.Primary.Restarted:
+		t.next.Witnesses = witnesses(t.Cluster)
+	default:
+		t.enter(failover.SiteAsking, "all sidecars have restarted, and the primary has not stayed writable")
+		t.next.Operation, t.next.Forward = "", nil
+	}
+}
+
+func (t *turn) noteWitnesses() {
+	now := witnesses(t.Cluster)
+	isNew := func(w string) bool { return !slices.Contains(t.next.Witnesses, w) }
+	if t.Upstream.Site != "" && t.next.State.MayWrite() && slices.ContainsFunc(now, isNew) {
+		t.next.Witnesses = now
+	}
+}
+
+func (t *turn) noteSource() {
+	if x := t.Primary.UpstreamChannel(); t.FollowsUpstream() && t.next.State == t.Site.State && t.Intent == nil &&
+		t.Primary.Fresh() && x != nil && x.Runs() && !x.NeverConnected {
+		t.next.Source, t.next.Follower, t.next.WasReplaced = x.Addr, t.Primary.Follower(), false
+	}
+}
+
+func (t *turn) active() {
+	if t.other != nil && t.other.State == failover.SiteStandby {
+		t.next.Generation = max(t.Site.Generation, t.other.Generation) // this ledger is a new one
+	}
+	if t.lasted() > forwardedFor {
+		t.next.Forward = nil
+	}
+}
+
+// operation returns the operation that has changed the record last, if it is still running.
+func (t *turn) operation() *failover.Operation {
+	if op := t.Operations.Find(t.Site.Operation); op != nil && op.State == failover.OperationRunning {
+		return op
+	}
+	return nil
+}
+
+// timeout limits the time for which the proxies hold writes.
+func (t *turn) timeout() time.Duration {
+	if op := t.operation(); op != nil && op.SwitchoverTimeout > 0 {
+		return op.SwitchoverTimeout.D()
+	}
+	return t.Policy.Switchover.Timeout.D()
+}
+
+// whyGiveUp says why a switch that holds writes must not continue; empty if it may.
+func (t *turn) whyGiveUp() string {
+	switch op := t.operation(); {
+	case op == nil:
+		return "the switch was stopped"
+	case t.Snapshot.TakenAt.Sub(t.LocalTime(op.Tasks[0].Since)) > t.timeout():
+		return fmt.Sprintf("the switch was not done within %s; Remora was %s", phrase.Duration(t.timeout()),
+			Activity(t.Cluster))
+	}
+	return ""
+}
+
+// ProxiesBehind names the proxies that may still have the route from before the present state.
+func ProxiesBehind(c *assess.Cluster) (nodes []string) {
+	for _, p := range c.Snapshot.Proxies {
+		if !p.Satisfies(c.Site.Epoch) && !p.IsSilentAgent() {
+			nodes = append(nodes, p.Node)
+		}
+	}
+	return nodes
+}
+
+func (t *turn) pausing() {
+	switch why := t.whyGiveUp(); {
+	case t.Intent != nil:
+		t.enter(failover.SiteActive, "%s %s has stopped the switch", t.Intent.Kind, t.Intent.ID)
+	case why != "":
+		t.enter(failover.SiteActive, "%s", why)
+	case len(ProxiesBehind(t.Cluster)) == 0 && t.Primary.IsOpen():
+		t.enter(failover.SiteSealing, "the proxies hold writes")
+		t.next.Generation, t.next.IsTakeover, t.next.Events = t.Site.Generation+1, false, t.Primary.Events
+	}
+}
+
+func (t *turn) sealing() {
+	if why := t.whyGiveUp(); why != "" {
+		t.enter(failover.SiteWithdrawn, "%s", why)
+	} else if t.Intent == nil && t.Primary.IsClosed() && t.Upstream.StepError == "" && !t.Primary.IsDoubted() &&
+		t.WhyOthersKeepItReadOnly() == "" {
+		t.enter(failover.SiteSealed, "%s is read-only", t.PrimaryAddr)
+		t.next.Final = t.Primary.Executed.Set()
+	}
+}
+
+func (t *turn) sealed() {
+	if why := t.whyGiveUp(); why != "" {
+		t.enter(failover.SiteWithdrawn, "%s", why)
+	} else if t.Primary.Fresh() && !t.Site.Final.Contains(t.Primary.Executed.Set().Heads()) {
+		t.enter(failover.SiteWithdrawn, "somebody has written to %s after the seal", t.PrimaryAddr)
+	}
+}
+
+// withdrawn waits until the other site has recorded the generation as a standby. It can then no
+// longer accept the seal. No timeout replaces that.
+func (t *turn) withdrawn() {
+	if t.other == nil || t.other.State != failover.SiteStandby || t.other.Generation < t.Site.Generation ||
+		!t.other.IsClosed || t.Intent != nil {
+		return
+	}
+	// If the site has only asked, the usual rules decide whether its primary becomes writable.
+	t.next.State, t.next.Final = failover.SiteActive, gtid.Set{}
+	if t.Site.Operation != "" || t.Primary.UpstreamChannel() != nil {
+		t.next.State = failover.SiteOpening
+	} else {
+		t.next.Message = "the other site is still a standby"
+	}
+}
+
+// asking withdraws a seal that this ledger may not know of. That is the next generation of the
+// standby, because a switch begins only if both sites have the same one.
+func (t *turn) asking() {
+	switch {
+	case t.other == nil:
+	case t.other.State == failover.SiteStandby:
+		t.enter(failover.SiteWithdrawn, "%s", t.Site.Message)
+		t.next.Generation, t.next.IsTakeover = max(t.Site.Generation, t.other.Generation)+1, false
+	case t.other.State == failover.SiteSealed || t.other.State == failover.SiteWithdrawn:
+		if t.other.Generation == t.Site.Generation {
+			t.yield()
+		}
+	}
+}
+
+func (t *turn) opening() {
+	if t.Intent == nil && t.Primary.IsOpen() && t.Primary.UpstreamChannel() == nil {
+		t.next.State, t.next.Holds, t.next.Source, t.next.Follower = failover.SiteActive, false, "", ""
+	}
+}
+
+func (t *turn) standby() {
+	t.forward()
+	switch other := t.other; {
+	case !t.Site.Reverting.Empty():
+		if len(holders(t.Cluster)) == 0 && t.Primary.Fresh() {
+			t.next.Reverted, t.next.Reverting = t.Site.Reverting, gtid.Set{}
+		}
+	case t.HasDiverged() && t.Intent == nil && t.RefuseInactive() == nil && t.mayRevert():
+		t.next.Reverting = t.AheadOfUpstream()
+	case t.Upstream.Site == "":
+		t.leaveUpstream()
+	case other != nil && other.State == failover.SiteSealed && other.Generation > t.Site.Generation &&
+		t.hasAll(other.Executed):
+		t.enter(failover.SiteOpening, "the other site is sealed, and %s has all its transactions", t.PrimaryAddr)
+		t.next.Generation, t.next.Events, t.next.Operation = other.Generation, other.Events, ""
+	}
+}
+
+// forward records the generation of the other site, which declines a withdrawn seal, and decides
+// where the proxies send writes. They begin to forward only after the other site has stopped doing
+// so.
+func (t *turn) forward() {
+	other, forwards := t.other, t.Upstream.Site == "" || t.next.Forward != nil
+	if other != nil {
+		if other.State.MayWrite() || other.State == failover.SiteWithdrawn {
+			t.next.Generation = max(t.Site.Generation, other.Generation)
+		}
+		forwards = forwards && other.State != failover.SiteStandby || other.IsOpen && other.Generation == t.next.Generation
+	}
+	if t.next.Forward = nil; forwards {
+		t.next.Forward = t.Upstream.ForwardTo
+	}
+}
+
+// mayRevert says that the transactions that the upstream lacks are saved, and that a takeover or a
+// person has given them up.
+func (t *turn) mayRevert() bool {
+	extra, op := t.AheadOfUpstream(), t.operation()
+	return t.IsSaved(t.PrimaryAddr, extra) && (op != nil && op.Kind == failover.SiteRejoin ||
+		t.Policy.Rejoin != policy.RejoinManual && (t.Site.WasReplaced || t.IsHarmless(t.PrimaryAddr, extra)))
+}
+
+// hasAll says that the site has a history, also after a failure of its top server.
+func (t *turn) hasAll(final gtid.Set) bool {
+	copies := xslices.Filter(t.DirectReplicas, func(r *assess.Server) bool { return r.Fresh() && r.Received.Has(final) })
+	return t.Intent == nil && t.RefuseInactive() == nil && t.Primary.Fresh() && !t.Primary.IsDoubted() &&
+		!final.Empty() && t.Primary.Executed.Has(final) && len(copies) >= min(t.WaitCount(t.Primary), len(t.DirectReplicas))
+}
+
+// leaveUpstream is the switch from an upstream without a fleet.
+func (t *turn) leaveUpstream() {
+	op := t.operation()
+	if op == nil || op.Kind != failover.SiteSwitch {
+		t.next.Holds = false
+		return
+	}
+	if why := t.whyGiveUp(); why != "" && t.Site.Holds {
+		t.next.Holds, t.next.Operation, t.next.Message = false, "", why
+	} else if final, why := finalOfUpstream(t.Cluster); why == "" && t.hasAll(final) {
+		t.enter(failover.SiteOpening, "the upstream is read-only, and %s has all its transactions", t.PrimaryAddr)
+		t.next.Generation, t.next.Holds = t.Site.Generation+1, true
+	}
+}
+
+// finalOfUpstream returns all transactions of an upstream that a person has made read-only, or says
+// what Remora waits for.
+func finalOfUpstream(c *assess.Cluster) (final gtid.Set, why string) {
+	for _, a := range c.Upstream.Addresses {
+		r, ok := xslices.Find(c.ReadableUpstream(), func(r failover.UpstreamReading) bool { return r.Addr == a })
+		switch {
+		case !ok:
+			return final, fmt.Sprintf("waiting for a reading of %s, which may accept writes", a)
+		case !r.ReadOnly:
+			return final, fmt.Sprintf("waiting until you make %s read-only", a)
+		case r.At.Sub(r.UnchangedSince) < closedFor:
+			return final, fmt.Sprintf("waiting until %s gets no more transactions", a)
+		}
+		final = final.Union(r.Executed)
+	}
+	return final, ""
+}
+
+// Activity says what a site waits for that is changing its role.
+func Activity(c *assess.Cluster) string {
+	switch _, why := finalOfUpstream(c); c.Site.State {
+	case failover.SitePausing:
+		return "waiting until all proxies hold writes"
+	case failover.SiteSealing:
+		return fmt.Sprintf("setting %s read-only%s", c.PrimaryAddr, phrase.Colon(c.Upstream.StepError))
+	case failover.SiteSealed:
+		return "waiting until the other site has all transactions and is open"
+	case failover.SiteWithdrawn, failover.SiteAsking:
+		return "waiting until the other site confirms that it will not open"
+	case failover.SiteOpening:
+		return fmt.Sprintf("making %s writable%s", c.PrimaryAddr, phrase.Colon(c.Upstream.StepError))
+	case failover.SiteStandby:
+		if c.Upstream.Site == "" && why != "" {
+			return phrase.When(c.Site.Holds, "holding writes, and ") + why
+		}
+		return fmt.Sprintf("waiting until %s follows the upstream and has caught up", c.PrimaryAddr)
+	case failover.SiteActive:
+	}
+	return "waiting for the proxies"
+}
+
+// Report returns what the other site must know, without an obstacle.
+func Report(c *assess.Cluster) failover.SiteReport {
+	s := c.Site
+	r := failover.SiteReport{Version: s.Version, State: s.State, Generation: s.Generation, IsTakeover: s.IsTakeover,
+		Primary: c.PrimaryAddr, Servers: assess.Addrs(c.Servers), IsClosed: c.Primary.IsClosed()}
+	if s.State == failover.SiteSealed {
+		r.Executed, r.Events = s.Final, s.Events
+	} else if c.Primary.WasRead() {
+		r.Executed = c.Primary.Executed.Set()
+	}
+	// A silent proxy forwards writes until the last confirmation of its route has expired.
+	mayForward := func(p topology.Proxy) bool {
+		return max(p.Epoch, p.LastReadEpoch) < s.Epoch && !p.RoutesNothing() &&
+			(!p.Satisfies(s.Epoch) || c.Snapshot.TakenAt.Sub(c.LocalTime(s.Since)) < c.LeaseTime.D())
+	}
+	r.IsOpen = s.State == failover.SiteActive && !slices.ContainsFunc(c.Snapshot.Proxies, mayForward)
+	return r
+}
+
+// IsChanging says that clients may be waiting for the next transition of either site.
+func IsChanging(c *assess.Cluster) bool {
+	other := c.OtherSite()
+	return c.IsSiteClosed() || other != nil && other.State == failover.SiteSealed || (&turn{Cluster: c}).operation() != nil
+}

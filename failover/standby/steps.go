@@ -1,0 +1,159 @@
+package standby
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/guard"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// PlanFor returns how the adapter treats the upstream in every step of a cluster. The leader takes
+// it from the ledger just before a step, so no repair and no failover can open a closed site.
+func PlanFor(u policy.Upstream, site *failover.Site) *failover.UpstreamPlan {
+	plan := &failover.UpstreamPlan{Addresses: u.Addresses}
+	if site != nil && !site.State.MayWrite() {
+		plan.Standby = cmp.Or(site.Source, cmp.Or(u.Addresses...), "unknown:3306")
+	}
+	return plan
+}
+
+// NextStep returns what a server must do for the state of the site; nil if there is nothing. The
+// guard has checked the step, or refuses it.
+func NextStep(c *assess.Cluster) (*failover.Step, *failover.Refusal) {
+	if c.Intent != nil || c.Observed || !c.Primary.Fresh() || IsUnwitnessed(c) {
+		return nil, nil
+	}
+	var step *failover.Step
+	switch state := c.Site.State; {
+	case state == failover.SiteOpening:
+		step = open(c)
+	case (state == failover.SiteSealing || state == failover.SiteSealed || state == failover.SiteStandby) &&
+		(!c.Primary.IsClosed() || state == failover.SiteSealing && c.Upstream.StepError != ""):
+		step = closePrimary(c)
+	case c.RefuseInactive() != nil || !state.MayWrite() && state != failover.SiteStandby:
+	case !c.Site.Reverting.Empty():
+		step = revert(c)
+	case c.HasDiverged():
+		step = save(c)
+	default:
+		step = follow(c)
+	}
+	if step == nil {
+		return nil, nil
+	}
+	step.Target = cmp.Or(step.Target, c.PrimaryAddr)
+	checked, no := guard.Check(c, *step, guard.Consent{Settings: step.Act == failover.Promote})
+	return &checked, no
+}
+
+func closePrimary(c *assess.Cluster) *failover.Step {
+	step := &failover.Step{Act: failover.SetReadOnly, Reason: fmt.Sprintf("the site is %s", c.Site.State)}
+	if c.Site.State == failover.SiteSealing {
+		mayStillSend := func(p topology.Proxy) bool { return !p.Drained }
+		step.Drain = max(c.Policy.Switchover.Drain, policy.Duration(time.Millisecond))
+		step.ProxiesDrained = len(c.Snapshot.Proxies) > 0 && !slices.ContainsFunc(c.Snapshot.Proxies, mayStillSend)
+	}
+	return step
+}
+
+// open makes the primary writable. After a takeover, it first applies all that it has received.
+func open(c *assess.Cluster) *failover.Step {
+	step := &failover.Step{Act: failover.SetWritable, Events: c.Site.Events, Reason: c.Site.Message}
+	if c.Policy.Durability == policy.SemiSync {
+		step.SemiSync = c.SourceSemiSync(c.WaitCount(c.Primary))
+	}
+	switch x := c.Primary.UpstreamChannel(); {
+	case x == nil:
+		if c.Primary.IsOpen() || !c.Site.IsTakeover && c.WhyOthersKeepItReadOnly() != "" {
+			return nil
+		}
+	case c.Site.IsTakeover && x.IO != topology.ThreadNo:
+		return &failover.Step{Act: failover.StopUpstream, Reason: c.Site.Message}
+	case x.SQL == topology.ThreadYes && !c.Primary.HasApplied(x.Received):
+		return nil
+	default:
+		step.Act, step.BlocksWrites = failover.Promote, true
+	}
+	return step
+}
+
+// follow gives the primary a running channel from the right source, or removes its channel.
+func follow(c *assess.Cluster) *failover.Step {
+	x := c.Primary.UpstreamChannel()
+	if !c.FollowsUpstream() {
+		if x == nil || x.Name != topology.UpstreamChannel || c.Site.State == "" && c.Upstream.IsSet() {
+			return nil
+		}
+		return &failover.Step{Act: failover.LeaveUpstream, Reason: "the cluster follows no upstream"}
+	}
+	source, _ := c.UpstreamSource()
+	if c.WhyNotFollow() != "" {
+		return nil
+	}
+	why := fmt.Sprintf("%s is the source in the upstream", source.Addr)
+	switch {
+	case x == nil || x.Name != topology.UpstreamChannel || x.Addr != source.Addr || x.IsStopped():
+	case x.IOErrno == topology.AccessDenied:
+		why = "the source rejects the account of the channel"
+	case c.Primary.IsSemiSyncReplica():
+		why = "it must not acknowledge the commits of the upstream"
+	default:
+		return nil
+	}
+	return &failover.Step{Act: failover.FollowUpstream, Source: source.Addr, Reason: why}
+}
+
+// save saves the transactions that the upstream lacks.
+func save(c *assess.Cluster) *failover.Step {
+	set := c.SavingsOf(c.PrimaryAddr, c.AheadOfUpstream()).Untried
+	if set.Empty() || !c.Policy.Repair.SaveErrant {
+		return nil
+	}
+	return &failover.Step{Act: failover.SaveErrant, Until: set, Reason: "the upstream lacks " + assess.ClipSet(set)}
+}
+
+// extraOn returns the part of the transactions to revert that a server has.
+func extraOn(c *assess.Cluster, i *assess.Server) gtid.Set {
+	return c.Site.Reverting.Intersect(i.Executed.Set())
+}
+
+// holders returns the readable servers that have some of the transactions to revert, or will get
+// them. Replicas come before their sources.
+func holders(c *assess.Cluster) []*assess.Server {
+	isPending := c.Primary.Fresh() && !extraOn(c, c.Primary).Empty()
+	list := xslices.Filter(c.Servers, func(i *assess.Server) bool {
+		return i.Fresh() && (!extraOn(c, i).Empty() || isPending && i.IsReplica())
+	})
+	slices.SortStableFunc(list, func(a, b *assess.Server) int {
+		return cmp.Or(assess.FalseFirst(a == c.Primary, b == c.Primary), assess.FalseFirst(a.IsReplica(), b.IsReplica()),
+			len(c.Between(b))-len(c.Between(a)))
+	})
+	return list
+}
+
+// revert reverts the saved transactions on one server after the other, and last on the top server.
+// A replica first loses its source. The usual repair attaches it again at the end.
+func revert(c *assess.Cluster) *failover.Step {
+	list := holders(c)
+	if len(list) == 0 {
+		return nil
+	}
+	i := list[0]
+	step := &failover.Step{Act: failover.Discard, Target: i.Addr, Until: extraOn(c, i),
+		Reason: "the upstream lacks " + assess.ClipSet(c.Site.Reverting)}
+	switch {
+	case i.IsReplica():
+		step.Act, step.Until = failover.Detach, gtid.Set{}
+	case i.UpstreamChannel() != nil:
+		step.Act, step.Until = failover.LeaveUpstream, gtid.Set{}
+	}
+	return step
+}

@@ -1,0 +1,70 @@
+package cli
+
+import (
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remora-ha/remora/failover"
+)
+
+func (a *app) siteCommand() *cobra.Command {
+	c := &cobra.Command{Use: "site", Short: "Change which of two sites accepts writes",
+		Long: "A standby cluster follows the active site, and serves reads. `remora status` shows the role of\n" +
+			"this site, and how far it is behind. See docs/how-to/standby.md."}
+	c.AddCommand(a.siteSwitchCommand(), a.siteTakeoverCommand(), a.siteRejoinCommand())
+	return c
+}
+
+func (a *app) siteSwitchCommand() *cobra.Command {
+	var o orderOptions
+	c := a.orderCommand(&cobra.Command{
+		Use: "switch CLUSTER", Short: "Move the writes to the other site without losing any",
+		Long: `Run this at the active site. Remora checks both sites, holds writes, and seals this site. The
+standby opens when it has all transactions, and this site then follows it.
+
+If no fleet manages the upstream, run this at the standby. It opens when you have made the
+upstream read-only.`,
+		Example: "  remora site switch main --dry-run\n  remora site switch main --hold --switch-timeout 8s",
+		Args:    takes("CLUSTER"),
+	}, failover.SiteSwitch, &o)
+	c.Flags().BoolVar(&o.Holds, "hold", false, "without a fleet at the upstream: hold the writes of this site's proxies")
+	c.Flags().DurationVar((*time.Duration)(&o.SwitchoverTimeout), "switch-timeout", 0,
+		"give up if writes are held for longer (default: switchover.timeout)")
+	return c
+}
+
+func (a *app) siteTakeoverCommand() *cobra.Command {
+	var o orderOptions
+	c := a.orderCommand(&cobra.Command{
+		Use: "takeover CLUSTER", Short: "Make this site active, because the other one is lost",
+		Long: `Run this at the site that must accept writes. It shows which writes may be lost, and asks for a
+confirmation. It also opens a site that waits for an answer of the other one.
+
+If the other site is only cut off, it accepts writes until it learns of the takeover. Then it saves
+the transactions that this site lacks as SQL, reverts them, and becomes the standby.`,
+		Args: takes("CLUSTER"),
+	}, failover.SiteTakeover, &o)
+	c.Flags().BoolVar(&o.Force, "force", false, "take over although the other site still accepts writes")
+	c.Flags().BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
+	return c
+}
+
+func (a *app) siteRejoinCommand() *cobra.Command {
+	var o orderOptions
+	c := a.orderCommand(&cobra.Command{
+		Use: "rejoin CLUSTER", Short: "Revert the transactions of a standby that its upstream lacks",
+		Long: `A standby cannot follow an upstream that has lost transactions. Remora saves them as SQL. This
+command reverts them on all servers of the standby, which then follows the upstream again.`,
+		Args: takes("CLUSTER"),
+	}, failover.SiteRejoin, &o)
+	c.Flags().BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
+	return c
+}
+
+// plannedSiteSteps describes an operation of a site.
+var plannedSiteSteps = map[failover.OperationKind]string{
+	failover.SiteSwitch:   "wait until the active site is read-only and the standby has caught up, open the standby",
+	failover.SiteTakeover: "apply the relay log, stop following the upstream, accept writes",
+	failover.SiteRejoin:   "revert the saved transactions, follow the upstream",
+}

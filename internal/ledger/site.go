@@ -1,0 +1,77 @@
+package ledger
+
+import (
+	"reflect"
+	"strconv"
+
+	"github.com/remora-ha/remora/api/event"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+)
+
+// SetSite replaces the version of a site's record on which a decision was based.
+type SetSite struct {
+	Cluster string        `json:"cluster"`
+	Site    failover.Site `json:"site"`
+}
+
+func (x *SetSite) cluster() string { return x.Cluster }
+
+func (x *SetSite) change(s *State, c *Cluster, e entry) Result { return s.setSite(c, e, x.Site) }
+
+// setSite stores the record, and the route that follows from it. While a recovery has not committed
+// its route, the proxies are closed, and that commit applies the record.
+func (s *State) setSite(c *Cluster, e entry, site failover.Site) Result {
+	var old failover.Site
+	if c.Site != nil {
+		old = *c.Site
+	}
+	isNew := site.State != old.State
+	switch {
+	case site.Version != old.Version:
+		return refuse(RuleStale, "the site has just changed; try again")
+	case c.Observed || c.Route.Epoch == 0:
+		return refuse(RuleObserved, "Remora does not route cluster %s", c.Name)
+	case c.Intent != nil && isNew && (site.State == failover.SitePausing || site.State == failover.SiteSealing ||
+		site.State == failover.SiteSealed || site.State == failover.SiteOpening):
+		return c.refuseRunning()
+	}
+	site.Version++
+	c.Site = &site
+	if !reflect.DeepEqual(site.Shape(c.Route), c.Route) && (c.Intent == nil || c.Routed()) {
+		c.setRoute(c.Route.Writer, c.Route.Readers, nil, e)
+	}
+	if !old.Reverting.Empty() && site.Reverting.Empty() { // no replica will ever have what they have acknowledged
+		for _, a := range c.Instances {
+			c.Records = c.Records.With(a, func(r *failover.Record) { r.Acks = failover.Acks{} })
+		}
+	}
+	if !isNew {
+		return Result{}
+	}
+	site.Since, site.Epoch = e.at, c.Route.Epoch
+	x := changed(event.SiteChanged, c.Name, "", e.by, "The site is %s in generation %d%s.", site.State, site.Generation,
+		phrase.Colon(site.Message))
+	x.Details = map[string]string{"state": string(site.State), "generation": strconv.FormatUint(site.Generation, 10)}
+	s.note(e, x)
+	return Result{}
+}
+
+// beginAsStandby records the configured role with the first route, so that no proxy ever sends
+// writes to a standby.
+func (s *State) beginAsStandby(c *Cluster, e entry) {
+	if c.Site == nil && c.Route.Epoch == 0 && s.Spec(c.Name).Upstream.Role == policy.RoleStandby {
+		c.Site = &failover.Site{Version: 1, State: failover.SiteStandby, Since: e.at, Epoch: e.epoch,
+			Message: "it is configured as a standby"}
+	}
+}
+
+// restoredSite returns the record of a site in a restored ledger, which may not know of a switch.
+func (s *State) restoredSite(c *Cluster) *failover.Site {
+	if c.Site == nil || s.Spec(c.Name).Upstream.Site == "" {
+		return c.Site
+	}
+	return &failover.Site{Version: c.Site.Version + 1, State: failover.SiteAsking, Generation: c.Site.Generation,
+		Source: c.Site.Source, Message: "its ledger was restored"}
+}

@@ -1,0 +1,320 @@
+package leader
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/operation"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/standby"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+const (
+	// sitePoll is the time between two readings of the upstream, and between two reports to the other
+	// site. switchPoll applies to the readings of both sites while clients may wait for a switch.
+	sitePoll, switchPoll = 500 * time.Millisecond, 20 * time.Millisecond
+	// siteTimeout limits one reading or report, including its login.
+	siteTimeout = 2 * time.Second
+	// siteRetry is the wait after a step that has failed, or after a refused login. It doubles up to
+	// longestSiteRetry.
+	siteRetry, longestSiteRetry = 250 * time.Millisecond, 8 * time.Second
+)
+
+// site watches the upstream and the other site of a cluster, and executes the decisions of package
+// standby. One goroutine makes them, so the record never changes while one of its steps runs.
+type site struct {
+	*Controller
+	once sync.Once
+	news async.Signal // a reading or a report has arrived
+
+	mu    sync.Mutex
+	known failover.Upstream // without the configuration
+}
+
+// facts adds to a case what this leader knows about the upstream.
+func (s *site) facts(c *failover.Case) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.known.Upstream = c.Upstream.Upstream
+	c.Upstream = s.known
+}
+
+func (s *site) note(change func(*failover.Upstream)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change(&s.known)
+}
+
+// startIfNeeded starts the goroutines, which end with ctx, if the cluster has an upstream or a
+// channel from one.
+func (s *site) startIfNeeded(ctx context.Context, c *assess.Cluster) {
+	if s.adapters.Upstream == nil || !c.Upstream.IsSet() && c.Primary.UpstreamChannel() == nil {
+		return
+	}
+	s.once.Do(func() {
+		s.background.Go(func() { s.decide(ctx) })
+		s.background.Go(func() { s.watch(ctx) })
+		s.background.Go(func() { s.tell(ctx) })
+	})
+}
+
+// await returns after a cycle of the controller, after news, or after a time.
+func await(ctx context.Context, examined, news <-chan struct{}, limit time.Duration) {
+	timer := time.NewTimer(limit)
+	defer timer.Stop()
+	select {
+	case <-examined:
+	case <-news:
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+}
+
+func (s *site) decide(ctx context.Context) {
+	examined, stopExamined := s.Examined.Watch()
+	defer stopExamined()
+	news, stopNews := s.news.Watch()
+	defer stopNews()
+	var retryAt time.Time
+	var retry time.Duration
+	for ctx.Err() == nil {
+		c, limit := s.assessed(), sitePoll
+		step, _ := standby.NextStep(c)
+		switch next := standby.Next(c); {
+		case next != nil:
+			if s.record(ctx, c, next) {
+				retry, retryAt = 0, time.Time{}
+				continue
+			}
+		case step == nil:
+			s.note(func(u *failover.Upstream) { u.StepError = "" })
+			if retry = 0; standby.IsChanging(c) && c.Site.State == failover.SiteStandby {
+				s.executor.read(ctx, assess.Addrs(xslices.Filter(c.Servers, (*assess.Server).Fresh))...)
+				if limit = switchPoll; standby.Next(s.assessed()) != nil {
+					continue
+				}
+			}
+		case time.Now().After(retryAt):
+			if s.runNextStep(ctx) {
+				continue
+			}
+			retry = min(max(2*retry, siteRetry), longestSiteRetry)
+			retryAt = time.Now().Add(retry)
+		}
+		await(ctx, examined, news, limit)
+	}
+}
+
+// record commits the next record. A seal needs new readings, after this leader has taken over all
+// servers: a statement of a former leader could make one writable.
+func (s *site) record(ctx context.Context, c *assess.Cluster, next *failover.Site) bool {
+	if next.State == failover.SiteSealed && c.Site.State != next.State {
+		var unread topology.Addr
+		if c, unread = s.readAll(ctx, nil); unread != "" || s.sessions.mayRunOldBatch(c.PrimaryAddr) {
+			return false
+		}
+		if next = standby.Next(c); next == nil {
+			return false
+		}
+	}
+	if !s.commit(ctx, "state of the site not recorded", ledger.Command{SetSite: &ledger.SetSite{Cluster: s.cluster,
+		Site: *next}}) {
+		return false
+	}
+	if next.State != c.Site.State {
+		s.Log.Info("site state changed", "state", next.State, "generation", next.Generation, "why", next.Message)
+		s.note(func(u *failover.Upstream) { u.StepError = "" })
+	}
+	s.news.Notify()
+	return true
+}
+
+// runNextStep plans a step again with new readings, and executes it as a repair. It returns whether
+// that has succeeded.
+func (s *site) runNextStep(ctx context.Context) bool {
+	c, unread := s.readAll(ctx, nil)
+	step, no := standby.NextStep(c)
+	var err error
+	switch {
+	case step == nil || s.handoverReason() != "":
+		return false
+	case no != nil:
+		err = errors.New(no.Message)
+	case unread == c.PrimaryAddr:
+		err = errors.New(notRead(unread).Message)
+	default:
+		var res failover.StepResult
+		res, err = s.operations.runStep(ctx, *step, c.PrimaryAddr)
+		s.Log.Info("site step ended", "step", step.String(), "why", step.Reason, "took", res.Took, "error", res.Error)
+	}
+	s.note(func(u *failover.Upstream) {
+		if u.StepError = ""; err != nil {
+			u.StepError = fmt.Sprintf("%q has failed: %s", step, topology.ErrorText(err))
+		}
+	})
+	s.wake()
+	return err == nil
+}
+
+// watch reads the servers of the upstream, each in its own goroutine, and measures the lag.
+func (s *site) watch(ctx context.Context) {
+	defer s.adapters.Upstream.CloseUpstreamSessions()
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	var lag standby.Lag
+	isBusy := sync.Map{}
+	for ctx.Err() == nil {
+		c, wait := s.assessed(), sitePoll
+		behind := lag.Note(c)
+		s.note(func(u *failover.Upstream) { u.Behind = behind })
+		if standby.IsChanging(c) {
+			wait /= 5
+		}
+		wanted := c.Upstream.Addresses
+		if c.Site.State == failover.SiteActive && !c.FollowsUpstream() {
+			wanted = nil
+			s.note(func(u *failover.Upstream) { u.Readings = nil })
+		}
+		for _, a := range wanted {
+			if _, busy := isBusy.LoadOrStore(a, true); !busy {
+				reading.Go(func() { defer isBusy.Delete(a); s.read(ctx, a) })
+			}
+		}
+		s.adapters.Upstream.CloseUpstreamSessions(wanted...)
+		async.Sleep(ctx, wait)
+	}
+}
+
+// read reads one server of the upstream. After an error, its last transactions stay known.
+func (s *site) read(ctx context.Context, a topology.Addr) {
+	bounded, cancel := context.WithTimeout(ctx, siteTimeout)
+	defer cancel()
+	r := failover.UpstreamReading{Addr: a, At: time.Now(), UnchangedSince: time.Now()}
+	var err error
+	r.ReadOnly, r.Executed, err = s.adapters.Upstream.ReadUpstream(bounded, a)
+	s.note(func(u *failover.Upstream) {
+		u.Readings = slices.DeleteFunc(slices.Clone(u.Readings), func(old failover.UpstreamReading) bool {
+			switch {
+			case old.Addr != a:
+			case err != nil:
+				r.Executed = old.Executed
+			case old.Error == "" && old.ReadOnly == r.ReadOnly && old.Executed.Equal(r.Executed):
+				r.UnchangedSince = old.UnchangedSince
+			}
+			return old.Addr == a || !u.Has(old.Addr)
+		})
+		if err != nil {
+			r.Error = topology.ErrorText(err)
+		}
+		u.Readings = append(u.Readings, r)
+		slices.SortFunc(u.Readings, func(x, y failover.UpstreamReading) int { return cmp.Compare(x.Addr, y.Addr) })
+	})
+	if s.news.Notify(); s.adapters.Upstream.IsRefusedLogin(err) {
+		async.Sleep(ctx, longestSiteRetry) // a server blocks accounts and hosts after many failed logins
+	}
+}
+
+// report returns what the other site must know.
+func (s *site) report() (failover.SiteReport, *assess.Cluster) {
+	c := s.assessed()
+	r := standby.Report(c)
+	if no := operation.RefuseActivation(c); no != nil && r.State == failover.SiteStandby {
+		r.Obstacle = phrase.Clip(no.Message, 300)
+	}
+	return r, c
+}
+
+// tell exchanges reports with the other site: regularly, and at once after a change.
+func (s *site) tell(ctx context.Context) {
+	examined, stopExamined := s.Examined.Watch()
+	defer stopExamined()
+	news, stopNews := s.news.Watch()
+	defer stopNews()
+	var last failover.SiteReport
+	var lastAt time.Time
+	for ; ctx.Err() == nil; await(ctx, examined, news, sitePoll) {
+		c := s.assessed()
+		if c.Upstream.Site == "" || c.Site.State == "" || c.PrimaryAddr == "" || s.Ports.TellSite == nil {
+			continue
+		}
+		if now := standby.Report(c); now.Version == last.Version && now.IsOpen == last.IsOpen &&
+			now.Primary == last.Primary && time.Since(lastAt) < sitePoll {
+			continue
+		}
+		last, _ = s.report()
+		bounded, cancel := context.WithTimeout(ctx, siteTimeout)
+		reply, err := s.Ports.TellSite(bounded, c.Upstream.Site, s.cluster, last)
+		cancel()
+		if lastAt = time.Now(); err == nil {
+			err = s.hear(&reply)
+		}
+		s.note(func(u *failover.Upstream) {
+			if u.ReportError = ""; err != nil {
+				u.ReportError = phrase.Clip(topology.ErrorText(err), 300)
+			}
+		})
+	}
+}
+
+// hear stores a report of the other site, unless a newer one has overtaken it.
+func (s *site) hear(r *failover.SiteReport) error {
+	if err := r.Validate(); err != nil {
+		return fmt.Errorf("%w: %w", api.ErrBadInput, err)
+	}
+	own := s.Ports.Consensus.State().Clusters[s.cluster].Route.Writer
+	if r.Primary == own {
+		return fmt.Errorf("%w: both sites name %s as their primary; check `sites`", api.ErrBadInput, own)
+	}
+	isNew := false
+	s.note(func(u *failover.Upstream) {
+		if u.Report == nil || r.Version >= u.Report.Version || time.Since(u.HeardAt) > siteTimeout {
+			isNew = !reflect.DeepEqual(u.Report, r)
+			u.Report, u.HeardAt = r, time.Now()
+		}
+	})
+	if isNew {
+		s.news.Notify()
+	}
+	return nil
+}
+
+// ExchangeSiteReport takes the report of the other site, and returns that of this one.
+func (ctl *Controller) ExchangeSiteReport(r failover.SiteReport) (failover.SiteReport, error) {
+	own, c := ctl.site.report()
+	switch {
+	case c.Upstream.Site == "":
+		return failover.SiteReport{}, fmt.Errorf("%w: cluster %s has no upstream.site", api.ErrForbidden, ctl.cluster)
+	case own.State == "" || own.Primary == "":
+		return failover.SiteReport{}, api.Refusef("cluster %s has no primary yet", ctl.cluster)
+	}
+	return own, ctl.site.hear(&r)
+}
+
+// plan checks an operation of the site. Before a switch, it prepares the proxies as for a
+// switchover, and checks again.
+func (s *site) plan(ctx context.Context, c *assess.Cluster, r *api.OperationRequest) (failover.Operation,
+	*failover.Site, *failover.Refusal) {
+	op, next, no := operation.PlanSite(c, r.Order, r.Force, s.operations.now())
+	if no != nil || r.DryRun || r.Kind != failover.SiteSwitch {
+		return op, &next, no
+	}
+	s.preparer.prepareProxies(ctx)
+	if next.State == failover.SitePausing {
+		s.preparer.awaitShortTransactions(ctx, &failover.Intent{Kind: failover.KindSwitchover, From: c.PrimaryAddr})
+	}
+	op, next, no = operation.PlanSite(s.assessed(), r.Order, r.Force, s.operations.now())
+	return op, &next, no
+}

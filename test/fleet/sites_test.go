@@ -1,0 +1,458 @@
+package fleet_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/test/fleet"
+	"github.com/remora-ha/remora/test/lab"
+)
+
+// sites are two fleets, each on one host, 30 ms apart. East begins as the active site.
+type sites struct {
+	t          *testing.T
+	ctx        context.Context
+	network    *lab.Network
+	east, west *fleet.Fleet
+	load       *lab.Load // through all six proxies
+}
+
+const sitePolicy = "anti_flap: 0s\nswitchover: {max_lag: 1m}"
+
+func yamlList(addrs []string) string {
+	text, _ := json.Marshal(addrs)
+	return string(text)
+}
+
+func addressesOf(db *lab.Topology) (list []string) {
+	for _, s := range db.Servers {
+		list = append(list, s.Addr)
+	}
+	return list
+}
+
+// standbyServers are empty, and have other IDs than those of the first lab.
+func standbyServers(o lab.ServerOptions) lab.Spec {
+	return lab.Spec{Name: "west", IsEmpty: true, Server: o,
+		Adjust: func(i int, o *lab.ServerOptions) { o.ServerID = 101 + i }}
+}
+
+// startSites follows docs/how-to/standby.md.
+func startSites(t *testing.T) *sites {
+	lab.NetworkForTest(t)
+	ctx, cancel := context.WithTimeout(t.Context(), map[bool]time.Duration{true: 5, false: 20}[os.Getenv("REMORA_LONG") == ""]*time.Minute)
+	t.Cleanup(cancel)
+	s, l := &sites{t: t, ctx: ctx}, lab.ForTest(t, lab.Options{Logf: t.Logf})
+	var err error
+	s.network, err = l.SlowNetwork(ctx, 30*time.Millisecond, "east", "west")
+	must(t, err)
+	server := lab.ServerOptions{SemiSync: true, Appliers: 4}
+	s.east, err = fleet.Start(ctx, l, fleet.Options{Host: s.network.Hosts[0], Policy: sitePolicy,
+		Topology: lab.Spec{Server: server}})
+	must(t, err)
+	s.west, err = fleet.Start(ctx, lab.ForTest(t, lab.Options{Logf: t.Logf}), fleet.Options{Host: s.network.Hosts[1],
+		Policy: sitePolicy, Topology: standbyServers(server),
+		Upstream: "{role: standby, addresses: " + yamlList(addressesOf(s.east.DB)) + "}"})
+	must(t, err)
+	s.link(s.east, s.west, "active")
+	s.link(s.west, s.east, "standby")
+	s.settled(s.east, s.west)
+	s.newLoad()
+	return s
+}
+
+func (s *sites) newLoad() {
+	var err error
+	ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
+	defer cancel()
+	s.load, err = s.east.Lab.Load(ctx, lab.LoadOptions{Addrs: slices.Concat(s.east.ClientAddrs(), s.west.ClientAddrs()),
+		Hosts: slices.Concat(s.east.Nodes, s.west.Nodes), Writers: 6, Pace: 100 * time.Millisecond})
+	must(s.t, err)
+}
+
+var upstreamLine = regexp.MustCompile(`(?m)^(    upstream: .*\n)?    policy:`)
+
+// link gives a fleet the token, the authority and the addresses of the other one.
+func (s *sites) link(f, other *fleet.Fleet, role string) {
+	dir := s.t.TempDir()
+	for file, args := range map[string][]string{"token": {"token", "create", "other-site", "--role", "site"},
+		"ca": {"secret", "ca"}} {
+		out := remora(s.t, s.ctx, other, "", args...)
+		out.want(s.t, 0)
+		must(s.t, os.WriteFile(filepath.Join(dir, file), []byte(out.stdout), 0o600))
+	}
+	for _, sidecar := range f.Sidecars {
+		text, err := os.ReadFile(sidecar.ConfigFile())
+		must(s.t, err)
+		text = upstreamLine.ReplaceAll(text, fmt.Appendf(nil,
+			"    upstream: {role: %s, site: other, addresses: %s, forward_to: %s}\n    policy:", role,
+			yamlList(addressesOf(other.DB)), yamlList(other.ClientAddrs())))
+		text = fmt.Appendf(text, "\nsites: {other: {api: %s, token: {file: %s/token}, ca: %[2]s/ca}}\n", yamlList(other.APIs), dir)
+		must(s.t, os.WriteFile(sidecar.ConfigFile(), text, 0o600))
+	}
+	for n := range f.Sidecars {
+		remoraOn(s.t, s.ctx, f, n, "", "config", "reload").want(s.t, 0)
+	}
+	eventually(s.t, s.ctx, "the configuration", func() (bool, string) {
+		out := remora(s.t, s.ctx, f, "", "config", "apply", f.Sidecars[0].ConfigFile(), "--yes")
+		return out.code == 0, fmt.Sprint(out)
+	})
+}
+
+func clusterOf(ctx context.Context, f *fleet.Fleet) api.ClusterStatus {
+	status, err := f.Status(ctx)
+	if err != nil || len(status.Clusters) == 0 || status.Clusters[0].Site == nil {
+		return api.ClusterStatus{Site: &failover.SiteStatus{Message: fmt.Sprint(err)}}
+	}
+	return status.Clusters[0]
+}
+
+func (s *sites) await(f *fleet.Fleet, what string, is func(*api.ClusterStatus) bool) {
+	s.t.Helper()
+	eventually(s.t, s.ctx, what, func() (bool, string) {
+		c := clusterOf(s.ctx, f)
+		return is(&c), fmt.Sprintf("%s; %s; %v", c.Site.Message, c.Message, c.Findings)
+	})
+}
+
+// settled waits until both sites are healthy in their roles.
+func (s *sites) settled(active, standby *fleet.Fleet) {
+	s.t.Helper()
+	s.await(standby, "a healthy standby", func(c *api.ClusterStatus) bool {
+		return c.State == failover.StateHealthy && c.Site.Source != "" && strings.Contains(c.Site.Message, "forwards")
+	})
+	s.await(active, "a healthy active site", func(c *api.ClusterStatus) bool {
+		return c.State == failover.StateHealthy && c.Site.State == failover.SiteActive && c.Site.Other == failover.SiteStandby
+	})
+}
+
+func (s *sites) active() *fleet.Fleet {
+	if clusterOf(s.ctx, s.west).Site.State == failover.SiteActive {
+		return s.west
+	}
+	return s.east
+}
+
+func (s *sites) other(f *fleet.Fleet) *fleet.Fleet {
+	if f == s.east {
+		return s.west
+	}
+	return s.east
+}
+
+func (s *sites) primary(f *fleet.Fleet) *lab.Server {
+	s.t.Helper()
+	p, err := f.Primary(s.ctx)
+	must(s.t, err)
+	return p
+}
+
+func (s *sites) run(f *fleet.Fleet, args ...string) output {
+	s.t.Helper()
+	out := remora(s.t, s.ctx, f, "", args...)
+	s.t.Logf("remora %s\n%s%s", strings.Join(args, " "), out.stderr, out.stdout)
+	return out
+}
+
+func (s *sites) cut(isCut bool) {
+	var cuts []lab.Cut
+	if isCut {
+		cuts = lab.Partition(s.network.Hosts[:1], s.network.Hosts[1:])
+	}
+	must(s.t, s.network.Cut(s.ctx, cuts...))
+}
+
+// verify ends the load, and waits until all six servers have the same rows. It returns the
+// acknowledged writes that are missing.
+func (s *sites) verify() []lab.Write {
+	s.t.Helper()
+	s.load.Stop()
+	primary := s.primary(s.active())
+	verdict, err := s.load.Verify(s.ctx, primary.DB())
+	must(s.t, err)
+	s.t.Log(verdict)
+	wantSameRows(s.t, s.ctx, primary, slices.Concat(s.east.DB.Servers, s.west.DB.Servers))
+	return verdict.Lost
+}
+
+func wantSameRows(t *testing.T, ctx context.Context, primary *lab.Server, servers []*lab.Server) {
+	t.Helper()
+	for _, server := range servers {
+		eventually(t, ctx, "the rows on "+server.Name, func() (bool, string) {
+			const query = "SELECT COUNT(*) AS n, SUM(writer * seq) AS sum FROM lab.writes"
+			want, wantErr := primary.Row(ctx, query)
+			got, err := server.Row(ctx, query)
+			return errors.Join(wantErr, err) == nil && fmt.Sprint(got) == fmt.Sprint(want), fmt.Sprint(got, want, err)
+		})
+	}
+}
+
+// switchSites switches to the other site, and returns the longest time without an acknowledged write
+// of any one client.
+func (s *sites) switchSites() time.Duration {
+	s.t.Helper()
+	from, began := s.active(), time.Now()
+	if s.run(from, "site", "switch", fleet.Cluster).want(s.t, 0, "succeeded"); s.t.Failed() {
+		s.t.FailNow()
+	}
+	_, err := s.load.AwaitWrites(s.ctx, time.Now())
+	must(s.t, err)
+	w := s.load.Window(began, time.Now())
+	if len(w.Failures) > 0 {
+		s.t.Errorf("clients got errors: %v", w.Failures)
+	}
+	s.settled(s.other(from), from)
+	return w.Longest.To.Sub(w.Longest.From)
+}
+
+// replace kills the primary of a site, and starts it again when another one has its role. It returns
+// when the standby followed the right source again, counted from the kill.
+func (s *sites) replace(f *fleet.Fleet) time.Duration {
+	s.t.Helper()
+	active, old, began := s.active(), s.primary(f), time.Now()
+	must(s.t, old.Kill())
+	s.await(f, "a new primary", func(c *api.ClusterStatus) bool { return c.Primary != "" && string(c.Primary) != old.Addr })
+	s.await(s.other(active), "the new source", func(c *api.ClusterStatus) bool {
+		return c.Recovery == nil && string(c.Site.Source) == s.primary(active).Addr
+	})
+	took := time.Since(began)
+	_, err := f.ReturnServer(s.ctx, old)
+	must(s.t, err)
+	s.settled(active, s.other(active))
+	return took
+}
+
+// With REMORA_LONG=1 the test switches ten times.
+func TestTwoSites(t *testing.T) {
+	s := startSites(t)
+	s.run(s.west, "status").want(t, 0, "main: standby", "forwards writes; site other is active")
+	s.run(s.west, "site", "switch", fleet.Cluster).want(t, 3, "at the active site")
+	s.run(s.west, "site", "takeover", fleet.Cluster, "--yes").want(t, 3, "still accepts writes")
+	s.run(s.west, "set-writable", fleet.Cluster).want(t, 3, "standby")
+	var pauses []time.Duration
+	for range map[bool]int{true: 2, false: 10}[os.Getenv("REMORA_LONG") == ""] {
+		pauses = append(pauses, s.switchSites())
+	}
+	slices.Sort(pauses)
+	fmt.Printf("MEASURED site switch, proxies %s: the longest wait of a client was %v\n", s.east.ProxyKind(), pauses)
+
+	began := time.Now()
+	s.run(s.west, "switchover", fleet.Cluster).want(t, 0)
+	s.settled(s.east, s.west)
+	fmt.Printf("MEASURED the standby follows %v after the death of its top server\n", s.replace(s.west))
+	if failures := s.load.Window(began, time.Now()).Failures; len(failures) > 0 {
+		t.Errorf("a recovery of the standby has disturbed writes: %v", failures)
+	}
+	if n, err := s.primary(s.east).SemiSyncClients(s.ctx); n != 2 || err != nil {
+		t.Errorf("%d replicas acknowledge: %v", n, err)
+	}
+	s.east.RenewDiverged = true
+	fmt.Printf("MEASURED the standby follows %v after the death of the active primary\n", s.replace(s.east))
+	if lost := s.verify(); len(lost) > 0 {
+		t.Errorf("acknowledged writes are lost: %v", lost)
+	}
+	s.takeOver()
+	s.restartAlone()
+}
+
+var savedRow = regexp.MustCompile("INSERT INTO `lab`.`writes` .*VALUES \\((\\d+), ?(\\d+)\\)")
+
+// takeOver cuts the active site off. It writes until the link returns, and then saves exactly what
+// the other site lacks.
+func (s *sites) takeOver() {
+	t, old := s.t, s.active()
+	s.newLoad()
+	s.cut(true)
+	s.await(s.other(old), "the loss of the other site", func(c *api.ClusterStatus) bool {
+		return c.Writes.Possible == failover.WritesUnknown
+	})
+	s.run(s.other(old), "status").want(t, 7, "remora site takeover main")
+	s.run(s.other(old), "site", "takeover", fleet.Cluster).want(t, 3, "may be lost", "--yes")
+	s.run(s.other(old), "site", "takeover", fleet.Cluster, "--yes").want(t, 0, "succeeded")
+	_, err := s.load.AwaitWrites(s.ctx, time.Now())
+	must(t, err)
+	s.load.Stop()
+	rows := func(server *lab.Server) []string {
+		row, err := server.Row(s.ctx, "SELECT /*+ SET_VAR(group_concat_max_len=10000000) */ GROUP_CONCAT(writer, '/', seq) AS r FROM lab.writes")
+		must(t, err)
+		return strings.Split(row["r"], ",")
+	}
+	written := rows(s.primary(old))
+	s.cut(false)
+	s.settled(s.other(old), old)
+	s.verify()
+	kept := rows(s.primary(s.other(old)))
+	missing := slices.DeleteFunc(written, func(r string) bool { return slices.Contains(kept, r) })
+	var saved []string
+	for n := range old.Sidecars {
+		files, _ := filepath.Glob(filepath.Join(old.DataDir(n), "rescued", "*"+strings.ReplaceAll(s.primary(old).Addr, ":", "_")+"*.sql"))
+		for _, file := range files {
+			text, err := os.ReadFile(file)
+			must(t, err)
+			for _, m := range savedRow.FindAllStringSubmatch(string(text), -1) {
+				saved = append(saved, m[1]+"/"+m[2])
+			}
+		}
+	}
+	slices.Sort(saved)
+	if slices.Sort(missing); len(missing) == 0 || !slices.Equal(missing, slices.Compact(saved)) {
+		t.Errorf("missing rows: %v\nsaved rows: %v", missing, saved)
+	}
+	t.Logf("%d rows are missing and saved", len(missing))
+}
+
+// restartAlone restarts all sidecars and the primary of the active site while it is cut off.
+func (s *sites) restartAlone() {
+	t, f := s.t, s.active()
+	primary := s.primary(f)
+	s.cut(true)
+	for _, p := range append(slices.Clone(f.Sidecars), primary.Process) {
+		must(t, p.Kill())
+	}
+	must(t, primary.Start(s.ctx))
+	for _, p := range f.Sidecars {
+		must(t, p.Start(s.ctx))
+	}
+	s.await(f, "the question", func(c *api.ClusterStatus) bool {
+		return c.Site.State == failover.SiteAsking && len(c.Writes.Actions) > 1
+	})
+	s.run(f, "status").want(t, 7, "stays closed", "remora site takeover main")
+	if closed, err := primary.Closed(s.ctx); !closed || err != nil {
+		t.Errorf("the primary is writable: %v", err)
+	}
+	s.cut(false)
+	s.settled(f, s.other(f))
+}
+
+// watchWriters fails the test if it finds servers of both sites writable. It reads east before and
+// after west, so the two were writable at the same time.
+func (s *sites) watchWriters() (stop func()) {
+	ctx, cancel := context.WithCancel(s.ctx)
+	isOpen := func(f *fleet.Fleet) bool {
+		return slices.ContainsFunc(f.DB.Servers, func(server *lab.Server) bool {
+			row, err := server.Row(ctx, "SELECT @@read_only AS ro")
+			return err == nil && row["ro"] == "0"
+		})
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_ = lab.Eventually(ctx, "two writers", 10*time.Millisecond, func() (bool, string) {
+			both := isOpen(s.east) && isOpen(s.west) && isOpen(s.east)
+			if both {
+				s.t.Error("both sites are writable")
+			}
+			return both, ""
+		})
+	}()
+	return func() { cancel(); <-done }
+}
+
+// awaitState returns as soon as a sidecar of a fleet logs that the site has entered a state.
+func (s *sites) awaitState(f *fleet.Fleet, state string, before int) {
+	must(s.t, lab.Eventually(s.ctx, "the state "+state, time.Millisecond, func() (bool, string) {
+		return countState(f, state) > before, ""
+	}))
+}
+
+func countState(f *fleet.Fleet, state string) (n int) {
+	for _, p := range f.Sidecars {
+		text, _ := os.ReadFile(p.LogFile())
+		n += strings.Count(string(text), `msg="site state changed" cluster=main state=`+state)
+	}
+	return n
+}
+
+// TestFaultsDuringASiteSwitch runs with REMORA_LONG=1.
+func TestFaultsDuringASiteSwitch(t *testing.T) {
+	if os.Getenv("REMORA_LONG") == "" {
+		t.Skip("it needs REMORA_LONG=1")
+	}
+	s := startSites(t)
+	defer s.watchWriters()()
+	for _, moment := range []string{"old pausing", "old sealing", "old sealed", "new opening", "new active"} {
+		for _, fault := range []string{"old leader", "new leader", "link"} {
+			site := map[string]*fleet.Fleet{"old": s.active(), "new": s.other(s.active())}
+			where, state, _ := strings.Cut(moment, " ")
+			var victim *lab.Process
+			if which, isLeader := strings.CutSuffix(fault, " leader"); isLeader {
+				var err error
+				victim, err = site[which].Leader(s.ctx)
+				must(t, err)
+			}
+			before, ended := countState(site[where], state), make(chan output)
+			go func() {
+				ended <- remora(t, s.ctx, site["old"], "", "site", "switch", fleet.Cluster, "--switch-timeout", "5s", "--no-wait")
+			}()
+			s.awaitState(site[where], state, before)
+			if victim != nil {
+				must(t, victim.Kill())
+				must(t, victim.Start(s.ctx))
+			} else {
+				s.cut(true)
+				s.await(site["old"], "the end of the pause", func(c *api.ClusterStatus) bool {
+					return c.Site.Other == "" && !slices.Contains([]failover.SiteState{failover.SitePausing, failover.SiteSealing,
+						failover.SiteSealed}, c.Site.State)
+				})
+				s.cut(false)
+			}
+			<-ended
+			out := remora(t, s.ctx, site["old"], "", "operation", "show", "--wait")
+			s.settled(s.active(), s.other(s.active()))
+			fmt.Printf("MEASURED %s, then %s: %s\n", moment, fault, strings.SplitN(out.stdout, "\n", 2)[0])
+		}
+	}
+	if lost := s.verify(); len(lost) > 0 {
+		t.Errorf("acknowledged writes are lost: %v", lost)
+	}
+}
+
+// A primary that accepts writes also follows an outside source.
+func TestAnOutsideSourceSurvives(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	defer cancel()
+	l := lab.ForTest(t, lab.Options{Logf: t.Logf})
+	outside, err := l.Topology(ctx, lab.Spec{Name: "outside", Servers: 1})
+	must(t, err)
+	spec := standbyServers(lab.ServerOptions{SemiSync: true, DropUnacked: true})
+	if lab.DefaultFlavor() == lab.MariaDB {
+		spec.Server.ExtraArgs = []string{"--gtid-domain-id=2"}
+	}
+	f, err := fleet.Start(ctx, l, fleet.Options{Policy: sitePolicy, Topology: spec,
+		Upstream: "{role: writable, addresses: " + yamlList(addressesOf(outside)) + "}",
+		Prepare: func(ctx context.Context, db *lab.Topology) error { // a channel that a person has created
+			return errors.Join(db.Primary().Replicate(ctx, outside.Primary(), 0), db.Primary().SetWritable(ctx, true))
+		}})
+	must(t, err)
+	load, err := l.Load(ctx, lab.LoadOptions{Addrs: addressesOf(outside), Writers: 2, Pace: 20 * time.Millisecond})
+	must(t, err)
+	s := &sites{t: t, ctx: ctx}
+	follows := func() {
+		s.await(f, "the channel", func(c *api.ClusterStatus) bool {
+			return c.State == failover.StateHealthy && c.Site.Source != "" && c.Writes.Possible == failover.WritesPossible
+		})
+		must(t, s.primary(f).Exec(ctx, "CREATE DATABASE IF NOT EXISTS own"))
+	}
+	follows()
+	s.run(f, "switchover", fleet.Cluster).want(t, 0)
+	follows()
+	awaitUptime(t, ctx, f)
+	old := s.primary(f)
+	must(t, old.Kill())
+	s.await(f, "a new primary", func(c *api.ClusterStatus) bool { return string(c.Primary) != old.Addr && c.Site.Source != "" })
+	must(t, old.Start(ctx))
+	follows()
+	load.Stop()
+	wantSameRows(t, ctx, outside.Primary(), f.DB.Servers)
+}
