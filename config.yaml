@@ -259,6 +259,11 @@ proxysql:
       command: [/usr/local/bin/cut-off-proxysql] # Example
       timeout: 100ms
 
+# These are the fleets of other sites by name. Each entry has the keys `api` (the API addresses of
+# its voters), `token` (a token of that fleet with the role `site`) and `ca` (a file with the output
+# of `remora secret ca` there). See docs/how-to/standby.md.
+sites: {}
+
 # Hooks and `clone` name these commands, which Remora runs with /bin/sh. See docs/how-to/hooks.md.
 commands: # Example
   may-fail-over: /usr/local/bin/may-fail-over {failureClusterAlias} {failedHost}
@@ -564,6 +569,23 @@ clusters: # Required
     # The cluster uses the entry with this name in mysql.accounts. By default it uses the accounts
     # in `mysql`.
     account: ""
+    # These are servers outside of the cluster from which its primary replicates, now or after a
+    # site switch. See docs/how-to/standby.md.
+    upstream:
+      # Each of these servers can be the source. Discovery stops there.
+      addresses: []
+      # A `standby` follows the upstream and is read-only. The upstream of an `active` cluster is its
+      # standby. A `writable` cluster follows the upstream and also accepts writes. After a site
+      # switch, the fleet remembers the new role.
+      role: ""
+      # The replication account of this entry in mysql.accounts logs in to the upstream. By default,
+      # that of the cluster does.
+      account: ""
+      # This entry of `sites` is the fleet that manages the upstream. Leave it out if there is none.
+      site: ""
+      # The proxies of a standby send writes to these ProxySQLs of the active site. Without any,
+      # they refuse writes.
+      forward_to: []
     # Only Remora may change these hostgroups of ProxySQL. Their numbers begin at 1. Leave them out
     # if clients use no ProxySQL; see docs/how-to/without-proxysql.md.
     hostgroups:

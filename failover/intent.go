@@ -60,6 +60,8 @@ type Intent struct {
 	Stopped []topology.Addr `json:"stopped,omitempty"`
 	// Settings are those that a person had made. Remora restores the ones that the recovery changes.
 	Settings []ServerSettings `json:"settings,omitempty"`
+	// IsInStandby says that the cluster is a standby, so that no client writes to From.
+	IsInStandby bool `json:"is_in_standby,omitempty"`
 	// OutsideSources are the sources of From that are not part of the cluster. To does not get them.
 	OutsideSources []topology.Addr `json:"outside_sources,omitempty"`
 	// LackingErrant are the instances that may never receive the errant transactions of To. They

@@ -26,6 +26,9 @@ type Interruption struct {
 // Interruption is nil if the recovery has not opened the writes yet, or is not known
 // to have stopped them.
 func (r *Recovery) Interruption() *Interruption {
+	if r.Intent.IsInStandby {
+		return nil
+	}
 	if r.Intent.IsUnconfirmed {
 		return nil
 	}

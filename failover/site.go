@@ -44,7 +44,7 @@ type Site struct {
 	State SiteState `json:"state,omitempty"`
 	// Generation increases with each seal and each takeover. The site with the higher one wins.
 	Generation uint64 `json:"generation,omitempty"`
-	// Since is when the state began, and Epoch is that of the route at that time.
+	// Since is when the state began, and Epoch is that of the last route that the site has caused.
 	Since time.Time `json:"since,omitzero"`
 	Epoch uint64    `json:"epoch,omitempty"`
 	// Message says why the site has this state.

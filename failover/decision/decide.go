@@ -145,7 +145,7 @@ func newIntent(c *assess.Cluster, kind failover.Kind, ch *promotion.Choice, reas
 		ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: kind,
 		From: c.PrimaryAddr, To: ch.Best.Addr, Reason: reason, Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr),
 		Stopped: c.StoppedReplicas(), At: c.Snapshot.TakenAt, Positions: !c.UsesGTID,
-		OutsideSources: c.OutsideSources(), Settings: c.ManualSettings(),
+		IsInStandby: c.Site.State == failover.SiteStandby, OutsideSources: c.OutsideSources(), Settings: c.ManualSettings(),
 		Durability: c.Policy.Durability, LackingErrant: c.LackingErrant(ch.Best.Addr),
 	}
 	if req := c.Request; req != nil {

@@ -45,7 +45,7 @@ func primaryChecks(c *assess.Cluster) []assess.Precondition {
 	switch {
 	case c.IsSiteClosed():
 		checks = append(checks, assess.FailedCheck("site", failover.Refusal{Rule: "site",
-			Message: fmt.Sprintf("this site is %s", c.Site.State), Remedy: "wait for the end of the site switch"}))
+			Message: fmt.Sprintf("the state of this site is %s", c.Site.State), Remedy: "wait for the end of the site switch"}))
 	case c.Primary.ManagedBy() != "":
 		checks = append(checks, assess.FailedCheck("plain replication", promotion.FailoverGuards(c)[0]))
 	case !c.Primary.Fresh():

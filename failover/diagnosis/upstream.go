@@ -121,6 +121,10 @@ func writesOfSite(c *assess.Cluster) (w failover.Writes, isDecided bool) {
 	}
 	w = impossible(fmt.Sprintf("This site stays closed until site %s confirms that it is a standby, because %s.",
 		c.Upstream.Site, site.Message), advice.Wait.Now())
+	if other != nil && c.Primary.Fresh() && site.Operation != "" && !c.AheadOfPrimary(other.Executed).Empty() {
+		return impossible(fmt.Sprintf("The site switch was withdrawn, but site %s has already accepted writes.",
+			c.Upstream.Site), advice.Fix.Now().Saying("run `remora site takeover %s` at that site", c.Snapshot.Cluster)), true
+	}
 	if other == nil || other.State == failover.SiteAsking {
 		w.Actions = []advice.Action{advice.Fix.Now().Saying("restore the connection to the fleet of site %s%s",
 			c.Upstream.Site, phrase.Colon(c.Upstream.ReportError)), advice.TakeOverSite.Now()}

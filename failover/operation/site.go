@@ -54,7 +54,7 @@ func refuseSiteSwitch(c *assess.Cluster, op *failover.Operation) *failover.Refus
 	switch {
 	case c.Site.State != failover.SiteActive:
 		return refuse("site", "", "run the switch at the active site. If that is lost, see `remora site takeover`",
-			"this site is %s", c.Site.State)
+			"the state of this site is %s", c.Site.State)
 	case op.Holds:
 		return refuse("request", "", "omit --hold", "a switch between two fleets always holds writes")
 	case other == nil:
@@ -96,7 +96,7 @@ func RefuseActivation(c *assess.Cluster) *failover.Refusal {
 	x, behind := c.Primary.UpstreamChannel(), c.Upstream.Behind
 	switch {
 	case c.Site.State != failover.SiteStandby:
-		return refuse("site", "", remedy, "this site is %s", c.Site.State)
+		return refuse("site", "", remedy, "the state of this site is %s", c.Site.State)
 	case !c.Primary.Fresh() || x == nil || !x.Runs():
 		return refuse("stopped", c.PrimaryAddr, remedy, "%s does not replicate from the upstream", c.PrimaryAddr)
 	case x.Filters != "":
@@ -143,7 +143,7 @@ func planTakeover(c *assess.Cluster, op *failover.Operation, site *failover.Site
 		return refuse("primary", c.PrimaryAddr, "check `remora status`", "%s is unavailable, or is being changed",
 			c.PrimaryAddr)
 	case isAlive && !site.State.MayWrite() && !isForced:
-		return refuse("alive", "", "run `remora site switch`, which loses nothing. Or add --force",
+		return refuse("site", "", "run `remora site switch`, which loses nothing. Or add --force",
 			"the other site still accepts writes")
 	}
 	op.Warnings = append(describeTakeoverLoss(c), "If the other site is only cut off, it accepts writes until it "+
@@ -167,7 +167,7 @@ func describeTakeoverLoss(c *assess.Cluster) []string {
 	}
 	text := "It is unknown how far this site is behind, so any of the other site's writes may be lost."
 	if behind := c.Upstream.Behind; behind != nil {
-		text = fmt.Sprintf("The other site's writes of the last %s may be lost.", phrase.Duration(behind.D()))
+		text = fmt.Sprintf("The other site's writes of the last %s may be lost.", phrase.Duration(behind.D().Truncate(time.Second)+2*time.Second)) // it is measured twice a second
 	}
 	has := c.Primary.Executed.Set()
 	if x := c.Primary.UpstreamChannel(); x != nil && x.SQL == topology.ThreadYes {
@@ -210,6 +210,7 @@ func (t *turn) ofSite() Action {
 		t.op.Kind == failover.SiteTakeover && site.State == failover.SiteStandby:
 		return t.endOfSite(site.Message)
 	case len(standby.ProxiesBehind(t.Cluster)) > 0:
+		return Action{Activity: "waiting for the proxies"}
 	case site.State == failover.SiteActive, isFollowing && (leaves || t.op.Kind == failover.SiteRejoin):
 		t.task.Phase, t.task.Since = failover.PhaseDone, t.now
 		t.op.State, t.op.IsCancelling, t.op.Message, t.op.Remedy = failover.OperationSucceeded, false, "", ""

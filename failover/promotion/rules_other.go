@@ -77,6 +77,11 @@ var otherRules = []Rule{
 		Remedy:  "stop any other failover tool, then run `remora manage CLUSTER`",
 	},
 	{
+		Name: "site", Title: "The state of a site does not allow this",
+		Meaning: "The command needs another state of this site, or of the other one.",
+		Remedy: "run `remora status` at both sites, and see docs/how-to/standby.md",
+	},
+	{
 		Name: "open_intent", Title: "A recovery is already running",
 		Meaning: "A recovery is already running in this cluster.",
 		Remedy:  "wait for the running recovery to finish",

@@ -41,7 +41,7 @@ func refuseWritable(c *assess.Cluster) *failover.Refusal {
 	case c.Intent != nil:
 		return no("open_intent", "wait for the running recovery to finish", "%s %s is running", c.Intent.Kind, c.Intent.ID)
 	case c.IsSiteClosed() || c.Site.State == failover.SiteStandby:
-		return no("site", "see `remora site --help`", "this site is %s", c.Site.State)
+		return no("site", "see `remora site --help`", "the state of this site is %s", c.Site.State)
 	case c.PrimaryAddr == "" || c.Snapshot.Route.Mode != topology.Open:
 		return no("route", seeStatus, "the proxies have no primary to send writes to")
 	case !c.Primary.Fresh():

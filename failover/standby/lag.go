@@ -7,7 +7,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/topology"
 )
 
 // mostSamples limits the readings that a [Lag] keeps. Beyond that, it drops every second one.
@@ -22,7 +21,7 @@ type Lag struct {
 }
 
 // Note adds the current readings, and returns the lag; nil if it is unknown. If the source cannot
-// be read and sends nothing, the lag grows.
+// be read, the lag grows.
 func (l *Lag) Note(c *assess.Cluster) *policy.Duration {
 	if !c.FollowsUpstream() || !c.Primary.WasRead() {
 		*l = Lag{}
@@ -43,16 +42,14 @@ func (l *Lag) Note(c *assess.Cluster) *policy.Duration {
 		n := 0
 		l.pending = slices.DeleteFunc(l.pending, func(failover.UpstreamReading) bool { n++; return n%2 == 0 })
 	}
-	lag, x := c.Primary.UpstreamLag(), c.Primary.UpstreamChannel()
-	switch isCut := source == nil && (x == nil || x.IO != topology.ThreadYes); {
-	case isCut && l.lastAt.IsZero():
+	var lag time.Duration
+	switch {
+	case l.lastAt.IsZero():
 		return nil
-	case len(l.pending) > 0 && (source != nil || isCut):
-		lag = max(lag, c.Primary.ReadAt.Sub(l.pending[0].At))
-	case isCut:
+	case len(l.pending) > 0: // its own figure covers the time before the first reading
+		lag = max(c.Primary.UpstreamLag(), c.Primary.ReadAt.Sub(l.pending[0].At))
+	case source == nil:
 		lag = c.Snapshot.TakenAt.Sub(l.lastAt)
-	case source != nil:
-		lag = 0
 	}
 	return new(policy.Duration(lag))
 }

@@ -179,7 +179,8 @@ func (t *turn) whyGiveUp() string {
 	return ""
 }
 
-// ProxiesBehind names the proxies that may still have the route from before the present state.
+// ProxiesBehind names the proxies that may still have the route from before the last change of the
+// site.
 func ProxiesBehind(c *assess.Cluster) (nodes []string) {
 	for _, p := range c.Snapshot.Proxies {
 		if !p.Satisfies(c.Site.Epoch) && !p.IsSilentAgent() {
@@ -225,6 +226,9 @@ func (t *turn) withdrawn() {
 	if t.other == nil || t.other.State != failover.SiteStandby || t.other.Generation < t.Site.Generation ||
 		!t.other.IsClosed || t.Intent != nil {
 		return
+	}
+	if t.Site.Operation != "" && (!t.Primary.Fresh() || !t.AheadOfPrimary(t.other.Executed).Empty()) {
+		return // the other site has opened, and has forgotten that in a restore
 	}
 	// If the site has only asked, the usual rules decide whether its primary becomes writable.
 	t.next.State, t.next.Final = failover.SiteActive, gtid.Set{}

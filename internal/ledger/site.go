@@ -41,6 +41,7 @@ func (s *State) setSite(c *Cluster, e entry, site failover.Site) Result {
 	c.Site = &site
 	if !reflect.DeepEqual(site.Shape(c.Route), c.Route) && (c.Intent == nil || c.Routed()) {
 		c.setRoute(c.Route.Writer, c.Route.Readers, nil, e)
+		site.Epoch = c.Route.Epoch
 	}
 	if !old.Reverting.Empty() && site.Reverting.Empty() { // no replica will ever have what they have acknowledged
 		for _, a := range c.Instances {
@@ -50,7 +51,7 @@ func (s *State) setSite(c *Cluster, e entry, site failover.Site) Result {
 	if !isNew {
 		return Result{}
 	}
-	site.Since, site.Epoch = e.at, c.Route.Epoch
+	site.Since = e.at
 	x := changed(event.SiteChanged, c.Name, "", e.by, "The site is %s in generation %d%s.", site.State, site.Generation,
 		phrase.Colon(site.Message))
 	x.Details = map[string]string{"state": string(site.State), "generation": strconv.FormatUint(site.Generation, 10)}

@@ -188,7 +188,11 @@ func (a *actor) becomeTop(ctx context.Context, r *dialect.Reading, step failover
 	if err := a.restoreSettings(ctx, semiSync); err != nil {
 		return err
 	}
-	return a.setUpstream(ctx, r, a.upstream.Standby)
+	if err := a.setUpstream(ctx, r, a.upstream.Standby); err != nil {
+		return err
+	}
+	_, err = a.read(ctx)
+	return err
 }
 
 func (a *actor) followUpstream(ctx context.Context, step failover.Step) error {

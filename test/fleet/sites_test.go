@@ -2,10 +2,12 @@ package fleet_test
 
 import (
 	"context"
+	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -277,7 +279,7 @@ func (s *sites) takeOver() {
 	s.await(s.other(old), "the loss of the other site", func(c *api.ClusterStatus) bool {
 		return c.Writes.Possible == failover.WritesUnknown
 	})
-	s.run(s.other(old), "status").want(t, 7, "remora site takeover main")
+	s.run(s.other(old), "status").want(t, 2, "remora site takeover main")
 	s.run(s.other(old), "site", "takeover", fleet.Cluster).want(t, 3, "may be lost", "--yes")
 	s.run(s.other(old), "site", "takeover", fleet.Cluster, "--yes").want(t, 0, "succeeded")
 	_, err := s.load.AwaitWrites(s.ctx, time.Now())
@@ -327,7 +329,7 @@ func (s *sites) restartAlone() {
 	s.await(f, "the question", func(c *api.ClusterStatus) bool {
 		return c.Site.State == failover.SiteAsking && len(c.Writes.Actions) > 1
 	})
-	s.run(f, "status").want(t, 7, "stays closed", "remora site takeover main")
+	s.run(f, "status").want(t, 2, "stays closed", "remora site takeover main")
 	if closed, err := primary.Closed(s.ctx); !closed || err != nil {
 		t.Errorf("the primary is writable: %v", err)
 	}
@@ -455,4 +457,87 @@ func TestAnOutsideSourceSurvives(t *testing.T) {
 	follows()
 	load.Stop()
 	wantSameRows(t, ctx, outside.Primary(), f.DB.Servers)
+}
+
+// start57 starts a MySQL 5.7 that has only the accounts of applications and of replication.
+func start57(t *testing.T, ctx context.Context, l *lab.Lab, program string) (addr string, db *sql.DB) {
+	addr, err := l.Addr()
+	must(t, err)
+	data := filepath.Join(l.Dir(), "mysql57-data")
+	args := []string{"--no-defaults", "--user=root", "--datadir=" + data, "--innodb-log-file-size=4M"}
+	must(t, l.Exec(ctx, program, append(slices.Clone(args), "--initialize-insecure")...))
+	db, err = (*lab.Host)(nil).Connect(addr, lab.User{Name: "root"})
+	must(t, err)
+	t.Cleanup(func() { _ = db.Close() })
+	_, err = l.Process(ctx, lab.ProcessOptions{Name: "mysql57", Path: program, Args: append(args, "--server-id=57",
+		"--bind-address=127.0.0.1", "--port="+strings.TrimPrefix(addr, "127.0.0.1:"), "--socket="+data+"/socket",
+		"--log-bin=binlog", "--gtid-mode=ON", "--enforce-gtid-consistency=ON"),
+		Ready: func(ctx context.Context) (bool, string) {
+			err := db.PingContext(ctx)
+			return err == nil, fmt.Sprint(err)
+		}})
+	must(t, err)
+	statements := []string{"SET sql_log_bin=0"}
+	for _, u := range []lab.User{lab.AppUser, lab.ReplUser} {
+		statements = append(statements, fmt.Sprintf("GRANT %s TO %s IDENTIFIED BY '%s'", u.Grants[0], u.Name, u.Password))
+	}
+	conn, err := db.Conn(ctx)
+	must(t, err)
+	defer conn.Close()
+	for _, statement := range slices.Concat(statements, []string{"SET sql_log_bin=1"}, lab.CreateWrites) {
+		_, err := conn.ExecContext(ctx, statement)
+		must(t, err)
+	}
+	return addr, db
+}
+
+// TestAMigrationIntoAStandby follows docs/how-to/migrate.md. With REMORA_LONG=1 on MySQL, the upstream is 5.7.
+func TestAMigrationIntoAStandby(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	defer cancel()
+	l := lab.ForTest(t, lab.Options{Logf: t.Logf})
+	spec := standbyServers(lab.ServerOptions{SemiSync: true})
+	var addr string
+	var old *sql.DB
+	if os.Getenv("REMORA_LONG") != "" && lab.DefaultFlavor() == lab.MySQL {
+		program := func(series string) string {
+			path, err := exec.CommandContext(ctx, "../../scripts/mysql", series).Output()
+			must(t, err)
+			return strings.TrimSpace(string(path))
+		}
+		addr, old = start57(t, ctx, l, program("5.7"))
+		spec.Server.Program = program("8.0")
+	} else {
+		db, err := l.Topology(ctx, lab.Spec{Name: "old", Servers: 1})
+		must(t, err)
+		addr, old = db.Primary().Addr, db.Primary().DB()
+	}
+	f, err := fleet.Start(ctx, l, fleet.Options{Policy: sitePolicy, Topology: spec,
+		Upstream: fmt.Sprintf("{role: standby, addresses: [%q], forward_to: [%[1]q]}", addr)})
+	must(t, err)
+	s := &sites{t: t, ctx: ctx}
+	s.await(f, "a healthy standby", func(c *api.ClusterStatus) bool {
+		return c.State == failover.StateHealthy && c.Site.Source != "" && strings.Contains(c.Site.Message, "forwards")
+	})
+	load, err := f.Load(ctx, lab.LoadOptions{Writers: 3, Pace: 50 * time.Millisecond})
+	must(t, err)
+	began := time.Now()
+	s.run(f, "doctor")
+	s.run(f, "site", "switch", fleet.Cluster, "--hold", "--switch-timeout", "1s").want(t, 8, "until you make "+addr)
+	s.run(f, "site", "switch", fleet.Cluster, "--hold", "--switch-timeout", "8s", "--no-wait").want(t, 0)
+	eventually(t, ctx, "the hold", func() (bool, string) {
+		out := remora(t, ctx, f, "", "operation", "show")
+		return strings.Contains(out.stdout, "holding writes, and waiting until you"), out.stdout
+	})
+	_, err = old.ExecContext(ctx, "SET GLOBAL read_only=1")
+	must(t, err)
+	s.run(f, "operation", "show", "--wait").want(t, 0, "succeeded")
+	_, err = load.AwaitWrites(ctx, time.Now())
+	must(t, err)
+	load.Stop()
+	verdict, err := load.Verify(ctx, s.primary(f).DB())
+	if failures := load.Window(began, time.Now()).Failures; err != nil || len(verdict.Lost)+len(failures) > 0 {
+		t.Errorf("%v; errors: %v; %v", verdict, failures, err)
+	}
+	wantSameRows(t, ctx, s.primary(f), f.DB.Servers)
 }

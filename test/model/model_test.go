@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// options are the switches of protocol.pml.
+// options are the switches of protocol.pml and sites.pml.
 var options = []string{
 	"SEMI",       // durability: semi_sync instead of async
 	"SWITCHOVER", // a switchover instead of a failover
@@ -42,6 +42,17 @@ var options = []string{
 	"NO_CLOSE",    // switch over while the old primary is writable
 	"NO_COMPARE",  // complete a switchover because the new primary is writable, whatever it has
 	"NO_LOCK",     // read a server without ending the session of the deposed leader
+
+	// sites.pml. Its first number is the highest generation.
+	"SITES",
+	"RESTORE", // a ledger is restored from an older backup
+	"COLD", // all sidecars and the primary of a site restart
+	"TAKEOVER", // a person takes over, although the other site may be alive
+	"TIMEOUT", // mistake: undo a seal after a timeout
+	"NO_FINAL", // mistake: open without the sealed history
+	"NO_ASK", // mistake: trust a restored ledger
+	"NO_DECLINE", // mistake: open because the other site is a standby now
+	"NO_RECHECK", // mistake: undo a seal although the other site has more transactions
 
 	"REACH", // report when the new primary confirms a write, to show that the protocol can finish
 }
@@ -106,15 +117,21 @@ var configurations = []configuration{
 	{3, "SEMI HUNG BATCH NO_LOCK", loss, false},
 	{3, "SWITCHOVER AGENT NO_CLOSE", loss, true},
 	{2, "SWITCHOVER AGENT LATE NO_COMPARE", loss, true},
+
+	{2, "SITES RESTORE COLD", holds, false},
+	{4, "SITES RESTORE COLD", holds, true},
+	{1, "SITES REACH", finishes, true},
+	{1, "SITES TAKEOVER", twoWriters, true},
+	{1, "SITES TIMEOUT", twoWriters, false},
+	{1, "SITES NO_FINAL", loss, true},
+	{1, "SITES RESTORE NO_ASK", twoWriters, true},
+	{1, "SITES RESTORE NO_DECLINE", twoWriters, true},
+	{1, "SITES RESTORE NO_RECHECK", loss, true},
 }
 
 func TestModel(t *testing.T) {
 	if _, err := exec.LookPath("spin"); testing.Short() || err != nil && os.Getenv("REMORA_LAB") != "required" {
 		t.Skip("needs spin and gcc; `make model` installs them")
-	}
-	model, err := os.ReadFile("protocol.pml")
-	if err != nil {
-		t.Fatal(err)
 	}
 	for _, c := range configurations {
 		if c.isLarge && os.Getenv("REMORA_MODEL") != "all" {
@@ -122,6 +139,10 @@ func TestModel(t *testing.T) {
 		}
 		t.Run(strconv.Itoa(c.servers)+" "+c.options, func(t *testing.T) {
 			s := search{t, t.TempDir(), c}
+			model, err := os.ReadFile(map[bool]string{true: "sites.pml", false: "protocol.pml"}[strings.Contains(c.options, "SITES")])
+			if err != nil {
+				t.Fatal(err)
+			}
 			if err := os.WriteFile(filepath.Join(s.dir, "protocol.pml"), model, 0o600); err != nil {
 				t.Fatal(err)
 			}
@@ -177,7 +198,7 @@ func (s search) result() (result, states string) {
 	out := s.run("./pan", "-m1000000", "-w26", "-n")
 	states, _, _ = strings.Cut(stored.FindString(out), " ")
 	switch found := violation.FindString(out); {
-	case strings.Contains(found, "new_confirmed"):
+	case strings.Contains(found, "new_confirmed"), strings.Contains(found, "writable[(1-s)]"):
 		return twoWriters, states
 	case strings.Contains(found, "has["):
 		return loss, states

@@ -9,7 +9,7 @@ import { clusterLink, recoveryLink } from './router';
 import type { Availability as Answer, ClusterStatus as Cluster } from './types';
 import { Command, Facts, Name, Since, Status, type Tone, marked, prose } from './ui';
 
-const tones: Record<string, Tone> = { yes: 'ok', partly: 'bad', no: 'bad', unknown: 'unknown' };
+const tones: Record<string, Tone> = { yes: 'ok', standby: 'ok', partly: 'bad', no: 'bad', unknown: 'unknown' };
 
 export const toneOf = (answer: Answer): Tone => tones[answer.possible] ?? 'unknown';
 
@@ -87,7 +87,7 @@ export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief =
 /** Who has to act. */
 function WhoActs({ answer, brief }: { answer: Answer; brief: boolean }): JSX.Element | null {
   const { activity: doing, actions, possible } = answer;
-  if (!doing && !actions?.length) return possible === 'yes' ? <span>Nobody has to act.</span> : null;
+  if (!doing && !actions?.length) return tones[possible] === 'ok' ? <span>Nobody has to act.</span> : null;
   return (
     <>
       {doing && <span class="act">Remora: {prose(doing)} </span>}

@@ -60,7 +60,7 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
     <>
       <Section
         id="map"
-        title="Where writes go"
+        title={cluster.site?.state === 'standby' ? 'Replication at this site' : 'Where writes go'}
         head={
           <>
             <span class="muted">
@@ -114,6 +114,11 @@ function Content({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element 
           </>
         }>
         {!cluster.recovery && !paused && !observed && <Readiness cluster={cluster} />}
+        {cluster.site && (
+          <p id="site">
+            <b>This site:</b> {cluster.site.message}.
+          </p>
+        )}
         <Durability cluster={cluster} />
         <Notices cluster={cluster} />
         <ClusterMap cluster={cluster} act={act} />

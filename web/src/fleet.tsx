@@ -14,7 +14,7 @@ import type { RemoraEvent, ClusterRow as Row } from './types';
 import { Name, Section, marked } from './ui';
 
 const isProblem = (row: Row): boolean =>
-  row.availability.possible !== 'yes' ||
+  !['yes', 'standby'].includes(row.availability.possible) ||
   !!row.activity ||
   ((row.findings?.count ?? 0) > 0 && row.findings!.priority < 5);
 

@@ -63,7 +63,7 @@ function useLive<T>(path: string, apply: (old: T | undefined, event: StreamEvent
   return live;
 }
 
-const severity: Record<string, number> = { no: 0, partly: 1, unknown: 2, yes: 3 };
+const severity: Record<string, number> = { no: 0, partly: 1, unknown: 2, yes: 3, standby: 3 };
 
 /** Most severe first, then by name: the order of the API, which sends only changed rows. */
 export function compareRows(a: Row, b: Row): number {

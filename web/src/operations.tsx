@@ -12,6 +12,7 @@ const tones: Record<string, Tone> = { running: 'info', scheduled: 'info', paused
 function title({ kind, instance, series }: Operation): string {
   if (kind === 'rolling_restart') return series ? `Rolling upgrade to ${series}` : 'Rolling restart';
   if (kind === 'switchover') return 'Scheduled switchover';
+  if (kind?.startsWith('site_')) return capital(kind.replace('_', ' '));
   return `${kind === 'add' ? 'Addition' : capital(kind ?? '')} of ${instance}`;
 }
 
@@ -38,7 +39,7 @@ function OperationCard({ operation }: { operation: Operation }): JSX.Element {
   const { id = '', cluster, state, message, remedy, progress, start_at } = operation;
   const [action, setAction] = useState<Action>();
   const actions: Action[] =
-    state === 'expired' ? ['cancel'] : [state === 'paused' || state === 'failed' ? 'resume' : 'pause', 'cancel'];
+    state === 'expired' || operation.kind?.startsWith('site_') ? ['cancel'] : [state === 'paused' || state === 'failed' ? 'resume' : 'pause', 'cancel'];
   const left = seconds(progress?.remaining);
   return (
     <div class="operation">
