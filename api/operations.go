@@ -53,7 +53,8 @@ func (c *Client) ControlOperation(ctx context.Context, cluster, id string, r Con
 	return op, c.Do(ctx, http.MethodPost, clusterPath(cluster, "operations/"+url.PathEscape(id)+"/control"), r, &op)
 }
 
-// ExchangeSiteReport sends the report of one site to the fleet of the other, and returns its report.
+// ExchangeSiteReport sends the report of one site to the fleet of the other, and returns its
+// report.
 func (c *Client) ExchangeSiteReport(ctx context.Context, cluster string, r failover.SiteReport) (
 	reply failover.SiteReport, err error) {
 	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "site-report"), r, &reply)

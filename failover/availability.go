@@ -186,7 +186,7 @@ const (
 	WritesPartly     Possible = "partly" // through some proxies only
 	WritesImpossible Possible = "no"
 	WritesUnknown    Possible = "unknown"
-	WritesElsewhere Possible = "standby" // the proxies forward or refuse writes, as configured
+	WritesElsewhere  Possible = "standby" // the proxies forward or refuse writes, as configured
 )
 
 // IsNormal says that writes go where they should.

@@ -286,7 +286,8 @@ func (l Operations) Conflict(o *Operation) *Operation {
 	}
 	t := cmp.Or(o.Current(), &Task{})
 	for n := range l {
-		if x := &l[n]; x.ID != o.ID && x.Kind != SiteTakeover && (x.IsOpen() && o.Repeats(x) || x.Uses(o.Instance) || x.Uses(t.Instance) ||
+		if x := &l[n]; x.ID != o.ID && x.Kind != SiteTakeover && (x.IsOpen() && o.Repeats(x) || x.Uses(o.Instance) ||
+			x.Uses(t.Instance) ||
 			t.Phase == PhaseCopying && x.Uses(t.Donor)) {
 			return x
 		}

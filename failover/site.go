@@ -44,6 +44,8 @@ type Site struct {
 	State SiteState `json:"state,omitempty"`
 	// Generation increases with each seal and each takeover. The site with the higher one wins.
 	Generation uint64 `json:"generation,omitempty"`
+	// Declined is the last generation whose withdrawal this standby has recorded.
+	Declined uint64 `json:"declined,omitempty"`
 	// Since is when the state began, and Epoch is that of the last route that the site has caused.
 	Since time.Time `json:"since,omitzero"`
 	Epoch uint64    `json:"epoch,omitempty"`
@@ -103,6 +105,8 @@ type SiteReport struct {
 	State SiteState `json:"state"`
 	// Generation increases with each seal and each takeover.
 	Generation uint64 `json:"generation"`
+	// Declined is the last generation whose withdrawal the standby has recorded.
+	Declined uint64 `json:"declined,omitempty"`
 	// IsTakeover says that a person has begun this generation without a seal.
 	IsTakeover bool `json:"is_takeover,omitempty"`
 	// Primary is the primary, or the top server of a standby.

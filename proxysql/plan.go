@@ -13,7 +13,7 @@ type plan struct {
 	memory  []change // necessary changes in memory
 	runtime []change // differences in runtime
 	limit   bool     // max_num_online_servers must be set in memory
-	online int // the wanted max_num_online_servers
+	online  int      // the wanted max_num_online_servers
 	publish bool     // LOAD is necessary
 }
 

@@ -143,8 +143,8 @@ func (gs guards) release(table string, columns []string) statement {
 	return statement{"release hostgroups", "DELETE FROM " + table + " WHERE " + names(columns, gs.held(false))}
 }
 
-// limitWriters stops all traffic to writer hostgroups that have too many ONLINE servers. A hostgroup
-// with attributes ignores the global variables, so a new row starts with their values.
+// limitWriters stops all traffic to writer hostgroups that have too many ONLINE servers. A
+// hostgroup with attributes ignores the global variables, so a new row starts with their values.
 func (gs guards) limitWriters(missing bool, online int) statement {
 	if !missing {
 		return statement{"limit writers", fmt.Sprintf(

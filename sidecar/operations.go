@@ -44,7 +44,8 @@ func validateOperation(r *api.OperationRequest) error {
 	case failover.SiteTakeover, failover.SiteRejoin:
 		used.Instance = ""
 	}
-	switch isOfCluster := r.Kind == failover.RollingRestart || r.Kind == failover.ScheduledSwitchover || r.Kind.IsOfSite(); {
+	switch isOfCluster := r.Kind == failover.RollingRestart || r.Kind == failover.ScheduledSwitchover ||
+		r.Kind.IsOfSite(); {
 	case used != r.Order || r.Login != nil && r.Kind != failover.AddServer:
 		return fmt.Errorf("the request has a field that does not apply to the operation %q", r.Kind)
 	case r.ID == "" && !r.DryRun:

@@ -56,7 +56,7 @@ const (
 	InstanceChanged    Kind = "instance_changed"  // its tags or its promotion rule
 	ReplicaChanged     Kind = "replica_changed"   // a move has ended
 	OperationChanged   Kind = "operation_changed" // its state, or it has finished a server
-	SiteChanged Kind = "site_changed" // its state in a site switch or a takeover
+	SiteChanged        Kind = "site_changed"      // its state in a site switch or a takeover
 	Rejoin             Kind = "rejoin"
 	PrimaryWritable    Kind = "primary_writable" // by an operator
 	NodeRegistered     Kind = "node_registered"

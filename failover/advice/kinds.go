@@ -48,7 +48,7 @@ const (
 	RestoreBackup    Kind = "restore_backup"
 	OpenByHand       Kind = "open_by_hand"
 	AttachByHand     Kind = "attach_by_hand"
-	TakeOverSite Kind = "take_over_site"
+	TakeOverSite     Kind = "take_over_site"
 	PromoteByHand    Kind = "promote_by_hand"
 	ChoosePrimary    Kind = "choose_primary"
 	ExcludeServer    Kind = "exclude_server"

@@ -207,10 +207,14 @@ func (c *Cluster) AheadOfUpstream() gtid.Set {
 	})
 }
 
-// AheadOfPrimary returns the transactions of a set that the primary lacks, except those with its
-// origin: a standby may have received these after the last reading of the primary.
-func (c *Cluster) AheadOfPrimary(set gtid.Set) gtid.Set {
-	return dropOrigin(set.SubtractLinear(c.Primary.state.Executed), c.Primary.state)
+// OnlyAtOtherSite returns the transactions that the other site reports and the primary lacks. Those
+// that the primary has written do not count, because the report may be newer than its reading.
+func (c *Cluster) OnlyAtOtherSite() gtid.Set {
+	other := c.OtherSite()
+	if other == nil || !c.Primary.WasRead() {
+		return gtid.Set{}
+	}
+	return dropOrigin(other.Executed.SubtractLinear(c.Primary.state.Executed), c.Primary.state)
 }
 
 // sharedDomain returns the last transactions that a writable MariaDB primary has written in the

@@ -147,7 +147,8 @@ func RefusePause(c *assess.Cluster) *failover.Refusal {
 		return &failover.Refusal{Rule: "open_intent", Message: fmt.Sprintf("%s %s is running", in.Kind, in.ID),
 			Remedy: "wait for its end"}
 	}
-	for _, x := range slices.Concat(primaryChecks(c), c.ForeignSources(), diagnosis.PrivilegedSessions(c), proxyChecks(c)) {
+	for _, x := range slices.Concat(primaryChecks(c), c.ForeignSources(), diagnosis.PrivilegedSessions(c),
+		proxyChecks(c)) {
 		if !x.OK {
 			x.Refusal.Remedy = "correct this; see `remora status`"
 			return &x.Refusal

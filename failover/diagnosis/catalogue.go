@@ -84,7 +84,8 @@ func Catalogue() []Problem { return slices.Clone(catalogue) }
 
 var catalogue = slices.Concat(primaryProblems, heartbeatProblems, replicationProblems,
 	semiSyncProblems, intermediateProblems, writerProblems, identityProblems, replicaProblems, rejoinProblems,
-	routingProblems, clientProblems, publicationProblems, structureProblems, outsideProblems, upstreamProblems, pauseProblems)
+	routingProblems, clientProblems, publicationProblems, structureProblems, outsideProblems, upstreamProblems,
+	pauseProblems)
 
 // Explain finds a problem of the catalogue by its code.
 func Explain(code failover.Code) (Problem, bool) {

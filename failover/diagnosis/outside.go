@@ -27,7 +27,7 @@ var outsideProblems = []Problem{
 		Code: "PrimaryHasOutsideSource", Priority: Advice, Title: "Primary SUBJECT replicates from a server outside the " +
 			"cluster",
 		Meaning: "The primary replicates from a server outside the cluster. A failover would stop that replication.",
-		Remedy:  "Describe that source under `upstream` in the configuration of the cluster. Remora then carries the " +
+		Remedy: "Describe that source under `upstream` in the configuration of the cluster. Remora then carries the " +
 			"channel to each new primary. See docs/how-to/standby.md#an-outside-source.",
 		match: func(c *assess.Cluster) []hit {
 			sources := c.OutsideSources()

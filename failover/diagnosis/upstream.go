@@ -81,6 +81,10 @@ var upstreamProblems = []Problem{
 			case c.Upstream.Site == "":
 			case other == nil && c.Upstream.ReportError != "":
 				return []hit{hitf("", "site %s does not answer: %s", c.Upstream.Site, c.Upstream.ReportError)}
+			case other != nil && other.State == failover.SiteStandby && c.Site.State == failover.SiteActive &&
+				!c.OnlyAtOtherSite().Empty():
+				return []hit{hitf("", "site %s has transactions that this one lacks: %s", c.Upstream.Site,
+					assess.ClipSet(c.OnlyAtOtherSite()))}
 			case other != nil && other.Obstacle != "" && c.Site.State == failover.SiteActive:
 				return []hit{hitf("", "site %s could not take the writes: %s", c.Upstream.Site, other.Obstacle)}
 			}
@@ -121,9 +125,10 @@ func writesOfSite(c *assess.Cluster) (w failover.Writes, isDecided bool) {
 	}
 	w = impossible(fmt.Sprintf("This site stays closed until site %s confirms that it is a standby, because %s.",
 		c.Upstream.Site, site.Message), advice.Wait.Now())
-	if other != nil && c.Primary.Fresh() && site.Operation != "" && !c.AheadOfPrimary(other.Executed).Empty() {
-		return impossible(fmt.Sprintf("The site switch was withdrawn, but site %s has already accepted writes.",
-			c.Upstream.Site), advice.Fix.Now().Saying("run `remora site takeover %s` at that site", c.Snapshot.Cluster)), true
+	if extra := c.OnlyAtOtherSite(); !extra.Empty() {
+		return impossible(fmt.Sprintf("This site stays closed, because site %s has transactions that it lacks: %s.",
+			c.Upstream.Site, assess.ClipSet(extra)), advice.Fix.Now().Saying("run `remora site takeover %s` at that site, "+
+			"unless these transactions do not matter", c.Snapshot.Cluster), advice.TakeOverSite.Now()), true
 	}
 	if other == nil || other.State == failover.SiteAsking {
 		w.Actions = []advice.Action{advice.Fix.Now().Saying("restore the connection to the fleet of site %s%s",

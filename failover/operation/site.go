@@ -72,7 +72,7 @@ func refuseSiteSwitch(c *assess.Cluster, op *failover.Operation) *failover.Refus
 	if no := cmp.Or(c.RefuseInactive(), refuseUnlisted(c), decision.RefusePause(c)); no != nil {
 		return no
 	}
-	if extra := c.AheadOfPrimary(other.Executed); !extra.Empty() {
+	if extra := c.OnlyAtOtherSite(); !extra.Empty() {
 		return refuse("errant", other.Primary, "see docs/how-to/standby.md#transactions-of-the-standby",
 			"%s has transactions that primary %s lacks: %s", other.Primary, c.PrimaryAddr, assess.ClipSet(extra))
 	}
@@ -83,7 +83,8 @@ func refuseSiteSwitch(c *assess.Cluster, op *failover.Operation) *failover.Refus
 // fleet could set the primary of that site read-only.
 func refuseUnlisted(c *assess.Cluster) *failover.Refusal {
 	other := cmp.Or(c.OtherSite(), &failover.SiteReport{})
-	if unlisted := xslices.Filter(other.Servers, func(a topology.Addr) bool { return !c.Upstream.Has(a) }); len(unlisted) > 0 {
+	if unlisted := xslices.Filter(other.Servers,
+		func(a topology.Addr) bool { return !c.Upstream.Has(a) }); len(unlisted) > 0 {
 		return refuse("site", "", "add them, and run `remora config apply`",
 			"upstream.addresses lacks these servers of the other site: %s", topology.JoinAddrs(unlisted))
 	}
@@ -157,6 +158,7 @@ func planTakeover(c *assess.Cluster, op *failover.Operation, site *failover.Site
 	}
 	site.State, site.Message = failover.SiteOpening, cmp.Or(op.By, "an operator")+" has started a takeover"
 	site.IsTakeover, site.WasReplaced, site.Forward, site.Holds = true, false, nil, false
+	site.Witnesses = standby.Witnesses(c)
 	return nil
 }
 
@@ -167,7 +169,8 @@ func describeTakeoverLoss(c *assess.Cluster) []string {
 	}
 	text := "It is unknown how far this site is behind, so any of the other site's writes may be lost."
 	if behind := c.Upstream.Behind; behind != nil {
-		text = fmt.Sprintf("The other site's writes of the last %s may be lost.", phrase.Duration(behind.D().Truncate(time.Second)+2*time.Second)) // it is measured twice a second
+		text = fmt.Sprintf("The other site's writes of the last %s may be lost.",
+			phrase.Duration(behind.D().Truncate(time.Second)+2*time.Second)) // it is measured twice a second
 	}
 	has := c.Primary.Executed.Set()
 	if x := c.Primary.UpstreamChannel(); x != nil && x.SQL == topology.ThreadYes {

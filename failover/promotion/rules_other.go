@@ -79,7 +79,7 @@ var otherRules = []Rule{
 	{
 		Name: "site", Title: "The state of a site does not allow this",
 		Meaning: "The command needs another state of this site, or of the other one.",
-		Remedy: "run `remora status` at both sites, and see docs/how-to/standby.md",
+		Remedy:  "run `remora status` at both sites, and see docs/how-to/standby.md",
 	},
 	{
 		Name: "open_intent", Title: "A recovery is already running",

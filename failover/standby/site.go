@@ -98,8 +98,8 @@ func (t *turn) yield() {
 	t.forward()
 }
 
-// witnesses identifies the sidecar processes that are running.
-func witnesses(c *assess.Cluster) (list []string) {
+// Witnesses identifies the sidecar processes that are running.
+func Witnesses(c *assess.Cluster) (list []string) {
 	for _, s := range c.Snapshot.Sidecars {
 		if !s.Started.IsZero() {
 			list = append(list, fmt.Sprint(s.Node, " ", s.Started.UnixMilli()))
@@ -112,15 +112,15 @@ func witnesses(c *assess.Cluster) (list []string) {
 // a takeover. The leader must change nothing until [Next] has decided about that.
 func IsUnwitnessed(c *assess.Cluster) bool {
 	return c.Upstream.Site != "" && !c.Observed && c.Site.State.MayWrite() && len(c.Site.Witnesses) > 0 &&
-		!slices.ContainsFunc(witnesses(c), func(w string) bool { return slices.Contains(c.Site.Witnesses, w) })
+		!slices.ContainsFunc(Witnesses(c), func(w string) bool { return slices.Contains(c.Site.Witnesses, w) })
 }
 
 // afterRestart keeps a site open whose primary has accepted writes all the time.
 func (t *turn) afterRestart() {
 	switch {
-	case 2*len(witnesses(t.Cluster)) <= len(t.Snapshot.Observers), t.Reach(t.PrimaryAddr) == topology.Unclear:
+	case 2*len(Witnesses(t.Cluster)) <= len(t.Snapshot.Observers), t.Reach(t.PrimaryAddr) == topology.Unclear:
 	case t.Primary.IsOpen() && !t.Primary.Restarted:
-		t.next.Witnesses = witnesses(t.Cluster)
+		t.next.Witnesses = Witnesses(t.Cluster)
 	default:
 		t.enter(failover.SiteAsking, "all sidecars have restarted, and the primary has not stayed writable")
 		t.next.Operation, t.next.Forward = "", nil
@@ -128,7 +128,7 @@ func (t *turn) afterRestart() {
 }
 
 func (t *turn) noteWitnesses() {
-	now := witnesses(t.Cluster)
+	now := Witnesses(t.Cluster)
 	isNew := func(w string) bool { return !slices.Contains(t.next.Witnesses, w) }
 	if t.Upstream.Site != "" && t.next.State.MayWrite() && slices.ContainsFunc(now, isNew) {
 		t.next.Witnesses = now
@@ -199,6 +199,7 @@ func (t *turn) pausing() {
 	case len(ProxiesBehind(t.Cluster)) == 0 && t.Primary.IsOpen():
 		t.enter(failover.SiteSealing, "the proxies hold writes")
 		t.next.Generation, t.next.IsTakeover, t.next.Events = t.Site.Generation+1, false, t.Primary.Events
+		t.next.Forward = nil // after a withdrawal, the other site still forwards
 	}
 }
 
@@ -220,15 +221,15 @@ func (t *turn) sealed() {
 	}
 }
 
-// withdrawn waits until the other site has recorded the generation as a standby. It can then no
+// withdrawn waits until the other site has recorded the withdrawal as a standby. It can then no
 // longer accept the seal. No timeout replaces that.
 func (t *turn) withdrawn() {
-	if t.other == nil || t.other.State != failover.SiteStandby || t.other.Generation < t.Site.Generation ||
+	if t.other == nil || t.other.State != failover.SiteStandby || t.other.Declined < t.Site.Generation ||
 		!t.other.IsClosed || t.Intent != nil {
 		return
 	}
-	if t.Site.Operation != "" && (!t.Primary.Fresh() || !t.AheadOfPrimary(t.other.Executed).Empty()) {
-		return // the other site has opened, and has forgotten that in a restore
+	if !t.Primary.Fresh() || !t.OnlyAtOtherSite().Empty() {
+		return // the other site has been open, which a restore or a restart has hidden
 	}
 	// If the site has only asked, the usual rules decide whether its primary becomes writable.
 	t.next.State, t.next.Final = failover.SiteActive, gtid.Set{}
@@ -286,6 +287,9 @@ func (t *turn) forward() {
 	if other != nil {
 		if other.State.MayWrite() || other.State == failover.SiteWithdrawn {
 			t.next.Generation = max(t.Site.Generation, other.Generation)
+		}
+		if other.State == failover.SiteWithdrawn {
+			t.next.Declined = other.Generation
 		}
 		forwards = forwards && other.State != failover.SiteStandby || other.IsOpen && other.Generation == t.next.Generation
 	}
@@ -369,7 +373,7 @@ func Activity(c *assess.Cluster) string {
 func Report(c *assess.Cluster) failover.SiteReport {
 	s := c.Site
 	r := failover.SiteReport{Version: s.Version, State: s.State, Generation: s.Generation, IsTakeover: s.IsTakeover,
-		Primary: c.PrimaryAddr, Servers: assess.Addrs(c.Servers), IsClosed: c.Primary.IsClosed()}
+		Declined: s.Declined, Primary: c.PrimaryAddr, Servers: assess.Addrs(c.Servers), IsClosed: c.Primary.IsClosed()}
 	if s.State == failover.SiteSealed {
 		r.Executed, r.Events = s.Final, s.Events
 	} else if c.Primary.WasRead() {

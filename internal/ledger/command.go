@@ -68,7 +68,7 @@ type Command struct {
 	UpdateOperation *UpdateOperation `json:"update_operation,omitempty" action:"change the operation"`
 	EndManual       *EndManual       `json:"end_manual,omitempty" action:"record running replicas"`
 	SetProperties   *SetProperties   `json:"set_properties,omitempty" action:"change the properties"`
-	SetSite *SetSite `json:"set_site,omitempty" action:"change the state of the site"`
+	SetSite         *SetSite         `json:"set_site,omitempty" action:"change the state of the site"`
 	Upgrade         *Upgrade         `json:"upgrade,omitempty" action:"upgrade the fleet"`
 }
 

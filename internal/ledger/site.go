@@ -6,6 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 )
@@ -43,9 +44,9 @@ func (s *State) setSite(c *Cluster, e entry, site failover.Site) Result {
 		c.setRoute(c.Route.Writer, c.Route.Readers, nil, e)
 		site.Epoch = c.Route.Epoch
 	}
-	if !old.Reverting.Empty() && site.Reverting.Empty() { // no replica will ever have what they have acknowledged
+	if old.Reverting.Empty() != site.Reverting.Empty() { // no server keeps the transactions that these fields name
 		for _, a := range c.Instances {
-			c.Records = c.Records.With(a, func(r *failover.Record) { r.Acks = failover.Acks{} })
+			c.Records = c.Records.With(a, func(r *failover.Record) { r.Acks, r.Identity.History = failover.Acks{}, gtid.Set{} })
 		}
 	}
 	if !isNew {

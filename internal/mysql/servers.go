@@ -83,8 +83,8 @@ var acts = map[failover.Act]func(*actor, context.Context, failover.Step) error{
 	failover.Inject:         (*actor).inject,
 	failover.Clone:          (*actor).clone,
 	failover.FollowUpstream: (*actor).followUpstream,
-	failover.StopUpstream: (*actor).stopUpstream,
-	failover.LeaveUpstream: (*actor).leaveUpstream,
+	failover.StopUpstream:   (*actor).stopUpstream,
+	failover.LeaveUpstream:  (*actor).leaveUpstream,
 }
 
 // Do executes an act on a server. An act without a function in acts is ErrNotServerAct.
@@ -203,7 +203,7 @@ type actor struct {
 	blocksWrites bool // writes wait for the server, so it may end sessions
 	planned      bool // the act is part of a planned change, so commits may finish
 	limits       failover.Limits
-	upstream failover.UpstreamPlan
+	upstream     failover.UpstreamPlan
 	isIdle       bool                // no transaction was open when the proxies had paused
 	enableAcks   sqltext.Statement   // has to be executed if the server does not become read-only
 	restart      sqltext.Statement   // starts the replication that the act has stopped for a setting

@@ -379,7 +379,7 @@ func (e *Evidence) AnyShares() bool {
 // Report is what a sidecar last reported about itself.
 type Report struct {
 	LastHeartbeat time.Time
-	Started time.Time // of its process
+	Started       time.Time // of its process
 	// ID, PasswordDigest, Undefined and Index are those of its [peer.Heartbeat].
 	ID, PasswordDigest string
 	Undefined          int
@@ -404,9 +404,10 @@ func (e *Evidence) Node(name string) (n Report, ok bool) {
 		return n, false
 	}
 	return Report{
-		LastHeartbeat: r.heard, Started: r.started, Version: r.version, Trouble: r.trouble, Notices: r.notices, LoginFailures: r.logIns,
-		Shares:  r.shares != "",
-		Proxies: r.Proxies, Format: r.ledgerVersion, WithoutLeader: r.withoutLeader,
+		LastHeartbeat: r.heard, Started: r.started, Version: r.version, Trouble: r.trouble, Notices: r.notices,
+		LoginFailures: r.logIns,
+		Shares:        r.shares != "",
+		Proxies:       r.Proxies, Format: r.ledgerVersion, WithoutLeader: r.withoutLeader,
 		ID: r.id, PasswordDigest: r.passwordDigest, Undefined: r.undefined, Index: r.index,
 	}, true
 }

@@ -42,14 +42,14 @@ type Dependencies struct {
 // Adapters read and change the servers of one cluster.
 type Adapters struct {
 	Servers     Servers
-	Tester      Tester      // nil: no tests
-	Heartbeater Heartbeater // nil: nothing is measured
-	Rescuer     Rescuer     // nil: binary logs cannot be read
-	Locator     Locator     // nil if all servers have GTIDs
-	Examiner    Examiner    // nil: servers cannot be examined
-	Provisioner Provisioner // nil: no server can be added
-	Upstream UpstreamReader // nil: no cluster follows an upstream
-	Querier     Querier     // nil: the queries of policies do not run
+	Tester      Tester         // nil: no tests
+	Heartbeater Heartbeater    // nil: nothing is measured
+	Rescuer     Rescuer        // nil: binary logs cannot be read
+	Locator     Locator        // nil if all servers have GTIDs
+	Examiner    Examiner       // nil: servers cannot be examined
+	Provisioner Provisioner    // nil: no server can be added
+	Upstream    UpstreamReader // nil: no cluster follows an upstream
+	Querier     Querier        // nil: the queries of policies do not run
 }
 
 // Ports connect a leader with servers, proxies and other sidecars.

@@ -178,10 +178,11 @@ func separateConsumers(c *failover.Case, cl *ledger.Cluster, seeds []topology.Ad
 	})
 }
 
-// forgetConsumers removes the consumers that have disconnected from the ledger, and the servers of the
-// upstream that were discovered before it was configured.
+// forgetConsumers removes the consumers that have disconnected from the ledger, and the servers of
+// the upstream that were discovered before it was configured.
 func (s *discovery) forgetConsumers(ctx context.Context, c *assess.Cluster) {
-	for _, a := range append(diagnosis.DisconnectedConsumers(c), xslices.Filter(c.Snapshot.Route.Instances, c.Upstream.Has)...) {
+	for _, a := range append(diagnosis.DisconnectedConsumers(c), xslices.Filter(c.Snapshot.Route.Instances,
+		c.Upstream.Has)...) {
 		if _, err := s.proposer.Commit(ctx, ledger.Command{Forget: &ledger.Forget{Cluster: s.cluster, Addr: a}}); err != nil {
 			s.log.Debug("consumer not forgotten", "instance", a, "error", err)
 		}

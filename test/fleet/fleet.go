@@ -367,7 +367,8 @@ log: {level: %s}
     policy:
       %s
 %s`, i+1, dataDir, members, lab.RemoraUser.Name, lab.ReplUser.Name, f.keys, tls, f.Proxies[i].AdminAddr, lab.AdminUser.Name, f.LeaseFile(i), ttl, logLevel(), f.outside(i),
-		f.access(), opts.Config+mode, Cluster, f.DB.Servers[0].Addr, WriterHostgroup, ReaderHostgroup, upstream, policy, f.second())
+		f.access(), opts.Config+mode, Cluster, f.DB.Servers[0].Addr, WriterHostgroup, ReaderHostgroup, upstream, policy,
+		f.second())
 }
 
 // DataDir is where sidecar i, from 0, keeps its log.

@@ -53,7 +53,8 @@ func standbyServers(o lab.ServerOptions) lab.Spec {
 // startSites follows docs/how-to/standby.md.
 func startSites(t *testing.T) *sites {
 	lab.NetworkForTest(t)
-	ctx, cancel := context.WithTimeout(t.Context(), map[bool]time.Duration{true: 5, false: 20}[os.Getenv("REMORA_LONG") == ""]*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), map[bool]time.Duration{true: 5,
+		false: 20}[os.Getenv("REMORA_LONG") == ""]*time.Minute)
 	t.Cleanup(cancel)
 	s, l := &sites{t: t, ctx: ctx}, lab.ForTest(t, lab.Options{Logf: t.Logf})
 	var err error
@@ -100,7 +101,8 @@ func (s *sites) link(f, other *fleet.Fleet, role string) {
 		text = upstreamLine.ReplaceAll(text, fmt.Appendf(nil,
 			"    upstream: {role: %s, site: other, addresses: %s, forward_to: %s}\n    policy:", role,
 			yamlList(addressesOf(other.DB)), yamlList(other.ClientAddrs())))
-		text = fmt.Appendf(text, "\nsites: {other: {api: %s, token: {file: %s/token}, ca: %[2]s/ca}}\n", yamlList(other.APIs), dir)
+		text = fmt.Appendf(text, "\nsites: {other: {api: %s, token: {file: %s/token}, ca: %[2]s/ca}}\n",
+			yamlList(other.APIs), dir)
 		must(s.t, os.WriteFile(sidecar.ConfigFile(), text, 0o600))
 	}
 	for n := range f.Sidecars {
@@ -200,8 +202,8 @@ func wantSameRows(t *testing.T, ctx context.Context, primary *lab.Server, server
 	}
 }
 
-// switchSites switches to the other site, and returns the longest time without an acknowledged write
-// of any one client.
+// switchSites switches to the other site, and returns the longest time without an acknowledged
+// write of any one client.
 func (s *sites) switchSites() time.Duration {
 	s.t.Helper()
 	from, began := s.active(), time.Now()
@@ -218,13 +220,15 @@ func (s *sites) switchSites() time.Duration {
 	return w.Longest.To.Sub(w.Longest.From)
 }
 
-// replace kills the primary of a site, and starts it again when another one has its role. It returns
-// when the standby followed the right source again, counted from the kill.
+// replace kills the primary of a site, and starts it again when another one has its role. It
+// returns when the standby followed the right source again, counted from the kill.
 func (s *sites) replace(f *fleet.Fleet) time.Duration {
 	s.t.Helper()
 	active, old, began := s.active(), s.primary(f), time.Now()
 	must(s.t, old.Kill())
-	s.await(f, "a new primary", func(c *api.ClusterStatus) bool { return c.Primary != "" && string(c.Primary) != old.Addr })
+	s.await(f, "a new primary", func(c *api.ClusterStatus) bool {
+		return c.Primary != "" && string(c.Primary) != old.Addr
+	})
 	s.await(s.other(active), "the new source", func(c *api.ClusterStatus) bool {
 		return c.Recovery == nil && string(c.Site.Source) == s.primary(active).Addr
 	})
@@ -286,7 +290,8 @@ func (s *sites) takeOver() {
 	must(t, err)
 	s.load.Stop()
 	rows := func(server *lab.Server) []string {
-		row, err := server.Row(s.ctx, "SELECT /*+ SET_VAR(group_concat_max_len=10000000) */ GROUP_CONCAT(writer, '/', seq) AS r FROM lab.writes")
+		row, err := server.Row(s.ctx, "SELECT /*+ SET_VAR(group_concat_max_len=10000000) */ GROUP_CONCAT(writer, '/', "+
+			"seq) AS r FROM lab.writes")
 		must(t, err)
 		return strings.Split(row["r"], ",")
 	}
@@ -298,7 +303,8 @@ func (s *sites) takeOver() {
 	missing := slices.DeleteFunc(written, func(r string) bool { return slices.Contains(kept, r) })
 	var saved []string
 	for n := range old.Sidecars {
-		files, _ := filepath.Glob(filepath.Join(old.DataDir(n), "rescued", "*"+strings.ReplaceAll(s.primary(old).Addr, ":", "_")+"*.sql"))
+		files, _ := filepath.Glob(filepath.Join(old.DataDir(n), "rescued", "*"+strings.ReplaceAll(s.primary(old).Addr, ":",
+			"_")+"*.sql"))
 		for _, file := range files {
 			text, err := os.ReadFile(file)
 			must(t, err)
@@ -411,6 +417,9 @@ func TestFaultsDuringASiteSwitch(t *testing.T) {
 			}
 			<-ended
 			out := remora(t, s.ctx, site["old"], "", "operation", "show", "--wait")
+			if out.code != 0 {
+				remora(t, s.ctx, site["old"], "", "operation", "cancel").want(t, 0)
+			}
 			s.settled(s.active(), s.other(s.active()))
 			fmt.Printf("MEASURED %s, then %s: %s\n", moment, fault, strings.SplitN(out.stdout, "\n", 2)[0])
 		}
@@ -452,7 +461,9 @@ func TestAnOutsideSourceSurvives(t *testing.T) {
 	awaitUptime(t, ctx, f)
 	old := s.primary(f)
 	must(t, old.Kill())
-	s.await(f, "a new primary", func(c *api.ClusterStatus) bool { return string(c.Primary) != old.Addr && c.Site.Source != "" })
+	s.await(f, "a new primary", func(c *api.ClusterStatus) bool {
+		return string(c.Primary) != old.Addr && c.Site.Source != ""
+	})
 	must(t, old.Start(ctx))
 	follows()
 	load.Stop()
@@ -491,7 +502,8 @@ func start57(t *testing.T, ctx context.Context, l *lab.Lab, program string) (add
 	return addr, db
 }
 
-// TestAMigrationIntoAStandby follows docs/how-to/migrate.md. With REMORA_LONG=1 on MySQL, the upstream is 5.7.
+// TestAMigrationIntoAStandby follows docs/how-to/migrate.md. With REMORA_LONG=1 on MySQL, the
+// upstream is 5.7.
 func TestAMigrationIntoAStandby(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()

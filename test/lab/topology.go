@@ -25,7 +25,8 @@ type Spec struct {
 	Server ServerOptions
 	// ServerArgs are added to one server's Server.ExtraArgs.
 	ServerArgs map[int][]string
-	// IsEmpty leaves the primary read-only and without any transaction, as the top server of a standby.
+	// IsEmpty leaves the primary read-only and without any transaction, as the top server of a
+	// standby.
 	IsEmpty bool
 	// Hosts are where the servers run, in their order; none for the machine itself.
 	Hosts []*Host

@@ -45,12 +45,12 @@ var options = []string{
 
 	// sites.pml. Its first number is the highest generation.
 	"SITES",
-	"RESTORE", // a ledger is restored from an older backup
-	"COLD", // all sidecars and the primary of a site restart
-	"TAKEOVER", // a person takes over, although the other site may be alive
-	"TIMEOUT", // mistake: undo a seal after a timeout
-	"NO_FINAL", // mistake: open without the sealed history
-	"NO_ASK", // mistake: trust a restored ledger
+	"RESTORE",    // a ledger is restored from an older backup
+	"COLD",       // all sidecars and the primary of a site restart
+	"TAKEOVER",   // a person takes over, although the other site may be alive
+	"TIMEOUT",    // mistake: undo a seal after a timeout
+	"NO_FINAL",   // mistake: open without the sealed history
+	"NO_ASK",     // mistake: trust a restored ledger
 	"NO_DECLINE", // mistake: open because the other site is a standby now
 	"NO_RECHECK", // mistake: undo a seal although the other site has more transactions
 
@@ -118,8 +118,8 @@ var configurations = []configuration{
 	{3, "SWITCHOVER AGENT NO_CLOSE", loss, true},
 	{2, "SWITCHOVER AGENT LATE NO_COMPARE", loss, true},
 
-	{2, "SITES RESTORE COLD", holds, false},
-	{4, "SITES RESTORE COLD", holds, true},
+	{1, "SITES RESTORE COLD", holds, false},
+	{2, "SITES RESTORE COLD", holds, true},
 	{1, "SITES REACH", finishes, true},
 	{1, "SITES TAKEOVER", twoWriters, true},
 	{1, "SITES TIMEOUT", twoWriters, false},
@@ -139,7 +139,8 @@ func TestModel(t *testing.T) {
 		}
 		t.Run(strconv.Itoa(c.servers)+" "+c.options, func(t *testing.T) {
 			s := search{t, t.TempDir(), c}
-			model, err := os.ReadFile(map[bool]string{true: "sites.pml", false: "protocol.pml"}[strings.Contains(c.options, "SITES")])
+			model, err := os.ReadFile(map[bool]string{true: "sites.pml", false: "protocol.pml"}[strings.Contains(c.options,
+				"SITES")])
 			if err != nil {
 				t.Fatal(err)
 			}

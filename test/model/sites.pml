@@ -9,11 +9,10 @@
 
 mtype = { is_active, pausing, sealing, sealed, withdrawn, asking, standby, opening };
 
-typedef Report { mtype state; byte generation, history; bool is_closed };
+typedef Report { mtype state; byte generation, declined, history; bool is_closed };
 
 mtype state[2];
-byte generation[2], final[2];
-bool was_sealed[2];
+byte generation[2], declined[2], final[2];
 /* The servers. Each site can write one transaction, so a history has two bits. */
 bool writable[2];
 byte has[2], acknowledged;
@@ -39,9 +38,9 @@ end:	do
 		has[s] = has[s] | (1 << s); acknowledged = acknowledged | (1 << s) }
 	:: d_step { state[s] == standby && !writable[s] && !lacks(has[other], has[s]) -> has[s] = has[other] }
 	:: d_step { sent[s].state = state[s]; sent[s].generation = generation[s]; sent[s].is_closed = !writable[s];
-		sent[s].history = (state[s] == sealed -> final[s] : has[s]) }
+		sent[s].declined = declined[s]; sent[s].history = (state[s] == sealed -> final[s] : has[s]) }
 	:: d_step { heard[s].state = sent[other].state; heard[s].generation = sent[other].generation;
-		heard[s].is_closed = sent[other].is_closed; heard[s].history = sent[other].history }
+		heard[s].declined = sent[other].declined; heard[s].is_closed = sent[other].is_closed; heard[s].history = sent[other].history }
 
 	/* The steps on the servers. A repair or a failover can open a server whenever the state allows it. */
 	:: d_step { may_write(state[s]) -> writable[s] = true }
@@ -51,26 +50,27 @@ end:	do
 	:: d_step { in(is_active) && heard[s].state == standby && heard[s].generation == generation[s] && generation[s] < N ->
 		state[s] = pausing }
 	:: d_step { in(pausing) -> state[s] = is_active }
-	:: d_step { in(pausing) && writable[s] -> state[s] = sealing; generation[s]++; was_sealed[s] = true }
+	:: d_step { in(pausing) && writable[s] -> state[s] = sealing; generation[s]++ }
 	:: d_step { in(sealing) && !writable[s] -> state[s] = sealed; final[s] = has[s] }
 	:: d_step { in(sealing) || in(sealed) -> state[s] = withdrawn }
-	:: d_step { in(withdrawn) && (TIMEOUT || heard[s].state == standby && heard[s].generation >= generation[s] &&
-		heard[s].is_closed && (NO_RECHECK || !was_sealed[s] || !lacks(has[s], heard[s].history))) -> state[s] = opening }
+	:: d_step { in(withdrawn) && (TIMEOUT || heard[s].state == standby && heard[s].declined >= generation[s] &&
+		heard[s].is_closed && (NO_RECHECK || !lacks(has[s], heard[s].history))) -> state[s] = opening }
 	:: d_step { is_replaced -> state[s] = standby }
 
 	/* The site that takes them. */
 	:: d_step { state[s] == standby && (may_write(heard[s].state) || heard[s].state == withdrawn) ->
-		generation[s] = max(generation[s], heard[s].generation) }
+		generation[s] = max(generation[s], heard[s].generation);
+		declined[s] = (heard[s].state == withdrawn -> heard[s].generation : declined[s]) }
 	:: d_step { state[s] == standby && heard[s].state == sealed && heard[s].generation > generation[s] &&
 		(NO_FINAL || !lacks(has[s], heard[s].history)) -> state[s] = opening; generation[s] = heard[s].generation }
 	:: d_step { in(opening) && writable[s] -> state[s] = is_active }
 
 	/* A site that may have missed something asks. Its leader is new, and has heard nothing yet. */
 	:: d_step { RESTORE && !has_restored -> backup[s] = generation[s] }
-	:: d_step { RESTORE && !has_restored -> has_restored = true; generation[s] = backup[s]; was_sealed[s] = false;
+	:: d_step { RESTORE && !has_restored -> has_restored = true; generation[s] = backup[s]; declined[s] = 0;
 		state[s] = (NO_ASK && s == 0 -> is_active : asking); heard[s].state = 0; sent[other].state = 0 }
 	:: d_step { COLD && may_write(state[s]) && !writable[s] && generation[s] < N -> state[s] = asking;
-		was_sealed[s] = false; heard[s].state = 0; sent[other].state = 0 }
+		heard[s].state = 0; sent[other].state = 0 }
 	:: d_step { in(asking) && heard[s].state == standby ->
 		state[s] = (NO_DECLINE -> is_active : withdrawn); generation[s] = max(generation[s], heard[s].generation) + !NO_DECLINE }
 	:: d_step { in(asking) && (heard[s].state == sealed || heard[s].state == withdrawn) &&

@@ -1,0 +1,224 @@
+package standby_test
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/standby"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// TestRandomSchedules switches sites while links are cut, reports are late, leaders change, sites
+// restart and one ledger is restored. SIM_N sets the number of schedules.
+func TestRandomSchedules(t *testing.T) {
+	count, _ := strconv.Atoi(os.Getenv("SIM_N"))
+	switches := 0
+	for seed := range cmp.Or(count, 60) {
+		t.Run(strconv.Itoa(seed), func(t *testing.T) {
+			w, dice := newWorld(t), rand.New(rand.NewPCG(uint64(seed), 1))
+			backups, mayRestore := [2]*site{new(*w.sites[0]), new(*w.sites[1])}, true
+			for range 1200 {
+				n := dice.IntN(2)
+				s := w.sites[n]
+				switch roll := dice.IntN(1000); {
+				case roll < 40:
+					s.order(failover.SiteSwitch)
+				case roll < 45:
+					w.isCut = !w.isCut && roll == 44
+				case roll < 50:
+					s.changeLeader()
+				case roll < 52:
+					s.restart()
+				case roll < 56:
+					backups[n] = new(*s)
+				case roll < 58 && mayRestore && backups[n].cluster().Site != nil:
+					s.restore(backups[n].state)
+					mayRestore = false
+				case roll < 61:
+					w.now = w.now.Add(11 * time.Second)
+				case roll < 120:
+					s.write()
+				default:
+					s.actions()[dice.IntN(len(s.actions()))]()
+				}
+				w.now = w.now.Add(10 * time.Millisecond)
+				w.check()
+			}
+			w.isCut = false
+			w.settle()
+			w.settle()
+			w.check()
+			switches += strings.Count(strings.Join(w.trace, "\n"), "the other site is sealed")
+			// Only after a restore may the sites need a person.
+			if mayRestore {
+				w.active()
+			}
+		})
+	}
+	if t.Logf("%d switches", switches); switches == 0 {
+		t.Error("no schedule has switched")
+	}
+}
+
+func wantRefusal(t *testing.T, no *failover.Refusal, words string) {
+	t.Helper()
+	if no == nil || !strings.Contains(no.Message, words) {
+		t.Errorf("the refusal is %v, want %q", no, words)
+	}
+}
+
+func TestASealIsUndoneOnlyWithTheOtherSite(t *testing.T) {
+	w := newWorld(t)
+	east := w.sites[0]
+	if no := east.order(failover.SiteSwitch); no != nil {
+		t.Fatal(no)
+	}
+	w.isCut = true
+	for range 10 {
+		w.settle()
+	}
+	east.restart()
+	w.settle()
+	if east.record().State != failover.SiteWithdrawn || east.server.Writable() {
+		t.Fatalf("without an answer: %+v", east.record())
+	}
+	w.isCut = false
+	if w.settle(); w.active() != east || east.cluster().Operations[0].State != failover.OperationFailed {
+		t.Errorf("with an answer: %+v", east.cluster().Operations)
+	}
+}
+
+func TestAReplacedSiteSavesAndRevertsItsTransactions(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		w := newWorld(t)
+		east, west := w.sites[0], w.sites[1]
+		wantRefusal(t, west.order(failover.SiteTakeover), "still accepts writes")
+		w.isCut = true
+		east.write()
+		w.settle()
+		if no := west.order(failover.SiteTakeover); no != nil {
+			t.Fatal(no)
+		}
+		if restarts {
+			east.restart()
+		}
+		w.settle()
+		if east.server.Writable() == restarts {
+			t.Errorf("restarts: %v, writable: %v", restarts, east.server.Writable())
+		}
+		west.write()
+		extra := east.server.Executed.Subtract(west.server.Executed)
+		w.isCut = false
+		w.settle()
+		if saved := east.cluster().Rescued; w.active() != west || len(saved) != 1 || !saved[0].Set.Equal(extra) {
+			t.Errorf("saved %v instead of %s", saved, extra)
+		}
+	}
+}
+
+// An upstream that has lost transactions may have been restored from an old backup. The standby is
+// then the only good copy.
+func TestAStandbyRevertsOnlyOnRequestIfItsUpstreamLosesTransactions(t *testing.T) {
+	w := newWorld(t)
+	east, west := w.sites[0], w.sites[1]
+	before := east.server.Executed
+	east.write()
+	w.settle()
+	east.server.Executed, west.server.Upstream = before, nil
+	w.settle()
+	if west.server.Upstream != nil || west.server.Executed.Equal(before) || len(west.cluster().Rescued) != 1 {
+		t.Fatalf("the standby has %s, and has saved %v", west.server.Executed, west.cluster().Rescued)
+	}
+	if no := west.order(failover.SiteRejoin); no != nil {
+		t.Fatal(no)
+	}
+	w.settle()
+	w.active()
+}
+
+func TestTwoActiveSitesNeedAPerson(t *testing.T) {
+	w := newWorld(t)
+	east, west := w.sites[0], w.sites[1]
+	w.isCut = true
+	east.restart()
+	w.settle()
+	for _, s := range w.sites {
+		if no := s.order(failover.SiteTakeover); no != nil {
+			t.Fatal(no)
+		}
+	}
+	w.isCut = false
+	if w.settle(); decision.Examine(east.assessed()).Findings[0].Code != "TwoActiveSites" {
+		t.Errorf("the findings are %v", decision.Examine(east.assessed()).Findings)
+	}
+	west.order(failover.SiteTakeover)
+	if w.settle(); w.active() != west {
+		t.Error("the takeover has not decided")
+	}
+}
+
+func TestTheChannelIsLeftAlone(t *testing.T) {
+	for name, change := range map[string]func(*topology.Source){
+		"somebody has stopped it": func(x *topology.Source) { x.SQL = topology.ThreadNo },
+		"error 1062":              func(x *topology.Source) { x.SQL, x.SQLErrno = topology.ThreadNo, 1062 },
+		"a filter":                func(x *topology.Source) { x.Channel, x.Filters = "", "Replicate_Do_DB=a" },
+	} {
+		west := newWorld(t).sites[1]
+		change(west.server.Upstream)
+		step, _ := standby.NextStep(west.assessed())
+		if findings := decision.Examine(west.assessed()).Findings; step != nil || !strings.Contains(findings[0].Message,
+			name) {
+			t.Errorf("%s: the step is %v, and the findings are %v", name, step, findings)
+		}
+	}
+}
+
+func TestASwitchIsRefused(t *testing.T) {
+	errant, _ := gtid.ParseMySQL("00000000-0000-0000-0000-000000000002:1")
+	for words, change := range map[string]func(*site){
+		"does not report":        func(s *site) { s.upstream.HeardAt = s.now.Add(-time.Minute) },
+		"cannot take the writes": func(s *site) { s.upstream.Report.Obstacle = "it lags" },
+		"lacks these servers":    func(s *site) { s.upstream.Report.Servers = []topology.Addr{"new:3306"} },
+		"has transactions that":  func(s *site) { s.upstream.Report.Executed = errant },
+		"is read-only":           func(s *site) { s.server.ReadOnly = true },
+		"outdated routing":       func(s *site) { s.proxy.Epoch-- },
+	} {
+		east := newWorld(t).sites[0]
+		change(east)
+		wantRefusal(t, east.order(failover.SiteSwitch), words)
+	}
+}
+
+func TestTheLag(t *testing.T) {
+	w := newWorld(t)
+	east, west := w.sites[0], w.sites[1]
+	var lag standby.Lag
+	after := func(d time.Duration, want time.Duration) {
+		t.Helper()
+		w.now = w.now.Add(d)
+		west.read()
+		if got := lag.Note(west.assessed()); got == nil || got.D() != want {
+			t.Errorf("the lag is %v, want %v", got, want)
+		}
+	}
+	after(time.Hour, 0) // an idle upstream
+	east.write()
+	after(time.Second, 0)
+	after(5*time.Second, 5*time.Second)
+	west.replicate()
+	after(time.Second, 0)
+	w.isCut = true
+	after(time.Minute, time.Minute)
+	if lag.Note(assess.Of(&failover.Case{})) != nil {
+		t.Error("a cluster without an upstream has a lag")
+	}
+}
