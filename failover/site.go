@@ -46,9 +46,10 @@ type Site struct {
 	Generation uint64 `json:"generation,omitempty"`
 	// Declined is the last generation whose withdrawal this standby has recorded.
 	Declined uint64 `json:"declined,omitempty"`
-	// Since is when the state began, and Epoch is that of the last route that the site has caused.
+	// Since is when the state began.
 	Since time.Time `json:"since,omitzero"`
-	Epoch uint64    `json:"epoch,omitempty"`
+	// Epoch is that of the last route that the site has caused.
+	Epoch uint64 `json:"epoch,omitempty"`
 	// Message says why the site has this state.
 	Message string `json:"message,omitempty"`
 	// Operation is the ID of the last operation that has changed the record.
@@ -151,9 +152,10 @@ type Upstream struct {
 	Readings []UpstreamReading `json:"readings,omitempty"`
 	// Behind is how far the primary is behind its upstream. It is omitted if that is unknown.
 	Behind *policy.Duration `json:"behind,omitempty"`
-	// Report is the last one of the other site, and HeardAt is when it arrived.
-	Report  *SiteReport `json:"report,omitempty"`
-	HeardAt time.Time   `json:"heard_at,omitzero"`
+	// Report is the last one of the other site.
+	Report *SiteReport `json:"report,omitempty"`
+	// HeardAt is when that report arrived.
+	HeardAt time.Time `json:"heard_at,omitzero"`
 	// ReportError says why the last request to the other site has failed.
 	ReportError string `json:"report_error,omitempty"`
 	// StepError is the error of the last step that concerned the upstream, if that has failed.

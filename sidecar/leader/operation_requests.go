@@ -78,10 +78,6 @@ func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationReques
 		}
 	}
 	op.Request = r.ID
-	if site != nil {
-		o.Log.Info("site state changed", "state", site.State, "generation", site.Generation, "why", op.String())
-		defer ctl.site.news.Notify()
-	}
 	return o.begin(ctx, op, site)
 }
 
@@ -94,6 +90,10 @@ func (o *operations) begin(ctx context.Context, op failover.Operation, site *fai
 		return op, &api.RefusedError{Message: res.Refused}
 	}
 	if stored := o.list().Find(op.Request); stored != nil {
+		if site != nil {
+			o.Log.Info("site state changed", "state", site.State, "generation", site.Generation, "why", op.String())
+			o.site.news.Notify()
+		}
 		return *stored, nil
 	}
 	return op, errors.Join(err, fmt.Errorf("%w: the operation may have begun; try again", api.ErrNotLeader))
