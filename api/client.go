@@ -31,6 +31,7 @@ type Client struct {
 	name  string // base without a password, for errors
 	token string
 	http  *http.Client
+	most  int                                  // the maximum size of a JSON response in bytes; 0: maxReply
 	via   func(context.Context, Request) error // see [Via]
 }
 
@@ -270,7 +271,7 @@ func (c *Client) Do(ctx context.Context, method, path string, in, out any) error
 	}
 	defer res.Body.Close()
 	file, isFile := out.(*[]byte)
-	limit := map[bool]int{false: maxReply, true: maxFile}[isFile]
+	limit := map[bool]int{false: cmp.Or(c.most, maxReply), true: maxFile}[isFile]
 	body, err := io.ReadAll(io.LimitReader(res.Body, int64(limit)+1))
 	switch kind := res.Header.Get("Content-Type"); {
 	case err != nil:

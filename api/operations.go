@@ -53,9 +53,16 @@ func (c *Client) ControlOperation(ctx context.Context, cluster, id string, r Con
 	return op, c.Do(ctx, http.MethodPost, clusterPath(cluster, "operations/"+url.PathEscape(id)+"/control"), r, &op)
 }
 
-// ExchangeSiteReport sends the report of one site to the fleet of the other, and returns its
-// report.
-func (c *Client) ExchangeSiteReport(ctx context.Context, cluster string, r failover.SiteReport) (
-	reply failover.SiteReport, err error) {
-	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "site-report"), r, &reply)
+// SiteQuestion asks a fleet for the report of its site.
+type SiteQuestion struct {
+	// HasNews says that the report of the asking site has changed, so that this one should ask too.
+	HasNews bool `json:"has_news,omitempty"`
+}
+
+// SiteReport asks the fleet of another site about a cluster.
+func (c *Client) SiteReport(ctx context.Context, cluster string, q SiteQuestion) (reply failover.SiteReport,
+	err error) {
+	small := *c
+	small.most = 1 << 20
+	return reply, small.Do(ctx, http.MethodPost, clusterPath(cluster, "site-report"), q, &reply)
 }

@@ -71,6 +71,9 @@ type Site struct {
 	Source topology.Addr `json:"source,omitempty"`
 	// Follower identifies the run of the primary in which it did so.
 	Follower string `json:"follower,omitempty"`
+	// Obstacle says why Remora must not replace the channel from the upstream. It stays known after
+	// the channel is gone, until a person has started another one.
+	Obstacle string `json:"obstacle,omitempty"`
 	// Reverting are the transactions that the servers are reverting, because the upstream lacks them.
 	Reverting gtid.Set `json:"reverting,omitzero"`
 	// Reverted are those of the last revert.
@@ -98,7 +101,7 @@ func (s *Site) Shape(r topology.Route) topology.Route {
 	return r
 }
 
-// SiteReport is what the leaders of two sites tell each other about a cluster.
+// SiteReport is what the leader of a site tells the other one about a cluster.
 type SiteReport struct {
 	// Version is that of the record of the site.
 	Version uint64 `json:"version"`
@@ -126,8 +129,8 @@ type SiteReport struct {
 	Obstacle string `json:"obstacle,omitempty"`
 }
 
-// Validate returns an error if a report from another fleet must not be used.
-func (r *SiteReport) Validate() error {
+// Validate returns an error if a report must not be used as that of an upstream.
+func (r *SiteReport) Validate(u policy.Upstream) error {
 	const mostServers, mostEvents, longestText, longestSet = 1000, 1000, 1000, 256 << 10
 	isInvalid := func(a topology.Addr) bool { _, err := topology.ParseAddr(string(a)); return err != nil }
 	switch events := cmp.Or(r.Events, &topology.Events{}); {
@@ -141,6 +144,8 @@ func (r *SiteReport) Validate() error {
 		return errors.New("the report is too large")
 	case r.Primary != "" && isInvalid(r.Primary) || slices.ContainsFunc(r.Servers, isInvalid):
 		return errors.New("the report contains an invalid address")
+	case !slices.ContainsFunc(r.Servers, u.Has):
+		return errors.New("its cluster has none of the servers in upstream.addresses; check `sites`")
 	}
 	return nil
 }

@@ -194,7 +194,7 @@ func TestOutdatedStatementsChangeNothing(t *testing.T) {
 		before := dump()
 		target := drawRows(t)
 		gs := guards{late}
-		list := []statement{gs.update(target), gs.limitWriters(true), gs.limitWriters(false), gs.confirm(),
+		list := []statement{gs.update(target), gs.limitWriters(true, 1), gs.limitWriters(false, 1), gs.confirm(),
 			gs.release("mysql_replication_hostgroups", []string{"writer_hostgroup", "reader_hostgroup"})}
 		if len(target) > 0 {
 			list = append(list, gs.insert(target))

@@ -33,13 +33,14 @@ type passwords struct {
 	// digests identify the replication account of each name, and `all` identifies them together.
 	digests       map[string]string
 	all           string
-	listsUpstream func(topology.Addr) bool
+	listsUpstream func(cluster, account string, a topology.Addr) bool
 	// adapters contains a *mysql.Config for each adapterKey. Thousands of clusters share few of them.
 	adapters sync.Map
 }
 
 type adapterKey struct {
 	account, upstream string
+	cluster           string // only if it has an upstream
 	policy.Detection
 }
 
@@ -98,20 +99,23 @@ func (p *passwords) accountOf(spec policy.Cluster) string {
 // account and the passwords.
 func (l *logins) adapter(cluster string) *mysql.Config {
 	known, _ := l.clusters.LoadOrStore(cluster, &mysql.Config{Budget: &mysql.Budget{}, Results: &mysql.Results{},
-		Latest: func() *mysql.Config { return l.current.Load().adapter(l.specs().Clusters[cluster]) }})
+		Latest: func() *mysql.Config { return l.current.Load().adapter(cluster, l.specs().Clusters[cluster]) }})
 	return known.(*mysql.Config)
 }
 
-func (p *passwords) adapter(spec policy.Cluster) *mysql.Config {
-	key := adapterKey{p.accountOf(spec), cmp.Or(spec.Upstream.Account, p.accountOf(spec)), spec.Policy.Detection}
+func (p *passwords) adapter(cluster string, spec policy.Cluster) *mysql.Config {
+	key := adapterKey{account: p.accountOf(spec), upstream: spec.Upstream.Account, Detection: spec.Policy.Detection}
+	if spec.Upstream.IsSet() {
+		key.cluster = cluster
+	}
 	known, ok := p.adapters.Load(key)
 	if !ok {
 		own := *p.accounts[key.account]
 		own.Heartbeat, own.ProbeTimeout = key.Heartbeat, key.Timeout
-		if a := p.accounts[key.upstream]; a != nil {
+		if a := p.accounts[cmp.Or(key.upstream, key.account)]; a != nil {
 			own.Upstream = new(*a)
 			own.Upstream.User, own.Upstream.Password = a.ReplicationUser, a.ReplicationPassword
-			own.Upstream.Lists = p.listsUpstream
+			own.Upstream.Lists = func(a topology.Addr) bool { return p.listsUpstream(key.cluster, key.upstream, a) }
 		}
 		known, _ = p.adapters.LoadOrStore(key, own.Complete())
 	}

@@ -53,8 +53,8 @@ type Ports struct {
 	Peer       func(addr string) leader.Peer
 	Greet      func(ctx context.Context, addr string, h peer.Hello) (peer.HelloReply, error)
 
-	// TellSite is that of [leader.Ports].
-	TellSite func(ctx context.Context, site, cluster string, r failover.SiteReport) (failover.SiteReport, error)
+	// AskSite is that of [leader.Ports].
+	AskSite func(ctx context.Context, site, cluster string, hasNews bool) (failover.SiteReport, error)
 
 	// Fleet encrypts the connections to other sidecars; nil: they are not encrypted.
 	Fleet *access.Fleet

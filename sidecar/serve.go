@@ -243,7 +243,7 @@ func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll fu
 	var all sync.Map // a *mysql.Servers for each cluster
 	ports.Commands, ports.Passwords = hooks.Runner{}, passwords.digests
 	ports.TestLogin = func(ctx context.Context, spec policy.Cluster, a topology.Addr) string {
-		servers := mysql.NewServers(passwords.current.Load().adapter(spec), nil)
+		servers := mysql.NewServers(passwords.current.Load().adapter("", spec), nil)
 		defer servers.Close()
 		return servers.Login(ctx, a, false).Login
 	}
@@ -281,7 +281,7 @@ func openFleet(cfg *config.Config, token string, ports *Ports, log *slog.Logger)
 	}
 	ports.Peer = func(addr string) leader.Peer { return client(addr) }
 	ports.NodeClient = func(addr string) leader.NodeClient { return client(addr) }
-	ports.TellSite = (&siteClients{cfg: cfg, log: log, links: map[string]*siteLink{}}).tell
+	ports.AskSite = (&siteClients{cfg: cfg, log: log, links: map[string]*siteLink{}}).ask
 	ports.Greet = func(ctx context.Context, addr string, h peer.Hello) (peer.HelloReply, error) {
 		return client(addr).Hello(ctx, h)
 	}

@@ -143,7 +143,7 @@ func (s *Sidecar) newTerm(number uint64) *leader.Term {
 			},
 			NodeClient: s.nodeClient, Peer: s.peer,
 			Commands: p.Commands, Consensus: p.Consensus, Clock: p.Clock,
-			Stores: p.Stores, TellSite: p.TellSite,
+			Stores: p.Stores, AskSite: p.AskSite,
 		},
 	}, number)
 }

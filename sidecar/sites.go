@@ -15,18 +15,20 @@ import (
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
-// ExchangeSiteReport takes the report of the other site about a cluster, and returns that of this
-// one.
-func (s *Sidecar) ExchangeSiteReport(_ context.Context, cluster string, r failover.SiteReport) (failover.SiteReport,
-	error) {
+// SiteReport returns the report of this site about a cluster. The error does not reveal which
+// other clusters exist.
+func (s *Sidecar) SiteReport(_ context.Context, cluster string, q api.SiteQuestion) (failover.SiteReport, error) {
+	if s.Specs().Clusters[cluster].Upstream.Site == "" {
+		return failover.SiteReport{}, fmt.Errorf("%w: no cluster %q has an upstream.site here", api.ErrNotFound, cluster)
+	}
 	ctl, err := s.controller(cluster)
 	if err != nil {
 		return failover.SiteReport{}, err
 	}
-	return ctl.ExchangeSiteReport(r)
+	return ctl.SiteReport(q.HasNews)
 }
 
-// siteClients sends reports to the fleets of other sites. It is safe for concurrent use.
+// siteClients asks the fleets of other sites. It is safe for concurrent use.
 type siteClients struct {
 	cfg *config.Config
 	log *slog.Logger
@@ -46,9 +48,9 @@ type siteLink struct {
 // linkKeptFor is the age from which a failed link reads the file of its authority again.
 const linkKeptFor = 10 * time.Second
 
-// tell sends a report to one voter of a site, which forwards it to its leader. After an error, the
-// next report goes to another voter.
-func (c *siteClients) tell(ctx context.Context, name, cluster string, r failover.SiteReport) (reply failover.SiteReport,
+// ask asks one voter of a site, which forwards the request to its leader. After an error, the next
+// request goes to another voter.
+func (c *siteClients) ask(ctx context.Context, name, cluster string, hasNews bool) (reply failover.SiteReport,
 	err error) {
 	site := c.cfg.Current().Sites[name]
 	if len(site.API) == 0 {
@@ -60,7 +62,7 @@ func (c *siteClients) tell(ctx context.Context, name, cluster string, r failover
 		return reply, fmt.Errorf("sites.%s: %w", name, err)
 	}
 	client := api.NewClient(link.fleet.URL(site.API[link.next%len(site.API)]), token, link.transport)
-	if reply, err = client.ExchangeSiteReport(ctx, cluster, r); err != nil {
+	if reply, err = client.SiteReport(ctx, cluster, api.SiteQuestion{HasNews: hasNews}); err != nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		next := *link

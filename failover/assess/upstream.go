@@ -208,13 +208,17 @@ func (c *Cluster) AheadOfUpstream() gtid.Set {
 }
 
 // OnlyAtOtherSite returns the transactions that the other site reports and the primary lacks. Those
-// that the primary has written do not count, because the report may be newer than its reading.
+// that an open primary has written do not count, because the report may be newer than its reading.
 func (c *Cluster) OnlyAtOtherSite() gtid.Set {
 	other := c.OtherSite()
 	if other == nil || !c.Primary.WasRead() {
 		return gtid.Set{}
 	}
-	return dropOrigin(other.Executed.SubtractLinear(c.Primary.state.Executed), c.Primary.state)
+	extra := other.Executed.SubtractLinear(c.Primary.state.Executed)
+	if c.Primary.IsClosed() && !c.Site.State.MayWrite() {
+		return extra
+	}
+	return dropOrigin(extra, c.Primary.state)
 }
 
 // sharedDomain returns the last transactions that a writable MariaDB primary has written in the
@@ -237,8 +241,6 @@ func (c *Cluster) WhyNotFollow() string {
 		return fmt.Sprintf("its SQL thread has stopped with error %d: %s", x.SQLErrno, x.SQLError)
 	case x != nil && x.IsStoppedManually() && !x.NeverConnected && c.Site.Follower == c.Primary.Follower():
 		return "somebody has stopped it"
-	case x != nil && x.Name != topology.UpstreamChannel && (!x.GTID || x.Filters != "" || x.Delay > 0):
-		return "Remora cannot carry this channel to another primary, because it has a filter or a delay, or uses no GTIDs"
 	case source == nil:
 		return why
 	case !c.sharedDomain(source).Empty():
@@ -246,7 +248,36 @@ func (c *Cluster) WhyNotFollow() string {
 	case !c.AheadOfUpstream().Empty():
 		return fmt.Sprintf("it has transactions that %s lacks", source.Addr)
 	}
-	return ""
+	return c.WhyNotReplaceChannel()
+}
+
+// WhyNotReplaceChannel says why a new channel would apply other transactions than the present one,
+// or than the last one that has run; empty if it would not.
+func (c *Cluster) WhyNotReplaceChannel() string {
+	switch x := c.Primary.UpstreamChannel(); {
+	case x == nil:
+	case x.Name != topology.UpstreamChannel && (!x.GTID || x.Filters != "" || x.Delay > 0):
+		return "the channel from the upstream has had a filter or a delay, or no GTIDs, which Remora cannot carry"
+	case unknownToSource.MatchString(x.IOError):
+		return "its source has lost transactions that it has, and may have reused their GTIDs"
+	case x.Runs():
+		return ""
+	}
+	return c.Site.Obstacle
+}
+
+// OnlyInUpstreamRelayLog returns what the primary has received and not applied, and what no
+// readable server of the upstream has.
+func (c *Cluster) OnlyInUpstreamRelayLog() gtid.Set {
+	x := c.Primary.UpstreamChannel()
+	if x == nil {
+		return gtid.Set{}
+	}
+	only := x.raw.Received.SubtractLinear(c.Primary.state.Executed)
+	if len(c.ReadableUpstream()) > 0 && c.AheadOfUpstream().Empty() {
+		return gtid.Set{}
+	}
+	return only
 }
 
 // Follower identifies a run of a server, see [failover.Site.Follower].

@@ -95,6 +95,10 @@ func (c *Cluster) ReplicationAccount() []Precondition {
 // cluster. The new primary does not know that source.
 func (c *Cluster) ForeignSources() []Precondition {
 	foreign := c.OutsideSources()
+	if x := c.Primary.UpstreamChannel(); x != nil && (c.WhyNotReplaceChannel() != "" ||
+		!c.OnlyInUpstreamRelayLog().Empty()) {
+		foreign = append(foreign, x.Addr) // the new primary could not continue where this channel is
+	}
 	if !c.Primary.Fresh() || len(foreign) == 0 {
 		return nil
 	}

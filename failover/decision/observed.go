@@ -112,7 +112,7 @@ func PlanRelease(c *assess.Cluster) failover.ManagePlan {
 		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
 	case c.Intent != nil:
 		refuse("open_intent", "wait for the running recovery to finish", "%s %s is in progress", c.Intent.Kind, c.Intent.ID)
-	case !c.Primary.Fresh() || !c.Primary.Writable():
+	case !c.Primary.IsOpen():
 		refuse("primary", "first follow the advice in `remora status` to restore "+
 			"writes", "primary %s is unavailable or read-only",
 			c.PrimaryAddr)

@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/standby"
@@ -140,25 +141,43 @@ func planTakeover(c *assess.Cluster, op *failover.Operation, site *failover.Site
 	switch {
 	case site.State.MayWrite() && (other == nil || !other.State.MayWrite()):
 		return refuse("site", "", "check `remora status`", "this site is already %s", site.State)
-	case c.Intent != nil || !c.Primary.Fresh() || !site.Reverting.Empty():
+	case c.Intent != nil || !c.Primary.Fresh():
 		return refuse("primary", c.PrimaryAddr, "check `remora status`", "%s is unavailable, or is being changed",
 			c.PrimaryAddr)
 	case isAlive && !site.State.MayWrite() && !isForced:
 		return refuse("site", "", "run `remora site switch`, which loses nothing. Or add --force",
 			"the other site still accepts writes")
 	}
+	if no := refuseIncomplete(c); no != nil && !isForced {
+		return no
+	}
 	op.Warnings = append(describeTakeoverLoss(c), "If the other site is only cut off, it accepts writes until it "+
 		"learns of the takeover. Stop its proxies or its primary if you can.")
 	if n := len(c.Acknowledgers(c.PrimaryAddr)); n < neededAcknowledgers(c) {
 		op.Warnings = append(op.Warnings, "Commits will wait, because too few replicas can acknowledge them.")
 	}
-	site.Generation = max(site.Generation, cmp.Or(c.Upstream.Report, &failover.SiteReport{}).Generation) + 1
+	// A new or restored ledger does not know the generation of the other site, but the time is higher.
+	site.Generation = max(site.Generation, cmp.Or(c.Upstream.Report, &failover.SiteReport{}).Generation,
+		uint64(max(0, op.StartedAt.Unix()))) + 1
 	if site.State == failover.SiteStandby && c.Upstream.Report != nil {
 		site.Events = cmp.Or(c.Upstream.Report.Events, site.Events)
 	}
 	site.State, site.Message = failover.SiteOpening, cmp.Or(op.By, "an operator")+" has started a takeover"
 	site.IsTakeover, site.WasReplaced, site.Forward, site.Holds = true, false, nil, false
-	site.Witnesses = standby.Witnesses(c)
+	site.Witnesses, site.Reverting = standby.Witnesses(c), gtid.Set{}
+	return nil
+}
+
+// refuseIncomplete refuses a takeover that would lose more than the other site has taken with it.
+func refuseIncomplete(c *assess.Cluster) *failover.Refusal {
+	if !c.Site.Reverting.Empty() {
+		return refuse("site", "", "wait. If the revert fails, add --force, and rebuild the replicas that it has changed",
+			"the servers are reverting %s", assess.ClipSet(c.Site.Reverting))
+	}
+	if only := c.OnlyInUpstreamRelayLog(); !only.Empty() && c.Primary.UpstreamChannel().SQL != topology.ThreadYes {
+		return refuse("last_copy", c.PrimaryAddr, "start its SQL thread. Or add --force, which deletes the relay log",
+			"%s has received %s, and does not apply that", c.PrimaryAddr, assess.ClipSet(only))
+	}
 	return nil
 }
 

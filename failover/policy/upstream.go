@@ -15,7 +15,7 @@ type Upstream struct {
 	// setting.
 	Role UpstreamRole `yaml:"role,omitempty" json:"role,omitempty"`
 	// Account names an entry of mysql.accounts, whose replication account logs in to these servers.
-	// Empty: the replication account of the cluster.
+	// With Site it is optional, and the default is the replication account of the cluster.
 	Account string `yaml:"account,omitempty" json:"account,omitempty"`
 	// Site names an entry of `sites`: the fleet that manages these servers. Empty: there is none.
 	Site string `yaml:"site,omitempty" json:"site,omitempty"`

@@ -29,6 +29,9 @@ func Adopt(c *assess.Cluster) (topology.Route, *failover.Refusal) {
 			return refuse(i.Addr, "manage this cluster with the Group Replication or Galera tools instead of "+
 				"Remora", "%s is managed by %s",
 				i.Addr, i.ManagedBy())
+		case i.IsOpen() && c.Site.State == failover.SiteStandby:
+			return refuse(i.Addr, "if it is a standby, run `SET GLOBAL read_only=1` there. If it has become the active site, "+
+				"change upstream.role", "%s is writable, but the cluster is configured as a standby", i.Addr)
 		case i.Writable():
 			writable = append(writable, i.Addr)
 		}

@@ -9,8 +9,9 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 )
 
-// mostSamples limits the readings that a [Lag] keeps. Beyond that, it drops every second one.
-const mostSamples = 600
+// A [Lag] drops every second reading if it has more than mostSamples, or if their GTIDs need more
+// than mostBytes as text.
+const mostSamples, mostBytes = 600, 4 << 20
 
 // Lag measures how far a primary is behind its upstream: by the age of the oldest reading of the
 // source that has transactions which the primary lacks. That needs no common clock, and no table.
@@ -38,8 +39,8 @@ func (l *Lag) Note(c *assess.Cluster) *policy.Duration {
 			break
 		}
 	}
-	if len(l.pending) > mostSamples {
-		n := 0
+	if n := len(l.pending); n > mostSamples || n > 0 && n*len(l.pending[n-1].Executed.String()) > mostBytes {
+		n = 0
 		l.pending = slices.DeleteFunc(l.pending, func(failover.UpstreamReading) bool { n++; return n%2 == 0 })
 	}
 	var lag time.Duration

@@ -136,6 +136,9 @@ func (t *turn) noteWitnesses() {
 }
 
 func (t *turn) noteSource() {
+	if t.Primary.Fresh() && t.Site.Reverting.Empty() {
+		t.next.Obstacle = phrase.When(t.FollowsUpstream(), "%s", t.WhyNotReplaceChannel())
+	}
 	if x := t.Primary.UpstreamChannel(); t.FollowsUpstream() && t.next.State == t.Site.State && t.Intent == nil &&
 		t.Primary.Fresh() && x != nil && x.Runs() && !x.NeverConnected {
 		t.next.Source, t.next.Follower, t.next.WasReplaced = x.Addr, t.Primary.Follower(), false
@@ -243,7 +246,11 @@ func (t *turn) withdrawn() {
 // asking withdraws a seal that this ledger may not know of. That is the next generation of the
 // standby, because a switch begins only if both sites have the same one.
 func (t *turn) asking() {
-	switch {
+	switch follows := t.Primary.UpstreamChannel() != nil; {
+	case t.Upstream.Site == "" && t.Primary.IsOpen() && !follows: // without a fleet, only the primary knows
+		t.enter(failover.SiteActive, "%s has left its upstream", t.PrimaryAddr)
+	case t.Upstream.Site == "" && t.Primary.IsClosed() && follows:
+		t.enter(failover.SiteStandby, "%s still follows its upstream", t.PrimaryAddr)
 	case t.other == nil:
 	case t.other.State == failover.SiteStandby:
 		t.enter(failover.SiteWithdrawn, "%s", t.Site.Message)
@@ -266,7 +273,7 @@ func (t *turn) standby() {
 	switch other := t.other; {
 	case !t.Site.Reverting.Empty():
 		if len(holders(t.Cluster)) == 0 && t.Primary.Fresh() {
-			t.next.Reverted, t.next.Reverting = t.Site.Reverting, gtid.Set{}
+			t.next.Reverted, t.next.Reverting, t.next.Obstacle = t.Site.Reverting, gtid.Set{}, ""
 		}
 	case t.HasDiverged() && t.Intent == nil && t.RefuseInactive() == nil && t.mayRevert():
 		t.next.Reverting = t.AheadOfUpstream()

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"fmt"
 	"reflect"
 	"strconv"
 
@@ -71,9 +72,25 @@ func (s *State) beginAsStandby(c *Cluster, e entry) {
 
 // restoredSite returns the record of a site in a restored ledger, which may not know of a switch.
 func (s *State) restoredSite(c *Cluster) *failover.Site {
-	if c.Site == nil || s.Spec(c.Name).Upstream.Site == "" {
+	if c.Site == nil || s.Spec(c.Name).Upstream.Site == "" && c.Site.State == failover.SiteActive {
 		return c.Site
 	}
 	return &failover.Site{Version: c.Site.Version + 1, State: failover.SiteAsking, Generation: c.Site.Generation,
-		Source: c.Site.Source, Message: "its ledger was restored"}
+		Source: c.Site.Source, Obstacle: c.Site.Obstacle, Message: "its ledger was restored"}
+}
+
+// refuseUpstreamChange says why a setting must not change in the state of the site; empty if it
+// may.
+func (c *Cluster) refuseUpstreamChange(d policy.Difference) string {
+	switch isActive := c.Site == nil || c.Site.State == failover.SiteActive; {
+	case isActive && c.Route.Epoch != 0 && d.Key == "upstream.role" && d.To == string(policy.RoleStandby):
+		return fmt.Sprintf("cluster %s accepts writes. Only `remora site switch` makes it a standby; or release and "+
+			"remove it, and add it again", c.Name)
+	case !isActive && (d.Key == "upstream.addresses" && d.To == "[]" ||
+		d.Key == "upstream.site" && c.Site.State != failover.SiteStandby ||
+		d.Key == "upstream.role" && d.To == string(policy.RoleWritable)):
+		return fmt.Sprintf("this site of cluster %s is %s; first run `remora site switch` or `remora site takeover`",
+			c.Name, c.Site.State)
+	}
+	return ""
 }

@@ -137,11 +137,8 @@ func (s *State) RefuseChange(d policy.Difference) string {
 		return fmt.Sprintf("%s %s of cluster %s is running; until it finishes, you can change only policy.servers",
 			c.Intent.Kind, c.Intent.ID, d.Cluster)
 	}
-	if c.Site != nil && c.Site.State != failover.SiteActive && !c.Observed && (d.Key == "upstream.addresses" &&
-		d.To == "[]" ||
-		d.Key == "upstream.site" && c.Site.State != failover.SiteStandby || d.Key == "upstream.role" && d.To == "writable") {
-		return fmt.Sprintf("this site of cluster %s is %s; first run `remora site switch` or `remora site takeover`",
-			d.Cluster, c.Site.State)
+	if why := c.refuseUpstreamChange(d); why != "" {
+		return why
 	}
 	if c.Route.Epoch == 0 || d.Action != policy.Remove && d.Key != "hostgroups.writer" && d.Key != "hostgroups.reader" {
 		return ""

@@ -42,6 +42,9 @@ func (s *Servers) ReadUpstream(ctx context.Context, addr topology.Addr) (readOnl
 	if row := results[1].First(); row["mode"] != "ON" {
 		return false, executed, errors.New("its gtid_mode is not ON")
 	}
+	if len(results[1].First()["gtids"]) > 256<<10 {
+		return false, executed, errors.New("its GTID set is larger than 256 KiB")
+	}
 	executed, err = parse(results[1].First()["gtids"])
 	value := results[0].First()["ro"]
 	return value != "0" && value != "OFF" && value != "", executed, err
@@ -195,6 +198,21 @@ func (a *actor) becomeTop(ctx context.Context, r *dialect.Reading, step failover
 	return err
 }
 
+// refuseWeakerChannel returns an error if a person's channel has a protection that Remora's lacks.
+func (a *actor) refuseWeakerChannel(ctx context.Context, r *dialect.Reading, target topology.Addr) error {
+	own := a.cfg.channelTLS()
+	for _, c := range a.upstreamChannels(r) {
+		switch {
+		case c.Channel == topology.UpstreamChannel:
+		case c.TLS.On && !own.On || c.TLS.Verify && !own.Verify:
+			return a.failed("its present channel uses stricter TLS options than mysql.replication_tls")
+		case r.State.Executed.Flavor() == gtid.MySQL && a.checksOf(ctx, target) != dialect.ApplierChecks{}:
+			return a.failed("its present channel restricts the applier, which Remora cannot carry to another primary")
+		}
+	}
+	return nil
+}
+
 func (a *actor) followUpstream(ctx context.Context, step failover.Step) error {
 	r, err := a.read(ctx)
 	if err != nil {
@@ -205,6 +223,9 @@ func (a *actor) followUpstream(ctx context.Context, step failover.Step) error {
 	}
 	if !a.mayReceivePasswords() {
 		return a.failed("%w", errPasswordNeeded)
+	}
+	if err := a.refuseWeakerChannel(ctx, r, step.Target); err != nil {
+		return err
 	}
 	if err := a.setUpstream(ctx, r, step.Source); err != nil {
 		return err

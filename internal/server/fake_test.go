@@ -424,6 +424,6 @@ func (n *fakeNode) TestHook(context.Context, string, api.HookTestRequest) (failo
 	return failover.HookResult{}, nil
 }
 
-func (*fakeNode) ExchangeSiteReport(context.Context, string, failover.SiteReport) (failover.SiteReport, error) {
+func (*fakeNode) SiteReport(context.Context, string, api.SiteQuestion) (failover.SiteReport, error) {
 	return failover.SiteReport{}, nil
 }

@@ -213,7 +213,7 @@ type Operations interface {
 	BeginOperation(ctx context.Context, cluster string, r api.OperationRequest) (failover.Operation, error)
 	Operations(cluster string) (failover.Operations, error)
 	ControlOperation(ctx context.Context, cluster, id string, r api.ControlRequest) (failover.Operation, error)
-	ExchangeSiteReport(ctx context.Context, cluster string, r failover.SiteReport) (failover.SiteReport, error)
+	SiteReport(ctx context.Context, cluster string, q api.SiteQuestion) (failover.SiteReport, error)
 	SetWritable(ctx context.Context, cluster string, r api.WritableRequest) (api.WritableReply, error)
 	Trend(cluster string) (api.Trend, error)
 	SetProperties(ctx context.Context, cluster string, r api.PropertiesRequest) error

@@ -59,12 +59,9 @@ func (c *Config) CheckClusters(clusters, before map[string]Cluster) error {
 						"`remora config reload`", c.Node)
 			}
 		}
-		now, old := clusters[name].Upstream, before[name].Upstream
-		for _, a := range slices.Concat(now.Addresses, now.ForwardTo) {
-			if !c.ListsUpstream(a) && !old.Has(a) && !slices.Contains(old.ForwardTo, a) {
-				report("clusters."+name+".upstream", "the configuration file of %s does not list %s; add it there and run "+
-					"`remora config reload`", c.Node, a)
-			}
+		for _, a := range c.unlistedUpstream(name, clusters[name].Upstream, before[name].Upstream) {
+			report("clusters."+name+".upstream", "the configuration file of %s does not list %s for this cluster and account; "+
+				"add it there and run `remora config reload`", c.Node, a)
 		}
 		for _, seed := range clusters[name].Seeds {
 			if !c.Discovery.Allows(seed) && !c.HasSeed(name, seed) && !slices.Contains(before[name].Seeds, seed) {

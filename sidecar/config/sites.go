@@ -7,6 +7,7 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/login"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Site is the fleet of another site.
@@ -20,14 +21,22 @@ type Site struct {
 }
 
 // ListsUpstream says that this node's own file allows a server to receive the password of an
-// upstream, or the writes of a standby.
-func (c *Config) ListsUpstream(a topology.Addr) bool {
-	for _, cl := range c.Clusters {
-		if cl.Upstream.Has(a) || slices.Contains(cl.Upstream.ForwardTo, a) {
-			return true
-		}
-	}
-	return c.Discovery.Names(a)
+// account, as the upstream of a cluster.
+func (c *Config) ListsUpstream(cluster, account string, a topology.Addr) bool {
+	own := c.Clusters[cluster].Upstream
+	return own.Has(a) && own.Account == account || c.Discovery.Names(a)
+}
+
+// unlistedUpstream returns the new addresses of an upstream that this node's own file does not
+// allow for the same purpose.
+func (c *Config) unlistedUpstream(cluster string, now, old policy.Upstream) []topology.Addr {
+	sources := xslices.Filter(now.Addresses, func(a topology.Addr) bool {
+		return !c.ListsUpstream(cluster, now.Account, a) && (!old.Has(a) || old.Account != now.Account)
+	})
+	return append(sources, xslices.Filter(now.ForwardTo, func(a topology.Addr) bool {
+		return !slices.Contains(c.Clusters[cluster].Upstream.ForwardTo, a) && !slices.Contains(old.ForwardTo, a) &&
+			!c.Discovery.Names(a)
+	})...)
 }
 
 func (c *Config) validateSites(report reportFunc) {
@@ -67,6 +76,9 @@ func validateUpstream(cl Cluster, at string, report reportFunc) {
 		string(policy.RoleWritable))
 	if u.Role == policy.RoleWritable && (u.Site != "" || len(u.ForwardTo) > 0) {
 		report(at+".role", "a writable cluster has no `site` and no `forward_to`")
+	}
+	if u.Role != policy.RoleActive && u.Site == "" && u.Account == "" {
+		report(at+".account", "name an entry of mysql.accounts; an outside server must not get this cluster's own password")
 	}
 	if len(u.ForwardTo) > 0 && !cl.UsesProxy() {
 		report(at+".forward_to", "only ProxySQL forwards writes, and the cluster has no hostgroups")

@@ -65,8 +65,8 @@ type Ports struct {
 	// returns "" if the server accepts it or does not answer. Nil: no test.
 	TestLogin func(ctx context.Context, spec policy.Cluster, a topology.Addr) string
 
-	// TellSite sends a report to the fleet of another site, and returns its answer; nil: none.
-	TellSite func(ctx context.Context, site, cluster string, r failover.SiteReport) (failover.SiteReport, error)
+	// AskSite returns the report of the fleet of another site; nil: none.
+	AskSite func(ctx context.Context, site, cluster string, hasNews bool) (failover.SiteReport, error)
 
 	NodeClient func(name string) NodeClient // accepts every node, including this one
 	Peer       func(name string) Peer

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/api"
@@ -39,6 +40,8 @@ type site struct {
 	*Controller
 	once sync.Once
 	news async.Signal // a reading or a report has arrived
+	// isOutdated says that the other site has announced a new report.
+	isOutdated atomic.Bool
 
 	mu    sync.Mutex
 	known failover.Upstream // without the configuration
@@ -67,7 +70,7 @@ func (s *site) startIfNeeded(ctx context.Context, c *assess.Cluster) {
 	s.once.Do(func() {
 		s.background.Go(func() { s.decide(ctx) })
 		s.background.Go(func() { s.watch(ctx) })
-		s.background.Go(func() { s.tell(ctx) })
+		s.background.Go(func() { s.ask(ctx) })
 	})
 }
 
@@ -227,18 +230,9 @@ func (s *site) read(ctx context.Context, a topology.Addr) {
 	}
 }
 
-// report returns what the other site must know.
-func (s *site) report() (failover.SiteReport, *assess.Cluster) {
-	c := s.assessed()
-	r := standby.Report(c)
-	if no := operation.RefuseActivation(c); no != nil && r.State == failover.SiteStandby {
-		r.Obstacle = phrase.Clip(no.Message, 300)
-	}
-	return r, c
-}
-
-// tell exchanges reports with the other site: regularly, and at once after a change.
-func (s *site) tell(ctx context.Context) {
+// ask fetches the report of the other site: regularly, and at once after a change at either site.
+// Only a reply counts, because its certificate shows who has sent it.
+func (s *site) ask(ctx context.Context) {
 	examined, stopExamined := s.Examined.Watch()
 	defer stopExamined()
 	news, stopNews := s.news.Watch()
@@ -247,40 +241,31 @@ func (s *site) tell(ctx context.Context) {
 	var lastAt time.Time
 	for ; ctx.Err() == nil; await(ctx, examined, news, sitePoll) {
 		c := s.assessed()
-		if c.Upstream.Site == "" || c.Site.State == "" || c.PrimaryAddr == "" || s.Ports.TellSite == nil {
+		if c.Upstream.Site == "" || c.Site.State == "" || c.PrimaryAddr == "" || s.Ports.AskSite == nil {
 			continue
 		}
-		if now := standby.Report(c); now.Version == last.Version && now.IsOpen == last.IsOpen &&
-			now.Primary == last.Primary && time.Since(lastAt) < sitePoll {
+		now := standby.Report(c)
+		hasNews := now.Version != last.Version || now.IsOpen != last.IsOpen || now.Primary != last.Primary
+		if !s.isOutdated.Swap(false) && !hasNews && time.Since(lastAt) < sitePoll {
 			continue
 		}
-		last, _ = s.report()
 		bounded, cancel := context.WithTimeout(ctx, siteTimeout)
-		reply, err := s.Ports.TellSite(bounded, c.Upstream.Site, s.cluster, last)
+		reply, err := s.Ports.AskSite(bounded, c.Upstream.Site, s.cluster, hasNews)
 		cancel()
-		if lastAt = time.Now(); err == nil {
-			err = s.hear(&reply)
+		if last, lastAt = now, time.Now(); err == nil {
+			err = reply.Validate(c.Upstream.Upstream)
 		}
-		s.note(func(u *failover.Upstream) {
-			if u.ReportError = ""; err != nil {
-				u.ReportError = phrase.Clip(topology.ErrorText(err), 300)
-			}
-		})
+		s.hear(&reply, err)
 	}
 }
 
-// hear stores a report of the other site, unless a newer one has overtaken it.
-func (s *site) hear(r *failover.SiteReport) error {
-	if err := r.Validate(); err != nil {
-		return fmt.Errorf("%w: %w", api.ErrBadInput, err)
-	}
-	own := s.Ports.Consensus.State().Clusters[s.cluster].Route.Writer
-	if r.Primary == own {
-		return fmt.Errorf("%w: both sites name %s as their primary; check `sites`", api.ErrBadInput, own)
-	}
+// hear stores a report of the other site, unless a former leader there has sent an older one.
+func (s *site) hear(r *failover.SiteReport, err error) {
 	isNew := false
 	s.note(func(u *failover.Upstream) {
-		if u.Report == nil || r.Version >= u.Report.Version || time.Since(u.HeardAt) > siteTimeout {
+		if u.ReportError = ""; err != nil {
+			u.ReportError = phrase.Clip(topology.ErrorText(err), 300)
+		} else if u.Report == nil || r.Version >= u.Report.Version || time.Since(u.HeardAt) > siteTimeout {
 			isNew = !reflect.DeepEqual(u.Report, r)
 			u.Report, u.HeardAt = r, time.Now()
 		}
@@ -288,19 +273,23 @@ func (s *site) hear(r *failover.SiteReport) error {
 	if isNew {
 		s.news.Notify()
 	}
-	return nil
 }
 
-// ExchangeSiteReport takes the report of the other site, and returns that of this one.
-func (ctl *Controller) ExchangeSiteReport(r failover.SiteReport) (failover.SiteReport, error) {
-	own, c := ctl.site.report()
-	switch {
-	case c.Upstream.Site == "":
-		return failover.SiteReport{}, fmt.Errorf("%w: cluster %s has no upstream.site", api.ErrForbidden, ctl.cluster)
-	case own.State == "" || own.Primary == "":
+// SiteReport returns what the other site must know. With hasNews, this site asks that one too.
+func (ctl *Controller) SiteReport(hasNews bool) (failover.SiteReport, error) {
+	if hasNews {
+		ctl.site.isOutdated.Store(true)
+		ctl.site.news.Notify()
+	}
+	c := ctl.assessed()
+	r := standby.Report(c)
+	if r.State == "" || r.Primary == "" {
 		return failover.SiteReport{}, api.Refusef("cluster %s has no primary yet", ctl.cluster)
 	}
-	return own, ctl.site.hear(&r)
+	if no := operation.RefuseActivation(c); no != nil && r.State == failover.SiteStandby {
+		r.Obstacle = phrase.Clip(no.Message, 300)
+	}
+	return r, nil
 }
 
 // plan checks an operation of the site. Before a switch, it prepares the proxies as for a

@@ -341,6 +341,10 @@ func (f *Fleet) config(i int, nodes, dataDir string, opts Options) string {
 	if opts.ServerTLS {
 		tls = "\n  tls: {mode: required}\n  replication_tls: \"on\""
 	}
+	if opts.Upstream != "" || opts.Host != nil {
+		tls += "\n  accounts: {upstream: {replication_user: " + lab.ReplUser.Name +
+			", replication_password: {env: REMORA_REPLICATION_PASSWORD}}}"
+	}
 	if opts.Observe {
 		mode = "mode: observe\n"
 	}

@@ -66,7 +66,7 @@ func startSites(t *testing.T) *sites {
 	must(t, err)
 	s.west, err = fleet.Start(ctx, lab.ForTest(t, lab.Options{Logf: t.Logf}), fleet.Options{Host: s.network.Hosts[1],
 		Policy: sitePolicy, Topology: standbyServers(server),
-		Upstream: "{role: standby, addresses: " + yamlList(addressesOf(s.east.DB)) + "}"})
+		Upstream: "{role: standby, account: upstream, addresses: " + yamlList(addressesOf(s.east.DB)) + "}"})
 	must(t, err)
 	s.link(s.east, s.west, "active")
 	s.link(s.west, s.east, "standby")
@@ -99,7 +99,7 @@ func (s *sites) link(f, other *fleet.Fleet, role string) {
 		text, err := os.ReadFile(sidecar.ConfigFile())
 		must(s.t, err)
 		text = upstreamLine.ReplaceAll(text, fmt.Appendf(nil,
-			"    upstream: {role: %s, site: other, addresses: %s, forward_to: %s}\n    policy:", role,
+			"    upstream: {role: %s, site: other, account: upstream, addresses: %s, forward_to: %s}\n    policy:", role,
 			yamlList(addressesOf(other.DB)), yamlList(other.ClientAddrs())))
 		text = fmt.Appendf(text, "\nsites: {other: {api: %s, token: {file: %s/token}, ca: %[2]s/ca}}\n",
 			yamlList(other.APIs), dir)
@@ -441,7 +441,7 @@ func TestAnOutsideSourceSurvives(t *testing.T) {
 		spec.Server.ExtraArgs = []string{"--gtid-domain-id=2"}
 	}
 	f, err := fleet.Start(ctx, l, fleet.Options{Policy: sitePolicy, Topology: spec,
-		Upstream: "{role: writable, addresses: " + yamlList(addressesOf(outside)) + "}",
+		Upstream: "{role: writable, account: upstream, addresses: " + yamlList(addressesOf(outside)) + "}",
 		Prepare: func(ctx context.Context, db *lab.Topology) error { // a channel that a person has created
 			return errors.Join(db.Primary().Replicate(ctx, outside.Primary(), 0), db.Primary().SetWritable(ctx, true))
 		}})
@@ -525,7 +525,7 @@ func TestAMigrationIntoAStandby(t *testing.T) {
 		addr, old = db.Primary().Addr, db.Primary().DB()
 	}
 	f, err := fleet.Start(ctx, l, fleet.Options{Policy: sitePolicy, Topology: spec,
-		Upstream: fmt.Sprintf("{role: standby, addresses: [%q], forward_to: [%[1]q]}", addr)})
+		Upstream: fmt.Sprintf("{role: standby, account: upstream, addresses: [%q], forward_to: [%[1]q]}", addr)})
 	must(t, err)
 	s := &sites{t: t, ctx: ctx}
 	s.await(f, "a healthy standby", func(c *api.ClusterStatus) bool {
