@@ -259,10 +259,15 @@ proxysql:
       command: [/usr/local/bin/cut-off-proxysql] # Example
       timeout: 100ms
 
-# These are the fleets of other sites by name. Each entry has the keys `api` (the API addresses of
-# its voters), `token` (a token of that fleet with the role `site`) and `ca` (a file with the output
-# of `remora secret ca` there). See docs/how-to/standby.md.
-sites: {}
+# These are the fleets of other sites by name. See docs/how-to/standby.md.
+sites: # Example
+  west:
+    # These are the API addresses of its voters.
+    api: [node1.west:3030, node2.west:3030, node3.west:3030]
+    # This is a token of that fleet with the role `site`.
+    token: {env: REMORA_SITE_TOKEN}
+    # This file has the output of `remora secret ca` there.
+    ca: /etc/remora/site-ca.pem
 
 # Hooks and `clone` name these commands, which Remora runs with /bin/sh. See docs/how-to/hooks.md.
 commands: # Example
@@ -578,8 +583,8 @@ clusters: # Required
       # standby. A `writable` cluster follows the upstream and also accepts writes. After a site
       # switch, the fleet remembers the new role.
       role: ""
-      # The replication account of this entry in mysql.accounts logs in to the upstream. By default,
-      # that of the cluster does.
+      # The replication account of this entry in mysql.accounts logs in to the upstream. With `site`
+      # it is optional, and the default is that of the cluster.
       account: ""
       # This entry of `sites` is the fleet that manages the upstream. Leave it out if there is none.
       site: ""

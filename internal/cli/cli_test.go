@@ -121,7 +121,7 @@ func TestExitCodes(t *testing.T) {
 		"node confirm-fenced, but it reports": {node: refusing, args: "node confirm-fenced proxy3", code: exitRefused, text: "no candidate is fit"},
 		"first token":                         {args: "token create oncall --role operate --expires 30d", code: exitRefused, text: "the first token must have the admin role"},
 		"no tokens":                           {args: "token list", code: exitOK, text: "No tokens"},
-		"no role":                             {args: "token create oncall", code: exitError, text: "expected read, operate, admin or agent"},
+		"no role":                             {args: "token create oncall", code: exitError, text: "expected read, operate, admin, agent or site"},
 		"bad expiry":                          {args: "token create oncall --role admin --expires soon", code: exitError, text: "use a duration such as 30d"},
 		"expiry in the past":                  {args: "token create oncall --role admin --expires 2020-01-01", code: exitError, text: "is not in the future"},
 		"token exists":                        {node: refusing, args: "token create oncall --role admin", code: exitRefused, text: "create token oncall"},

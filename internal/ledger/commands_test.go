@@ -44,6 +44,10 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 			return &RecordOverride{Cluster: p.cluster(), Override: topology.Override{Node: p.pick("n1", "n2"),
 				Mode: topology.Fenced, At: at}}
 		},
+		func() any {
+			return &SetSite{Cluster: p.cluster(), Site: failover.Site{State: failover.SiteActive,
+				Version: rapid.Uint64Range(0, 1).Draw(p.t, "version")}}
+		},
 		func() any { return &Forget{Cluster: p.cluster(), Addr: p.addr()} },
 		func() any {
 			return &RegisterNode{Node: Node{Name: p.pick("n1", "n2"), Proxy: rapid.Bool().Draw(p.t, "proxy")},

@@ -99,6 +99,8 @@ func command(id string, at time.Time, op any) Command {
 		cmd.Abort = op
 	case *Retarget:
 		cmd.Retarget = op
+	case *SetSite:
+		cmd.SetSite = op
 	case *HoldWrites:
 		cmd.HoldWrites = op
 	case *Anchor:

@@ -88,8 +88,7 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 			"so you must clone the server", err)
 	}
 	if len(p.logState) > 0 {
-		state := sqltext.Quote(strings.Join(p.logState, ","))
-		if err := a.do(ctx, sqltext.Plain("SET GLOBAL gtid_binlog_state=%s", state)); err != nil {
+		if err := a.do(ctx, dialect.SetBinlogState(strings.Join(p.logState, ","))); err != nil {
 			a.log.Warn("earlier primaries not recorded in the GTID state", "error", err)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -26,13 +25,7 @@ func (s *Servers) ReadUpstream(ctx context.Context, addr topology.Addr) (readOnl
 			return false, executed, err
 		}
 	}
-	// read_only comes first, so the GTIDs of a read-only server are final.
-	query, parse := "SELECT @@GLOBAL.read_only AS ro; SELECT @@GLOBAL.gtid_executed AS gtids, @@GLOBAL.gtid_mode AS mode",
-		gtid.ParseMySQL
-	if strings.Contains(c.Version, "MariaDB") {
-		query, parse = "SELECT @@GLOBAL.read_only AS ro; SELECT @@GLOBAL.gtid_binlog_state AS gtids, 'ON' AS mode",
-			gtid.ParseMariaDB
-	}
+	query, parse := dialect.UpstreamQuery(c.Version)
 	results, err := c.Query(ctx, query)
 	if err != nil || len(results) != 2 {
 		c.Abandon()

@@ -14,10 +14,10 @@ import (
 
 const (
 	topKeys = "accept_old, agent, api, clusters, commands, consul, data_dir, discovery, join, lease, log, metrics, " +
-		"mode, mysql, node, nodes, policy, proxysql, raft, role, secret, sharding, templates, tls, webhooks, zookeeper"
+		"mode, mysql, node, nodes, policy, proxysql, raft, role, secret, sharding, sites, templates, tls, webhooks, zookeeper"
 	noSecret = ". Run `remora secret new /etc/remora/secret`, copy that file to every node, and add " +
 		"`secret: {file: /etc/remora/secret}` to each configuration file"
-	clusterKeys = "account, hostgroups, mode, policy, seeds"
+	clusterKeys = "account, hostgroups, mode, policy, seeds, upstream"
 )
 
 // invalid contains invalid configurations, based on the minimal one. `old` is replaced by `new`. If

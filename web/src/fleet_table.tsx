@@ -76,7 +76,13 @@ export function ClusterTable({ rows }: { rows: Row[] }): JSX.Element {
   );
 }
 
-const words: Record<string, string> = { yes: 'Yes', standby: 'Standby', partly: 'Not all', no: 'No', unknown: 'Not known' };
+const words: Record<string, string> = {
+  yes: 'Yes',
+  standby: 'Standby',
+  partly: 'Not all',
+  no: 'No',
+  unknown: 'Not known',
+};
 
 function ClusterRow({ row, index }: { row: Row; index: number }): JSX.Element {
   const tone = toneOf(row.availability);

@@ -39,7 +39,9 @@ function OperationCard({ operation }: { operation: Operation }): JSX.Element {
   const { id = '', cluster, state, message, remedy, progress, start_at } = operation;
   const [action, setAction] = useState<Action>();
   const actions: Action[] =
-    state === 'expired' || operation.kind?.startsWith('site_') ? ['cancel'] : [state === 'paused' || state === 'failed' ? 'resume' : 'pause', 'cancel'];
+    state === 'expired' || operation.kind?.startsWith('site_')
+      ? ['cancel']
+      : [state === 'paused' || state === 'failed' ? 'resume' : 'pause', 'cancel'];
   const left = seconds(progress?.remaining);
   return (
     <div class="operation">

@@ -677,6 +677,159 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/clusters/{cluster}/operations/site_rejoin": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Revert the transactions that the upstream lacks */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["OperationRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Operation"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/clusters/{cluster}/operations/site_switch": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Move the writes to the other site */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["OperationRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Operation"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/clusters/{cluster}/operations/site_takeover": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Make this site active without the other one */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["OperationRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Operation"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/clusters/{cluster}/operations/switchover": {
         parameters: {
             query?: never;
@@ -1114,6 +1267,57 @@ export interface paths {
                     };
                     content: {
                         "application/json": components["schemas"]["WritableReply"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/clusters/{cluster}/site-report": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Ask for the state of this site */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["SiteQuestion"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["SiteReport"];
                     };
                 };
                 /** @description An error or a refusal */
@@ -2825,7 +3029,7 @@ export interface components {
         };
         /** @description Availability answers the question "Can clients write?" for one cluster or for the whole fleet. */
         Availability: {
-            /** @description Possible says whether clients can write: "yes", "partly", "no" or "unknown". */
+            /** @description Possible says whether clients can write: "yes", "partly", "no", "unknown", or "standby" for a standby cluster. */
             possible: string;
             /** @description Headline is the answer in a few words. */
             headline: string;
@@ -2919,6 +3123,10 @@ export interface components {
             snapshot: components["schemas"]["TopologySnapshot"];
             /** @description See the description of Policy. */
             policy: components["schemas"]["Policy"];
+            /** @description Site is the record of a cluster with an upstream. */
+            site?: components["schemas"]["Site"];
+            /** @description Upstream describes the servers outside of the cluster that it follows, or may follow. */
+            upstream?: components["schemas"]["Upstream"];
             /** @description Intent is the open intent. */
             intent?: components["schemas"]["Intent"];
             /** @description Last is the last ended recovery that had started. */
@@ -3112,6 +3320,8 @@ export interface components {
             operations?: components["schemas"]["Operations"];
             /** @description Paused is the pause in force. It is omitted if Remora acts automatically. */
             paused?: components["schemas"]["Paused"];
+            /** @description Site describes a cluster with an upstream. */
+            site?: components["schemas"]["SiteStatus"];
             /** @description Observed says that another tool controls the cluster. */
             observed: boolean;
             /**
@@ -3712,6 +3922,8 @@ export interface components {
             stopped?: string[];
             /** @description Settings are those that a person had made. Remora restores the ones that the recovery changes. */
             settings?: components["schemas"]["ServerSettings"][];
+            /** @description IsInStandby says that the cluster is a standby, so that no client writes to From. */
+            is_in_standby?: boolean;
             /** @description OutsideSources are the sources of From that are not part of the cluster. To does not get them. */
             outside_sources?: string[];
             /**
@@ -4080,6 +4292,8 @@ export interface components {
             pause_before_switchover?: boolean;
             /** @description To is the new primary of the switchover. If it is empty, Remora chooses one. */
             to?: string;
+            /** @description Holds makes the proxies hold writes during a site switch from an upstream without a fleet. */
+            holds?: boolean;
             /**
              * Format: date-time
              * @description StartAt is the time of the start. Without it, the operation starts at once.
@@ -4158,6 +4372,8 @@ export interface components {
             pause_before_switchover?: boolean;
             /** @description To is the new primary of the switchover. If it is empty, Remora chooses one. */
             to?: string;
+            /** @description Holds makes the proxies hold writes during a site switch from an upstream without a fleet. */
+            holds?: boolean;
             /**
              * Format: date-time
              * @description StartAt is the time of the start. Without it, the operation starts at once.
@@ -4178,7 +4394,10 @@ export interface components {
             by?: string;
             /** @description Login is an account with all privileges on an empty server (add). Remora does not store it. */
             login?: components["schemas"]["Login"];
-            /** @description Force starts an upgrade in spite of obstacles that the command may remove. */
+            /**
+             * @description Force starts an upgrade in spite of obstacles that the command may remove, or a takeover
+             *     while the other site accepts writes.
+             */
             force?: boolean;
             /** @description DryRun checks the request and changes nothing. */
             dry_run?: boolean;
@@ -4297,6 +4516,8 @@ export interface components {
             hostgroups: components["schemas"]["TopologyHostgroups"];
             /** @description Account names an entry of mysql.accounts in each node's file. Empty: the accounts of mysql. */
             account?: string;
+            /** @description Upstream is missing unless the cluster replicates from outside, or has a standby. */
+            upstream?: components["schemas"]["PolicyUpstream"];
             /** @description Mode applies until the cluster is first discovered. Then `manage` and `release` change it. */
             mode: string;
             /** @description This setting is described in docs/reference/configuration.md. */
@@ -4535,6 +4756,28 @@ export interface components {
             max_lag: string;
             /** @description Drain is how long open transactions may continue. Then Remora ends their sessions. */
             drain: string;
+        };
+        /** @description Upstream describes servers outside of the cluster from which its primary replicates, now or after a site switch. */
+        PolicyUpstream: {
+            /** @description Addresses are all servers that can be the source. Discovery stops there. */
+            addresses?: string[];
+            /**
+             * @description Role is standby, active or writable. A site switch changes the first two without changing this
+             *     setting.
+             */
+            role?: string;
+            /**
+             * @description Account names an entry of mysql.accounts, whose replication account logs in to these servers.
+             *     With Site it is optional, and the default is the replication account of the cluster.
+             */
+            account?: string;
+            /** @description Site names an entry of `sites`: the fleet that manages these servers. Empty: there is none. */
+            site?: string;
+            /**
+             * @description ForwardTo are the addresses to which the proxies of a standby send writes. Without any, they
+             *     refuse writes.
+             */
+            forward_to?: string[];
         };
         /** @description PrivilegedSession stands for the sessions of one user from one host. */
         PrivilegedSession: {
@@ -5216,12 +5459,111 @@ export interface components {
         };
         /** @description ShortAvailability is a failover.Answer without details. */
         ShortAvailability: {
-            /** @description Possible says whether clients can write: "yes", "partly", "no" or "unknown". */
+            /** @description Possible says whether clients can write: "yes", "partly", "no", "unknown", or "standby" for a standby cluster. */
             possible: string;
             /** @description Headline is the answer in a few words. */
             headline: string;
             /** @description Cause says why clients cannot write. */
             cause?: string;
+        };
+        /** @description Site is the record of a cluster with an upstream in the ledger. */
+        Site: {
+            /** @description Version counts the changes of this record. */
+            version?: number;
+            /** @description State is active, pausing, sealing, sealed, withdrawn, asking, standby or opening. */
+            state?: string;
+            /** @description Generation increases with each seal and each takeover. The site with the higher one wins. */
+            generation?: number;
+            /** @description Declined is the last generation whose withdrawal this standby has recorded. */
+            declined?: number;
+            /**
+             * Format: date-time
+             * @description Since is when the state began.
+             */
+            since?: string;
+            /** @description Epoch is that of the last route that the site has caused. */
+            epoch?: number;
+            /** @description Message says why the site has this state. */
+            message?: string;
+            /** @description Operation is the ID of the last operation that has changed the record. */
+            operation?: string;
+            /** @description Final contains all transactions of a sealed site. */
+            final?: string;
+            /** @description Events are the scheduled events of the last writable primary of either site. */
+            events?: components["schemas"]["TopologyEvents"];
+            /** @description IsTakeover says that a person has begun this generation without a seal. */
+            is_takeover?: boolean;
+            /** @description WasReplaced says that the other site has taken over, and that this one does not follow it yet. */
+            was_replaced?: boolean;
+            /**
+             * @description Forward are the addresses to which a standby forwards writes. At an active site, the sessions
+             *     that still use them may end.
+             */
+            forward?: string[];
+            /** @description Holds says that the proxies of a standby hold writes. */
+            holds?: boolean;
+            /** @description Source is the last server of the upstream that the primary has followed. */
+            source?: string;
+            /** @description Follower identifies the run of the primary in which it did so. */
+            follower?: string;
+            /**
+             * @description Obstacle says why Remora must not replace the channel from the upstream. It stays known after
+             *     the channel is gone, until a person has started another one.
+             */
+            obstacle?: string;
+            /** @description Reverting are the transactions that the servers are reverting, because the upstream lacks them. */
+            reverting?: string;
+            /** @description Reverted are those of the last revert. */
+            reverted?: string;
+            /** @description Witnesses identify the sidecar processes that have run while the site was active. */
+            witnesses?: string[];
+        };
+        /** @description SiteQuestion asks a fleet for the report of its site. */
+        SiteQuestion: {
+            /** @description HasNews says that the report of the asking site has changed, so that this one should ask too. */
+            has_news?: boolean;
+        };
+        /** @description SiteReport is what the leader of a site tells the other one about a cluster. */
+        SiteReport: {
+            /** @description Version is that of the record of the site. */
+            version: number;
+            /** @description State is active, pausing, sealing, sealed, withdrawn, asking, standby or opening. */
+            state: string;
+            /** @description Generation increases with each seal and each takeover. */
+            generation: number;
+            /** @description Declined is the last generation whose withdrawal the standby has recorded. */
+            declined?: number;
+            /** @description IsTakeover says that a person has begun this generation without a seal. */
+            is_takeover?: boolean;
+            /** @description Primary is the primary, or the top server of a standby. */
+            primary?: string;
+            /** @description Servers are all servers of the cluster at that site. */
+            servers?: string[];
+            /** @description Executed are the transactions of Primary. Those of a sealed site are final. */
+            executed?: string;
+            /** @description Events are the scheduled events of a sealed site. */
+            events?: components["schemas"]["TopologyEvents"];
+            /** @description IsOpen says that the site accepts writes, and that none of its proxies forwards new ones. */
+            is_open?: boolean;
+            /** @description IsClosed says that Primary is read-only. */
+            is_closed?: boolean;
+            /** @description Obstacle says why a standby could not become active in a site switch now. */
+            obstacle?: string;
+        };
+        /** @description SiteStatus describes a cluster with an upstream for people. */
+        SiteStatus: {
+            /** @description State is active, pausing, sealing, sealed, withdrawn, asking, standby or opening. */
+            state: string;
+            /** @description Generation increases with each seal and each takeover. */
+            generation: number;
+            /** @description Source is the server from which the primary replicates. */
+            source?: string;
+            /** @description Behind is how far the primary is behind its upstream. It is omitted if that is unknown. */
+            behind?: string;
+            /** @description Other is the state of the other site. It is empty if that site does not report. */
+            other?: string;
+            /** @description Message contains the same in a sentence. */
+            message: string;
         };
         /** @description Stage is a group of steps that may run at the same time. */
         Stage: components["schemas"]["Step"][];
@@ -5799,6 +6141,12 @@ export interface components {
             writer?: string;
             /** @description Mode says whether the proxies send, pause or refuse writes. */
             mode: string;
+            /** @description IsStandby says that Writer is the read-only top server of a standby, and gets no writes. */
+            is_standby?: boolean;
+            /** @description Forward are the addresses at the other site to which the proxies send writes. */
+            forward?: string[];
+            /** @description HoldsForward says that these addresses get no new statements, but sessions can end there. */
+            holds_forward?: boolean;
             /** @description Readers are sorted by address. */
             readers?: components["schemas"]["TopologyReader"][];
             /**
@@ -5911,6 +6259,11 @@ export interface components {
             node: string;
             /** @description Leads says that the sidecar is the leader. */
             leads?: boolean;
+            /**
+             * Format: date-time
+             * @description Started is the start time of its process. It is omitted before its first report.
+             */
+            started?: string;
             /**
              * @description ProbeGroup says that the sidecar monitors only a part of the instances. So it is normal that it
              *     has no view of the others.
@@ -6152,6 +6505,8 @@ export interface components {
             observed_uptime?: string;
             /** @description Sources contains one entry for each replication channel. A primary has none. */
             sources?: components["schemas"]["TopologySource"][];
+            /** @description Upstream is the channel [UpstreamChannel], which is not in Sources. Nil: there is none. */
+            upstream?: components["schemas"]["TopologySource"];
             /** @description Replicas are the connected replicas, by their report_host. */
             replicas?: string[];
             /** @description See the description of TopologySemiSync. */
@@ -6251,6 +6606,64 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
+        /** @description Upstream is the configuration of a cluster's upstream, with what the leader knows about it. */
+        Upstream: {
+            /** @description Addresses are all servers that can be the source. Discovery stops there. */
+            addresses?: string[];
+            /**
+             * @description Role is standby, active or writable. A site switch changes the first two without changing this
+             *     setting.
+             */
+            role?: string;
+            /**
+             * @description Account names an entry of mysql.accounts, whose replication account logs in to these servers.
+             *     With Site it is optional, and the default is the replication account of the cluster.
+             */
+            account?: string;
+            /** @description Site names an entry of `sites`: the fleet that manages these servers. Empty: there is none. */
+            site?: string;
+            /**
+             * @description ForwardTo are the addresses to which the proxies of a standby send writes. Without any, they
+             *     refuse writes.
+             */
+            forward_to?: string[];
+            /** @description Readings has one entry for each address that the leader has tried. */
+            readings?: components["schemas"]["UpstreamReading"][];
+            /** @description Behind is how far the primary is behind its upstream. It is omitted if that is unknown. */
+            behind?: string;
+            /** @description Report is the last one of the other site. */
+            report?: components["schemas"]["SiteReport"];
+            /**
+             * Format: date-time
+             * @description HeardAt is when that report arrived.
+             */
+            heard_at?: string;
+            /** @description ReportError says why the last request to the other site has failed. */
+            report_error?: string;
+            /** @description StepError is the error of the last step that concerned the upstream, if that has failed. */
+            step_error?: string;
+        };
+        /** @description UpstreamReading is the last attempt to read a server of the upstream. */
+        UpstreamReading: {
+            /** @description Addr is the address of the server, as host:port. */
+            addr: string;
+            /**
+             * Format: date-time
+             * @description At is when the attempt began.
+             */
+            at: string;
+            /** @description Error says why it has failed. */
+            error?: string;
+            /** @description ReadOnly is the value of read_only. */
+            read_only?: boolean;
+            /** @description Executed are the transactions of the server. */
+            executed?: string;
+            /**
+             * Format: date-time
+             * @description UnchangedSince is the first reading with the same result.
+             */
+            unchanged_since?: string;
+        };
         /** @description WritableReply is the result of a WritableRequest. */
         WritableReply: {
             /** @description See the description of Step. */
@@ -6267,7 +6680,7 @@ export interface components {
         };
         /** @description Writes says whether clients can write to a cluster, and what to do if they cannot. */
         Writes: {
-            /** @description Possible says whether clients can write: "yes", "partly", "no" or "unknown". */
+            /** @description Possible says whether clients can write: "yes", "partly", "no", "unknown", or "standby" for a standby cluster. */
             possible: string;
             /** @description Affected says which clients cannot write. */
             affected?: string;
@@ -6393,6 +6806,7 @@ export type PolicyRepair = components['schemas']['PolicyRepair'];
 export type PolicySemiSyncPolicy = components['schemas']['PolicySemiSyncPolicy'];
 export type PolicyServerRule = components['schemas']['PolicyServerRule'];
 export type PolicySwitchover = components['schemas']['PolicySwitchover'];
+export type PolicyUpstream = components['schemas']['PolicyUpstream'];
 export type PrivilegedSession = components['schemas']['PrivilegedSession'];
 export type Progress = components['schemas']['Progress'];
 export type PropertiesRequest = components['schemas']['PropertiesRequest'];
@@ -6427,6 +6841,10 @@ export type ServerTest = components['schemas']['ServerTest'];
 export type Session = components['schemas']['Session'];
 export type SessionRequest = components['schemas']['SessionRequest'];
 export type ShortAvailability = components['schemas']['ShortAvailability'];
+export type Site = components['schemas']['Site'];
+export type SiteQuestion = components['schemas']['SiteQuestion'];
+export type SiteReport = components['schemas']['SiteReport'];
+export type SiteStatus = components['schemas']['SiteStatus'];
 export type Stage = components['schemas']['Stage'];
 export type Stall = components['schemas']['Stall'];
 export type Status = components['schemas']['Status'];
@@ -6469,6 +6887,8 @@ export type TopologyView = components['schemas']['TopologyView'];
 export type Trend = components['schemas']['Trend'];
 export type UpgradeReply = components['schemas']['UpgradeReply'];
 export type UpgradeRequest = components['schemas']['UpgradeRequest'];
+export type Upstream = components['schemas']['Upstream'];
+export type UpstreamReading = components['schemas']['UpstreamReading'];
 export type WritableReply = components['schemas']['WritableReply'];
 export type WritableRequest = components['schemas']['WritableRequest'];
 export type Writes = components['schemas']['Writes'];

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -119,4 +120,15 @@ func milliseconds(text string) topology.Duration {
 		return 0
 	}
 	return topology.Duration(n) * topology.Duration(time.Millisecond)
+}
+
+// UpstreamQuery returns two queries for a server that may be older than all dialects, and the
+// parser of its GTIDs. read_only ("ro") comes first, so the "gtids" of a read-only server are
+// final. "mode" is ON if it has GTIDs.
+func UpstreamQuery(version string) (string, func(string) (gtid.Set, error)) {
+	const first = "SELECT @@GLOBAL.read_only AS ro; "
+	if strings.Contains(version, "MariaDB") {
+		return first + "SELECT @@GLOBAL.gtid_binlog_state AS gtids, 'ON' AS mode", gtid.ParseMariaDB
+	}
+	return first + "SELECT @@GLOBAL.gtid_executed AS gtids, @@GLOBAL.gtid_mode AS mode", gtid.ParseMySQL
 }

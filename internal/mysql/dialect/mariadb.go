@@ -244,3 +244,8 @@ func (mariadb) RevertSession() (before, after []sqltext.Statement) { return reve
 func (mariadb) ResetBinlogs(position gtid.Set) sqltext.Statement {
 	return sqltext.Plain("RESET MASTER; SET GLOBAL gtid_slave_pos=%s", sqltext.Quote(position.String()))
 }
+
+// SetBinlogState sets the GTIDs of MariaDB's empty binary log.
+func SetBinlogState(state string) sqltext.Statement {
+	return sqltext.Plain("SET GLOBAL gtid_binlog_state=%s", sqltext.Quote(state))
+}
