@@ -222,3 +222,38 @@ func TestTheLag(t *testing.T) {
 		t.Error("a cluster without an upstream has a lag")
 	}
 }
+
+// The finding must outlast the channel, which a failover or a restart deletes.
+func TestAStandbyDoesNotFollowASourceThatHasReusedGTIDs(t *testing.T) {
+	w := newWorld(t)
+	west := w.sites[1]
+	x := west.server.Upstream
+	x.IO, x.IOErrno, x.IOError = topology.ThreadNo, 13114, "Replica has more GTIDs than the source has"
+	w.settle()
+	west.server.Upstream = nil
+	west.changeLeader()
+	if w.settle(); west.server.Upstream != nil || !strings.Contains(west.record().Obstacle, "reused") {
+		t.Errorf("the channel is %+v, and the record %+v", west.server.Upstream, west.record())
+	}
+}
+
+func TestATakeoverWinsAlthoughItsLedgerIsOld(t *testing.T) {
+	w := newWorld(t)
+	east, west := w.sites[0], w.sites[1]
+	backup := west.state
+	for _, s := range []*site{east, west} {
+		s.order(failover.SiteSwitch)
+		w.settle()
+	}
+	w.isCut = true
+	west.restore(backup)
+	w.settle()
+	if no := west.order(failover.SiteTakeover); no != nil {
+		t.Fatal(no)
+	}
+	w.settle()
+	w.isCut = false
+	if w.settle(); w.active() != west {
+		t.Error("the old site has stayed active")
+	}
+}

@@ -27,7 +27,7 @@ import (
 func setExampleSecrets(t *testing.T) {
 	t.Helper()
 	for _, name := range []string{"REMORA_TOKEN", "REMORA_MYSQL_PASSWORD", "REMORA_REPLICATION_PASSWORD",
-		"REMORA_PROXYSQL_PASSWORD", "REMORA_CONSUL_TOKEN"} {
+		"REMORA_PROXYSQL_PASSWORD", "REMORA_CONSUL_TOKEN", "REMORA_SITE_TOKEN"} {
 		t.Setenv(name, "hunter2")
 	}
 }
@@ -43,7 +43,7 @@ func loadExample(t *testing.T, file string) (Config, error) {
 	secret := access.NewSecret()
 	certificate, err := access.AuthorityPEM(secret)
 	for _, name := range []string{"secret", "mysql", "replication", "proxysql", "agent-token", "keys.pem",
-		"remora-ca.pem"} {
+		"remora-ca.pem", "site-ca.pem"} {
 		content := []byte(secret)
 		if strings.HasSuffix(name, ".pem") {
 			content = certificate
@@ -100,6 +100,7 @@ func TestConfigYAMLShowsTheDefaults(t *testing.T) {
 		have.MySQL.ReplicationUser, have.MySQL.ReplicationPassword
 	want.Stores, want.Secret, want.Lease.File = have.Stores, have.Secret, have.DataDir+"/current-lease.json"
 	want.Webhooks, want.Commands, want.MySQL.Accounts = have.Webhooks, have.Commands, have.MySQL.Accounts
+	want.Sites = have.Sites
 	// The file shows empty lists as [].
 	if diff := cmp.Diff(want, have, cmpopts.EquateEmpty(),
 		cmpopts.IgnoreFields(Config{}, "File", "text", "latest")); diff != "" {
