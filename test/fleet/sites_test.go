@@ -279,6 +279,7 @@ var savedRow = regexp.MustCompile("INSERT INTO `lab`.`writes` .*VALUES \\((\\d+)
 func (s *sites) takeOver() {
 	t, old := s.t, s.active()
 	s.newLoad()
+	began := time.Now()
 	s.cut(true)
 	s.await(s.other(old), "the loss of the other site", func(c *api.ClusterStatus) bool {
 		return c.Writes.Possible == failover.WritesUnknown
@@ -311,6 +312,12 @@ func (s *sites) takeOver() {
 			for _, m := range savedRow.FindAllStringSubmatch(string(text), -1) {
 				saved = append(saved, m[1]+"/"+m[2])
 			}
+		}
+	}
+	// A forwarded write that has failed during the cut can still arrive when the link returns.
+	for _, x := range s.load.Window(began, time.Now()).Failures {
+		if r := fmt.Sprint(x.Writer, "/", x.Seq); slices.Contains(saved, r) && !slices.Contains(slices.Concat(kept, missing), r) {
+			missing = append(missing, r)
 		}
 	}
 	slices.Sort(saved)
