@@ -146,8 +146,10 @@ type InstanceStatus struct {
 	Addr topology.Addr `json:"addr"`
 	// DataCenter is the data center of the server.
 	DataCenter string `json:"data_center,omitempty"`
-	// Role is "primary", "replica", "detached" or "unknown".
+	// Role is "primary", "replica", "member", "detached" or "unknown".
 	Role string `json:"role"`
+	// Member is the state of a member of Galera or Group Replication.
+	Member topology.MemberState `json:"member,omitempty"`
 	// Reach says whether the sidecars can reach the instance.
 	Reach topology.Verdict `json:"reach"`
 	// ReadOnly says that the instance is read-only.

@@ -64,6 +64,18 @@ const (
 	StopUpstream Act = "stop_upstream"
 	// LeaveUpstream removes that channel.
 	LeaveUpstream Act = "leave_upstream"
+	// AwaitTransactions waits for the end of the transactions on Target, the old writer of a group.
+	AwaitTransactions Act = "await_transactions"
+	// FenceWrites commits that the proxies end the sessions that still use Target after a pause.
+	FenceWrites Act = "fence_writes"
+	// EndClients ends all sessions of applications on Target.
+	EndClients Act = "end_clients"
+	// RevokeRoutes commits in Galera that older routes are invalid, and waits for their leases.
+	RevokeRoutes Act = "revoke_routes"
+	// ElectPrimary asks Group Replication to elect Target.
+	ElectPrimary Act = "elect_primary"
+	// AwaitMember waits until Target can write, and has applied all that its group has committed.
+	AwaitMember Act = "await_member"
 	// RollBack commits the end of the intent, with Target as the primary again.
 	RollBack Act = "roll_back"
 	// Conclude commits the end of the intent.
@@ -185,6 +197,18 @@ var actTable = map[Act]ActInfo{
 	StopUpstream: {Name: "stop receiving from the upstream on TARGET", Executor: ByServers, Limit: usual,
 		Starts: StartsNoReplication},
 	LeaveUpstream: {Name: "remove the upstream channel of TARGET", Executor: ByServers, Limit: usual,
+		Starts: StartsNoReplication},
+	AwaitTransactions: {Name: "wait for the transactions on TARGET", Executor: ByServers, Limit: usual,
+		Starts: StartsNoReplication},
+	FenceWrites: {Name: "disconnect the proxies from TARGET", Executor: ByLedger, Limit: usual,
+		Starts: StartsNoReplication},
+	EndClients: {Name: "end the sessions on TARGET", Executor: ByServers, Limit: usual,
+		Starts: StartsNoReplication, Effects: []EffectKind{EndsSessions}},
+	RevokeRoutes: {Name: "revoke the old route through TARGET", Executor: ByServers, Limit: usual,
+		Starts: StartsNoReplication},
+	ElectPrimary: {Name: "ask the group to elect TARGET", Executor: ByServers, Limit: usual,
+		Starts: StartsNoReplication},
+	AwaitMember: {Name: "wait until TARGET can take the writes", Executor: ByServers, Limit: usual,
 		Starts: StartsNoReplication},
 	RollBack: {Name: "roll back to TARGET", Executor: ByLedger, Limit: usual,
 		Starts: StartsNoReplication},

@@ -49,8 +49,10 @@ type Case struct {
 	ActiveFindings []ActiveFinding `json:"active_findings,omitempty"`
 	// StepAttempts are the steps of the open intent that have failed, and have not succeeded after
 	// that.
-	StepAttempts   []RepairAttempt `json:"step_attempts,omitempty"`
-	ObservedWriter ObservedWriter  `json:"observed_writer,omitzero"`
+	StepAttempts []RepairAttempt `json:"step_attempts,omitempty"`
+	// DoneSteps are those that this leader has completed on servers.
+	DoneSteps      []string       `json:"done_steps,omitempty"`
+	ObservedWriter ObservedWriter `json:"observed_writer,omitzero"`
 	// Rescued lists the transactions that were saved as SQL, the newest last.
 	Rescued []Rescued `json:"rescued,omitempty"`
 	// Operations are the long operations that are open, or have failed or expired recently.

@@ -62,6 +62,10 @@ type Intent struct {
 	Settings []ServerSettings `json:"settings,omitempty"`
 	// IsInStandby says that the cluster is a standby, so that no client writes to From.
 	IsInStandby bool `json:"is_in_standby,omitempty"`
+	// IsInGroup says that From and To are members of a group, which loses no transaction.
+	IsInGroup bool `json:"is_in_group,omitempty"`
+	// IsFenced says that the proxies of a switchover end the sessions that the pause has left.
+	IsFenced bool `json:"is_fenced,omitempty"`
 	// OutsideSources are the sources of From that are not part of the cluster. To does not get them.
 	OutsideSources []topology.Addr `json:"outside_sources,omitempty"`
 	// LackingErrant are the instances that may never receive the errant transactions of To. They
@@ -98,7 +102,7 @@ func (i *Intent) Is(id string) bool { return id != "" && (i.ID == id || i.Reques
 
 // Mode returns what the proxies do with the writer while the intent blocks writes.
 func (i *Intent) Mode() topology.Mode {
-	if i.Kind == KindSwitchover {
+	if i.Kind == KindSwitchover && !i.IsFenced {
 		return topology.Paused
 	}
 	return topology.Fenced

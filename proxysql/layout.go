@@ -11,7 +11,7 @@ import (
 type Layout struct {
 	Version string
 	Servers []Member     // without those that are OFFLINE_HARD
-	Pairs   []Hostgroups // the rows of mysql_replication_hostgroups
+	Pairs   []Hostgroups // the rows of mysql_replication_hostgroups, and of the tables for groups
 	Used    []int        // the hostgroups of all servers, users and query rules
 }
 
@@ -44,7 +44,9 @@ func (a *Admin) Layout(ctx context.Context) (l Layout, err error) {
 		}
 	}
 	for _, r := range read("the replication hostgroups", 2,
-		"SELECT writer_hostgroup, reader_hostgroup FROM runtime_mysql_replication_hostgroups") {
+		"SELECT writer_hostgroup, reader_hostgroup FROM runtime_mysql_replication_hostgroups "+
+			"UNION SELECT writer_hostgroup, reader_hostgroup FROM runtime_mysql_galera_hostgroups "+
+			"UNION SELECT writer_hostgroup, reader_hostgroup FROM runtime_mysql_group_replication_hostgroups") {
 		l.Pairs = append(l.Pairs, Hostgroups{Writer: ints(r)[0], Reader: ints(r)[1]})
 	}
 	for _, r := range read("the hostgroups", 1, "SELECT hostgroup_id FROM mysql_servers "+

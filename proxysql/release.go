@@ -37,7 +37,13 @@ func (a *Admin) saveUndo(ctx context.Context, parts []part) {
 		}
 		for _, c := range claimTables {
 			if p.hg.RemoveConflicts && p.state.claimedBy(c.table) {
-				text, err := a.undoClaims(ctx, p.subject, c.table, c.hg)
+				text, err := a.undoRows(ctx, p.subject, c.table, names(c.hg, groupsOf([]subject{p.subject})),
+					"'with writer_hostgroup ' || writer_hostgroup")
+				list, failed = append(list, text), errors.Join(failed, err)
+			}
+			if p.hg.RemoveConflicts && p.state.claimedBy(c.table) && isGroupTable(c.table) { // weights choose its writer
+				text, err := a.undoRows(ctx, p.subject, "mysql_servers", fmt.Sprint("hostgroup_id = ", p.hg.Writer),
+					"'for ' || hostname || ':' || port")
 				list, failed = append(list, text), errors.Join(failed, err)
 			}
 		}
@@ -61,16 +67,15 @@ func (a *Admin) runUndo(ctx context.Context, failed error, statements ...string)
 	}
 }
 
-// undoClaims returns a statement that saves the rows of a table in claimTables. It names the
-// columns, because a later version of ProxySQL may have more.
-func (a *Admin) undoClaims(ctx context.Context, of subject, table string, hostgroups []string) (string, error) {
+// undoRows returns a statement that saves some rows of a table. `name` is the SQL that tells them
+// apart. It names the columns, because a later version of ProxySQL may have more.
+func (a *Admin) undoRows(ctx context.Context, of subject, table, where, name string) (string, error) {
 	rows, err := a.query(ctx, 1, statement{"read columns", "SELECT name FROM pragma_table_info(" + literal(table) + ")"})
 	columns := xslices.Map(rows, func(r []string) string { return `"` + r[0] + `"` })
 	values := xslices.Join(columns, " || ', ' || ", func(c string) string { return "quote(" + c + ")" })
-	return fmt.Sprintf("%sSELECT %d, 'restore the row of %s with writer_hostgroup ' || writer_hostgroup, %s || %s || ')' "+
-		"FROM main.%[3]s WHERE %[6]s", saveUndo, of.hg.Writer, table,
-		literal(fmt.Sprintf("INSERT OR IGNORE INTO main.%s (%s) VALUES (", table, strings.Join(columns, ", "))), values,
-		names(hostgroups, groupsOf([]subject{of}))), err
+	insert := fmt.Sprintf("INSERT OR IGNORE INTO main.%s (%s) VALUES (", table, strings.Join(columns, ", "))
+	return fmt.Sprintf("%sSELECT %d, 'restore the row of %s ' || %s, %s || %s || ')' FROM main.%[3]s WHERE %[7]s", saveUndo,
+		of.hg.Writer, table, name, literal(insert), values, where), err
 }
 
 // releasePlan contains the changes of a release in words, and their statements.
@@ -120,8 +125,8 @@ func (a *Admin) Release(ctx context.Context, route topology.Route, hg Hostgroups
 	if states, err = a.read(ctx, reading{of: []subject{of}}); err != nil {
 		return p.changes, err
 	}
-	if now := withInstances(states[0].proxy(route, hg), route.Rows); now.Mode != topology.Open ||
-		now.Writer != route.Writer {
+	if now := withInstances(states[0].proxy(route, hg), route.Rows); !states[0].isClaimedByGroup() &&
+		(now.Mode != topology.Open || now.Writer != route.Writer) {
 		return p.changes, fmt.Errorf("proxysql %s: cannot release cluster %s: %w (writes are not routed to "+
 			"%s)", a.cfg.Addr, route.Cluster,
 			ErrNotReadBack, route.Writer)

@@ -3,6 +3,7 @@ package proxysql
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -55,7 +56,7 @@ func names(columns []string, groups string) string {
 func (s *state) proxy(route topology.Route, hg Hostgroups) topology.Proxy {
 	p := topology.Proxy{Epoch: s.applied, Mode: topology.Fenced}
 	for _, r := range s.runtime {
-		if r.Hostgroup != hg.Writer || forwards(route, r) {
+		if r.Hostgroup != hg.Writer || forwards(route, r) || r.Status == shunned && s.isClaimedByGroup() {
 			continue
 		}
 		a := r.addr()
@@ -85,4 +86,14 @@ func (s *state) readers(hg Hostgroups) (list []topology.Addr) {
 // claimedBy reports whether the table contains a claim on the cluster's hostgroups.
 func (s *state) claimedBy(table string) bool {
 	return slices.ContainsFunc(s.claims, func(c claim) bool { return c.table == table })
+}
+
+// isClaimedByGroup reports whether ProxySQL's own monitor of a group manages the hostgroups. It keeps
+// the members that are no writer as SHUNNED.
+func (s *state) isClaimedByGroup() bool {
+	return slices.ContainsFunc(s.claims, func(c claim) bool { return isGroupTable(c.table) })
+}
+
+func isGroupTable(name string) bool {
+	return strings.Contains(name, "mysql_galera_hostgroups") || strings.Contains(name, "mysql_group_replication_hostgroups")
 }

@@ -2,7 +2,6 @@ package sidecar
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -100,11 +99,10 @@ func checkCluster(ctx context.Context, c *config.Config, name string, servers le
 }
 
 func whyUnsupported(state *topology.State) string {
-	if state == nil || state.ManagedBy == "" {
+	if state == nil || state.Member == nil || !state.Member.IsMultiPrimary {
 		return ""
 	}
-	return fmt.Sprintf("it uses %s, and Remora manages only asynchronous and semi-synchronous replication",
-		state.ManagedBy)
+	return "its group is in multi-primary mode"
 }
 
 // reportedBy returns the sources and replicas that a server reports.
@@ -112,7 +110,7 @@ func reportedBy(state *topology.State) []topology.Addr {
 	if state == nil {
 		return nil
 	}
-	named := slices.Clone(state.Replicas)
+	named := slices.Clone(state.Neighbors())
 	for _, s := range state.Sources {
 		named = append(named, s.Addr)
 	}

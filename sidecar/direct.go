@@ -13,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/doctor"
@@ -207,7 +208,7 @@ func (d *Direct) Status(ctx context.Context, clusters []string) api.Status {
 			Failover: c.Policy.Failover, Durability: c.Policy.Durability,
 			Readiness: failover.NewReadiness(failover.ReadinessUnknown, "only the leader knows"),
 		}
-		cs.Primary, cs.Writes = diagnosis.DirectWrites(assess.Of(&c))
+		cs.Primary, cs.Writes = kind.DirectWrites(assess.Of(&c))
 		cs.Next = failover.NextStep{Cause: cs.Writes.Cause, Actions: cs.Writes.Actions}
 		cs.Message, cs.Availability = s.Cluster+": "+cs.Writes.String(), failover.AvailabilityOf(s.Cluster, cs.Writes, "",
 			nil)
@@ -237,7 +238,7 @@ func (d *Direct) Examine(ctx context.Context, clusters []string) diagnostics.Rep
 		adapter, _ := d.cfg.MySQL.For(spec.Account).Adapter(spec.Policy.Detection, d.cfg.Lists) // it may lack a password
 		servers := mysql.NewServers(cmp.Or(adapter, d.servers[spec.Account]), nil)
 		defer servers.Close()
-		route.Writer, _ = diagnosis.DirectWrites(assess.Of(&c))
+		route.Writer, _ = kind.DirectWrites(assess.Of(&c))
 		facts := e.expected(route)
 		facts.Observed = route.Mode == topology.Observed || route.Epoch == 0 && spec.Mode == config.Observe
 		for _, i := range c.Snapshot.Instances {

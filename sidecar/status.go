@@ -282,12 +282,16 @@ func instanceStatus(inst topology.Instance, route topology.Route, now time.Time)
 	src := state.Source()
 	switch {
 	case is.Role == "primary":
+	case state.Member != nil:
+		is.Role = "member"
 	case src != nil:
 		is.Role = "replica"
 	case route.Writer != "": // otherwise it may be the primary
 		is.Role = "detached"
 	}
-	if src != nil {
+	if state.Member != nil {
+		is.Member = state.Member.State
+	} else if src != nil {
 		is.Source, is.IO, is.SQL = src.Addr, src.IO, src.SQL
 	}
 	return is

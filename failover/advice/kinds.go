@@ -51,6 +51,7 @@ const (
 	TakeOverSite     Kind = "take_over_site"
 	PromoteByHand    Kind = "promote_by_hand"
 	ChoosePrimary    Kind = "choose_primary"
+	ForceQuorum      Kind = "force_quorum"
 	ExcludeServer    Kind = "exclude_server"
 )
 
@@ -163,6 +164,8 @@ var kinds = []Info{
 	{Kind: OpenByHand, Text: "DETAIL", Meaning: "Make the server writable that was the primary of a new cluster."},
 	{Kind: AttachByHand, Text: "DETAIL", Meaning: "Make a server of a new cluster a replica of the source."},
 	{Kind: PromoteByHand, Cost: CanLoseData, Text: "DETAIL", Meaning: "Replace the instance with a replica by hand."},
+	{Kind: ForceQuorum, Cost: CanLoseData, Page: "docs/how-to/groups.md#the-group-has-lost-its-majority",
+		Text: "If the other members are stopped, make INSTANCE the whole group."},
 	{Kind: ChoosePrimary, Text: "DETAIL", Meaning: "Find out which of the instances was the primary last."},
 	{Kind: ExcludeServer, Text: "DETAIL", Meaning: "Exclude the instance with a rule in the policy."},
 

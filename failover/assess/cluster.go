@@ -32,7 +32,8 @@ type Cluster struct {
 	// Case is the input. Decisions use all of it except the instances of its snapshot.
 	*failover.Case
 	// Site is the record of the site. It is the zero value for a cluster without an upstream.
-	Site failover.Site
+	Site  failover.Site
+	Group Group
 	// Servers are all instances that the policy does not ignore, sorted by address.
 	Servers []*Server
 	// PrimaryAddr is the routed writer. While an intent is open and its end is not routed, it is the
@@ -155,7 +156,9 @@ func Of(input *failover.Case) *Cluster {
 	c.addHistories()
 	c.updateRecords()
 	for _, s := range c.Servers {
-		s.Errant, s.Trust = c.errant(s), c.trust(s, c.doubts)
+		if s.Trust = yes; !c.IsGroup() { // GTIDs do not show what a member has
+			s.Errant, s.Trust = c.errant(s), c.trust(s, c.doubts)
+		}
 	}
 	return c
 }
@@ -165,6 +168,7 @@ func (c *Cluster) findRoles() {
 		c.PrimaryAddr = c.Intent.From
 	}
 	c.Primary, c.DirectReplicas = c.Server(c.PrimaryAddr), c.ReplicasOf(c.PrimaryAddr)
+	c.Group = c.findGroup()
 	if h := c.Promotion(); h != nil && h.TargetDied {
 		c.Orphans = c.Under(h.From)
 	}
@@ -219,10 +223,11 @@ func (c *Cluster) SourceOf(a topology.Addr) topology.Addr {
 	return ""
 }
 
-// ReplicatesFrom says whether a server replicates from `root`, directly or through others.
+// ReplicatesFrom says whether a server replicates from `root`, directly or through others. In a
+// group, each member stands for all.
 func (c *Cluster) ReplicatesFrom(a, root topology.Addr) bool {
 	for range c.Servers { // a ring has no end
-		if a = c.SourceOf(a); a == "" || a == root {
+		if a = c.SourceOf(a); a == "" || a == root || c.IsMember(c.Server(a)) && c.IsMember(c.Server(root)) {
 			return a != ""
 		}
 	}

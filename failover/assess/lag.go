@@ -84,6 +84,9 @@ func (c *Cluster) staleness(s *Server) (time.Duration, bool) {
 
 // LagOf returns how far a replica lags; nil if neither the replica nor a measurement shows that.
 func (c *Cluster) LagOf(i *topology.Instance) *topology.Duration {
+	if i.State != nil && i.State.Member != nil {
+		return &i.State.Member.Lag
+	}
 	src := i.State.Source()
 	if src == nil {
 		return nil

@@ -16,7 +16,7 @@ import (
 // reported as a possible loss. With semi_sync it is not, because no client knows these transactions
 // to be committed.
 func (c *Cluster) LostTransactions() []failover.LostPart {
-	if c.Intent == nil || c.Site.State == failover.SiteStandby { // a standby gets them from its upstream again
+	if c.Intent == nil || c.IsGroup() || c.Site.State == failover.SiteStandby { // its upstream has them
 		return nil
 	}
 	to := c.Server(c.Intent.To)
@@ -93,7 +93,7 @@ func (c *Cluster) MissingReplicas(primary topology.Addr) []topology.Addr {
 // commits that it had not flushed before a restart. What the replicas lack is no loss then.
 func (c *Cluster) LostDespiteRollback() []failover.LostPart {
 	in, from := c.Intent, c.Server(c.Intent.From)
-	if !from.Fresh() {
+	if !from.Fresh() || c.IsGroup() {
 		return nil
 	}
 	if part := c.lossByRestart(from, in); part.Message != "" {
@@ -160,7 +160,7 @@ func (c *Cluster) MayHaveReleasedCommits() string {
 func (c *Cluster) Comparisons() (list []failover.Comparison) {
 	for _, i := range c.Servers {
 		h := i.Record.Handover
-		if h == nil || !h.AwaitsComparison || c.Intent != nil || !c.Primary.Fresh() || !i.Fresh() ||
+		if h == nil || !h.AwaitsComparison || c.Intent != nil || c.IsGroup() || !c.Primary.Fresh() || !i.Fresh() ||
 			!i.IsFullyReadOnly() || i.Record.Cloning != nil {
 			continue
 		}

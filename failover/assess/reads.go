@@ -35,6 +35,8 @@ func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
 		return i.Addr != c.Intent.From || c.Intent.Kind == failover.KindSwitchover
 	case i.state == nil:
 		return serves
+	case c.IsMember(i):
+		return !i.Fresh() && serves || c.WhyNotInMajority(i) == "" && i.Member().State.Answers()
 	}
 	return i.IsReplica() && (c.ReplicatesFrom(i.Addr, writer) || c.Related(i.Addr)) &&
 		!c.MayBeForeignPrimary(i)
@@ -52,6 +54,9 @@ func (c *Cluster) isStale(i *Server) bool {
 	serves := c.IsReader(i)
 	if i.state == nil || c.Intent != nil && c.Snapshot.Route.Serves(i.Addr) {
 		return false
+	}
+	if c.IsMember(i) {
+		return i.Fresh() && c.WhyNotSynced(i) != ""
 	}
 	src := i.state.Source()
 	if src == nil { // the open recovery has detached it

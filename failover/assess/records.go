@@ -96,7 +96,10 @@ func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []failover
 		}
 		return changed
 	}
-	doubts := c.Records.WithDoubts(c.updatedDoubts(unsettled))
+	doubts := c.Records
+	if !c.IsGroup() {
+		doubts = c.Records.WithDoubts(c.updatedDoubts(unsettled))
+	}
 	for _, i := range c.Servers {
 		r := *i.Record
 		if r.Doubts = doubts.Of(i.Addr).Doubts; !reflect.DeepEqual(r, c.Records.Of(i.Addr)) {

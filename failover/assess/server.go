@@ -77,6 +77,8 @@ type Channel struct {
 	Stops []Stop
 	// LacksGTID says that the channel does not use GTID positioning although the cluster does.
 	GTID, LacksGTID, NeverConnected bool
+	// ChoosesSource says that MySQL changes the source itself.
+	ChoosesSource bool
 	// HasUntil says that a person has told the applier where to stop.
 	HasUntil         bool
 	Delay, Heartbeat topology.Duration
@@ -120,7 +122,7 @@ func (c *Cluster) newChannel(src *topology.Source) *Channel {
 		IO: src.IO, SQL: src.SQL, IOError: src.IOError, SQLError: src.SQLError, Filters: src.Filters, IOErrno: src.IOErrno,
 		SQLErrno: src.SQLErrno, Stops: stoppedBy(src), GTID: src.GTID, NeverConnected: src.NeverConnected, Delay: src.Delay,
 		Heartbeat: src.Heartbeat, Silence: src.Silence, SilenceLimit: c.silenceLimit(src), Applied: src.AppliedTo,
-		HasUntil: src.HasUntil, raw: src}
+		HasUntil: src.HasUntil, ChoosesSource: src.AutoFailover, raw: src}
 }
 
 // Fresh says that the server is up, so that its reading is recent.
@@ -241,8 +243,7 @@ func (s *Server) ManagedBy() string {
 	if !s.WasRead() || s.state.ManagedBy == "" {
 		return ""
 	}
-	return cmp.Or(map[string]string{"galera": "Galera", "group_replication": "Group Replication"}[s.state.ManagedBy],
-		s.state.ManagedBy)
+	return cmp.Or(GroupName(s.state.ManagedBy), s.state.ManagedBy)
 }
 
 // ReplacedView returns a view that found another server at this address; nil if there is none.

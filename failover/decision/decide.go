@@ -81,7 +81,7 @@ func decideFailover(c *assess.Cluster, why failover.Finding) failover.Decision {
 func decideRequestedFailover(c *assess.Cluster) failover.Decision {
 	req, q := c.Request, promotion.CurrentRequest(c)
 	ch := promotion.Choose(c, q)
-	d := failover.Decision{Candidates: ch.List(), Refusals: refuseRepeated(c), Wait: ch.Wait}
+	d := failover.Decision{Candidates: ch.List(), Refusals: RefuseRepeated(c), Wait: ch.Wait}
 	if req.Kind != failover.KindFailover {
 		d.Refusals = append(d.Refusals, failover.Refusal{Rule: "request", Message: fmt.Sprintf("unknown request kind %q",
 			req.Kind), Remedy: "request a failover or a switchover"})
@@ -104,7 +104,7 @@ func decideRequestedFailover(c *assess.Cluster) failover.Decision {
 		d.Message = fmt.Sprintf("%s: failover of %s refused: %s", c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])
 		return d
 	}
-	d.Intent = newIntent(c, failover.KindFailover, &ch, requestReason(c, "failover"))
+	d.Intent = newIntent(c, failover.KindFailover, &ch, RequestReason(c, "failover"))
 	d.Intent.Evidence = slices.Concat(c.ObserverEvidence(c.Primary), c.ReplicaEvidence(c.PrimaryAddr),
 		describeRanking(d.Candidates))
 	d.Message = fmt.Sprintf("%s: failing over from %s to %s, requested by %s", c.Snapshot.Cluster, c.PrimaryAddr,
@@ -171,7 +171,8 @@ func lastWritable(c *assess.Cluster) time.Time {
 	return c.ObservedWriter.Writes.All
 }
 
-func requestReason(c *assess.Cluster, what string) string {
+// RequestReason says who has asked for a recovery, and why.
+func RequestReason(c *assess.Cluster, what string) string {
 	req := c.Request
 	words := fmt.Sprintf("%s asked for a %s", byWhom(req), what)
 	if req.Force {
@@ -187,8 +188,8 @@ func byWhom(req *failover.Request) string {
 	return req.By
 }
 
-// refuseRepeated refuses a request that was already executed.
-func refuseRepeated(c *assess.Cluster) []failover.Refusal {
+// RefuseRepeated refuses a request that was already executed.
+func RefuseRepeated(c *assess.Cluster) []failover.Refusal {
 	last, req := c.Last, c.Request
 	if last == nil || !last.Intent.Is(req.ID) {
 		return nil

@@ -36,14 +36,23 @@ func Examine(c *assess.Cluster) failover.Verdict {
 	return v
 }
 
-// forecast returns the plan of an intent as if it were committed now, with an epoch that no proxy
-// has applied yet.
+// forecast returns the plan of a proposed intent.
 func forecast(c *assess.Cluster, in failover.Intent) []failover.Stage {
+	return plan.Remaining(Proposing(c, &in))
+}
+
+// Proposing assesses the cluster as if an intent were committed now, with an epoch that no proxy has
+// applied yet. It returns c for nil.
+func Proposing(c *assess.Cluster, proposed *failover.Intent) *assess.Cluster {
+	if proposed == nil {
+		return c
+	}
+	in := *proposed
 	if c.Intent == nil {
 		in.Epoch = c.Snapshot.Route.Epoch + 1
 		for _, p := range c.Snapshot.Proxies {
 			in.Epoch = max(in.Epoch, p.Epoch+1)
 		}
 	}
-	return plan.Remaining(c.With(func(x *failover.Case) { x.Intent, x.Request = &in, nil }))
+	return c.With(func(x *failover.Case) { x.Intent, x.Request = &in, nil })
 }

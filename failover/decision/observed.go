@@ -31,6 +31,25 @@ func NewPrimary(c *assess.Cluster) topology.Addr {
 // PlanManage says what Remora will change when it takes over an observed cluster, and what
 // prevents that. Clients notice nothing if every proxy already sends writes to the primary.
 func PlanManage(c *assess.Cluster) failover.ManagePlan {
+	t := PlanTakingProxies(c)
+	if !c.Observed {
+		return t
+	}
+	if c.PrimaryAddr == "" {
+		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
+		return t
+	}
+	if c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage {
+		t.Warnings = append(t.Warnings, fmt.Sprintf("Remora will enable semi-sync on all replicas, and then on %s. "+
+			"After that, each commit waits for an acknowledgement. The wait is unlimited unless you set "+
+			"semi_sync.timeout.", c.PrimaryAddr))
+	}
+	t.Changes = append(t.Changes, firstServerChanges(c)...)
+	return t
+}
+
+// PlanTakingProxies is the part of [PlanManage] that applies to every kind of cluster.
+func PlanTakingProxies(c *assess.Cluster) failover.ManagePlan {
 	t := failover.ManagePlan{Changes: []failover.ManageChange{}, Refusals: []failover.Refusal{}, Warnings: []string{
 		"Stop the tool that currently manages the cluster. Otherwise that tool and Remora may start conflicting " +
 			"failovers.",
@@ -44,7 +63,6 @@ func PlanManage(c *assess.Cluster) failover.ManagePlan {
 		refuse("mode", "no action is needed", "Remora already manages cluster %s", c.Snapshot.Cluster)
 		return t
 	case c.PrimaryAddr == "":
-		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
 		return t
 	case c.Dead(c.PrimaryAddr):
 		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will try to fail over at once.",
@@ -74,12 +92,6 @@ func PlanManage(c *assess.Cluster) failover.ManagePlan {
 			t.Changes = append(t.Changes, failover.ManageChange{Node: p.Node, Description: what})
 		}
 	}
-	if c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage {
-		t.Warnings = append(t.Warnings, fmt.Sprintf("Remora will enable semi-sync on all replicas, and then on %s. "+
-			"After that, each commit waits for an acknowledgement. The wait is unlimited unless you set "+
-			"semi_sync.timeout.", c.PrimaryAddr))
-	}
-	t.Changes = append(t.Changes, firstServerChanges(c)...)
 	return t
 }
 

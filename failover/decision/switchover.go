@@ -18,9 +18,9 @@ import (
 func decideSwitchover(c *assess.Cluster) failover.Decision {
 	req, q := c.Request, promotion.CurrentRequest(c)
 	ch := promotion.Choose(c, q)
-	d := failover.Decision{Candidates: ch.List(), Refusals: refuseRepeated(c), Wait: ch.Wait}
+	d := failover.Decision{Candidates: ch.List(), Refusals: RefuseRepeated(c), Wait: ch.Wait}
 	for _, x := range slices.Concat(primaryChecks(c), c.ForeignSources(), ch.Checks(&ch), c.ReplicationAccount(),
-		diagnosis.PrivilegedSessions(c), proxyChecks(c)) {
+		diagnosis.PrivilegedSessions(c), ProxyChecks(c)) {
 		d.Checks = append(d.Checks, x.Check)
 		if !x.OK && !(req.Force && x.Refusal.Overridable) {
 			d.Refusals = append(d.Refusals, x.Refusal)
@@ -33,7 +33,7 @@ func decideSwitchover(c *assess.Cluster) failover.Decision {
 		d.Message = fmt.Sprintf("%s: switchover from %s refused: %s", c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])
 		return d
 	}
-	d.Intent = newIntent(c, failover.KindSwitchover, &ch, requestReason(c, "switchover"))
+	d.Intent = newIntent(c, failover.KindSwitchover, &ch, RequestReason(c, "switchover"))
 	d.Message = fmt.Sprintf("%s: switching over from %s to %s, requested by %s, with a timeout of %s",
 		c.Snapshot.Cluster, c.PrimaryAddr, ch.Best.Addr, byWhom(req), plan.SwitchoverTimeout(c))
 	return d
@@ -90,9 +90,9 @@ func insteadOfSwitchover(c *assess.Cluster) string {
 	return fmt.Sprintf("wait for the automatic failover; `remora status %s` shows its progress", c.Snapshot.Cluster)
 }
 
-// proxyChecks requires that every proxy can pause: it has the current route, and its lease is
+// ProxyChecks requires that every proxy can pause: it has the current route, and its lease is
 // valid.
-func proxyChecks(c *assess.Cluster) []assess.Precondition {
+func ProxyChecks(c *assess.Cluster) []assess.Precondition {
 	var behind, hung, lost, off []string
 	for _, p := range c.Snapshot.Proxies {
 		switch {
@@ -148,7 +148,7 @@ func RefusePause(c *assess.Cluster) *failover.Refusal {
 			Remedy: "wait for its end"}
 	}
 	for _, x := range slices.Concat(primaryChecks(c), c.ForeignSources(), diagnosis.PrivilegedSessions(c),
-		proxyChecks(c)) {
+		ProxyChecks(c)) {
 		if !x.OK {
 			x.Refusal.Remedy = "correct this; see `remora status`"
 			return &x.Refusal

@@ -36,6 +36,29 @@ type Problem struct {
 	// Repaired says that Remora corrects the problem itself, where the policy allows that.
 	Repaired bool
 	match    func(*assess.Cluster) []hit
+	// Find replaces match in the problems of other packages.
+	Find func(*assess.Cluster) []Found
+}
+
+// Found is one place where [Problem.Find] has found its problem.
+type Found struct {
+	Instance topology.Addr // empty: the cluster
+	Message  string
+}
+
+func (p *Problem) hits(c *assess.Cluster) []hit {
+	if p.Find == nil {
+		return p.match(c)
+	}
+	return xslices.Map(p.Find(c), func(x Found) hit { return hitAt(x.Instance, x.Message) })
+}
+
+// Common returns the problems that every kind of cluster can have.
+func Common() []Problem {
+	others := xslices.Filter(catalogue, func(p Problem) bool {
+		return p.Code == "LogInRefused" || p.Code == "OperationStopped" || p.Code == "ServerReplaced"
+	})
+	return slices.Concat(others, routingProblems, clientProblems, publicationProblems, pauseProblems)
 }
 
 // hit is one place where a problem was found.
@@ -94,10 +117,13 @@ func Explain(code failover.Code) (Problem, bool) {
 
 // Analyze compares the catalogue with the case. The most urgent finding comes first. The order of
 // the lists in the case does not matter. The actions are only proposals.
-func Analyze(c *assess.Cluster) []failover.Finding {
+func Analyze(c *assess.Cluster) []failover.Finding { return Match(c, catalogue) }
+
+// Match is [Analyze] with other problems.
+func Match(c *assess.Cluster, problems []Problem) []failover.Finding {
 	var found []failover.Finding
-	for _, p := range catalogue {
-		for _, h := range p.match(c) {
+	for _, p := range problems {
+		for _, h := range p.hits(c) {
 			if words := promotion.DescribeDowntime(c, h.instance); words != "" {
 				h.sentence += "; " + words
 			}

@@ -54,6 +54,11 @@ func ClientWrites(c *assess.Cluster) failover.Writes {
 	if !isDecided {
 		w = explainWrites(c)
 	}
+	return Complete(c, w)
+}
+
+// Complete adds to an answer who is affected, and since when.
+func Complete(c *assess.Cluster, w failover.Writes) failover.Writes {
 	switch {
 	case w.Possible.IsNormal():
 		return w
@@ -154,7 +159,12 @@ func writesToWritable(c *assess.Cluster) failover.Writes {
 	if isFull && !c.Heartbeats.ClientsCommit {
 		return writesWithoutConnections(c)
 	}
-	w = writesThroughProxies(c)
+	return WritesToPrimary(c)
+}
+
+// WritesToPrimary is the answer for a primary that can commit. It depends on the proxies.
+func WritesToPrimary(c *assess.Cluster) failover.Writes {
+	w := writesThroughProxies(c)
 	if w.Possible == failover.WritesPossible {
 		return writesBeforeMeasurement(c)
 	}

@@ -39,7 +39,7 @@ func writesDuringRecovery(c *assess.Cluster) failover.Writes {
 	if c.Dead(in.From) {
 		cause = "Primary " + string(in.From) + " is down. " + cause
 	}
-	actions := slices.Concat(blockingProxyActions(c), correctLogIn(c, in.To))
+	actions := slices.Concat(BlockingProxyActions(c), correctLogIn(c, in.To))
 	if len(stages) == 0 {
 		return impossible(cause, append(actions, advice.Wait.Now())...)
 	}
@@ -277,8 +277,8 @@ func stuckPrimaryAction(c *assess.Cluster) advice.Action {
 		"mysql.tls on the sidecars", c.PrimaryAddr)
 }
 
-// blockingProxyActions proposes what to do about the proxies that a recovery cannot fence.
-func blockingProxyActions(c *assess.Cluster) (list []advice.Action) {
+// BlockingProxyActions proposes what to do about the proxies that a recovery cannot fence.
+func BlockingProxyActions(c *assess.Cluster) (list []advice.Action) {
 	for _, p := range c.Snapshot.Proxies {
 		switch {
 		case p.Satisfies(expectedEpoch(c)):

@@ -91,6 +91,9 @@ func (k *check) sessions() (string, *failover.Refusal) {
 	if k.step.Act == failover.SetReadOnly {
 		return k.clients(), nil
 	}
+	if k.step.Act == failover.EndClients {
+		return fmt.Sprintf("ends all sessions of applications on %s", i.Addr), nil
+	}
 	limits.NeedsEvidence, limits.KeepsClients = !k.isOutage(), i.IsReplica()
 	switch {
 	case !k.step.BlocksWrites && k.step.Act != failover.Promote:

@@ -343,6 +343,7 @@ func (t *turn) attaching() Action {
 	switch i := t.server; {
 	case i == t.Primary:
 		return t.enter(failover.PhaseDone)
+	case t.IsMember(i): // it joins its group on its own
 	case t.op.IsRejoin() || i.Fresh() && !i.IsReplica() && !i.Record.Manual.IsHold():
 		steps, no = repair.PlanRejoin(without(t.Cluster, &t.op), failover.RejoinRequest{Instance: i.Addr,
 			Restored: t.op.Restored, AllowDataLoss: t.op.AllowDataLoss})
@@ -367,6 +368,9 @@ func (t *turn) catchingUp() Action {
 	i := t.server
 	if i == t.Primary {
 		return t.enter(failover.PhaseDone)
+	}
+	if t.IsMember(i) {
+		return t.joining()
 	}
 	if no := t.refuseBroken(); no != nil {
 		return t.blocked(no)
@@ -395,6 +399,19 @@ func (t *turn) catchingUp() Action {
 	}
 	if no = cmp.Or(no, t.refuseUnused()); no != nil {
 		return t.blocked(no)
+	}
+	return t.enter(failover.PhaseDone)
+}
+
+// joining is [turn.catchingUp] for a member of a group. Its donor must be synced again too.
+func (t *turn) joining() Action {
+	for _, i := range t.Members() {
+		if why := t.WhyNotSynced(i); why != "" && (i == t.server || t.WhyNotInMajority(i) == "") {
+			return t.await("see the error log of that member", "%s, which %s", i.Addr, why)
+		}
+	}
+	if !routing.AllSendReads(&t.Snapshot, t.server.Addr) {
+		return t.blocked(refuse("readers", t.server.Addr, seeStatus, "%s gets no reads yet", t.server.Addr))
 	}
 	return t.enter(failover.PhaseDone)
 }

@@ -15,8 +15,8 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
@@ -190,6 +190,10 @@ func refuseUnhealthy(c *assess.Cluster, next *assess.Server) *failover.Refusal {
 			return refuseConflict(c.OperationOn(i.Addr))
 		case i.IsDoubted():
 			return refuse("incomplete", i.Addr, remedy, "%s", i.Trust.Message)
+		case c.IsMember(i):
+			if why := c.WhyNotSynced(i); why != "" {
+				return refuse("group", i.Addr, remedy, "%s %s", i.Addr, why)
+			}
 		case i != c.Primary && i != next && (!i.Replicates() || !c.ReplicatesFrom(i.Addr, c.PrimaryAddr)):
 			return refuse("stopped", i.Addr, remedy, "%s does not replicate from primary %s", i.Addr, c.PrimaryAddr)
 		}
@@ -218,6 +222,7 @@ func refuseDrain(c *assess.Cluster, i *assess.Server) *failover.Refusal {
 
 func neededAcknowledgers(c *assess.Cluster) int {
 	switch commits := c.Primary.Commits; {
+	case c.IsGroup():
 	case c.Policy.Durability == policy.SemiSync:
 		return max(c.WaitCount(c.Primary), commits.Required)
 	case commits.IsEnabled:
@@ -254,7 +259,7 @@ func countWithout(c *assess.Cluster, replicas []*assess.Server, i *assess.Server
 func warnings(c *assess.Cluster, servers []*assess.Server) (list []string) {
 	var needed []topology.Addr
 	for _, i := range servers {
-		if c.Primary.Fresh() && (countWithout(c, c.DirectReplicas, i) < 1 ||
+		if c.Primary.Fresh() && !c.IsGroup() && (countWithout(c, c.DirectReplicas, i) < 1 ||
 			c.Policy.Durability == policy.SemiSync && spareAcknowledgers(c, i) <= neededAcknowledgers(c)) {
 			needed = append(needed, i.Addr)
 		}
@@ -279,7 +284,7 @@ func switchoverRequest(op *failover.Operation) *failover.Request {
 func refuseSwitchover(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 	r := switchoverRequest(op)
 	r.ID = ""
-	d := decision.Decide(c.With(func(x *failover.Case) { x.Request = r }), nil)
+	d := kind.Examine(c.With(func(x *failover.Case) { x.Request = r })).Decision
 	switch {
 	case d.Intent == nil && len(d.Refusals) > 0:
 		return &d.Refusals[0]

@@ -29,6 +29,8 @@ func PlanSite(c *assess.Cluster, order failover.Order, isForced bool, now time.T
 	op.Timeout = cmp.Or(op.Timeout, policy.Duration(defaultTimeout))
 	site := c.Site
 	switch other := c.Operations.Conflict(&op); {
+	case c.IsGroup():
+		return op, site, c.RefuseInGroup("site", "use the replication of the group between sites")
 	case !c.Upstream.IsSet() || c.Upstream.Role == policy.RoleWritable:
 		return op, site, refuse("site", "", "see docs/how-to/standby.md", "cluster %s is neither a standby nor an active "+
 			"site", op.Cluster)

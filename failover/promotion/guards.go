@@ -17,7 +17,7 @@ func FailoverGuards(c *assess.Cluster) []failover.Refusal {
 		list = append(list, failover.Refusal{
 			Rule: "member", Subject: c.PrimaryAddr, Message: fmt.Sprintf("%s is managed by %s, which elects its own primary",
 				c.PrimaryAddr, m),
-			Remedy: "change the primary with the Group Replication or Galera tools",
+			Remedy: "release and remove the cluster, and add it again as a group",
 		})
 	}
 	if r := c.RefuseInactive(); r != nil {

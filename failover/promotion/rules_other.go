@@ -77,6 +77,11 @@ var otherRules = []Rule{
 		Remedy:  "stop any other failover tool, then run `remora manage CLUSTER`",
 	},
 	{
+		Name: "group", Title: "The state of the group does not allow this",
+		Meaning: "A member of Galera or Group Replication cannot take the writes, or the command applies only to replication.",
+		Remedy:  "see docs/how-to/groups.md",
+	},
+	{
 		Name: "site", Title: "The state of a site does not allow this",
 		Meaning: "The command needs another state of this site, or of the other one.",
 		Remedy:  "run `remora status` at both sites, and see docs/how-to/standby.md",

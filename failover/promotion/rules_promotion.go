@@ -15,7 +15,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "member", Title: "SUBJECT is a Group Replication or Galera member",
 			Meaning: "The server belongs to a Group Replication or Galera cluster, which handles its own failover.",
-			Remedy:  "change the primary with the Group Replication or Galera tools",
+			Remedy:  "configure the group as a cluster of its own",
 		},
 		Check: "candidate replicates directly", find: managedElsewhere,
 	},

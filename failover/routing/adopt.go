@@ -24,10 +24,9 @@ func Adopt(c *assess.Cluster) (topology.Route, *failover.Refusal) {
 		case i.Reach == topology.Down:
 			down = append(down, i.Addr)
 		case !i.Fresh():
-			return topology.Route{}, refuseUnreadable(c, i)
+			return topology.Route{}, RefuseUnreadable(c, i)
 		case i.ManagedBy() != "":
-			return refuse(i.Addr, "manage this cluster with the Group Replication or Galera tools instead of "+
-				"Remora", "%s is managed by %s",
+			return refuse(i.Addr, "exclude the group or its source: add a rule with `ignore: true` to policy.servers", "%s is managed by %s",
 				i.Addr, i.ManagedBy())
 		case i.IsOpen() && c.Site.State == failover.SiteStandby:
 			return refuse(i.Addr, "if it is a standby, run `SET GLOBAL read_only=1` there. If it has become the active site, "+
@@ -240,8 +239,8 @@ func readOnlyPrimary(c *assess.Cluster) topology.Addr {
 	return ""
 }
 
-// refuseUnreadable explains why an instance that is neither readable nor down prevents a route.
-func refuseUnreadable(c *assess.Cluster, i *assess.Server) *failover.Refusal {
+// RefuseUnreadable explains why an instance that is neither readable nor down prevents a route.
+func RefuseUnreadable(c *assess.Cluster, i *assess.Server) *failover.Refusal {
 	if v, ok := xslices.Find(i.Views, func(v topology.View) bool { return v.Reach == topology.Denied }); ok {
 		return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
 			Message: fmt.Sprintf("%s rejects Remora's login: %s", i.Addr, v.Error),

@@ -15,6 +15,10 @@ type Link struct {
 	Source Addr `json:"source,omitempty"`
 	// Parent is the address under which the route lists that source, if it is spelled differently.
 	Parent Addr `json:"parent,omitempty"`
+	// GroupKind is "galera" or "group_replication" for the writer of a group, which is listed alone.
+	GroupKind string `json:"group_kind,omitempty"`
+	// Group identifies that group.
+	Group string `json:"group,omitempty"`
 }
 
 // Listed returns the addresses in r.Replication, sorted.
@@ -50,6 +54,10 @@ func (r Route) VoteOf(l Link, v View) Vote {
 	}
 	source := cmp.Or(v.State.Source(), &Source{}).Addr
 	switch isWriter := l.Addr == r.Writer; {
+	case l.GroupKind != "":
+		if why := v.State.WhyNoWriter(l.Group); why != "" {
+			return against("writer %s %s", l.Addr, why)
+		}
 	case l.ID != "" && v.State.ID() != l.ID:
 		return against("the server_uuid or server_id of %s has changed", l.Addr)
 	case isWriter && source != "" && source != l.Source:

@@ -54,6 +54,9 @@ func (n *Node) facts() string {
 		if src := st.Source(); src != nil && src.GTID || src == nil && st.GTIDMode == "ON" {
 			words = append(words, "GTID")
 		}
+		if st.Member != nil {
+			words = append(words, st.ManagedBy+":"+string(st.Member.State))
+		}
 		if semi := st.SemiSync.words(); semi != "" {
 			words = append(words, semi)
 		}

@@ -141,6 +141,8 @@ type State struct {
 	// ManagedBy is the cluster technology that manages the server: "group_replication" or "galera".
 	// Empty: normal replication.
 	ManagedBy string `json:"managed_by,omitempty"`
+	// Member describes the group of such a server.
+	Member *Member `json:"member,omitempty"`
 }
 
 // Events are the scheduled events of a server.
@@ -201,6 +203,8 @@ type Source struct {
 	Delay Duration `json:"delay,omitempty"`
 	// GTID says that GTID positioning is on.
 	GTID bool `json:"gtid"`
+	// AutoFailover says that the replica changes its source automatically (MySQL).
+	AutoFailover bool `json:"auto_failover,omitempty"`
 	// Filters describes the replication filters of the channel.
 	Filters string `json:"filters,omitempty"`
 

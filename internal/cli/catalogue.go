@@ -12,6 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/internal/doctor"
 )
@@ -35,7 +36,7 @@ type entry struct {
 
 // findingEntries explain the findings, the most urgent first.
 func findingEntries() (list []entry) {
-	for _, p := range diagnosis.Catalogue() {
+	for _, p := range kind.Catalogue() {
 		list = append(list, entry{
 			Code: string(p.Code), Variants: p.Variants, Priority: p.Priority, Meaning: p.Meaning, Remedy: p.Remedy,
 			Recovery: p.Recovery, Repaired: p.Repaired, page: "findings",

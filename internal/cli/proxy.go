@@ -13,7 +13,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
-	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar"
 )
@@ -154,7 +154,7 @@ func (a *app) planOverride(ctx context.Context, d *sidecar.Direct, c *assess.Clu
 
 // choosePrimary checks the requested primary. Without one, it takes the only writable instance.
 func (plan *overridePlan) choosePrimary(c *assess.Cluster, requested string) (err error) {
-	primary, _ := diagnosis.DirectWrites(c)
+	primary, _ := kind.DirectWrites(c)
 	if requested != "" {
 		if primary, err = topology.ParseAddr(requested); err != nil {
 			return fmt.Errorf("--primary: %w", err)
@@ -170,7 +170,7 @@ func (plan *overridePlan) choosePrimary(c *assess.Cluster, requested string) (er
 		}
 	}
 	plan.Override.Primary = c.Snapshot.Resolve(primary)
-	refusal, warnings := diagnosis.CheckPrimary(c, plan.Override.Primary)
+	refusal, warnings := kind.Of(c).CheckPrimary(c, plan.Override.Primary)
 	if plan.Warnings = append(plan.Warnings, warnings...); refusal != "" {
 		return refuseOverride(refusal)
 	}

@@ -187,7 +187,7 @@ func (a *app) progress(rec *failover.Recovery, shown map[string]bool) error {
 	return a.show(func(p *page) {
 		if len(shown) == 0 {
 			p.row(0, cell{rec.Intent.Cluster + ":", bold},
-				kind(&rec.Intent)+" "+fromTo(&rec.Intent, rec.Intent.To)+", recovery "+rec.Intent.ID)
+				kindInWords(&rec.Intent)+" "+fromTo(&rec.Intent, rec.Intent.To)+", recovery "+rec.Intent.ID)
 			shown[""] = true
 		}
 		for _, s := range rec.Steps {

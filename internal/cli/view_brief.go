@@ -177,6 +177,8 @@ func stateInBrief(c *api.ClusterStatus, i *api.InstanceStatus) (state cell) {
 		if i.ReadingAge != nil {
 			state.text += " for " + long(i.ReadingAge.D())
 		}
+	case i.Member != "":
+		state = memberState(i)
 	case i.Source == "":
 		state = cell{map[bool]string{true: "read-only", false: "writable"}[i.ReadOnly], writable(i).tone}
 	case c.Recovery != nil && i.SQL == topology.ThreadYes && i.Unapplied > 0:
@@ -191,6 +193,11 @@ func stateInBrief(c *api.ClusterStatus, i *api.InstanceStatus) (state cell) {
 		state.text += cmp.Or(phrase.When(d.IsDrain(), ", drained"), ", in downtime")
 	}
 	return state
+}
+
+func memberState(i *api.InstanceStatus) cell {
+	return cell{string(i.Member) + phrase.When(i.ReadOnly, ", read-only"),
+		map[bool]tone{true: good, false: warn}[i.Member == topology.Synced]}
 }
 
 // operationsInBrief describes the operations that run or are scheduled.

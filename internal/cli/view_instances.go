@@ -41,6 +41,8 @@ func viewInstances(p *page, list []api.InstanceStatus, watchers bool) {
 // replication shows the source of an instance, or why it does not replicate.
 func replication(i *api.InstanceStatus) cell {
 	switch {
+	case i.Member != "" && i.Reach == topology.Up:
+		return memberState(i)
 	case i.Source == "":
 		return cell{}
 	case i.Reach != topology.Up:
@@ -63,7 +65,7 @@ func writable(i *api.InstanceStatus) cell {
 	c := cell{"rw", plain}
 	if i.ReadOnly {
 		c.text = "ro"
-	} else if i.Role != "primary" {
+	} else if i.Role != "primary" && i.Member == "" {
 		c.tone = bad
 	}
 	switch {

@@ -28,13 +28,13 @@ func viewRecoveries(p *page, list []failover.Recovery) {
 		if loss := r.Loss(); loss.HasLoss {
 			lost = cell{loss.Summary, bad}
 		}
-		t.add(r.Intent.ID, r.Intent.Cluster, kind(&r.Intent), fromTo(&r.Intent, r.To), p.instant(r.Intent.At),
+		t.add(r.Intent.ID, r.Intent.Cluster, kindInWords(&r.Intent), fromTo(&r.Intent, r.To), p.instant(r.Intent.At),
 			outcomeOf(r), impossibleFor(r), lost, ack)
 	}
 	p.table(0, t)
 }
 
-func kind(in *failover.Intent) string {
+func kindInWords(in *failover.Intent) string {
 	if in.Kind == failover.KindSuppressed {
 		return "suppressed failover"
 	}
@@ -63,7 +63,7 @@ func outcomeOf(r *failover.Recovery) cell {
 // steps.
 func viewRecovery(p *page, r *failover.Recovery, sum recoverySummary, verbose bool) {
 	in := &r.Intent
-	p.row(0, cell{phrase.Capitalize(kind(in)) + " of " + in.Cluster + ":", bold},
+	p.row(0, cell{phrase.Capitalize(kindInWords(in)) + " of " + in.Cluster + ":", bold},
 		cell{fromTo(in, r.To) + ",", bold}, outcomeOf(r))
 	p.label("Cause", plain, sum.Cause)
 	if in.Kind == failover.KindOutage || in.Kind == failover.KindSuppressed {

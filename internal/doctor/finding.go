@@ -44,7 +44,7 @@ func Catalogue() (list []Check) {
 		name   string
 		checks []Check
 	}{
-		{"Database servers", serverChecks}, {"Replication", replicationChecks}, {"Accounts", accountChecks},
+		{"Database servers", serverChecks}, {areaReplication, replicationChecks}, {"Groups", groupChecks}, {"Accounts", accountChecks},
 		{"ProxySQL", proxyChecks}, {areaSidecars, nodeChecks}, {areaConsul, storeChecks},
 	} {
 		for _, c := range area.checks {
@@ -79,7 +79,7 @@ func Examine(f *Facts) diagnostics.Report {
 	for _, c := range checks {
 		var found hits
 		c.look(f, &found)
-		for _, h := range found {
+		for _, h := range slices.DeleteFunc(found, func(h *hit) bool { return f.isNotForGroup(&c, h) }) {
 			r.Findings = append(r.Findings, diagnostics.Finding{
 				Check: c.Name, Severity: h.severity, Cluster: h.cluster, Location: h.where, Message: h.sentence,
 				Reason: cmp.Or(h.why, c.Why), Advice: h.advice, Fix: f.allowed(h),

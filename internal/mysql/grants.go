@@ -1,6 +1,9 @@
 package mysql
 
-import "github.com/remora-ha/remora/failover/gtid"
+import (
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
+)
 
 // Each privilege with its purpose.
 var mariadbPrivileges = []string{
@@ -24,6 +27,14 @@ var mysqlPrivileges = []string{
 	"CONNECTION_ADMIN", // KILL, super_read_only, and a connection when all are taken
 	"SYSTEM_USER",      // KILL of root's sessions, and of an SQL thread that waits for the rest of a transaction
 	"RELOAD",           // RESET REPLICA
+}
+
+// groupPrivileges are needed to ask for an election.
+func groupPrivileges(s *topology.State) []string {
+	if s.ManagedBy != topology.GroupReplication {
+		return nil
+	}
+	return []string{"GROUP_REPLICATION_ADMIN"}
 }
 
 // tablePrivileges are the privileges that Remora needs for a table.

@@ -39,6 +39,7 @@ type Prober struct {
 	gap         logGap
 	lasting     lasting
 	lastLag     topology.LagMemory
+	backlog     topology.Backlog
 	oversizedAt time.Time
 }
 
@@ -126,6 +127,7 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 			p.lasting.note(v.At, r)
 			p.stall.Note(v.At, r.State)
 			p.lastLag.Note(v.At, r.State)
+			p.backlog.Note(v.At, r.State.Member)
 			r.State.Unread = p.session.failures()
 			p.state, p.stateAt = r.State, v.At
 		}

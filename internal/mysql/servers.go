@@ -85,6 +85,12 @@ var acts = map[failover.Act]func(*actor, context.Context, failover.Step) error{
 	failover.FollowUpstream: (*actor).followUpstream,
 	failover.StopUpstream:   (*actor).stopUpstream,
 	failover.LeaveUpstream:  (*actor).leaveUpstream,
+
+	failover.AwaitTransactions: (*actor).awaitTransactions,
+	failover.EndClients:        (*actor).endClients,
+	failover.RevokeRoutes:      (*actor).revokeRoutes,
+	failover.ElectPrimary:      (*actor).electPrimary,
+	failover.AwaitMember:       (*actor).awaitMember,
 }
 
 // Do executes an act on a server. An act without a function in acts is ErrNotServerAct.

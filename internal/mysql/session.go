@@ -27,6 +27,8 @@ type session struct {
 	serverID string           // only in an act
 	opened   time.Time
 
+	group string // the kind of group that the last reading has shown
+
 	// Only for a session of an act:
 	hasLock   bool                      // it has the leader's lock, see [Servers.Hold]
 	isAltered bool                      // an error has left it unfit for another step
@@ -138,6 +140,9 @@ func (s *session) parse(ctx context.Context, b *batch, queries []string, results
 	if err != nil {
 		return nil, err
 	}
+	if s.noteGroup(r) {
+		return s.read(ctx)
+	}
 	changed := s.writable != r.State.Writable()
 	s.writable = r.State.Writable()
 	if changed && s.rare != nil && b != s.batches[1] { // a promotion or a demotion has changed the events
@@ -216,8 +221,9 @@ func (s *session) newBatch(rare bool) *batch {
 	}
 	key := struct {
 		dialect.Dialect
-		rare bool
-	}{s.dialect, rare}
+		rare  bool
+		group string
+	}{s.dialect, rare, s.group}
 	if b, ok := batches.Load(key); ok {
 		return b.(*batch)
 	}
@@ -229,7 +235,7 @@ func (s *session) compose(rare bool) *batch {
 	b := &batch{}
 	var texts []string
 	for _, p := range s.dialect.Parts() {
-		if (!p.Rare || rare) && s.denied[p.Name] == nil {
+		if (!p.Rare || rare) && s.denied[p.Name] == nil && (p.Of == "" || p.Of == s.group) {
 			b.parts, texts = append(b.parts, p), append(texts, p.SQL)
 		}
 	}
@@ -268,6 +274,9 @@ func (s *session) readOneByOne(ctx context.Context) (*dialect.Reading, error) {
 	r, err := s.dialect.Parse(s.withRare(byName))
 	if err != nil {
 		return nil, err
+	}
+	if s.noteGroup(r) {
+		return s.read(ctx)
 	}
 	r.Detach()
 	return r, s.measure(r, byName)

@@ -56,7 +56,7 @@ func (d Document) Observe(clusters ...NewCluster) {
 			set(entry, "hostgroups.reader", c.Hostgroups.Reader)
 			set(entry, "hostgroups.remove_conflicts", true) // also in a proxy that joins after `remora manage`
 		}
-		if c.Found != nil {
+		if c.Found != nil && c.Found.Group == "" {
 			set(entry, "policy.durability", c.Found.Durability())
 		}
 		entries.Content = append(entries.Content, encode(c.Name), entry)

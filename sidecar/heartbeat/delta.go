@@ -152,10 +152,20 @@ func viewChanged(a, b topology.View) bool {
 
 func sameState(x, y *topology.State) bool {
 	return sameIdentity(x, y) && sameSettings(x, y) && sameEvents(x.Events, y.Events) && x.ManagedBy == y.ManagedBy &&
+		sameMember(x.Member, y.Member) &&
 		x.Lost.Empty() == y.Lost.Empty() && x.LostTail.Empty() == y.LostTail.Empty() &&
 		x.LogGap.Equal(y.LogGap) && x.Unread == y.Unread && slices.Equal(x.Replicas, y.Replicas) &&
 		sameSemiSync(x.SemiSync, y.SemiSync) && sameUpstream(x.Upstream, y.Upstream) &&
 		slices.EqualFunc(x.Sources, y.Sources, func(a, b topology.Source) bool { return sameSource(&a, &b) })
+}
+
+func sameMember(x, y *topology.Member) bool {
+	if x == nil || y == nil {
+		return x == y
+	}
+	return x.Group == y.Group && x.State == y.State && x.View == y.View && x.Size == y.Size && x.Primary == y.Primary &&
+		x.IsMultiPrimary == y.IsMultiPrimary && x.SharesGTIDs == y.SharesGTIDs && x.LocalAddress == y.LocalAddress &&
+		x.Stalled == y.Stalled && similarLags(&x.Lag, &y.Lag) && slices.Equal(x.Peers, y.Peers)
 }
 
 func sameUpstream(x, y *topology.Source) bool {
@@ -197,6 +207,7 @@ func sameSemiSync(x, y topology.SemiSync) bool {
 func sameSource(x, y *topology.Source) bool {
 	return x.Channel == y.Channel && x.Addr == y.Addr && sameThreads(x, y) &&
 		x.NeverConnected == y.NeverConnected && x.Delay == y.Delay && x.GTID == y.GTID &&
+		x.AutoFailover == y.AutoFailover &&
 		x.Forgotten.Equal(y.Forgotten) &&
 		x.Filters == y.Filters && x.SourceID == y.SourceID && x.Heartbeat == y.Heartbeat && similarLags(x.Lag, y.Lag) &&
 		(x.Silence == nil) == (y.Silence == nil) && !isSilent(x) && !isSilent(y)

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -9,7 +10,7 @@ import (
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -58,6 +59,7 @@ func (ctl *Controller) SetWritable(ctx context.Context, r api.WritableRequest) (
 	c, unread := ctl.readAll(ctx, nil)
 	ctl.turn.end()
 	step, no := repair.PlanWritable(c, r.AllowDataLoss)
+	no = cmp.Or(c.RefuseInGroup("set-writable", "change read_only yourself"), no)
 	if no == nil && unread != "" && !r.AllowDataLoss {
 		no = new(notRead(unread))
 	}
@@ -177,5 +179,5 @@ func (ctl *Controller) assessed() *assess.Cluster {
 // Rehearse tests the servers now, and returns whether a failover would work.
 func (ctl *Controller) Rehearse(ctx context.Context) failover.Readiness {
 	ctl.Tests.testNow(ctx, ctl.cluster)
-	return decision.Examine(ctl.assessed()).Readiness
+	return kind.Examine(ctl.assessed()).Readiness
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/standby"
 	"github.com/remora-ha/remora/failover/topology"
@@ -213,7 +213,7 @@ func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *failov
 	case c.Snapshot.Route.Epoch == 0:
 		return stateUnadopted
 	case !c.Observed && !ctl.Evidence.AllReported(ctl.Ports.Consensus.State().Voters(), time.Now()) &&
-		decision.NewPrimary(c) != "":
+		kind.Of(c).NewPrimary(c) != "":
 		return stateUninformed
 	case v.Decision.Intent != nil && isHandingOver:
 		return stateHandingOver
@@ -291,7 +291,7 @@ func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cl
 		began := time.Now()
 		c = ctl.assessed()
 		if ok = c.Policy.Detection.Interval != 0; ok { // otherwise the cluster has just been removed
-			v = decision.Examine(c)
+			v = kind.Examine(c)
 		}
 		if ctl.isCostly(c.Case) {
 			ctl.restUntil = time.Now().Add(min(IdleCycle/2, restFactor*time.Since(began)))
@@ -323,7 +323,7 @@ func willChange(c *failover.Case, v *failover.Verdict) bool {
 
 // adopt commits the first route of a cluster.
 func (ctl *Controller) adopt(ctx context.Context, c *assess.Cluster) bool {
-	route, refusal := routing.Adopt(c)
+	route, refusal := kind.Of(c).Adopt(c)
 	if refusal != nil {
 		return false // the sentence of the decision explains it
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -83,7 +83,7 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec failov
 		return dec, ctl.decline(ctx, c.Case, dec.Intent, results, r)
 	}
 	now, unread := ctl.readAll(ctx, c.Request)
-	v := decision.Examine(now)
+	v := kind.Examine(now)
 	if v.Decision.Intent == nil {
 		r := failover.Refusal{
 			Rule: "hook", Subject: dec.Intent.From,

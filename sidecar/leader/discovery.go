@@ -150,7 +150,7 @@ func addressesIn(c *assess.Cluster) (named []topology.Addr) {
 				named = append(named, c.Snapshot.SourceOf(i.Addr))
 			}
 		}
-		for _, a := range i.State.Replicas {
+		for _, a := range i.State.Neighbors() {
 			if !c.Snapshot.Instance(c.Snapshot.Resolve(a)).Fresh() {
 				named = append(named, a)
 			}

@@ -27,6 +27,7 @@ type memory struct {
 	// attempts are the failed attempts at steps of the open intent, without steps that succeeded
 	// later.
 	attempts []failover.RepairAttempt
+	done     []string      // the steps of that intent that have succeeded on servers
 	recovery string        // the intent that attempts belong to
 	restored topology.Addr // see expectNewIdentity
 	watch    failover.ObservedWriter
@@ -52,7 +53,7 @@ func (m *memory) remember(c *failover.Case, now time.Time) {
 	c.ActiveFindings, c.RepairAttempts, c.ObservedWriter = m.findings, m.tries, m.watch
 	c.Claims = m.claims
 	if c.Intent != nil && c.Intent.ID == m.recovery {
-		c.StepAttempts = m.attempts
+		c.StepAttempts, c.DoneSteps = m.attempts, m.done
 	}
 	m.noteSeen(c, now)
 }
@@ -62,7 +63,7 @@ func (m *memory) newRecovery(id string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.recovery != id {
-		m.recovery, m.attempts = id, nil
+		m.recovery, m.attempts, m.done = id, nil, nil
 	}
 }
 
@@ -229,6 +230,9 @@ func (m *memory) noteAttempt(res failover.StepResult) {
 		m.promoted = fmt.Sprint(m.intent, res.Step.Target)
 	}
 	t := failover.RepairAttempt{Step: res.Step.String(), Instance: res.Step.Target, First: res.Started}
+	if res.Error == "" && res.Step.Act.Info().Executor == failover.ByServers && !slices.Contains(m.done, t.Step) {
+		m.done = append(slices.Clip(m.done), t.Step)
+	}
 	kept := slices.Clone(m.attempts)
 	if n := slices.IndexFunc(kept, func(old failover.RepairAttempt) bool { return old.Step == t.Step }); n >= 0 {
 		t = kept[n]

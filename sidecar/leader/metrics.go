@@ -55,6 +55,9 @@ var (
 	instancePrimary = metric.Gauge("instance_primary", "1 for the primary of the cluster.", "cluster", "address")
 	instanceLag     = metric.Gauge("instance_lag_seconds",
 		"Replication lag. Absent if the lag is unknown.", "cluster", "address")
+	memberState = metric.Gauge("instance_member_state",
+		"Always 1 for a member of Galera or Group Replication. The state label contains its state.", "cluster", "address",
+		"state")
 	instanceProbe = metric.Gauge("instance_probe_seconds",
 		"Duration of the last successful probe on the slowest sidecar.", "cluster", "address")
 )
@@ -64,7 +67,7 @@ var (
 func Metrics(current func() *Term) metric.Collector {
 	return metric.Collector{
 		Metrics: append([]*metric.Metric{clusterWrites, clusterState, clusterPaused, clusterObserved, clusterFindings,
-			clusterDowntimes, siteState, upstreamLag,
+			clusterDowntimes, siteState, upstreamLag, memberState,
 			failoverBlocked, lastRecovery, lostTransactions, instanceUp, instancePrimary, instanceLag, instanceProbe,
 			losses, readiness, readinessWarnings, voterTolerance, agentsTotal, agentsCurrent},
 			publish.StoreMetrics...),
@@ -151,7 +154,10 @@ func sendInstance(send metric.Send, s *topology.Snapshot, i *topology.Instance) 
 	if !i.Fresh() {
 		return
 	}
-	if src := i.State.Source(); src != nil && src.Lag != nil {
+	if m := i.State.Member; m != nil {
+		send(memberState, 1, cluster, addr, string(m.State))
+		send(instanceLag, m.Lag.D().Seconds(), cluster, addr)
+	} else if src := i.State.Source(); src != nil && src.Lag != nil {
 		send(instanceLag, src.Lag.D().Seconds(), cluster, addr)
 	}
 	slowest := time.Duration(0)

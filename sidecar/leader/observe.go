@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -22,7 +23,7 @@ func (ctl *Controller) follow(ctx context.Context, c *assess.Cluster) bool {
 	if !c.Observed {
 		return false
 	}
-	writer := decision.NewPrimary(c)
+	writer := kind.Of(c).NewPrimary(c)
 	if writer == "" || !ctl.commit(ctx, "new primary not recorded", ledger.Command{SetRoute: &ledger.SetRoute{
 		Cluster: ctl.cluster, Expect: c.Snapshot.Route.Epoch, Writer: writer, Readers: routing.RouteTo(c, writer).Readers,
 		Replication: routing.ReplicationOf(c, writer)}}) {
@@ -43,7 +44,7 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest,
 	}
 	defer ctl.turn.end()
 	c, unread := ctl.readAll(ctx, nil)
-	reply.ManagePlan = decision.PlanManage(c)
+	reply.ManagePlan = kind.Of(c).PlanManage(c)
 	reply.Refusals = append(reply.Refusals, doctor...)
 	if unread != "" {
 		reply.Refusals = append(reply.Refusals, notRead(unread))

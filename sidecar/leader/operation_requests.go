@@ -269,6 +269,8 @@ func (o *operations) refuseAddress(c *assess.Cluster, op *failover.Operation) *f
 	}
 	state := o.Ports.Consensus.State()
 	switch known, of := c.Server(c.Resolve(a)), o.Observer.ClusterOf(a); {
+	case c.IsGroup():
+		return c.RefuseInGroup("server add", "let the server join the group, and add it to discovery.allow")
 	case c.RefuseInactive() != nil:
 		return c.RefuseInactive()
 	case o.adapters.Provisioner == nil || !c.Primary.Fresh() || c.Intent != nil:

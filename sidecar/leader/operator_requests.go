@@ -7,7 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/internal/ledger"
 )
 
@@ -50,7 +50,7 @@ func (ctl *Controller) decideRequest(ctx context.Context, r api.RecoveryRequest,
 	if ctl.hasEnded() { // all sidecars would seem silent, because they report to the next leader
 		return reply, fmt.Errorf("%w: the leader changed before the %s started; try again", api.ErrNotLeader, r.Kind)
 	}
-	v := decision.Examine(c)
+	v := kind.Examine(c)
 	reply = api.RecoveryReply{Decision: v.Decision, Plan: v.Plan, Findings: v.Findings}
 	if r.DryRun {
 		reply.Readiness = v.Readiness

@@ -9,8 +9,8 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -52,7 +52,7 @@ type preparer struct {
 func (p *preparer) prepare(ctx context.Context, r *failover.Request) bool {
 	c := p.awaitReady(ctx, r)
 	cl := p.raft.State().Clusters[p.cluster]
-	if cl.Intent != nil || findRecovery(cl, r.ID) != nil || decision.Examine(assess.Of(&c)).Decision.Intent == nil {
+	if cl.Intent != nil || findRecovery(cl, r.ID) != nil || kind.Examine(assess.Of(&c)).Decision.Intent == nil {
 		return false
 	}
 	p.prepareProxies(ctx)
@@ -118,7 +118,7 @@ func (p *preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 // awaitBegun waits for transactions that MariaDB does not report, because they have executed no
 // statement yet. It returns the step with the time that is left for the others.
 func (p *preparer) awaitBegun(ctx context.Context, step failover.Step) failover.Step {
-	if step.Act != failover.SetReadOnly || step.Drain <= 0 || step.ProxiesDrained {
+	if step.Act != failover.SetReadOnly && step.Act != failover.AwaitTransactions || step.Drain <= 0 || step.ProxiesDrained {
 		return step
 	}
 	c := p.refresher.caseOf(nil)
@@ -142,7 +142,7 @@ func (p *preparer) awaitBegun(ctx context.Context, step failover.Step) failover.
 func (p *preparer) awaitReady(ctx context.Context, r *failover.Request) failover.Case {
 	for began := time.Now(); ; async.Sleep(ctx, behindPoll) {
 		c := p.refresher.caseOf(r)
-		refusals := decision.Examine(assess.Of(&c)).Decision.Refusals
+		refusals := kind.Examine(assess.Of(&c)).Decision.Refusals
 		lasting := func(f failover.Refusal) bool {
 			return f.Rule != "proxies" && (f.Rule != "lag" || !mayCatchUp(&c, f.Subject))
 		}

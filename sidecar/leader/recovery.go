@@ -230,6 +230,8 @@ func (r *recovery) commandOf(c *assess.Cluster, step failover.Step, steps []fail
 			LackingErrant: c.LackingErrant(step.Target)}
 	case failover.HoldWrites:
 		cmd.HoldWrites = &ledger.HoldWrites{Cluster: r.cluster, IntentID: id}
+	case failover.FenceWrites:
+		cmd.HoldWrites = &ledger.HoldWrites{Cluster: r.cluster, IntentID: id, Fences: true}
 	case failover.CommitRoute:
 		route := routing.RouteTo(c, step.Target)
 		cmd.CommitRoute = &ledger.CommitRoute{Cluster: r.cluster, IntentID: id, Writer: step.Target,

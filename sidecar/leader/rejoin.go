@@ -68,6 +68,7 @@ func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (st
 	c, unread := ctl.readAll(ctx, nil)
 	r.Instance = c.Snapshot.Resolve(r.Instance)
 	steps, refusal := repair.PlanRejoin(c, r.RejoinRequest)
+	refusal = cmp.Or(c.RefuseInGroup("rejoin", "restart the member, so that the group copies its data"), refusal)
 	if refusal = cmp.Or(refusal, repair.FailsAgain(c, r.RejoinRequest)); refusal == nil {
 		op, refusal = operation.Plan(c, failover.Order{Kind: failover.RejoinServer, Instance: r.Instance, Clone: r.Clone,
 			Discard: r.Discard, Restored: r.Restored, AllowDataLoss: r.AllowDataLoss, Donor: r.Donor, By: r.By},

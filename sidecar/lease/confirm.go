@@ -68,7 +68,13 @@ func (c *Confirmer) Confirm(ctx context.Context, route topology.Route) error {
 	}
 	ballots := make(chan ballot, len(route.Replication))
 	for _, link := range route.Replication {
-		c.probe(ctx, route.Cluster, link.Addr, func(v topology.View) { ballots <- ballot{link.Addr, route.VoteOf(link, v)} })
+		c.probe(ctx, route.Cluster, link.Addr, func(ctx context.Context, p Prober, v topology.View) {
+			vote := route.VoteOf(link, v)
+			if link.GroupKind == topology.Galera && vote.Against == "" {
+				vote.Against = whyRevoked(ctx, p, route)
+			}
+			ballots <- ballot{link.Addr, vote}
+		})
 	}
 	votes := map[topology.Addr]topology.Vote{}
 	for range route.Replication {
@@ -83,6 +89,24 @@ func (c *Confirmer) Confirm(ctx context.Context, route topology.Route) error {
 		c.replaced.Store(route.Cluster, route.Epoch)
 	}
 	return errors.New(route.Contradiction(votes))
+}
+
+// whyRevoked says why a usable member of Galera does not confirm a route; empty if it does. All
+// members accept writes, so the leader commits in the cluster itself that it has replaced a route.
+func whyRevoked(ctx context.Context, p Prober, route topology.Route) string {
+	member, ok := p.(interface {
+		Revoked(context.Context) (uint64, error)
+	})
+	if !ok {
+		return "the revoked routes cannot be read"
+	}
+	switch below, err := member.Revoked(ctx); {
+	case err != nil:
+		return topology.ErrorText(err)
+	case route.Epoch < below:
+		return fmt.Sprintf("the leader has revoked the routes before epoch %d", below)
+	}
+	return ""
 }
 
 // Connect starts to log in to the servers of the clusters' routes, for at most the time limit. On a
@@ -100,14 +124,15 @@ func (c *Confirmer) Connect(ctx context.Context, clusters []string, limit time.D
 	defer cancel()
 	for _, cluster := range clusters {
 		for _, link := range routeOf(cluster).Replication {
-			c.probe(ctx, cluster, link.Addr, func(topology.View) {})
+			c.probe(ctx, cluster, link.Addr, func(context.Context, Prober, topology.View) {})
 		}
 	}
 }
 
 // probe starts to read a server until the deadline of ctx, even if ctx is canceled before.
 // Otherwise the slowest server would lose its connection in each confirmation.
-func (c *Confirmer) probe(ctx context.Context, cluster string, a topology.Addr, done func(topology.View)) {
+func (c *Confirmer) probe(ctx context.Context, cluster string, a topology.Addr,
+	done func(context.Context, Prober, topology.View)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.probers == nil {
@@ -122,7 +147,7 @@ func (c *Confirmer) probe(ctx context.Context, cluster string, a topology.Addr, 
 	p := c.probers[a]
 	go func() {
 		defer cancel()
-		done(p.Probe(ctx))
+		done(ctx, p, p.Probe(ctx))
 	}()
 }
 

@@ -41,8 +41,12 @@ var rules = []rule{
 		imports: model + "failover/diagnosis failover/assess failover/plan failover/promotion failover/repair failover/moves",
 		tests:   "failover/guard failover/operation failover/routing",
 	},
+	{pkg: "failover/group", pure: true, imports: model + "failover/assess failover/decision failover/diagnosis " +
+		"failover/guard failover/plan failover/promotion failover/repair failover/routing", tests: "internal/ledger"},
+	{pkg: "failover/kind", pure: true,
+		imports: model + "failover/assess failover/decision failover/diagnosis failover/group failover/routing"},
 	{pkg: "failover/operation", pure: true,
-		imports: model + "failover/assess failover/decision failover/moves failover/repair failover/routing " +
+		imports: model + "failover/assess failover/decision failover/kind failover/moves failover/repair failover/routing " +
 			"failover/standby"},
 
 	// Other pure packages.
@@ -138,7 +142,7 @@ var rules = []rule{
 	// The sidecar and the CLI.
 	{
 		pkg: "sidecar",
-		imports: model + "api api/diagnostics api/event failover/diagnosis failover/assess failover/promotion " +
+		imports: model + "api api/diagnostics api/event failover/diagnosis failover/assess failover/kind failover/promotion " +
 			"internal/access internal/async internal/atomicfile internal/consensus internal/dial " +
 			"internal/doctor internal/hooks internal/host internal/kv/consul internal/ledger " +
 			"internal/kv/zookeeper internal/metric internal/mysql internal/peer internal/server proxysql sidecar/config " +
@@ -168,7 +172,7 @@ var rules = []rule{
 		pkg: "sidecar/leader",
 		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/assess " +
 			"failover/moves failover/operation failover/plan failover/promotion failover/repair failover/routing " +
-			"failover/standby internal/async " +
+			"failover/kind failover/standby internal/async " +
 			"internal/atomicfile internal/consensus internal/doctor internal/hooks internal/host " +
 			"internal/ledger internal/membership internal/metric internal/mysql internal/peer sidecar/config " +
 			"sidecar/events " +

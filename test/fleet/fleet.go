@@ -56,6 +56,8 @@ type Options struct {
 	// Observe has the sidecars only observe the cluster. The proxies then route it from the start, as
 	// another tool would. With HAProxy there is a Consul, and no HAProxy.
 	Observe bool
+	// RemovesConflicts is hostgroups.remove_conflicts.
+	RemovesConflicts bool
 	// HAProxy adds a Consul and, on each node, an HAProxy whose configuration the
 	// sidecar renders from it.
 	HAProxy bool
@@ -367,11 +369,12 @@ log: {level: %s}
 %s%s%sclusters:
   %s:
     seeds: [%q]
-    hostgroups: {writer: %d, reader: %d}%s
+    hostgroups: {writer: %d, reader: %d%s}%s
     policy:
       %s
 %s`, i+1, dataDir, members, lab.RemoraUser.Name, lab.ReplUser.Name, f.keys, tls, f.Proxies[i].AdminAddr, lab.AdminUser.Name, f.LeaseFile(i), ttl, logLevel(), f.outside(i),
-		f.access(), opts.Config+mode, Cluster, f.DB.Servers[0].Addr, WriterHostgroup, ReaderHostgroup, upstream, policy,
+		f.access(), opts.Config+mode, Cluster, f.DB.Servers[0].Addr, WriterHostgroup, ReaderHostgroup,
+		map[bool]string{true: ", remove_conflicts: true"}[opts.RemovesConflicts], upstream, policy,
 		f.second())
 }
 

@@ -62,6 +62,8 @@ type ServerOptions struct {
 	ShiftableClock bool
 	// ExtraArgs are added last, so they override all other arguments.
 	ExtraArgs []string
+
+	member *member // nil: it is in no group
 }
 
 // Server is a database server with its own data directory. The methods of Process stop, freeze and
@@ -112,6 +114,9 @@ func (l *Lab) Server(ctx context.Context, opts ServerOptions) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", opts.Name, err)
 	}
+	if opts.member != nil {
+		port = opts.member.ports[0]
+	}
 	if opts.ServerID == 0 {
 		opts.ServerID = int(l.serverIDs.Add(1))
 	}
@@ -131,14 +136,18 @@ func (l *Lab) Server(ctx context.Context, opts ServerOptions) (*Server, error) {
 	if err := l.onClose(func() error { _ = s.db.Close(); return nil }); err != nil {
 		return nil, fmt.Errorf("start %s: %w", opts.Name, err)
 	}
-	s.Process, err = l.Process(ctx, ProcessOptions{
-		Name: opts.Name, Path: program, Args: s.args(l, s.data), Ready: s.ready, Host: opts.Host, dir: dir, as: l.account,
-		Env: env,
-	})
-	if err != nil {
-		return nil, err
+	return s, s.start(ctx, ProcessOptions{Name: opts.Name, Path: program, Args: s.args(l, s.data), Ready: s.ready,
+		Host: opts.Host, dir: dir, as: l.account, Env: env})
+}
+
+func (s *Server) start(ctx context.Context, p ProcessOptions) (err error) {
+	if s.opts.member != nil {
+		if err := s.opts.member.prepare(s, &p); err != nil {
+			return err
+		}
 	}
-	return s, nil
+	s.Process, err = s.lab.Process(ctx, p)
+	return err
 }
 
 // prepareFiles creates the data directory, and returns the server's environment variables.
@@ -197,7 +206,10 @@ func (s *Server) args(l *Lab, data string) []string {
 	if l.account == nil {
 		args = append(args, "--user=root") // what it would refuse without being told; others' it ignores
 	}
-	return append(args, s.opts.ExtraArgs...)
+	if s.opts.member != nil {
+		args = append(args, s.opts.member.args(s)...)
+	}
+	return s.opts.member.wrap(s, append(args, s.opts.ExtraArgs...))
 }
 
 // Flavor returns the database product of the server.

@@ -16,6 +16,9 @@ type Spec struct {
 	Name string
 	// Servers is how many there are; 0 for 3.
 	Servers int
+	// Group makes the servers members of a group, except for the last Replicas of them.
+	Group    Group
+	Replicas int
 	// Chain names the source of a replica; the others replicate from the primary. A source has a
 	// lower number than its replica.
 	Chain map[int]int
@@ -73,17 +76,15 @@ func (l *Lab) Topology(ctx context.Context, spec Spec) (*Topology, error) {
 		}
 	}
 	t := &Topology{Servers: make([]*Server, spec.Servers), spec: spec}
+	if spec.Group != "" {
+		if err := l.startGroup(ctx, t); err != nil {
+			return nil, err
+		}
+		return t, t.createTable(ctx)
+	}
 	start, startCtx := errgroup.WithContext(ctx)
 	for i := range t.Servers {
-		opts := spec.Server
-		opts.Name, opts.ServerID = spec.Name+strconv.Itoa(i), int(l.serverIDs.Add(1))
-		if i < len(spec.Hosts) {
-			opts.Host = spec.Hosts[i]
-		}
-		opts.ExtraArgs = append(append([]string(nil), opts.ExtraArgs...), spec.ServerArgs[i]...)
-		if spec.Adjust != nil {
-			spec.Adjust(i, &opts)
-		}
+		opts := l.optionsOf(spec, i)
 		start.Go(func() (err error) {
 			t.Servers[i], err = l.Server(startCtx, opts)
 			return err
@@ -106,10 +107,28 @@ func (l *Lab) Topology(ctx context.Context, spec Spec) (*Topology, error) {
 	if err := t.Primary().SetWritable(ctx, true); err != nil {
 		return nil, err
 	}
+	return t, t.createTable(ctx)
+}
+
+func (t *Topology) createTable(ctx context.Context) error {
 	if err := t.Primary().Exec(ctx, CreateWrites...); err != nil {
-		return nil, err
+		return err
 	}
-	return t, t.CaughtUp(ctx)
+	return t.CaughtUp(ctx)
+}
+
+// optionsOf returns the options of a server of a topology, with a new ID.
+func (l *Lab) optionsOf(spec Spec, i int) ServerOptions {
+	opts := spec.Server
+	opts.Name, opts.ServerID = spec.Name+strconv.Itoa(i), int(l.serverIDs.Add(1))
+	if i < len(spec.Hosts) {
+		opts.Host = spec.Hosts[i]
+	}
+	opts.ExtraArgs = append(append([]string(nil), opts.ExtraArgs...), spec.ServerArgs[i]...)
+	if spec.Adjust != nil {
+		spec.Adjust(i, &opts)
+	}
+	return opts
 }
 
 // Replicate makes the server a replica of source from its own position on, with an optional delay
@@ -172,6 +191,9 @@ func (t *Topology) delayed(i int) bool {
 func (s *Server) Applied(ctx context.Context, pos string) error {
 	w := s.engine.words()
 	query := fmt.Sprintf(w.applied, pos)
+	if s.IsMember() && s.Flavor() == MariaDB {
+		return s.Exec(ctx, "SET STATEMENT wsrep_sync_wait=1 FOR SELECT 1 FROM mysql.user")
+	}
 	if s.opts.NoGTID {
 		file, offset, _ := strings.Cut(pos, ":")
 		query = fmt.Sprintf("SELECT IF(%s('%s', %s, 0.02) >= 0, 0, 1) AS waited, 'behind' AS pos", w.awaitLog, file, offset)

@@ -18,6 +18,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/internal/cli"
@@ -172,7 +173,7 @@ func commandsPage() *page {
 func findingsPage() *page {
 	p := newPage("Findings", "the catalogue in failover/diagnosis", "A finding is a problem that exists now. `remora "+
 		"status` lists the findings, and `remora explain CODE` prints these texts. Priority 1 is the most urgent.")
-	list, priority := slices.Clone(diagnosis.Catalogue()), 0
+	list, priority := slices.Clone(kind.Catalogue()), 0
 	slices.SortStableFunc(list, func(a, b diagnosis.Problem) int { return cmp.Compare(a.Priority, b.Priority) })
 	for _, f := range list {
 		if f.Priority != priority {

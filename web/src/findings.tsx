@@ -148,7 +148,7 @@ function FindingItem({ group, cluster, act }: { group: Group; cluster: Cluster; 
       )}
       {server && finding.priority < 5 && (
         <p class="buttons">
-          {server.reach === 'up' && server.role !== 'replica' && (
+          {server.reach === 'up' && server.role !== 'replica' && !server.member && (
             <button type="button" onClick={() => act('rejoin', server.addr)}>
               Rejoin <Name>{server.addr}</Name>…
             </button>

@@ -47,15 +47,16 @@ export function serverState(instance: Instance, cluster: Cluster): { tone: Tone;
     const text = partly || (instance.read_only ? 'read-only' : 'accepts writes');
     return { tone: partly || instance.read_only ? 'warn' : 'ok', word: 'Primary', text };
   }
-  const text =
-    role === 'replica'
+  const text = instance.member ?? (role === 'replica'
       ? `${lagOf(instance)} · ${threads(instance)}`
       : instance.read_only
         ? 'read-only'
-        : 'accepts writes';
+        : 'accepts writes');
   if (downtime && !downtime.until) return { tone: 'paused', word: 'Drained', text };
   if (downtime?.until)
     return { tone: 'paused', word: 'Downtime', text: `until ${time(downtime.until)}\u00a0UTC · ${text}` };
+  if (instance.member)
+    return { tone: instance.member === 'synced' && !partly ? 'ok' : 'warn', word: 'Member', text: partly || text };
   if (role !== 'replica') return { tone: 'warn', word: 'Not replicating', text };
   if (partly) return { tone: 'warn', word: 'Replica', text: partly };
   if (instance.io === 'connecting' && instance.sql === 'yes') return { tone: 'warn', word: 'Not connected', text };

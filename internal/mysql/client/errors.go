@@ -87,6 +87,18 @@ func LacksPrivilege(err error) bool {
 	return false
 }
 
+// IsMissingTable says that a table or its database does not exist.
+func IsMissingTable(err error) bool {
+	return ErrorNumber(err) == NoSuchTable || ErrorNumber(err) == NoSuchDatabase
+}
+
+// IsAbortedByGroup says that Galera has aborted a statement, as it does while its view changes.
+func IsAbortedByGroup(err error) bool {
+	const errorDuringCommit, deadlock = 1180, 1213
+	n := ErrorNumber(err)
+	return n == NotReady || n == LockWaitTimeout || n == errorDuringCommit || n == deadlock
+}
+
 // vague says whether an error of the driver only means that the connection cannot be used. Other
 // errors, such as those of certificates, are more useful than the reason why the connection ended.
 func vague(err error) bool {

@@ -22,7 +22,6 @@ type Channel struct {
 	TLS             TLS
 	OtherTLS        []string // the columns of other TLS options that are set
 	PublicKeyFile   string   // the public key of the source, for connections that are not encrypted (MySQL)
-	AutoFailover    bool     // the replica changes its source automatically (MySQL)
 	ConnectRetry    int      // seconds
 	Retries         *int     // until the receiver gives up, 0 for never; nil: not known (MariaDB)
 }

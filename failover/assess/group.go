@@ -1,0 +1,139 @@
+package assess
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// Group identifies the Galera cluster or the replication group that the servers form. It is the
+// zero value for other clusters. Package group decides about such a cluster.
+type Group struct {
+	// Kind is [topology.Galera] or [topology.GroupReplication].
+	Kind string
+	ID   string
+}
+
+// IsGroup says that the servers decide themselves which of them can write.
+func (c *Cluster) IsGroup() bool { return c.Group.Kind != "" }
+
+// findGroup takes the group from the route, because its members may all be down or have left. A
+// forced failover accepts the group of its target, which may have been started from scratch.
+func (c *Cluster) findGroup() Group {
+	var g Group
+	route, model := c.Snapshot.Route, c.Primary
+	if l, ok := xslices.Find(route.Replication, func(l topology.Link) bool { return l.Addr == route.Writer }); ok {
+		if g, model = (Group{l.GroupKind, l.Group}), nil; g.Kind == "" {
+			return g
+		}
+	}
+	switch isMember := func(s *Server) bool { return s.Member() != nil && s.Member().State != topology.Outside }; {
+	case c.Intent != nil && c.Intent.Forced && c.Intent.Kind == failover.KindFailover:
+		model = c.Server(c.Intent.To)
+	case c.Request != nil && c.Request.Force && c.Request.Kind == failover.KindFailover:
+		model = c.Server(c.Request.To)
+	case c.Observed || route.Writer == "":
+		if model, _ = xslices.Find(c.Servers, isMember); model == nil && g.Kind == "" {
+			model, _ = xslices.Find(c.Servers, func(s *Server) bool { return s.Member() != nil })
+		}
+	}
+	// Members that replicate from a server of the cluster are only replicas in it.
+	if model.Member() == nil || g.Kind == "" && slices.ContainsFunc(c.Servers, func(s *Server) bool {
+		return s.Member() != nil && c.Server(c.SourceOf(s.Addr)) != nil
+	}) {
+		return g
+	}
+	return Group{model.state.ManagedBy, model.Member().Group}
+}
+
+// Member returns what the server has last said about its group; nil if it is in none.
+func (s *Server) Member() *topology.Member {
+	if !s.WasRead() {
+		return nil
+	}
+	return s.state.Member
+}
+
+// IsMember says that a server of a group is a member, or should be one because it is no replica.
+func (c *Cluster) IsMember(s *Server) bool {
+	return c.IsGroup() && s != nil && (s.Member() != nil || !s.IsReplica())
+}
+
+// Members returns the servers for which [Cluster.IsMember] is true.
+func (c *Cluster) Members() []*Server { return xslices.Filter(c.Servers, c.IsMember) }
+
+// WhyNotInMajority says why a server is not known to be in the majority of the group; empty if it
+// is. The result continues a sentence that begins with the address.
+func (c *Cluster) WhyNotInMajority(s *Server) string {
+	claims := func(o *Server) bool {
+		return o.Fresh() && o.Member() != nil && o.Member().State != topology.Outside && o.Member().Group == c.Group.ID
+	}
+	switch {
+	case s == nil:
+		return "is not a server of the cluster"
+	case !s.Fresh():
+		return fmt.Sprintf("is unavailable (%s)", c.WhyUnreadable(s.Addr))
+	case !claims(s):
+		return s.state.WhyNoWriter(c.Group.ID)
+	}
+	// A member that was bootstrapped beside the others claims a majority too.
+	all := xslices.Filter(c.Servers, claims)
+	most := max(len(all), slices.Max(xslices.Map(all, func(o *Server) int { return o.Member().Size })))
+	return phrase.When(2*s.Member().Size <= most, "forms a separate group of %s", phrase.Count(s.Member().Size, "member"))
+}
+
+// WhyNoWriter is [Cluster.WhyNotInMajority] for a member that must accept writes now.
+func (c *Cluster) WhyNoWriter(s *Server) string {
+	if why := c.WhyNotInMajority(s); why != "" {
+		return why
+	}
+	return s.state.WhyNoWriter(c.Group.ID)
+}
+
+// WhyNotSynced is [Cluster.WhyNotInMajority] for a member that must have current data. A reader may
+// lag twice as much as a new one, so that a lag around the limit does not change the route often.
+func (c *Cluster) WhyNotSynced(s *Server) string {
+	if why := c.WhyNotInMajority(s); why != "" {
+		return why
+	}
+	limit := c.Policy.Readers.MaxLag
+	if !c.IsReader(s) {
+		limit /= 2
+	}
+	switch m := s.Member(); {
+	case m.State == topology.Donor:
+		return "is a donor"
+	case m.State == topology.Maintenance:
+		return "is in maintenance mode"
+	case !m.State.Answers():
+		return s.state.WhyNoWriter(c.Group.ID)
+	case m.State != topology.Synced:
+		return "is " + string(m.State)
+	case m.Lag > limit:
+		return fmt.Sprintf("is %s behind the group", phrase.Duration(m.Lag.D()))
+	}
+	return ""
+}
+
+// IsUnusable says that a member is known to be unable to take the writes.
+func (c *Cluster) IsUnusable(s *Server) bool {
+	return s != nil && (c.Dead(s.Addr) || s.Fresh() && c.WhyNoWriter(s) != "")
+}
+
+// RefuseInGroup refuses a command that applies only to replication; nil in other clusters.
+func (c *Cluster) RefuseInGroup(command, instead string) *failover.Refusal {
+	if !c.IsGroup() {
+		return nil
+	}
+	return &failover.Refusal{Rule: "group", Remedy: instead, Message: fmt.Sprintf("`remora %s` does not apply to "+
+		"cluster %s, which uses %s", command, c.Snapshot.Cluster, GroupName(c.Group.Kind))}
+}
+
+// GroupName returns the official name of a kind of group.
+func GroupName(kind string) string {
+	return map[string]string{topology.Galera: "Galera", topology.GroupReplication: "Group Replication"}[kind]
+}

@@ -1,0 +1,336 @@
+// Package group decides about Galera and Group Replication. The group decides which members can
+// write. Remora only records one of them as the writer, and moves asynchronous replicas between
+// members. It never sets read_only, bootstraps a group or forces a quorum.
+//
+// Intents, routes and fences are those of every cluster. docs/explanation/groups.md describes the
+// rules, and test/model/groups.pml checks them.
+package group
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/plan"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/routing"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+func refuse(rule string, subject topology.Addr, remedy, format string, args ...any) *failover.Refusal {
+	return &failover.Refusal{Rule: rule, Subject: subject, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+}
+
+func overridable(no *failover.Refusal) *failover.Refusal {
+	no.Overridable = true
+	return no
+}
+
+const seeStatus = "see `remora status`"
+
+// elects says that the group chooses its only writer itself.
+func elects(c *assess.Cluster) bool { return c.Group.Kind == topology.GroupReplication }
+
+// inMajority returns the members that are known to be in the majority.
+func inMajority(c *assess.Cluster) []*assess.Server {
+	return xslices.Filter(c.Servers, func(s *assess.Server) bool { return c.WhyNotInMajority(s) == "" })
+}
+
+// elected returns the primary in the newest view of a majority; nil if there is none, or if Remora
+// does not know that server.
+func elected(c *assess.Cluster) *assess.Server {
+	all := inMajority(c)
+	if len(all) == 0 || !elects(c) {
+		return nil
+	}
+	newest := slices.MaxFunc(all, func(a, b *assess.Server) int {
+		return cmp.Or(cmp.Compare(a.Member().View, b.Member().View), a.ReadAt.Compare(b.ReadAt))
+	})
+	s, _ := xslices.Find(c.Servers, func(s *assess.Server) bool { return s.ID() != "" && s.ID() == newest.Member().Primary })
+	return s
+}
+
+// refuseMember says why a member cannot become the writer; nil if it can. A failover of Group
+// Replication follows the election, whatever the policy says.
+func refuseMember(c *assess.Cluster, s *assess.Server, kind failover.Kind) *failover.Refusal {
+	why := c.WhyNoWriter(s)
+	if elects(c) {
+		why = c.WhyNotInMajority(s)
+	}
+	own, old, dc := c.Policy.Server(s.Addr), c.Policy.Server(c.PrimaryAddr), c.Policy.DataCenter
+	switch {
+	case why != "":
+		return refuse("group", s.Addr, seeStatus, "%s %s", s.Addr, why)
+	case elects(c) && kind == failover.KindFailover:
+	case own.Promotion == policy.MustNot:
+		return overridable(refuse("must_not", s.Addr, "change that rule", "%s has `promotion: must_not`", s.Addr))
+	case c.Downtime(s.Addr) != nil:
+		return overridable(refuse("downtime", s.Addr, "return it to service", "%s is drained or in downtime", s.Addr))
+	case dc.CrossRegion == policy.Forbid && promotion.Crosses(old.Region, own.Region):
+		return overridable(refuse("region", s.Addr, "change data_center.cross_region", "%s is in another region", s.Addr))
+	case dc.Cross == policy.Forbid && promotion.Crosses(old.DataCenter, own.DataCenter):
+		return overridable(refuse("data_center", s.Addr, "change data_center.cross", "%s is in another data center", s.Addr))
+	case kind == failover.KindFailover:
+	case s.Member().Lag > c.Policy.Switchover.MaxLag:
+		return overridable(refuse("lag", s.Addr, "wait until it has caught up", "%s is %s behind the group", s.Addr,
+			phrase.Duration(s.Member().Lag.D())))
+	case s.Member().State != topology.Synced:
+		return overridable(refuse("group", s.Addr, "wait until it is synced", "%s %s", s.Addr, c.WhyNotSynced(s)))
+	case c.DescribeRefusedUsers(s.Addr) != "":
+		return overridable(refuse("users", s.Addr, "correct these accounts", "%s", c.DescribeRefusedUsers(s.Addr)))
+	}
+	return nil
+}
+
+// candidates ranks the members except the writer, the best one first. Of equal members, Group
+// Replication elects the one with the lowest server_uuid.
+func candidates(c *assess.Cluster, kind failover.Kind, isForced bool) []failover.Candidate {
+	preference := []policy.Promotion{policy.Must, policy.Prefer, policy.Neutral, policy.PreferNot, policy.MustNot}
+	old, chosen := c.Policy.Server(c.PrimaryAddr), elected(c)
+	rank := func(s *assess.Server) []int {
+		own, bit := c.Policy.Server(s.Addr), map[bool]int{true: 1}
+		no := refuseMember(c, s, kind)
+		return []int{bit[no != nil && !no.Overridable], bit[no != nil], bit[s != chosen], bit[c.WhyNotSynced(s) != ""],
+			bit[promotion.Crosses(old.Region, own.Region)], bit[promotion.Crosses(old.DataCenter, own.DataCenter)],
+			slices.Index(preference, cmp.Or(own.Promotion, policy.Neutral))}
+	}
+	members := xslices.Filter(c.Members(), func(s *assess.Server) bool { return s != c.Primary })
+	slices.SortStableFunc(members, func(a, b *assess.Server) int {
+		return cmp.Or(slices.Compare(rank(a), rank(b)), cmp.Compare(a.ServerUUID, b.ServerUUID))
+	})
+	return xslices.Map(members, func(s *assess.Server) failover.Candidate {
+		if no := refuseMember(c, s, kind); no != nil && !(isForced && no.Overridable) {
+			return failover.Candidate{Addr: s.Addr, Refusals: []failover.Refusal{*no}}
+		}
+		return failover.Candidate{Addr: s.Addr, Eligible: true, Rank: []string{"it is " + string(s.Member().State)}}
+	})
+}
+
+// choose returns the best candidate, or the wanted one; or else why there is none.
+func choose(c *assess.Cluster, list []failover.Candidate, wanted topology.Addr) (topology.Addr, []failover.Refusal) {
+	n := slices.IndexFunc(list, func(x failover.Candidate) bool { return wanted == "" || x.Addr == wanted })
+	switch {
+	case n >= 0 && list[n].Eligible:
+		return list[n].Addr, nil
+	case n >= 0 && wanted != "":
+		return "", list[n].Refusals
+	case wanted != "":
+		return "", []failover.Refusal{*refuse("target", wanted, "choose another member that `remora status` lists",
+			"%s is %s", wanted, map[bool]string{true: "already the writer", false: "no member"}[wanted == c.PrimaryAddr])}
+	}
+	all := []failover.Refusal{*refuse("no_candidate", "", seeStatus, "no other member can take the writes")}
+	for _, x := range list {
+		all = append(all, x.Refusals...)
+	}
+	return "", all
+}
+
+// guards returns what prevents an automatic failover, whatever its target is. anti_flap does not
+// apply, because the change loses nothing. Remora always follows an election.
+func guards(c *assess.Cluster) []failover.Refusal {
+	return xslices.Filter(promotion.FailoverGuards(c), func(r failover.Refusal) bool {
+		return r.Rule == "observed" || r.Rule == "hook" ||
+			!elects(c) && slices.Contains([]string{"paused", "manual", "downtime"}, r.Rule)
+	})
+}
+
+// whyReplace says why the writer must be replaced, and how; empty if it stays.
+func whyReplace(c *assess.Cluster) (failover.Kind, string) {
+	switch {
+	case c.Dead(c.PrimaryAddr):
+		return failover.KindFailover, fmt.Sprintf("writer %s is dead", c.PrimaryAddr)
+	case c.IsUnusable(c.Primary):
+		return failover.KindFailover, fmt.Sprintf("writer %s %s", c.PrimaryAddr, c.WhyNoWriter(c.Primary))
+	case elected(c) != nil && elected(c) != c.Primary && !c.Primary.Fresh():
+		return failover.KindFailover, fmt.Sprintf("the group has elected %s", elected(c).Addr)
+	case c.Primary.Fresh() && c.Primary.Member().State == topology.Maintenance:
+		return failover.KindSwitchover, fmt.Sprintf("writer %s is in maintenance mode", c.PrimaryAddr)
+	}
+	return "", ""
+}
+
+// Decide says which change of the writer starts now, or why none starts.
+func Decide(c *assess.Cluster) failover.Decision {
+	name, req := c.Snapshot.Cluster, c.Request
+	kind, why := whyReplace(c)
+	switch {
+	case c.Intent != nil:
+		return decideOpen(c)
+	case c.PrimaryAddr == "":
+		no := noRoute(c)
+		return failover.Decision{Message: fmt.Sprintf("%s: %s", name, no), Refusals: []failover.Refusal{no}}
+	case req == nil && kind == "":
+		return failover.Decision{Message: fmt.Sprintf("%s: %s is the writer (epoch %d); %d of %s are in the majority", name,
+			c.PrimaryAddr, c.Snapshot.Route.Epoch, len(inMajority(c)), phrase.Count(len(c.Members()), "member"))}
+	}
+	in := &failover.Intent{ID: diagnosis.NewID(c), Cluster: name, Kind: kind, From: c.PrimaryAddr, Reason: why,
+		At: c.Snapshot.TakenAt, IsInGroup: true}
+	d := failover.Decision{Refusals: refuseAutomatic(c, kind)}
+	if req != nil {
+		in.Kind, in.To, in.Request, in.Forced, in.Chosen = req.Kind, req.To, req.ID, req.Force, req.To != ""
+		in.By, in.Reason = cmp.Or(req.By, "an operator"), decision.RequestReason(c, string(req.Kind))
+		d = checkRequest(c, kind)
+	} else if kind == failover.KindFailover {
+		in.Code, in.Evidence = codeWriterUnusable, c.ObserverEvidence(c.Primary)
+	}
+	if in.Kind == failover.KindSwitchover {
+		in.Deadline = in.At.Add(plan.SwitchoverTimeout(c).D())
+	} else if c.Dead(c.PrimaryAddr) {
+		in.LastWritable = c.Primary.ReadAt
+	}
+	var refusals []failover.Refusal
+	d.Candidates = candidates(c, in.Kind, in.Forced)
+	in.To, refusals = choose(c, d.Candidates, in.To)
+	if d.Refusals = append(d.Refusals, refusals...); len(d.Refusals) > 0 {
+		d.Message = fmt.Sprintf("%s: %s; no %s: %s", name, in.Reason, in.Kind, diagnosis.MainReason(d.Refusals))
+		return d
+	}
+	d.Intent, d.Message = in, fmt.Sprintf("%s: %s; the %s to %s starts", name, in.Reason, in.Kind, in.To)
+	return d
+}
+
+// refuseAutomatic says why Remora does not replace the writer on its own.
+func refuseAutomatic(c *assess.Cluster, kind failover.Kind) []failover.Refusal {
+	list := guards(c)
+	if elects(c) && elected(c) == c.Primary && c.WhyNotInMajority(c.Primary) == "" {
+		list = append(list, *refuse("group", c.PrimaryAddr, "correct that, or run `remora switchover`",
+			"%s is still the primary of the group", c.PrimaryAddr))
+	}
+	if kind == failover.KindSwitchover && c.Last != nil && c.Last.Outcome == failover.RolledBack &&
+		c.Snapshot.TakenAt.Sub(c.LastRecoveryEnd()) < c.Policy.AntiFlap.D() {
+		list = append(list, *refuse("anti_flap", c.PrimaryAddr, "run `remora switchover`", "the last attempt was rolled back"))
+	}
+	return list
+}
+
+// checkRequest returns the preconditions of an operator's request, except those of its target.
+func checkRequest(c *assess.Cluster, needed failover.Kind) (d failover.Decision) {
+	req, why := c.Request, c.WhyNotInMajority(c.Primary)
+	var checks []assess.Precondition
+	switch {
+	case c.Observed:
+		checks = append(checks, assess.FailedCheck("managed", c.RefuseObserved()))
+	case req.Kind != failover.KindSwitchover && needed != failover.KindFailover:
+		checks = append(checks, assess.FailedCheck("writer unusable", *overridable(refuse("alive", c.PrimaryAddr,
+			"run a switchover, or force the failover", "%s can still take the writes", c.PrimaryAddr))))
+	case req.Kind != failover.KindSwitchover:
+	case why != "":
+		checks = append(checks, assess.FailedCheck("writer in the majority", *refuse("primary", c.PrimaryAddr,
+			"wait for the failover, or run `remora failover`", "writer %s %s", c.PrimaryAddr, why)))
+	default:
+		checks = append(decision.ProxyChecks(c), assess.MetCheck("writer in the majority", "%s is one of %s",
+			c.PrimaryAddr, phrase.Count(c.Primary.Member().Size, "member")))
+	}
+	d.Refusals = decision.RefuseRepeated(c)
+	for _, x := range checks {
+		if d.Checks = append(d.Checks, x.Check); !x.OK && !(req.Force && x.Refusal.Overridable) {
+			d.Refusals = append(d.Refusals, x.Refusal)
+		}
+	}
+	return d
+}
+
+// decideOpen describes the open recovery. A forced failover gives it another target.
+func decideOpen(c *assess.Cluster) failover.Decision {
+	in, req := *c.Intent, c.Request
+	d := failover.Decision{Activity: Remaining(c)[0][0].Reason}
+	d.Message = fmt.Sprintf("%s: %s %s from %s to %s is in progress; %s", in.Cluster, in.Kind, in.ID, in.From, in.To,
+		d.Activity)
+	switch {
+	case req == nil || in.Is(req.ID):
+	case req.Kind != failover.KindFailover || !req.Force || in.Kind != failover.KindFailover || c.Routed():
+		d.Refusals = append(d.Refusals, *refuse("open_intent", in.To, "wait for its end", "%s %s is running", in.Kind, in.ID))
+	default:
+		if in.To, d.Refusals = choose(c, candidates(c, in.Kind, true), req.To); in.To != "" {
+			in.Forced, in.Chosen, in.By = true, req.To != "", cmp.Or(req.By, "an operator")
+			d.Intent = &in
+		}
+	}
+	return d
+}
+
+// inUse returns the usable member to which most proxies send writes; nil if there is none.
+func inUse(c *assess.Cluster) *assess.Server {
+	count := func(s *assess.Server) int {
+		return len(xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool {
+			return p.Mode == topology.Open && c.Resolve(p.Writer) == s.Addr && c.WhyNoWriter(s) == ""
+		}))
+	}
+	best := slices.MaxFunc(c.Servers, func(a, b *assess.Server) int {
+		return cmp.Or(count(a)-count(b), assess.FalseFirst(a == c.Primary, b == c.Primary))
+	})
+	if count(best) == 0 {
+		return nil
+	}
+	return best
+}
+
+// present returns the member that is the writer without Remora; nil if none can be.
+func present(c *assess.Cluster) *assess.Server {
+	s := elected(c)
+	if !elects(c) && len(c.Servers) > 0 {
+		if s = inUse(c); s == nil && !c.IsUnusable(c.Primary) {
+			s = c.Primary
+		}
+		if best, _ := choose(c, candidates(c, failover.KindFailover, true), ""); s == nil {
+			s = c.Server(best)
+		}
+	}
+	if c.WhyNoWriter(s) != "" {
+		return nil
+	}
+	return s
+}
+
+// Adopt finds the first route. It keeps the writer that clients already use.
+func Adopt(c *assess.Cluster) (topology.Route, *failover.Refusal) {
+	for _, s := range c.Servers {
+		switch m := s.Member(); {
+		case !s.Fresh() && s.Reach != topology.Down:
+			return topology.Route{}, routing.RefuseUnreadable(c, s)
+		case m != nil && m.IsMultiPrimary:
+			return topology.Route{}, refuse("adopt", s.Addr, "run `SELECT group_replication_switch_to_single_primary_mode()`",
+				"the group of %s is in multi-primary mode", s.Addr)
+		case m != nil && m.State != topology.Outside && m.Group != c.Group.ID:
+			return topology.Route{}, refuse("adopt", s.Addr, "correct the seeds", "the servers belong to several groups")
+		}
+	}
+	writer := present(c)
+	switch {
+	case c.Upstream.IsSet():
+		return topology.Route{}, refuse("adopt", "", "remove `upstream`", "a group cannot have an upstream")
+	case writer == nil:
+		return topology.Route{}, refuse("adopt", "", seeStatus, "no member of the group can take the writes")
+	}
+	return routing.RouteTo(c, writer.Addr), nil
+}
+
+func noRoute(c *assess.Cluster) failover.Refusal {
+	route, no := Adopt(c)
+	return *cmp.Or(no, refuse("route", "", "wait a moment", "Remora is about to route writes to %s", route.Writer))
+}
+
+// NewWriter returns the writer that the proxies of an observed group have chosen instead of the
+// recorded one; empty if there is none.
+func NewWriter(c *assess.Cluster) topology.Addr {
+	if s := present(c); c.Observed && s != nil && s != c.Primary {
+		return s.Addr
+	}
+	return ""
+}
+
+// PlanManage says what Remora changes when it takes over an observed group.
+func PlanManage(c *assess.Cluster) failover.ManagePlan {
+	t := decision.PlanTakingProxies(c)
+	if c.PrimaryAddr == "" {
+		t.Refusals = append(t.Refusals, noRoute(c))
+	}
+	return t
+}

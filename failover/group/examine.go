@@ -1,0 +1,298 @@
+package group
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// Examine is [decision.Examine] for a group.
+func Examine(c *assess.Cluster) failover.Verdict {
+	v := failover.Verdict{Cluster: c.Snapshot.Cluster, Findings: diagnosis.Match(c, problems), Repairs: Repairs(c),
+		Writes: diagnosis.Complete(c, writes(c)), Decision: Decide(c), Readiness: readiness(c)}
+	v.Blockers = v.Readiness.Obstacles
+	v.State = diagnosis.StateOf(c, &v)
+	v.Warnings = diagnosis.Warnings(c, &v)
+	describe := func(list []advice.Action) []advice.Action { return advice.Describe(v.Cluster, c.Traits.Client, list...) }
+	v.Writes.Actions = describe(v.Writes.Actions)
+	for n := range v.Findings {
+		v.Findings[n].Actions = describe(v.Findings[n].Actions)
+	}
+	if v.Next = diagnosis.NextStep(c, &v); len(v.Next.Actions) > 0 && v.Next.Actions[0].Text == "" {
+		v.Next.Actions = describe(v.Next.Actions)
+	}
+	promotion.CompleteRefusals(v.Cluster, v.Decision.Refusals)
+	promotion.CompleteRefusals(v.Cluster, v.Blockers)
+	for _, x := range v.Decision.Candidates {
+		promotion.CompleteRefusals(v.Cluster, x.Refusals)
+	}
+	v.Plan = Remaining(decision.Proposing(c, v.Decision.Intent))
+	return v
+}
+
+// readiness says whether writes would return if the writer died now.
+func readiness(c *assess.Cluster) failover.Readiness {
+	if c.Intent != nil || c.PrimaryAddr == "" {
+		return failover.NewReadiness(failover.ReadinessUnknown, "the writer is being chosen")
+	}
+	to, obstacles := choose(c, candidates(c, failover.KindFailover, false), "")
+	if m := c.Primary.Member(); to != "" && m != nil && m.Size < 3 && !c.IsUnusable(c.Primary) {
+		obstacles = append(obstacles, *refuse("group", "", "start the missing members, or add an arbitrator",
+			"the group has %s, so it loses its majority if one crashes", phrase.Count(m.Size, "member")))
+	}
+	r := failover.NewReadiness(failover.ReadyWithoutLoss, "")
+	if off := guards(c); len(off) > 0 {
+		r, obstacles = failover.NewReadiness(failover.ReadinessOff, off[0].Message), append(off, obstacles...)
+	} else if len(obstacles) > 0 {
+		r = failover.NewReadiness(failover.NotReady, diagnosis.MainObstacle(obstacles))
+	}
+	if r.Target, r.Obstacles = to, obstacles; c.LastTest(to) != nil {
+		r.RehearsedAt = c.LastTest(to).Rehearsed.At
+	}
+	return r
+}
+
+// stalledFor is how long flow control must hold all commits before the status reports it.
+const stalledFor = topology.Duration(3 * time.Second)
+
+func writes(c *assess.Cluster) failover.Writes {
+	impossible := func(cause string, actions ...advice.Action) failover.Writes {
+		return failover.Writes{Possible: failover.WritesImpossible, Cause: phrase.Sentence(cause), Actions: actions}
+	}
+	follow := func(no failover.Refusal) advice.Action { return advice.Fix.Now().Saying("%s", no.Remedy) }
+	kind, why := whyReplace(c)
+	switch {
+	case c.IsChangingPrimary():
+		return impossible(fmt.Sprintf("the %s from %s to %s is in progress", c.Intent.Kind, c.Intent.From, c.Intent.To),
+			append(diagnosis.BlockingProxyActions(c), advice.Wait.Now())...)
+	case hasNoMajority(c):
+		cause, actions := withoutMajority(c)
+		return impossible(cause, actions...)
+	case c.PrimaryAddr == "":
+		w := impossible(noRoute(c).Message, follow(noRoute(c)))
+		w.Possible = failover.WritesUnknown // Remora does not change the proxies yet
+		return w
+	case kind == failover.KindFailover:
+		if d := Decide(c.With(func(x *failover.Case) { x.Request = nil })); len(d.Refusals) > 0 {
+			no := diagnosis.MainReason(d.Refusals)
+			return impossible(fmt.Sprintf("%s. Remora does not replace it: %s", why, no.Message), follow(no))
+		}
+		return impossible(why, advice.Wait.Now())
+	case !c.Primary.Fresh():
+		return failover.Writes{Possible: failover.WritesUnknown, Cause: phrase.Sentence(fmt.Sprintf("writer %s %s",
+			c.PrimaryAddr, c.WhyNotInMajority(c.Primary)))}
+	case c.Primary.Member().Stalled >= stalledFor:
+		slowest := slices.MaxFunc(inMajority(c), func(a, b *assess.Server) int {
+			return cmp.Compare(a.Member().Queue, b.Member().Queue)
+		})
+		return impossible("flow control holds all commits, because a member does not apply its queue",
+			advice.Investigate.On(slowest.Addr).Saying("check the disk and the locks of %s, which has the longest queue. "+
+				"Another writer would not help", slowest.Addr))
+	case c.Observed && len(disagreement(c)) > 0:
+		return failover.Writes{Possible: failover.WritesPossible}
+	}
+	return diagnosis.WritesToPrimary(c)
+}
+
+// hasNoMajority says that each member is down, or says that it is outside of a majority.
+func hasNoMajority(c *assess.Cluster) bool {
+	return len(inMajority(c)) == 0 &&
+		!slices.ContainsFunc(c.Members(), func(s *assess.Server) bool { return !s.Fresh() && !c.Dead(s.Addr) })
+}
+
+// withoutMajority names the most advanced readable member, and the statement that makes it a group.
+func withoutMajority(c *assess.Cluster) (cause string, _ []advice.Action) {
+	const page = "docs/how-to/groups.md#the-group-has-lost-its-majority"
+	readable := xslices.Filter(c.Members(), (*assess.Server).Fresh)
+	down := assess.Addrs(xslices.Filter(c.Members(), func(s *assess.Server) bool { return !s.Fresh() }))
+	if len(readable) == 0 {
+		return "all members of the group are down", []advice.Action{advice.Fix.Now().Saying("start the group; see %s", page)}
+	}
+	progress := func(s *assess.Server) uint64 {
+		if elects(c) || s.Member() == nil {
+			return s.Executed.Set().Count()
+		}
+		return s.Member().Applied
+	}
+	best := slices.MaxFunc(readable, func(a, b *assess.Server) int { return cmp.Compare(progress(a), progress(b)) })
+	cause = fmt.Sprintf("the group has no majority. Of the readable members, %s is the most advanced", best.Addr)
+	statement := `SET GLOBAL wsrep_provider_options="pc.bootstrap=YES"`
+	switch m := best.Member(); {
+	case slices.ContainsFunc(readable, func(s *assess.Server) bool {
+		return s.Member() != nil && s.Member().State != topology.Outside
+	}):
+		return "the members form separate groups, or a new one", []advice.Action{advice.Fix.Now().Saying("find out which "+
+			"members have all data, and stop the others; see %s", page)}
+	case elects(c) && m != nil && m.Size > 1:
+		statement = fmt.Sprintf(`SET GLOBAL group_replication_force_members=%q; SET GLOBAL group_replication_force_members=""`,
+			m.LocalAddress)
+	case elects(c):
+		statement = "STOP GROUP_REPLICATION; SET GLOBAL group_replication_bootstrap_group=ON; START GROUP_REPLICATION; " +
+			"SET GLOBAL group_replication_bootstrap_group=OFF"
+	}
+	force := advice.ForceQuorum.On(best.Addr).Running("%s", statement)
+	if len(down) == 0 {
+		return cause, []advice.Action{advice.Fix.Now().Saying("repair the network between the members"), force}
+	}
+	return cause, []advice.Action{advice.StartServer.On(down...), force}
+}
+
+// disagreement describes the writers of the proxies if there are several.
+func disagreement(c *assess.Cluster) (list []string) {
+	var writers []topology.Addr
+	for _, p := range c.Snapshot.Proxies {
+		if p.Mode == topology.Open && !p.Silent && c.Server(c.Resolve(p.Writer)) != nil {
+			writers, list = append(writers, c.Resolve(p.Writer)), append(list, fmt.Sprintf("%s uses %s", p.Node, p.Writer))
+		}
+	}
+	if len(topology.SortAddrs(writers)) < 2 {
+		return nil
+	}
+	return list
+}
+
+const codeWriterUnusable failover.Code = "GroupWriterUnusable"
+
+// each returns a finder that asks a question about each server.
+func each(why func(*assess.Cluster, *assess.Server) string) func(*assess.Cluster) []diagnosis.Found {
+	return func(c *assess.Cluster) (list []diagnosis.Found) {
+		for _, s := range c.Servers {
+			if words := why(c, s); words != "" {
+				list = append(list, diagnosis.Found{Instance: s.Addr, Message: fmt.Sprintf("%s %s", s.Addr, words)})
+			}
+		}
+		return list
+	}
+}
+
+// once returns a finder that asks a question about the cluster.
+func once(why func(*assess.Cluster) string) func(*assess.Cluster) []diagnosis.Found {
+	return func(c *assess.Cluster) []diagnosis.Found {
+		return xslices.Filter([]diagnosis.Found{{Message: why(c)}}, func(x diagnosis.Found) bool { return x.Message != "" })
+	}
+}
+
+// Problems are those that only groups have.
+var Problems = []diagnosis.Problem{
+	{
+		Code: "GroupHasNoMajority", Priority: 1, Title: "The group has lost its majority",
+		Meaning: "No member of the Galera cluster or replication group is part of a majority, so none can commit.",
+		Remedy: "Start the missing members. Remora never forces a quorum; see " +
+			"docs/how-to/groups.md#the-group-has-lost-its-majority.",
+		Find: once(func(c *assess.Cluster) string {
+			cause, _ := withoutMajority(c)
+			return phrase.When(hasNoMajority(c), "%s", cause)
+		}),
+	},
+	{
+		Code: codeWriterUnusable, Priority: 1, Recovery: failover.KindFailover, Title: "Writer SUBJECT cannot take the writes",
+		Meaning: "The writer of a group is dead, outside of the majority or read-only, or it rejects queries.",
+		Remedy:  "Remora chooses another member. If it does not, `remora status` says why.",
+		Find: each(func(c *assess.Cluster, s *assess.Server) string {
+			return phrase.When(s == c.Primary && c.IsUnusable(s), "%s", c.WhyNoWriter(s))
+		}),
+	},
+	{
+		Code: "ProxiesDisagree", Priority: 2, Title: "The proxies send writes to different members",
+		Meaning: "Each ProxySQL chooses the writer of an observed group alone. Concurrent writes on two members cause " +
+			"deadlocks.",
+		Remedy: "Compare the weights in the proxies, and check that each reaches all members. After " +
+			"`remora manage CLUSTER` they always agree.",
+		Find: once(func(c *assess.Cluster) string {
+			return phrase.When(c.Observed && disagreement(c) != nil, "the proxies have different writers: %s",
+				phrase.List(disagreement(c)))
+		}),
+	},
+	{
+		Code: "MemberUnavailable", Priority: 3, Title: "SUBJECT {is|are} not part of the group",
+		Meaning: "A member is down, or outside of the majority. The group tolerates fewer failures meanwhile.",
+		Remedy:  "Start the member, or check its error log and its network. Remora does not rejoin members.",
+		Find: each(func(c *assess.Cluster, s *assess.Server) string {
+			return phrase.When(c.IsMember(s) && s != c.Primary && s.Reach != topology.Unclear, "%s", c.WhyNotInMajority(s))
+		}),
+	},
+	{
+		Code: "GroupReplicaStopped", Priority: 3, Repaired: true, Title: "SUBJECT {does|do} not replicate from the group",
+		Meaning: "An asynchronous replica of a member is down or stopped, or its source has left the group. Remora moves " +
+			"it to another member where GTIDs make that safe.",
+		Remedy: "Correct the cause that the finding names, or repoint the replica yourself.",
+		Find:   each(whyNotReplicating),
+	},
+	{
+		Code: "MemberNotSynced", Priority: 4, Title: "SUBJECT {is|are} not synced with the group",
+		Meaning: "A member is joining, a donor, desynced or too far behind. It gets no reads meanwhile.",
+		Remedy:  "Wait for the end of the state transfer or the backup. Otherwise check the load of that member.",
+		Find: each(func(c *assess.Cluster, s *assess.Server) string {
+			return phrase.When(c.WhyNotInMajority(s) == "", "%s", c.WhyNotSynced(s))
+		}),
+	},
+	{
+		Code: "MemberUnknown", Priority: diagnosis.Advice, Title: "The group has members that Remora does not know",
+		Meaning: "The group is larger than the list of its servers. The others may be arbitrators.",
+		Remedy:  "Add each member to the seeds, or to discovery.allow.",
+		Find: once(func(c *assess.Cluster) string {
+			m := cmp.Or(c.Primary.Member(), &topology.Member{})
+			return phrase.When(m.Size > len(c.Members()), "the group has %d members, and Remora knows %d", m.Size,
+				len(c.Members()))
+		}),
+	},
+}
+
+var problems = slices.Concat(Problems, diagnosis.Common())
+
+// whyNotReplicating is the problem of an asynchronous replica; empty if it has none.
+func whyNotReplicating(c *assess.Cluster, s *assess.Server) string {
+	source := c.Server(c.SourceOf(s.Addr))
+	switch step, why := move(c, s); {
+	case c.IsMember(s):
+	case !s.Fresh():
+		return c.WhyNotInMajority(s)
+	case step != nil || why != "":
+		return fmt.Sprintf("replicates from %s, which %s%s", source.Addr, c.WhyNotInMajority(source),
+			phrase.When(why != "", ". Remora does not move it, because %s", why))
+	case !s.Replicates():
+		return "does not replicate" + phrase.Colon(cmp.Or(s.Channel().SQLError, s.Channel().IOError))
+	}
+	return ""
+}
+
+// DirectWrites returns the writer of this host's proxy, and whether its clients can write. One host
+// has read the case without any sidecar.
+func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
+	w := failover.Writes{Possible: failover.WritesImpossible, Affected: "Clients that use the proxy on this host"}
+	writer := cmp.Or(present(c), &assess.Server{Addr: c.PrimaryAddr}).Addr
+	switch {
+	case hasNoMajority(c):
+		w.Cause, w.Actions = withoutMajority(c)
+	case inUse(c) != nil:
+		return writer, failover.Writes{Possible: failover.WritesPossible}
+	default:
+		w.Cause = "ProxySQL on this host sends no writes to a usable member"
+		w.Actions = []advice.Action{advice.Fix.Now().Saying("bring a majority of the sidecars back online"),
+			advice.OpenProxy.On(writer)}
+	}
+	w.Cause, w.Actions = phrase.Sentence(w.Cause), advice.Describe(c.Snapshot.Cluster, c.Traits.Client, w.Actions...)
+	return writer, w
+}
+
+// CheckWriter says why a proxy must not be opened for a member, and what an operator should know.
+func CheckWriter(c *assess.Cluster, a topology.Addr) (refusal string, warnings []string) {
+	if why := c.WhyNoWriter(c.Server(a)); why != "" {
+		return fmt.Sprintf("%s %s", a, why), nil
+	}
+	if !elects(c) {
+		warnings = []string{"Open all proxies for the same member. Concurrent writes on two members cause deadlocks."}
+	}
+	return "", warnings
+}

@@ -1,0 +1,237 @@
+package group
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// balancerTime is how long a load balancer gets to follow a pause. It does not report that.
+const balancerTime = time.Second
+
+// planner builds the stages of the open intent, one step each.
+type planner struct {
+	*assess.Cluster
+	in     *failover.Intent
+	stages []failover.Stage
+}
+
+// Remaining returns the remaining steps of the open intent; nil if none is open. Execute only the
+// first one. The steps change nothing that a reading could show, so a new leader repeats them.
+func Remaining(c *assess.Cluster) []failover.Stage {
+	if c.Intent == nil {
+		return nil
+	}
+	p := &planner{Cluster: c, in: c.Intent}
+	if !c.Routed() {
+		to, why := p.target()
+		switch {
+		case to == "":
+			p.add(failover.Step{Act: failover.RollBack, Target: p.in.From}, "%s", why)
+			return p.stages
+		case to != p.in.To:
+			p.add(failover.Step{Act: failover.Retarget, Target: to}, "%s", why)
+		}
+		p.leaveOldWriter()
+		p.openNewWriter(to)
+	}
+	p.add(failover.Step{Act: failover.Conclude, Target: p.in.To}, "the %s is complete", p.in.Kind)
+	return p.stages
+}
+
+func (p *planner) add(step failover.Step, format string, args ...any) {
+	if step.Reason = fmt.Sprintf(format, args...); !slices.Contains(p.DoneSteps, step.String()) {
+		step, _ = guard.Check(p.Cluster, step, guard.Consent{}) // it refuses none of these acts
+		p.stages = append(p.stages, failover.Stage{step})
+	}
+}
+
+// asksForElection says that Group Replication would not elect the target on its own.
+func (p *planner) asksForElection() bool {
+	return elects(p.Cluster) && (p.in.Kind == failover.KindSwitchover || p.in.Forced)
+}
+
+// target returns the member that becomes the writer, and why it is not that of the intent. It is
+// empty for a rollback, which is always safe: the old writer was never closed.
+func (p *planner) target() (_ topology.Addr, why string) {
+	to, chosen := p.Server(p.in.To), elected(p.Cluster)
+	isSwitchover := p.in.Kind == failover.KindSwitchover
+	switch {
+	case chosen != nil && chosen != p.Primary && !p.Dead(chosen.Addr) && !(p.asksForElection() && p.in.Chosen &&
+		chosen != to && !isSwitchover):
+		return chosen.Addr, fmt.Sprintf("the group has elected %s", chosen.Addr)
+	case isSwitchover && !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline()):
+		return "", fmt.Sprintf("not done within %s", phrase.Duration(p.in.Deadline.Sub(p.in.At)))
+	case elects(p.Cluster) && !p.asksForElection() && chosen == p.Primary && p.WhyNotInMajority(chosen) == "" &&
+		chosen.ReadAt.After(p.RecoveryStart()):
+		return "", fmt.Sprintf("%s is still the primary of the group", p.in.From)
+	case to != nil && !to.Fresh() && to.Reach != topology.Down: // a new leader has not read it yet
+		return to.Addr, ""
+	}
+	list := candidates(p.Cluster, failover.KindFailover, true)
+	if _, refusals := choose(p.Cluster, list, p.in.To); len(refusals) == 0 {
+		return p.in.To, ""
+	} else if why = refusals[0].Message; isSwitchover {
+		return "", why
+	}
+	next, _ := choose(p.Cluster, candidates(p.Cluster, failover.KindFailover, p.in.Forced), "")
+	return next, why
+}
+
+func (p *planner) nodes(matches func(topology.Proxy) bool) []string {
+	return xslices.Map(xslices.Filter(p.Snapshot.Proxies, matches), func(x topology.Proxy) string { return x.Node })
+}
+
+// leaveOldWriter makes sure that no client writes to the old writer any more. Group Replication
+// does that itself, so only a switchover waits there, to spare clients the errors.
+func (p *planner) leaveOldWriter() {
+	from, isSwitchover := p.in.From, p.in.Kind == failover.KindSwitchover
+	if elects(p.Cluster) && !isSwitchover {
+		return
+	}
+	closing := failover.Step{Act: failover.CloseProxies, Mode: p.in.Mode()}
+	if behind := p.nodes(func(x topology.Proxy) bool { return !x.Satisfies(p.in.Epoch) }); len(behind) > 0 {
+		p.add(closing, "ProxySQL on %s must first stop sending writes to %s", phrase.List(behind), from)
+	}
+	if !p.Primary.Fresh() {
+		p.fenceSessions()
+		return
+	}
+	hasBalancers := !p.NeedsProxy || len(p.Snapshot.Publications)+len(p.Snapshot.Files) > 0
+	if hasBalancers && !elects(p.Cluster) && p.Snapshot.TakenAt.Sub(p.RecoveryStart()) < balancerTime {
+		p.add(closing, "load balancers must first stop sending connections to %s", from)
+	}
+	if isSwitchover {
+		left := p.RecoveryStart().Add(p.Policy.Switchover.Drain.D()).Sub(p.Snapshot.TakenAt)
+		p.add(failover.Step{Act: failover.AwaitTransactions, Target: from, Wait: p.timeLeft(),
+			Drain: policy.Duration(max(left, time.Millisecond)), ProxiesDrained: len(p.undrained()) == 0 && !hasBalancers},
+			"open transactions on %s may end first", from)
+	}
+	if hasBalancers && p.WhyNotInMajority(p.Primary) == "" {
+		p.add(failover.Step{Act: failover.EndClients, Target: from},
+			"the clients of load balancers must connect to the new writer")
+	} else {
+		p.fenceSessions()
+	}
+}
+
+func (p *planner) undrained() []string {
+	return p.nodes(func(x topology.Proxy) bool {
+		return !x.RoutesNothing() && !x.LeaseExpired && (!x.Drained || x.Epoch < p.in.Epoch)
+	})
+}
+
+// fenceSessions ends the sessions that a pause lets keep their connection. Galera would accept their
+// writes.
+func (p *planner) fenceSessions() {
+	if nodes := p.undrained(); len(nodes) > 0 && p.in.Mode() == topology.Paused && !elects(p.Cluster) {
+		p.add(failover.Step{Act: failover.FenceWrites, Target: p.in.From},
+			"sessions on %s may still have a connection to %s", phrase.List(nodes), p.in.From)
+	}
+}
+
+// timeLeft is the time limit for a step of a switchover; zero in a failover.
+func (p *planner) timeLeft() policy.Duration {
+	if p.in.Kind != failover.KindSwitchover {
+		return 0
+	}
+	return policy.Duration(max(p.SwitchoverDeadline().Sub(p.Snapshot.TakenAt), time.Second))
+}
+
+func (p *planner) openNewWriter(to topology.Addr) {
+	silent := p.nodes(func(x topology.Proxy) bool { return x.MayKeepOlderRoute(p.in.Epoch) && x.Satisfies(p.in.Epoch) })
+	if len(silent) > 0 && !elects(p.Cluster) {
+		p.add(failover.Step{Act: failover.RevokeRoutes, Target: to, Epoch: p.in.Epoch, Drain: p.LeaseTime,
+			Wait: policy.Duration(failover.RevokeRoutes.Info().Limit) + p.LeaseTime},
+			"no sidecar is reporting from %s, and ProxySQL there keeps its route while %s confirms it",
+			phrase.List(silent), p.in.From)
+	}
+	if p.asksForElection() && elected(p.Cluster) != p.Server(to) {
+		p.add(failover.Step{Act: failover.ElectPrimary, Target: to, Wait: p.timeLeft()}, "the group must elect %s", to)
+	}
+	await := failover.Step{Act: failover.AwaitMember, Target: to, Source: p.in.From, Wait: p.timeLeft()}
+	if p.Primary != nil {
+		await.SourceID = p.Primary.ID()
+	}
+	p.add(await, "waiting until the group can commit, and %s has applied its queue", to)
+	p.add(failover.Step{Act: failover.CommitRoute, Target: to}, "all proxies can now send writes to %s", to)
+}
+
+// newSource returns the member to which a replica moves, or why there is none. Both are empty if
+// its source works.
+func newSource(c *assess.Cluster, r *assess.Server) (_ *assess.Server, why string) {
+	x := r.Channel()
+	old := c.Server(c.SourceOf(r.Addr))
+	if c.IsMember(r) || !r.Fresh() || !c.IsMember(old) || !c.Dead(old.Addr) && (!old.Fresh() ||
+		c.WhyNotInMajority(old) == "") {
+		return nil, ""
+	}
+	switch {
+	case r.MultiSource():
+		return nil, "it has several sources"
+	case x.ChoosesSource:
+		return nil, "it chooses its source itself (SOURCE_CONNECTION_AUTO_FAILOVER)"
+	case !x.GTID:
+		return nil, "it does not use GTIDs, and positions differ between members"
+	case !c.Policy.Repair.Orphans || c.Downtime(r.Addr) != nil || r.Record.Manual.IsHold():
+		return nil, "repair.orphans is off, or an operator has taken it out of service"
+	}
+	why = "no member is synced"
+	for _, s := range slices.SortedStableFunc(slices.Values(c.Members()), func(a, b *assess.Server) int {
+		return assess.FalseFirst(a == c.Primary, b == c.Primary)
+	}) {
+		switch {
+		case c.WhyNotSynced(s) != "" || c.Downtime(s.Addr) != nil:
+		case !s.Member().SharesGTIDs || old.Member() != nil && !old.Member().SharesGTIDs:
+			why = "the members give a transaction different GTIDs; set wsrep_gtid_mode = ON on all"
+		case !s.LogsReplicated:
+			why = fmt.Sprintf("%s does not log the transactions of other members", s.Addr)
+		case !r.Below(s).IsContained():
+			why = fmt.Sprintf("it has transactions that %s lacks", s.Addr)
+		case r.Below(s).Follows().Answer == assess.No:
+			why = r.Below(s).Follows().Message
+		default:
+			return s, ""
+		}
+	}
+	return nil, why
+}
+
+// move returns the step that gives a replica another source, or why there is none.
+func move(c *assess.Cluster, r *assess.Server) (_ *failover.Step, why string) {
+	source, why := newSource(c, r)
+	if source == nil {
+		return nil, why
+	}
+	old := c.Server(c.SourceOf(r.Addr))
+	step, no := guard.Check(c, failover.Step{Act: failover.Repoint, Target: r.Addr, Source: source.Addr,
+		Reason: fmt.Sprintf("its source %s %s", old.Addr, c.WhyNotInMajority(old))}, guard.Consent{})
+	switch {
+	case no != nil:
+		return nil, no.Message
+	case c.RefuseInactive() != nil:
+		return nil, c.RefuseInactive().Message
+	case repair.IsExhausted(c, step):
+		return nil, "the last attempts have failed" + phrase.Colon(c.LastTry(step).Error)
+	}
+	return &step, ""
+}
+
+// Repairs moves the asynchronous replicas of members that are dead or outside of the majority.
+func Repairs(c *assess.Cluster) (steps []failover.Step) {
+	for _, r := range c.Servers {
+		if step, _ := move(c, r); step != nil && c.Intent == nil && c.PrimaryAddr != "" {
+			steps = append(steps, *step)
+		}
+	}
+	return steps
+}
