@@ -26,10 +26,11 @@ func parse(t *testing.T, text string) Scenario {
 func TestAGeneratedScenarioIsReplayedByItsFile(t *testing.T) {
 	used := map[string]bool{}
 	for seed := range uint64(1000) {
-		s := Generate(seed)
+		group := []lab.Group{"", "", "", lab.Galera, lab.GroupReplication}[seed%5]
+		s := Generate(seed, group)
 		read := parse(t, s.String())
 		read.Name = s.Name
-		if diff := cmp.Diff(Generate(seed), read); diff != "" {
+		if diff := cmp.Diff(Generate(seed, group), read); diff != "" {
 			t.Fatalf("seed %d: %s", seed, diff)
 		}
 		for _, step := range s.Steps {

@@ -129,6 +129,9 @@ func (s *site) serverArgs(i int) []string {
 	if isMySQL {
 		args = append(args, strings.Fields(smallMySQL)...)
 	}
+	if s.env.Group == lab.Galera {
+		args = append(args, "--wsrep-auto-increment-control=OFF")
+	}
 	if s.env.FastDisks {
 		args = append(args, "--sync-binlog=0", "--innodb-flush-log-at-trx-commit=2")
 	}
@@ -174,7 +177,7 @@ func (s *site) startServers(ctx context.Context, needs feature) (err error) {
 			o.Disk = diskSize
 		}
 	}}
-	spec.Server.SemiSync = s.env.OwnSemiSync
+	spec.Server.SemiSync, spec.Group = s.env.OwnSemiSync, s.env.Group
 	if s.env.Chain {
 		spec.Chain = map[int]int{len(s.servers) - 1: 1}
 	}
@@ -198,7 +201,7 @@ func (s *site) startServers(ctx context.Context, needs feature) (err error) {
 
 // createAccounts completes the lab's accounts on MySQL.
 func (s *site) createAccounts(ctx context.Context, c *component) error {
-	if c.db.Flavor() != lab.MySQL {
+	if c.db.Flavor() != lab.MySQL || s.env.Group != "" {
 		return nil
 	}
 	list := []string{"GRANT CLONE_ADMIN, BACKUP_ADMIN ON *.* TO remora@'%'"}
@@ -256,8 +259,8 @@ func (s *site) configureProxy(ctx context.Context, i int, withRules bool) error 
 	if s.env.ProxySQL != "" {
 		for _, c := range s.servers {
 			list = append(list, fmt.Sprintf("INSERT INTO mysql_servers (hostgroup_id, hostname, port, weight, "+
-				"max_replication_lag, use_ssl) VALUES (20, '%s', %d, %d, 10, %t)", c.db.HostName(), c.db.Port, 1+c.index%2,
-				s.env.TLS))
+				"max_replication_lag, use_ssl) VALUES (20, '%s', %d, %d, %d, %t)", c.db.HostName(), c.db.Port, 1+c.index%2,
+				map[bool]int{true: 10}[s.env.Group == ""], s.env.TLS))
 		}
 		list = append(list, "LOAD MYSQL SERVERS TO RUNTIME", "SAVE MYSQL SERVERS TO DISK")
 	}

@@ -57,8 +57,8 @@ func (g *group) run(args ...string) output {
 func (g *group) await(what string, is func(*api.ClusterStatus) bool) {
 	g.t.Helper()
 	eventually(g.t, g.ctx, what, func() (bool, string) {
-		c := clusterOf(g.ctx, g.Fleet)
-		return is(&c), fmt.Sprintf("%s; %v", c.Message, c.Findings)
+		c, err := state(g.ctx, g.Fleet)
+		return err == nil && is(&c), fmt.Sprintf("%s: %s; %v; %v; %v", c.State, c.Message, c.Writes, c.Findings, err)
 	})
 }
 

@@ -68,6 +68,7 @@ func (m *member) args(s *Server) []string {
 			option + "message-cache-size=128M", "--replica-parallel-workers=2"}
 	}
 	return []string{"--read-only=0", "--gtid-strict-mode=0", "--innodb-autoinc-lock-mode=2", "--wsrep-on=ON",
+		"--socket=" + filepath.Join(filepath.Dir(s.data), "mysql.sock"), // mariabackup runs in another directory
 		"--wsrep-provider=" + galeraProvider, "--wsrep-cluster-address=gcomm://" + strings.Join(m.seeds, ","),
 		"--wsrep-node-name=" + s.opts.Name, "--wsrep-node-address=" + at(1), "--wsrep-node-incoming-address=" + at(0),
 		"--wsrep-sst-receive-address=" + at(3), "--wsrep-sst-method=mariabackup",
@@ -91,9 +92,10 @@ func (m *member) prepare(s *Server, p *ProcessOptions) error {
 	files := map[string]string{"my.cnf": "[sst]\nsockopt=,bind=" + s.Host + "\n"}
 	for _, name := range []string{"wsrep_sst_common", "wsrep_sst_mariabackup"} { // the server may run as another user
 		text, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(scripts)), name))
-		if files[name] = string(text); err != nil {
+		if err != nil {
 			return err
 		}
+		files[name] = strings.Replace(string(text), "sleep 10\n", "sleep 1\n", 1) // the donor's wait for the joiner
 	}
 	for name, text := range files {
 		if err := os.WriteFile(filepath.Join(p.dir, name), []byte(text), 0o755); err != nil {
@@ -112,6 +114,8 @@ func (m *member) wrap(s *Server, args []string) []string {
 	if m == nil || m.group != Galera {
 		return args
 	}
+	// The transfer script of 10.11.19 passes this option to mariabackup, which rejects it.
+	args = slices.DeleteFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--innodb-buffer-pool-size") })
 	return slices.Concat([]string{"-c", galeraStart, s.program,
 		"--defaults-file=" + filepath.Join(filepath.Dir(s.data), "my.cnf")}, args[1:])
 }

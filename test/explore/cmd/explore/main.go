@@ -99,7 +99,7 @@ func selectScenarios() (scenarios []explore.Scenario, err error) {
 			return nil, errors.New("-n must be between 1 and 1,000,000")
 		}
 		for i := range *count {
-			scenarios = append(scenarios, explore.Generate(*seed+i))
+			scenarios = append(scenarios, explore.Generate(*seed+i, lab.DefaultGroup()))
 		}
 	}
 	for _, path := range flag.Args() {
