@@ -120,7 +120,7 @@ vulncheck: ## Report known vulnerabilities in the code that Remora calls
 	@scripts/deps build
 	@scripts/vulncheck
 
-demo: ## Start three of each, switch over, kill the primary, and show what clients saw (FLAVOR=mysql for MySQL)
+demo: ## Start three of each, switch over, kill the primary, and show what clients saw (FLAVOR=mysql, galera or group_replication)
 	@$(DEMO_ENV) scripts/deps demo $(DEMO)
 	@$(DEMO_ENV) PROXYSQL_BIN=$$(scripts/proxysql) go run ./test/demo
 

@@ -67,7 +67,7 @@ func (r *Recovery) lossInWords() Loss {
 		return Loss{Summary: "no acknowledged transactions (durability: semi_sync)"}
 	case r.Outcome == InProgress:
 		return Loss{Summary: "not known yet"}
-	case r.IsCompared:
+	case r.IsCompared, r.Intent.IsInGroup && !r.Intent.Forced:
 	case isFailover && r.Intent.Forced:
 		return Loss{Summary: "nothing known, but a forced failover can lose transactions"}
 	case isFailover || r.Intent.Kind == KindOutage:

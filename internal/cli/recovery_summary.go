@@ -34,7 +34,7 @@ func nowWords(r *failover.Recovery, c *api.ClusterStatus) (list []string) {
 	}
 	old := r.Intent.From
 	if i := slices.IndexFunc(c.Instances, func(i api.InstanceStatus) bool { return i.Addr == old }); i >= 0 &&
-		old != c.Primary {
+		old != c.Primary && !r.Intent.IsInGroup {
 		list = append(list, oldPrimaryWords(&c.Instances[i], c))
 	}
 	for _, h := range c.FailoverBlockers {

@@ -1,4 +1,4 @@
-// Command demo shows Remora's main job on real servers. Three sidecars keep a MariaDB or MySQL
+// Command demo shows Remora's main job on real servers. Three sidecars keep a MariaDB, MySQL or Galera
 // cluster writable through three proxies: during a switchover, after the primary is killed, and
 // when it returns. The demo measures what the clients see, and writes demo-report.json. It fails
 // only for a lost or repeated write, or an unexpected client error.
@@ -7,6 +7,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -66,7 +67,8 @@ func (d *demo) run(ctx context.Context) (err error) {
 	if noConsul != nil {
 		d.out.say("Without Consul and HAProxy: %v", noConsul)
 	}
-	d.out.say("Starting 3 %s servers, 3 proxies, 3 sidecars, Consul and 3 HAProxys …", lab.DefaultFlavor())
+	d.out.say("Starting 3 %s servers, 3 proxies, 3 sidecars, Consul and 3 HAProxys …",
+		cmp.Or(string(lab.DefaultGroup()), lab.DefaultFlavor().String()))
 	l, err := lab.New(ctx, lab.Options{})
 	if err != nil {
 		return err
@@ -79,8 +81,7 @@ func (d *demo) run(ctx context.Context) (err error) {
 	defer cancel()
 	began := time.Now()
 	d.fleet, err = fleet.Start(bounded, l, fleet.Options{
-		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true, Appliers: 16}}, StandIn: d.standIn,
-		Policy: "anti_flap: 0s",
+		Topology: servers(), StandIn: d.standIn, Policy: "anti_flap: 0s",
 		// Browsers then need no token and show no warning about the certificate.
 		Unencrypted: true,
 		HAProxy:     noConsul == nil,
@@ -128,6 +129,13 @@ func (d *demo) run(ctx context.Context) (err error) {
 	return nil
 }
 
+func servers() lab.Spec {
+	if group := lab.DefaultGroup(); group != "" {
+		return lab.Spec{Group: group}
+	}
+	return lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true, Appliers: 16}}
+}
+
 // interrupted prefers the user's Ctrl-C to the errors that it causes.
 func interrupted(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
@@ -163,7 +171,12 @@ func (d *demo) play(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := d.add(ctx, r, promise{pause: 2 * time.Second}); err != nil {
+	// See docs/how-to/groups.md#what-a-failure-costs.
+	own := map[lab.Group]time.Duration{lab.Galera: 6 * time.Second, lab.GroupReplication: 22 * time.Second}[lab.DefaultGroup()]
+	if own > 0 {
+		d.out.say("The group itself needs about %s to notice a crash. Remora cannot shorten that.", own)
+	}
+	if err := d.add(ctx, r, promise{pause: own + 2*time.Second}); err != nil {
 		return err
 	}
 
@@ -176,8 +189,8 @@ func (d *demo) play(ctx context.Context) error {
 	if back, err = back.OtherClients(ctx, d.load); err != nil {
 		return err
 	}
-	d.out.say("%s replicates from %s %s after its start.", r.From.Name, r.To.Name, took.Round(time.Millisecond))
-	if r.From.Flavor() == lab.MySQL {
+	d.out.say("%s gets reads %s after its start. %s remains the primary.", r.From.Name, took.Round(time.Millisecond), r.To.Name)
+	if r.From.Flavor() == lab.MySQL && !r.From.IsMember() {
 		d.out.say(
 			"After a crash, MySQL keeps unacknowledged transactions that no replica received. " +
 				"If the server had any, Remora did not rejoin it, and the demo rebuilt it.")

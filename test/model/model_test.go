@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// options are the switches of protocol.pml and sites.pml.
+// options are the switches of the three models.
 var options = []string{
 	"SEMI",       // durability: semi_sync instead of async
 	"SWITCHOVER", // a switchover instead of a failover
@@ -53,6 +53,13 @@ var options = []string{
 	"NO_ASK",     // mistake: trust a restored ledger
 	"NO_DECLINE", // mistake: open because the other site is a standby now
 	"NO_RECHECK", // mistake: undo a seal although the other site has more transactions
+
+	// groups.pml, which also has PAUSE and NO_WAIT. Its first number is the lease time.
+	"GROUPS",
+	"NO_REVOKE", // mistake: a member confirms a route because it is writable
+	"NO_CAUSAL", // mistake: it answers before it has applied its queue
+	"NO_FENCE",  // mistake: ignore sessions that keep their connection in a pause
+	"NO_QUEUE",  // mistake: open the new writer before it has applied its queue
 
 	"REACH", // report when the new primary confirms a write, to show that the protocol can finish
 }
@@ -127,6 +134,15 @@ var configurations = []configuration{
 	{1, "SITES RESTORE NO_ASK", twoWriters, true},
 	{1, "SITES RESTORE NO_DECLINE", twoWriters, true},
 	{1, "SITES RESTORE NO_RECHECK", loss, true},
+
+	{3, "GROUPS", holds, false},
+	{3, "GROUPS REACH", finishes, true},
+	{3, "GROUPS PAUSE", twoWriters, true},
+	{3, "GROUPS NO_REVOKE", twoWriters, true},
+	{3, "GROUPS NO_CAUSAL", twoWriters, false},
+	{3, "GROUPS NO_WAIT", twoWriters, true},
+	{3, "GROUPS NO_FENCE", twoWriters, true},
+	{3, "GROUPS NO_QUEUE", loss, true},
 }
 
 func TestModel(t *testing.T) {
@@ -139,8 +155,8 @@ func TestModel(t *testing.T) {
 		}
 		t.Run(strconv.Itoa(c.servers)+" "+c.options, func(t *testing.T) {
 			s := search{t, t.TempDir(), c}
-			model, err := os.ReadFile(map[bool]string{true: "sites.pml", false: "protocol.pml"}[strings.Contains(c.options,
-				"SITES")])
+			file := map[string]string{"SITES": "sites.pml", "GROUPS": "groups.pml"}[strings.Fields(c.options)[0]]
+			model, err := os.ReadFile(cmp.Or(file, "protocol.pml"))
 			if err != nil {
 				t.Fatal(err)
 			}
