@@ -74,7 +74,8 @@ func (a *Admin) undoRows(ctx context.Context, of subject, table, where, name str
 	columns := xslices.Map(rows, func(r []string) string { return `"` + r[0] + `"` })
 	values := xslices.Join(columns, " || ', ' || ", func(c string) string { return "quote(" + c + ")" })
 	insert := fmt.Sprintf("INSERT OR IGNORE INTO main.%s (%s) VALUES (", table, strings.Join(columns, ", "))
-	return fmt.Sprintf("%sSELECT %d, 'restore the row of %s ' || %s, %s || %s || ')' FROM main.%[3]s WHERE %[7]s", saveUndo,
+	return fmt.Sprintf("%sSELECT %d, 'restore the row of %s ' || %s, %s || %s || ')' FROM main.%[3]s WHERE %[7]s",
+		saveUndo,
 		of.hg.Writer, table, name, literal(insert), values, where), err
 }
 

@@ -88,12 +88,13 @@ func (s *state) claimedBy(table string) bool {
 	return slices.ContainsFunc(s.claims, func(c claim) bool { return c.table == table })
 }
 
-// isClaimedByGroup reports whether ProxySQL's own monitor of a group manages the hostgroups. It keeps
-// the members that are no writer as SHUNNED.
+// isClaimedByGroup reports whether ProxySQL's own monitor of a group manages the hostgroups. It
+// keeps the members that are no writer as SHUNNED.
 func (s *state) isClaimedByGroup() bool {
 	return slices.ContainsFunc(s.claims, func(c claim) bool { return isGroupTable(c.table) })
 }
 
 func isGroupTable(name string) bool {
-	return strings.Contains(name, "mysql_galera_hostgroups") || strings.Contains(name, "mysql_group_replication_hostgroups")
+	return strings.Contains(name, "mysql_galera_hostgroups") ||
+		strings.Contains(name, "mysql_group_replication_hostgroups")
 }

@@ -41,8 +41,8 @@ func forecast(c *assess.Cluster, in failover.Intent) []failover.Stage {
 	return plan.Remaining(Proposing(c, &in))
 }
 
-// Proposing assesses the cluster as if an intent were committed now, with an epoch that no proxy has
-// applied yet. It returns c for nil.
+// Proposing assesses the cluster as if an intent were committed now, with an epoch that no proxy
+// has applied yet. It returns c for nil.
 func Proposing(c *assess.Cluster, proposed *failover.Intent) *assess.Cluster {
 	if proposed == nil {
 		return c

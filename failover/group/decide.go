@@ -53,7 +53,9 @@ func elected(c *assess.Cluster) *assess.Server {
 	newest := slices.MaxFunc(all, func(a, b *assess.Server) int {
 		return cmp.Or(cmp.Compare(a.Member().View, b.Member().View), a.ReadAt.Compare(b.ReadAt))
 	})
-	s, _ := xslices.Find(c.Servers, func(s *assess.Server) bool { return s.ID() != "" && s.ID() == newest.Member().Primary })
+	s, _ := xslices.Find(c.Servers, func(s *assess.Server) bool {
+		return s.ID() != "" && s.ID() == newest.Member().Primary
+	})
 	return s
 }
 
@@ -148,7 +150,9 @@ func whyReplace(c *assess.Cluster) (failover.Kind, string) {
 		return failover.KindFailover, fmt.Sprintf("writer %s is dead", c.PrimaryAddr)
 	case c.IsUnusable(c.Primary):
 		return failover.KindFailover, fmt.Sprintf("writer %s %s", c.PrimaryAddr, c.WhyNoWriter(c.Primary))
-	case elected(c) != nil && elected(c) != c.Primary && !c.Primary.Fresh():
+	// An expelled primary can still see itself in its old view.
+	case elected(c) != nil && elected(c) != c.Primary &&
+		(!c.Primary.Fresh() || c.Primary.Member().View < elected(c).Member().View):
 		return failover.KindFailover, fmt.Sprintf("the group has elected %s", elected(c).Addr)
 	case c.Primary.Fresh() && c.Primary.Member().State == topology.Maintenance:
 		return failover.KindSwitchover, fmt.Sprintf("writer %s is in maintenance mode", c.PrimaryAddr)
@@ -205,7 +209,8 @@ func refuseAutomatic(c *assess.Cluster, kind failover.Kind) []failover.Refusal {
 	}
 	if kind == failover.KindSwitchover && c.Last != nil && c.Last.Outcome == failover.RolledBack &&
 		c.Snapshot.TakenAt.Sub(c.LastRecoveryEnd()) < c.Policy.AntiFlap.D() {
-		list = append(list, *refuse("anti_flap", c.PrimaryAddr, "run `remora switchover`", "the last attempt was rolled back"))
+		list = append(list, *refuse("anti_flap", c.PrimaryAddr, "run `remora switchover`",
+			"the last attempt was rolled back"))
 	}
 	return list
 }

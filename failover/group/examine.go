@@ -24,7 +24,9 @@ func Examine(c *assess.Cluster) failover.Verdict {
 	v.Blockers = v.Readiness.Obstacles
 	v.State = diagnosis.StateOf(c, &v)
 	v.Warnings = diagnosis.Warnings(c, &v)
-	describe := func(list []advice.Action) []advice.Action { return advice.Describe(v.Cluster, c.Traits.Client, list...) }
+	describe := func(list []advice.Action) []advice.Action {
+		return advice.Describe(v.Cluster, c.Traits.Client, list...)
+	}
 	v.Writes.Actions = describe(v.Writes.Actions)
 	for n := range v.Findings {
 		v.Findings[n].Actions = describe(v.Findings[n].Actions)
@@ -135,8 +137,8 @@ func withoutMajority(c *assess.Cluster) (cause string, _ []advice.Action) {
 		return "the members form separate groups, or a new one", []advice.Action{advice.Fix.Now().Saying("find out which "+
 			"members have all data, and stop the others; see %s", page)}
 	case elects(c) && m != nil && m.Size > 1:
-		statement = fmt.Sprintf(`SET GLOBAL group_replication_force_members=%q; SET GLOBAL group_replication_force_members=""`,
-			m.LocalAddress)
+		const force = "SET GLOBAL group_replication_force_members="
+		statement = fmt.Sprintf(`%s%q; %[1]s""`, force, m.LocalAddress)
 	case elects(c):
 		statement = "STOP GROUP_REPLICATION; SET GLOBAL group_replication_bootstrap_group=ON; START GROUP_REPLICATION; " +
 			"SET GLOBAL group_replication_bootstrap_group=OFF"
@@ -196,7 +198,8 @@ var Problems = []diagnosis.Problem{
 		}),
 	},
 	{
-		Code: codeWriterUnusable, Priority: 1, Recovery: failover.KindFailover, Title: "Writer SUBJECT cannot take the writes",
+		Code: codeWriterUnusable, Priority: 1, Recovery: failover.KindFailover,
+		Title:   "Writer SUBJECT cannot take the writes",
 		Meaning: "The writer of a group is dead, outside of the majority or read-only, or it rejects queries.",
 		Remedy:  "Remora chooses another member. If it does not, `remora status` says why.",
 		Find: each(func(c *assess.Cluster, s *assess.Server) string {

@@ -130,8 +130,8 @@ func (p *planner) undrained() []string {
 	})
 }
 
-// fenceSessions ends the sessions that a pause lets keep their connection. Galera would accept their
-// writes.
+// fenceSessions ends the sessions that a pause lets keep their connection. Galera would accept
+// their writes.
 func (p *planner) fenceSessions() {
 	if nodes := p.undrained(); len(nodes) > 0 && p.in.Mode() == topology.Paused && !elects(p.Cluster) {
 		p.add(failover.Step{Act: failover.FenceWrites, Target: p.in.From},

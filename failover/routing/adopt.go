@@ -26,7 +26,8 @@ func Adopt(c *assess.Cluster) (topology.Route, *failover.Refusal) {
 		case !i.Fresh():
 			return topology.Route{}, RefuseUnreadable(c, i)
 		case i.ManagedBy() != "":
-			return refuse(i.Addr, "exclude the group or its source: add a rule with `ignore: true` to policy.servers", "%s is managed by %s",
+			return refuse(i.Addr, "exclude the group or its source: add a rule with `ignore: true` to policy.servers",
+				"%s is managed by %s",
 				i.Addr, i.ManagedBy())
 		case i.IsOpen() && c.Site.State == failover.SiteStandby:
 			return refuse(i.Addr, "if it is a standby, run `SET GLOBAL read_only=1` there. If it has become the active site, "+

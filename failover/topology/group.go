@@ -32,7 +32,8 @@ type Member struct {
 	LocalAddress string `json:"local_address,omitempty"`
 	// SharesGTIDs says that a transaction has the same GTID on all members with this property.
 	SharesGTIDs bool `json:"shares_gtids,omitempty"`
-	// Applied is wsrep_last_committed. In Group Replication it counts only since the member has joined.
+	// Applied is wsrep_last_committed. In Group Replication it counts only since the member has
+	// joined.
 	Applied uint64 `json:"applied,omitempty"`
 	// Queue is the number of transactions that the member has received and not applied.
 	Queue uint64 `json:"queue,omitempty"`

@@ -105,7 +105,9 @@ func viewClients(p *page, r *api.RecoveryReply) {
 		p.say(2, warn, "%s will be disconnected: %s.", phrase.Count(n, "session"), strings.Join(names, ", "))
 	}
 	if len(r.DirectUsers) > 0 {
-		p.say(2, plain, "These users are connected directly to the current primary, where they can no longer write: %s.",
+		p.say(2, plain, "These users are connected directly to the current primary, %s: %s.",
+			map[bool]string{true: "and do not move to the new one",
+				false: "where they can no longer write"}[r.Decision.Intent.IsInGroup],
 			phrase.List(r.DirectUsers))
 	}
 	if len(r.Transactions) > 0 {

@@ -292,7 +292,8 @@ func lastWords(p *page, r *failover.Recovery, now time.Time) string {
 	if at.IsZero() {
 		at = r.EndedAt
 	}
-	words := fmt.Sprintf("%s %s, %s, %s%s, recovery %s", kindInWords(&r.Intent), fromTo(&r.Intent, r.To), outcomeOf(r).text,
+	words := fmt.Sprintf("%s %s, %s, %s%s, recovery %s", kindInWords(&r.Intent), fromTo(&r.Intent, r.To),
+		outcomeOf(r).text,
 		p.ago(at, now), writesImpossible(r), r.Intent.ID)
 	if r.Acknowledged != nil {
 		words += ", acknowledged by " + r.Acknowledged.By

@@ -142,7 +142,8 @@ var rules = []rule{
 	// The sidecar and the CLI.
 	{
 		pkg: "sidecar",
-		imports: model + "api api/diagnostics api/event failover/diagnosis failover/assess failover/kind failover/promotion " +
+		imports: model + "api api/diagnostics api/event failover/diagnosis failover/assess failover/kind " +
+			"failover/promotion " +
 			"internal/access internal/async internal/atomicfile internal/consensus internal/dial " +
 			"internal/doctor internal/hooks internal/host internal/kv/consul internal/ledger " +
 			"internal/kv/zookeeper internal/metric internal/mysql internal/peer internal/server proxysql sidecar/config " +
@@ -212,7 +213,7 @@ var rules = []rule{
 	{
 		pkg: "internal/cli",
 		imports: model + "api api/diagnostics api/event failover/decision failover/diagnosis failover/assess " +
-			"failover/promotion internal/atomicfile internal/importer internal/ledger internal/setup internal/tables " +
+			"failover/kind failover/promotion internal/atomicfile internal/importer internal/ledger internal/setup internal/tables " +
 			"internal/access internal/async internal/doctor internal/hooks internal/host sidecar sidecar/config " +
 			"sidecar/proxy templates github.com/spf13/cobra github.com/spf13/pflag golang.org/x/term gopkg.in/yaml.v3",
 		tests: "internal/peer internal/server",
@@ -262,7 +263,8 @@ var rules = []rule{
 	{pkg: "test/scale", imports: model + "api failover/assess failover/decision internal/access test/endpoints test/lab"},
 	{
 		pkg: "test/schemas",
-		imports: model + "api api/diagnostics failover/diagnosis failover/promotion internal/cli internal/doctor " +
+		imports: model + "api api/diagnostics failover/diagnosis failover/kind failover/promotion internal/cli " +
+			"internal/doctor " +
 			"sidecar/config github.com/invopop/jsonschema github.com/spf13/cobra",
 		tests: "github.com/santhosh-tekuri/jsonschema gopkg.in/yaml.v3",
 	},

@@ -1,7 +1,7 @@
-// Command demo shows Remora's main job on real servers. Three sidecars keep a MariaDB, MySQL or Galera
-// cluster writable through three proxies: during a switchover, after the primary is killed, and
-// when it returns. The demo measures what the clients see, and writes demo-report.json. It fails
-// only for a lost or repeated write, or an unexpected client error.
+// Command demo shows Remora's main job on real servers. Three sidecars keep a MariaDB, MySQL or
+// Galera cluster writable through three proxies: during a switchover, after the primary is killed,
+// and when it returns. The demo measures what the clients see, and writes demo-report.json. It
+// fails only for a lost or repeated write, or an unexpected client error.
 //
 // In a terminal, it then keeps running for your own experiments until you press Ctrl-C.
 package main
@@ -172,7 +172,8 @@ func (d *demo) play(ctx context.Context) error {
 		return err
 	}
 	// See docs/how-to/groups.md#what-a-failure-costs.
-	own := map[lab.Group]time.Duration{lab.Galera: 6 * time.Second, lab.GroupReplication: 22 * time.Second}[lab.DefaultGroup()]
+	own := map[lab.Group]time.Duration{lab.Galera: 6 * time.Second,
+		lab.GroupReplication: 22 * time.Second}[lab.DefaultGroup()]
 	if own > 0 {
 		d.out.say("The group itself needs about %s to notice a crash. Remora cannot shorten that.", own)
 	}
@@ -189,7 +190,8 @@ func (d *demo) play(ctx context.Context) error {
 	if back, err = back.OtherClients(ctx, d.load); err != nil {
 		return err
 	}
-	d.out.say("%s gets reads %s after its start. %s remains the primary.", r.From.Name, took.Round(time.Millisecond), r.To.Name)
+	d.out.say("%s gets reads %s after its start. %s remains the primary.", r.From.Name, took.Round(time.Millisecond),
+		r.To.Name)
 	if r.From.Flavor() == lab.MySQL && !r.From.IsMember() {
 		d.out.say(
 			"After a crash, MySQL keeps unacknowledged transactions that no replica received. " +

@@ -136,7 +136,8 @@ func (r *run) whyNoWrites(ctx context.Context) string {
 // whyGroupCannotCommit tries a write on each member that the nodes can use.
 func (r *run) whyGroupCannotCommit(ctx context.Context) string {
 	for _, c := range r.servers {
-		if !r.has(c, unusable) && execute(ctx, c, fmt.Sprintf("INSERT INTO lab.other VALUES (%d)", r.clients.newToken())) == nil {
+		if !r.has(c, unusable) && execute(ctx, c, fmt.Sprintf("INSERT INTO lab.other VALUES (%d)",
+			r.clients.newToken())) == nil {
 			return ""
 		}
 	}
@@ -256,7 +257,8 @@ func (r *run) follow(ctx context.Context, a advice.Action) error {
 		},
 	}[a.Kind]
 	// The operator forces a quorum only after a look at all members.
-	if a.Kind == advice.ForceQuorum && slices.ContainsFunc(r.servers, func(c *component) bool { return r.has(c, unusable) }) {
+	if a.Kind == advice.ForceQuorum && slices.ContainsFunc(r.servers,
+		func(c *component) bool { return r.has(c, unusable) }) {
 		return errCannot
 	}
 	if how == nil && (a.Command == "" || a.Kind == advice.Investigate || a.Kind == advice.ReviewSaved) {

@@ -28,7 +28,8 @@ type attempt struct {
 	err           error
 }
 
-// witness writes through the proxies, and directly to each member. Half of its writes change one row.
+// witness writes through the proxies, and directly to each member. Half of its writes change one
+// row.
 type witness struct {
 	mu              sync.Mutex
 	clients, direct []attempt
@@ -128,7 +129,8 @@ func (c *comparison) calm(d time.Duration) {
 	eventually(c.t, c.ctx, "calm writes", func() (bool, string) {
 		clients, _ := c.since(time.Now().Add(-d))
 		for p := range c.Proxies {
-			if len(slices.DeleteFunc(slices.Clone(clients), func(a attempt) bool { return a.proxy != p })) < int(d.Seconds())*12 {
+			if len(slices.DeleteFunc(slices.Clone(clients),
+				func(a attempt) bool { return a.proxy != p })) < int(d.Seconds())*12 {
 				return false, fmt.Sprint("too few writes through proxy ", p+1)
 			}
 		}
@@ -146,7 +148,8 @@ func (c *comparison) event(name string, isHarmless bool, do func(writer *lab.Ser
 		late = fmt.Sprintf(", %v after the group", (o.back - o.groupBack).Round(10*time.Millisecond))
 	}
 	fmt.Printf("MEASURED %s, %s, %s: longest gap %v%s; %d errors (%d deadlocks); %d writes of a second writer\n", c.kind,
-		map[bool]string{true: "native", false: "Remora"}[c.isNative], name, o.pause.Round(10*time.Millisecond), late, o.errors,
+		map[bool]string{true: "native", false: "Remora"}[c.isNative], name, o.pause.Round(10*time.Millisecond), late,
+		o.errors,
 		o.deadlocks, o.overlaps)
 	if !c.isNative && (o.overlaps > 0 || isHarmless && o.errors > 0) {
 		clients, _ := c.since(began)
@@ -177,8 +180,12 @@ func (c *comparison) play() {
 	})
 }
 
+func (c *comparison) after(s *lab.Server) *lab.Server {
+	return c.DB.Servers[(slices.Index(c.DB.Servers, s)+1)%len(c.DB.Servers)]
+}
+
 func (c *comparison) changeWriter(old *lab.Server) error {
-	next := c.DB.Servers[(slices.Index(c.DB.Servers, old)+1)%3]
+	next := c.after(old)
 	switch {
 	case !c.isNative:
 		c.healthy()
@@ -253,12 +260,13 @@ func TestAGroupComparedWithProxySQLsMonitor(t *testing.T) {
 	c.checkInit()
 	c.play()
 	if kind == lab.Galera {
-		must(t, c.Proxies[0].Exec(c.ctx, "UPDATE mysql_servers SET weight = 2000 WHERE weight = 100",
-			"LOAD MYSQL SERVERS TO RUNTIME"))
+		prefer := []string{fmt.Sprint("UPDATE mysql_servers SET weight = 2000 WHERE port = ", c.after(c.current()).Port),
+			"LOAD MYSQL SERVERS TO RUNTIME"}
+		must(t, c.Proxies[0].Exec(c.ctx, prefer...))
 		c.await("the report of two writers", func(s *api.ClusterStatus) bool {
 			return slices.ContainsFunc(s.Findings, func(x failover.Finding) bool { return x.Code == "ProxiesDisagree" })
 		})
-		c.onProxies("UPDATE mysql_servers SET weight = 2000 WHERE weight = 100", "LOAD MYSQL SERVERS TO RUNTIME")
+		c.onProxies(prefer...)
 	}
 	c.healthy()
 	c.calm(2 * time.Second)
@@ -288,6 +296,6 @@ func (c *comparison) checkInit() {
 	}
 	c.run("init", "--server", c.DB.Servers[1].Addr, "--password-file", dir+"/root", "--trust-servers", "--create-accounts",
 		"--account", "second", "--proxysql", c.Proxies[0].AdminAddr, "--proxysql-password-file", dir+"/admin", "--address",
-		"127.0.0.1", "--peer", "127.0.0.2", "--peer", "127.0.0.3", "--dir", dir+"/etc", "--data-dir", dir+"/data").
+		"10.77.0.1", "--peer", "10.77.0.2", "--peer", "10.77.0.3", "--dir", dir+"/etc", "--data-dir", dir+"/data").
 		want(c.t, 0, "member", "writer hostgroup 10, reader hostgroup 20", c.DB.Servers[0].Addr, c.DB.Servers[2].Addr)
 }

@@ -151,12 +151,12 @@ func TestPlannedWorkInAGroup(t *testing.T) {
 	g.startLoad()
 	g.healthy()
 	g.harmless("a rolling restart", func() {
-		g.run("rolling-restart", fleet.Cluster, "--command", "restart", "--yes").want(t, 0, "succeeded")
+		g.run("rolling-restart", fleet.Cluster, "--command", "restart").want(t, 0, "succeeded")
 	})
 	g.healthy()
 	old := g.writer()
 	g.harmless("a drain of the writer", func() {
-		g.run("server", "drain", fleet.Cluster, old.Addr, "--yes").want(t, 0)
+		g.run("server", "drain", fleet.Cluster, old.Addr).want(t, 0)
 		g.run("server", "undrain", fleet.Cluster, old.Addr).want(t, 0)
 	})
 

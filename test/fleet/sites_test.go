@@ -316,7 +316,8 @@ func (s *sites) takeOver() {
 	}
 	// A forwarded write that has failed during the cut can still arrive when the link returns.
 	for _, x := range s.load.Window(began, time.Now()).Failures {
-		if r := fmt.Sprint(x.Writer, "/", x.Seq); slices.Contains(saved, r) && !slices.Contains(slices.Concat(kept, missing), r) {
+		if r := fmt.Sprint(x.Writer, "/", x.Seq); slices.Contains(saved, r) && !slices.Contains(slices.Concat(kept, missing),
+			r) {
 			missing = append(missing, r)
 		}
 	}

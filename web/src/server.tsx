@@ -47,7 +47,9 @@ export function serverState(instance: Instance, cluster: Cluster): { tone: Tone;
     const text = partly || (instance.read_only ? 'read-only' : 'accepts writes');
     return { tone: partly || instance.read_only ? 'warn' : 'ok', word: 'Primary', text };
   }
-  const text = instance.member ?? (role === 'replica'
+  const text =
+    instance.member ??
+    (role === 'replica'
       ? `${lagOf(instance)} · ${threads(instance)}`
       : instance.read_only
         ? 'read-only'

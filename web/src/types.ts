@@ -3157,6 +3157,8 @@ export interface components {
              *     that.
              */
             step_attempts?: components["schemas"]["RepairAttempt"][];
+            /** @description DoneSteps are those that this leader has completed on servers. */
+            done_steps?: string[];
             /** @description See the description of ObservedWriter. */
             observed_writer?: components["schemas"]["ObservedWriter"];
             /** @description Rescued lists the transactions that were saved as SQL, the newest last. */
@@ -3837,8 +3839,10 @@ export interface components {
             addr: string;
             /** @description DataCenter is the data center of the server. */
             data_center?: string;
-            /** @description Role is "primary", "replica", "detached" or "unknown". */
+            /** @description Role is "primary", "replica", "member", "detached" or "unknown". */
             role: string;
+            /** @description Member is the state of a member of Galera or Group Replication. */
+            member?: string;
             /** @description Reach says whether the sidecars can reach the instance. */
             reach: string;
             /** @description ReadOnly says that the instance is read-only. */
@@ -3924,6 +3928,10 @@ export interface components {
             settings?: components["schemas"]["ServerSettings"][];
             /** @description IsInStandby says that the cluster is a standby, so that no client writes to From. */
             is_in_standby?: boolean;
+            /** @description IsInGroup says that From and To are members of a group, which loses no transaction. */
+            is_in_group?: boolean;
+            /** @description IsFenced says that the proxies of a switchover end the sessions that the pause has left. */
+            is_fenced?: boolean;
             /** @description OutsideSources are the sources of From that are not part of the cluster. To does not get them. */
             outside_sources?: string[];
             /**
@@ -5638,7 +5646,7 @@ export interface components {
             wait?: string;
             /**
              * @description Drain is how long open transactions may continue before SetReadOnly ends them. 0: it ends them
-             *     at once.
+             *     at once. It is also how long AwaitTransactions and RevokeRoutes wait.
              */
             drain?: string;
             /** @description Mode is what the proxies must acknowledge for CloseProxies. */
@@ -5888,6 +5896,11 @@ export interface components {
             /** @description Machine identifies the host by a network card, together with the port of the server. */
             machine?: string;
             /**
+             * @description Group identifies the group of a member. It is the same server as long as it is in that group,
+             *     because the group replaces its data when that is necessary.
+             */
+            group?: string;
+            /**
              * @description History is the newest transaction of each origin that the server had executed when the ledger
              *     recorded the identity.
              */
@@ -5926,6 +5939,10 @@ export interface components {
             source?: string;
             /** @description Parent is the address under which the route lists that source, if it is spelled differently. */
             parent?: string;
+            /** @description GroupKind is "galera" or "group_replication" for the writer of a group, which is listed alone. */
+            group_kind?: string;
+            /** @description Group identifies that group. */
+            group?: string;
         };
         /** @description LoginFailures are the logins that failed with the passwords in the configuration of one sidecar. */
         TopologyLoginFailures: {
@@ -5935,6 +5952,40 @@ export interface components {
             replication?: components["schemas"]["TopologyRefusals"];
             /** @description Proxy is the error of a ProxySQL that refuses proxysql.password. */
             proxy?: string;
+        };
+        /** @description Member is what a server of Galera or Group Replication says about its group. */
+        TopologyMember: {
+            /** @description Group is wsrep_cluster_state_uuid or group_replication_group_name. */
+            group: string;
+            /** @description State is synced, donor, desynced, catching up, maintenance, rejecting, joining or outside. */
+            state: string;
+            /** @description View increases with each change of the membership. */
+            view?: number;
+            /** @description Size is the number of members in that view. */
+            size?: number;
+            /** @description Peers are the addresses that these members report for their clients. */
+            peers?: string[];
+            /** @description Primary is the server_uuid of the member that Group Replication has elected. */
+            primary?: string;
+            /** @description IsMultiPrimary says that Group Replication is not in single-primary mode. */
+            is_multi_primary?: boolean;
+            /** @description LocalAddress is group_replication_local_address. */
+            local_address?: string;
+            /** @description SharesGTIDs says that a transaction has the same GTID on all members with this property. */
+            shares_gtids?: boolean;
+            /**
+             * @description Applied is wsrep_last_committed. In Group Replication it counts only since the member has
+             *     joined.
+             */
+            applied?: number;
+            /** @description Queue is the number of transactions that the member has received and not applied. */
+            queue?: number;
+            /** @description Lag is about how long these transactions wait. */
+            lag?: string;
+            /** @description IsThrottled says that Galera's flow control holds commits. */
+            is_throttled?: boolean;
+            /** @description Stalled is how long it has done so without any commit, in whole seconds. */
+            stalled?: string;
         };
         /** @description Override is an operator's change of one proxy while its sidecar had no leader. */
         TopologyOverride: {
@@ -6341,6 +6392,8 @@ export interface components {
             delay?: string;
             /** @description GTID says that GTID positioning is on. */
             gtid: boolean;
+            /** @description AutoFailover says that the replica changes its source automatically (MySQL). */
+            auto_failover?: boolean;
             /** @description Filters describes the replication filters of the channel. */
             filters?: string;
             /**
@@ -6531,6 +6584,8 @@ export interface components {
              *     Empty: normal replication.
              */
             managed_by?: string;
+            /** @description Member describes the group of such a server. */
+            member?: components["schemas"]["TopologyMember"];
         };
         /** @description Stored is the content of an external store, such as Consul, for a cluster. */
         TopologyStored: {
@@ -6867,6 +6922,7 @@ export type TopologyIdentity = components['schemas']['TopologyIdentity'];
 export type TopologyInstance = components['schemas']['TopologyInstance'];
 export type TopologyLink = components['schemas']['TopologyLink'];
 export type TopologyLoginFailures = components['schemas']['TopologyLoginFailures'];
+export type TopologyMember = components['schemas']['TopologyMember'];
 export type TopologyOverride = components['schemas']['TopologyOverride'];
 export type TopologyPastLag = components['schemas']['TopologyPastLag'];
 export type TopologyProxy = components['schemas']['TopologyProxy'];

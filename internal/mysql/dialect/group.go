@@ -90,9 +90,9 @@ func galeraState(status, vars sqltext.Row) topology.MemberState {
 	return topology.Synced
 }
 
-// groupMember interprets the view of a member of Group Replication; nil if it was not read. The view
-// counts only if more than half of its members are reachable (MySQL manual, "Handling a Network
-// Partition and Loss of Quorum").
+// groupMember interprets the view of a member of Group Replication; nil if it was not read. The
+// view counts only if more than half of its members are reachable (MySQL manual, "Handling a
+// Network Partition and Loss of Quorum").
 func groupMember(results map[string]sqltext.Result, vars sqltext.Row) *topology.Member {
 	rows, ok := results[partMembers]
 	if !ok {
@@ -117,7 +117,8 @@ func groupMember(results map[string]sqltext.Result, vars sqltext.Row) *topology.
 		}
 	}
 	_, view, _ := strings.Cut(own["view_id"], ":")
-	m.View, m.Applied, m.Queue, m.Peers = count(view), count(own["applied"]), count(own["queue"]), topology.SortAddrs(m.Peers)
+	m.View, m.Applied, m.Queue, m.Peers = count(view), count(own["applied"]), count(own["queue"]),
+		topology.SortAddrs(m.Peers)
 	if state, ok := map[string]topology.MemberState{"ONLINE": topology.Synced,
 		"RECOVERING": topology.Joining}[own["state"]]; ok && 2*reachable > len(rows) {
 		m.State = state
@@ -137,8 +138,8 @@ func CausalRead(kind, query string) string {
 	return "SET SESSION group_replication_consistency='BEFORE';" + query
 }
 
-// Elect asks Group Replication for another primary. Since 8.0.29, the group then waits only for some
-// seconds for open transactions.
+// Elect asks Group Replication for another primary. Since 8.0.29, the group then waits only for
+// some seconds for open transactions.
 func Elect(r *Reading, seconds int) string {
 	limit := ""
 	if r.Release() >= 80029 {

@@ -1,0 +1,255 @@
+package group_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/group"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+func at(name string) topology.Addr { return topology.Addr(name + ":3306") }
+
+// build is a healthy group of a, b and c. Three proxies send writes to a, under epoch 12.
+type build struct{ failover.Case }
+
+func newGroup(kind string) *build {
+	b := &build{failover.Case{Version: failover.CaseVersion, Policy: policy.Default()}}
+	b.Snapshot = topology.Snapshot{Cluster: "main", TakenAt: noon, Observers: []string{"s1", "s2", "s3"},
+		Route: topology.Route{Cluster: "main", Epoch: 12, Writer: at("a"), Mode: topology.Open, At: noon.Add(-time.Hour),
+			Replication: []topology.Link{{Addr: at("a"), GroupKind: kind, Group: "g"}}}}
+	for _, node := range b.Snapshot.Observers {
+		b.Snapshot.Proxies = append(b.Snapshot.Proxies,
+			topology.Proxy{Node: node, Seen: noon, Epoch: 12, Writer: at("a"), Mode: topology.Open, CanConfirm: true})
+	}
+	for _, name := range []string{"a", "b", "c"} {
+		s := b.add(name)
+		s.ManagedBy, s.Member = kind, &topology.Member{Group: "g", State: topology.Synced, Size: 3, SharesGTIDs: true}
+		if kind == topology.GroupReplication {
+			s.ServerUUID, s.Member.Primary, s.ReadOnly = name, "a", name != "a"
+		}
+	}
+	return b
+}
+
+func (b *build) add(name string) *topology.State {
+	i := topology.Instance{Addr: at(name), ReadAt: noon, Reach: topology.Up, State: &topology.State{Flavor: "mariadb",
+		Version: "10.11.6-MariaDB", ServerID: uint32(name[0]), LogBin: true, LogReplicaUpdates: true, BinlogFormat: "ROW",
+		GTIDMode: "ON", Executed: gtid.MustParse("7-1-100"), Uptime: topology.Duration(time.Hour), Boot: "1"}}
+	for _, o := range b.Snapshot.Observers {
+		i.Views = append(i.Views, topology.View{Observer: o, Instance: i.Addr, At: noon, Reach: topology.Answered})
+	}
+	b.Snapshot.Instances = append(b.Snapshot.Instances, i)
+	return i.State
+}
+
+func (b *build) member(name string) *topology.Member { return b.Snapshot.State(at(name)).Member }
+
+func (b *build) kill(names ...string) {
+	for _, name := range names {
+		i := b.Snapshot.Instance(at(name))
+		i.Reach, i.ReadAt = topology.Down, noon.Add(-time.Second)
+		for n := range i.Views {
+			i.Views[n].Reach, i.Views[n].Failures = topology.Refused, 1
+		}
+	}
+}
+
+func (b *build) elect(primary string) {
+	for _, name := range []string{"b", "c"} {
+		m := b.member(name)
+		m.Primary, m.View, b.Snapshot.State(at(name)).ReadOnly = primary, 2, name != primary
+	}
+}
+
+func (b *build) verdict() failover.Verdict { return group.Examine(assess.Of(&b.Case)) }
+
+// decided is "KIND TARGET", "refused RULE" or "stays".
+func (b *build) decided() string {
+	switch d := b.verdict().Decision; {
+	case d.Intent != nil:
+		return fmt.Sprint(d.Intent.Kind, " ", d.Intent.To[:1])
+	case len(d.Refusals) > 0:
+		return "refused " + d.Refusals[0].Rule
+	}
+	return "stays"
+}
+
+func inState(name string, s topology.MemberState) func(*build) {
+	return func(b *build) { b.member(name).State = s }
+}
+
+func kill(names ...string) func(*build) { return func(b *build) { b.kill(names...) } }
+
+func switchover(to topology.Addr) func(*build) {
+	return func(b *build) { b.Request = &failover.Request{ID: "r", Kind: failover.KindSwitchover, To: to} }
+}
+
+func with(kind string, changes ...func(*build)) *build {
+	b := newGroup(kind)
+	for _, change := range changes {
+		change(b)
+	}
+	return b
+}
+
+func galera(changes ...func(*build)) *build   { return with(topology.Galera, changes...) }
+func electing(changes ...func(*build)) *build { return with(topology.GroupReplication, changes...) }
+
+func TestWhoIsTheWriter(t *testing.T) {
+	for name, tt := range map[string]struct {
+		b    *build
+		want string
+	}{
+		"healthy":             {galera(), "stays"},
+		"another member dies": {galera(kill("b")), "stays"},
+		"a donor":             {galera(inState("a", topology.Donor)), "stays"},
+		"flow control":        {galera(func(b *build) { b.member("a").Stalled = topology.Duration(time.Hour) }), "stays"},
+		"a preferred member": {galera(func(b *build) {
+			b.Policy.Servers = []policy.ServerRule{{Match: "b:3306", Promotion: policy.Prefer}}
+		}), "stays"},
+		"dead":                  {galera(kill("a")), "failover b"},
+		"outside":               {galera(inState("a", topology.Outside)), "failover b"},
+		"rejecting":             {galera(inState("a", topology.Rejecting)), "failover b"},
+		"read-only":             {galera(func(b *build) { b.Snapshot.State(at("a")).ReadOnly = true }), "failover b"},
+		"bootstrapped alone":    {galera(func(b *build) { b.member("a").Size = 1 }), "failover b"},
+		"in another group":      {galera(func(b *build) { b.member("a").Group = "other" }), "failover b"},
+		"maintenance":           {galera(inState("a", topology.Maintenance)), "switchover b"},
+		"synced before a donor": {galera(kill("a"), inState("b", topology.Donor)), "failover c"},
+		"no majority":           {galera(kill("a", "b"), inState("c", topology.Outside)), "refused no_candidate"},
+		"observed":              {galera(kill("a"), func(b *build) { b.Observed = true }), "refused observed"},
+		"a switchover":          {galera(switchover(at("c"))), "switchover c"},
+		"to a joining member":   {galera(switchover(at("c")), inState("c", topology.Joining)), "refused group"},
+		"to a lagging member": {galera(switchover(at("c")), func(b *build) {
+			b.member("c").Lag = topology.Duration(time.Hour)
+		}), "refused lag"},
+		"an election":             {electing(kill("a"), func(b *build) { b.elect("c") }), "failover c"},
+		"a primary in offline":    {electing(func(b *build) { b.Snapshot.State(at("a")).OfflineMode = true }), "refused group"},
+		"a primary that is stale": {electing(func(b *build) { b.elect("c") }), "failover c"},
+	} {
+		if got := tt.b.decided(); got != tt.want {
+			t.Errorf("%s: %s, want %s: %s", name, got, tt.want, tt.b.verdict().Decision.Message)
+		}
+	}
+}
+
+func TestTheStepsOfAChange(t *testing.T) {
+	report := func(change func(*topology.Proxy)) func(*build) {
+		return func(b *build) {
+			for n := range b.Snapshot.Proxies {
+				b.Snapshot.Proxies[n].Epoch, b.Snapshot.Proxies[n].Drained = 13, true
+			}
+			change(&b.Snapshot.Proxies[0])
+		}
+	}
+	drained := report(func(*topology.Proxy) {})
+	pinned := report(func(p *topology.Proxy) { p.Drained = false })
+	silent := report(func(p *topology.Proxy) { p.Epoch, p.Silent, p.LeaseExpired = 12, true, true })
+	const end = "await_member commit_route conclude"
+	for name, tt := range map[string]struct {
+		b    *build
+		then func(*build)
+		want string
+	}{
+		"the proxies come first":    {galera(kill("a")), func(*build) {}, "close_proxies"},
+		"a failover":                {galera(kill("a")), drained, end},
+		"a pinned session":          {galera(switchover("")), pinned, "await_transactions fence_writes " + end},
+		"a silent sidecar":          {galera(kill("a")), silent, "revoke_routes " + end},
+		"an election needs no wait": {electing(kill("a"), func(b *build) { b.elect("c") }), func(*build) {}, end},
+		"a planned election":        {electing(switchover("")), drained, "await_transactions elect_primary " + end},
+		"the target dies":           {galera(kill("a")), kill("b"), "retarget"},
+		"it dies in a switchover":   {galera(switchover("")), kill("b"), "roll_back"},
+		"another one is elected":    {electing(kill("a")), func(b *build) { b.elect("c") }, "retarget " + end},
+	} {
+		in := tt.b.verdict().Decision.Intent
+		in.Epoch = 13
+		tt.b.Intent, tt.b.Request, tt.b.NeedsProxy = in, nil, true
+		tt.then(tt.b)
+		got := xslices.Join(tt.b.verdict().Plan, " ", func(s failover.Stage) string { return string(s[0].Act) })
+		if !strings.HasPrefix(got, tt.want) {
+			t.Errorf("%s: %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+func TestWhyAMemberGetsNoReads(t *testing.T) {
+	for _, s := range []topology.MemberState{topology.Synced, topology.Donor, topology.Desynced, topology.CatchingUp,
+		topology.Maintenance, topology.Rejecting, topology.Joining, topology.Outside} {
+		c := assess.Of(&galera(inState("b", s)).Case)
+		if why := c.WhyNotSynced(c.Server(at("b"))); (why == "") != (s == topology.Synced) {
+			t.Errorf("%s: %q", s, why)
+		}
+	}
+}
+
+func TestWithoutAMajorityTheStatusNamesTheMostAdvancedMember(t *testing.T) {
+	b := galera(kill("a"), inState("b", topology.Outside), inState("c", topology.Outside))
+	b.member("b").Applied, b.member("c").Applied = 7, 8
+	v := b.verdict()
+	last := v.Writes.Actions[len(v.Writes.Actions)-1]
+	if last.Instance() != at("c") || !strings.Contains(last.Statement, "pc.bootstrap") || len(v.Plan)+len(v.Repairs) > 0 {
+		t.Errorf("the advice is %+v, and Remora does %v %v", last, v.Plan, v.Repairs)
+	}
+}
+
+func TestAReplicaMovesOnlyWhereThatIsSafe(t *testing.T) {
+	for want, change := range map[string]func(*build, *topology.State){
+		"":                   func(*build, *topology.State) {},
+		"wsrep_gtid_mode":    func(b *build, _ *topology.State) { b.member("b").SharesGTIDs = false },
+		"does not use GTID":  func(_ *build, r *topology.State) { r.Sources[0].GTID = false },
+		"chooses its source": func(_ *build, r *topology.State) { r.Sources[0].AutoFailover = true },
+		"has transactions":   func(_ *build, r *topology.State) { r.Executed = gtid.MustParse("7-1-100,0-9-1") },
+	} {
+		b := galera(kill("b"))
+		r := b.add("d")
+		r.ReadOnly, r.Sources = true, []topology.Source{{Addr: at("b"), IO: topology.ThreadConnecting,
+			SQL: topology.ThreadYes, Received: r.Executed, GTID: true}}
+		change(b, r)
+		v := b.verdict()
+		moves := len(v.Repairs) == 1 && v.Repairs[0].Source == at("c")
+		if moves != (want == "") || !slices.ContainsFunc(v.Findings, func(f failover.Finding) bool {
+			return f.Instance == at("d") && strings.Contains(f.Message, want)
+		}) {
+			t.Errorf("%q: the repairs are %v, and the findings %v", want, v.Repairs, v.Findings)
+		}
+	}
+}
+
+func TestAdoptKeepsTheWriterOfMostProxies(t *testing.T) {
+	b := galera(func(b *build) {
+		b.Observed, b.Snapshot.Proxies[1].Writer, b.Snapshot.Proxies[2].Writer = true, at("c"), at("c")
+	})
+	if route, no := group.Adopt(assess.Of(&b.Case)); no != nil || route.Writer != at("c") ||
+		!slices.ContainsFunc(b.verdict().Findings, func(f failover.Finding) bool { return f.Code == "ProxiesDisagree" }) {
+		t.Errorf("%+v, %v, %v", route, no, b.verdict().Findings)
+	}
+}
+
+func TestTheLagOfAMemberIsTheAgeOfItsQueue(t *testing.T) {
+	var backlog topology.Backlog
+	for second, tt := range []struct {
+		m            topology.Member
+		lag, stalled time.Duration
+	}{
+		{topology.Member{Applied: 10}, 0, 0},
+		{topology.Member{Applied: 10, Queue: 5}, 1, 0},
+		{topology.Member{Applied: 12, Queue: 9, IsThrottled: true}, 1, 0},
+		{topology.Member{Applied: 12, Queue: 9, IsThrottled: true}, 2, 1},
+		{topology.Member{Applied: 21}, 0, 0},
+	} {
+		backlog.Note(noon.Add(time.Duration(second)*time.Second), &tt.m)
+		if tt.m.Lag.D() != tt.lag*time.Second || tt.m.Stalled.D() != tt.stalled*time.Second {
+			t.Errorf("second %d: %+v", second, tt.m)
+		}
+	}
+}
