@@ -261,6 +261,9 @@ func (a *Admin) describe(s *state, route topology.Route, hg Hostgroups, drift []
 		p.Readers = s.readers(hg)
 	}
 	p.Drift, p.Failures, p.Users = drift, a.experience.failures(route, hg), a.experience.usersOf(hg)
+	if s.isClaimedByGroup() { // a shunned member has not failed
+		p.Failures = slices.DeleteFunc(p.Failures, func(x topology.ServerFailure) bool { return x.Errno == 0 })
+	}
 	p.Unused = a.experience.unused(route, hg)
 	p.Version, p.KillsOnDisconnect, p.NewestEpoch, p.Rows = a.version, a.kills, s.epoch, notableRows(s, route, hg)
 	return withInstances(p, route.Rows)

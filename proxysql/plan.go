@@ -108,7 +108,10 @@ func (p plan) drift(s *state, hg Hostgroups) []string {
 // warnings lists problems that an operator must correct, because Remora does not manage these
 // settings.
 func warnings(s *state, hg Hostgroups) []string {
-	list := slices.Clone(s.pending)
+	var list []string
+	if !s.isClaimedByGroup() { // its monitor keeps the rows of two more hostgroups only in runtime
+		list = slices.Clone(s.pending)
+	}
 	for _, r := range s.memory {
 		if r.Hostgroup == hg.Writer && r.Status == online && r.Weight == 0 {
 			list = append(list, fmt.Sprintf("%s in hostgroup %d has weight 0, so the primary receives no queries",

@@ -70,7 +70,9 @@ func (g *group) writer() *lab.Server {
 
 func (g *group) healthy() {
 	g.t.Helper()
-	must(g.t, g.Converged(g.ctx))
+	if c, _ := state(g.ctx, g.Fleet); !c.Observed {
+		must(g.t, g.Converged(g.ctx))
+	}
 	g.await("a healthy group", func(c *api.ClusterStatus) bool { return c.State == failover.StateHealthy })
 }
 

@@ -46,10 +46,10 @@ exec "$0" "$@" ${at:+--wsrep-start-position=$at}`
 
 // member is the place of a server in its group.
 type member struct {
-	group   Group
-	ports   []int    // for clients, the group, incremental and full transfers
-	seeds   []string // the group's addresses of all members
-	isFirst bool
+	group              Group
+	ports              []int    // for clients, the group, incremental and full transfers
+	seeds              []string // the group's addresses of all members
+	isFirst, hasJoined bool
 }
 
 // GroupPort is the port on which a member talks to the others.
@@ -63,7 +63,7 @@ func (m *member) args(s *Server) []string {
 	if m.group == GroupReplication {
 		const option = "--loose-group-replication-"
 		return []string{"--plugin-load-add=group_replication.so", option + "group-name=" + groupID,
-			option + "communication-stack=MYSQL", option + "local-address=" + at(0), option + "start-on-boot=OFF",
+			option + "communication-stack=MYSQL", option + "local-address=" + at(0), option + fmt.Sprint("start-on-boot=", bit(m.hasJoined)),
 			option + "group-seeds=" + strings.Join(m.seeds, ","), option + "ssl-mode=REQUIRED", option + "recovery-use-ssl=ON",
 			option + "message-cache-size=128M", "--replica-parallel-workers=2"}
 	}
@@ -198,6 +198,8 @@ func (s *Server) join(ctx context.Context) error {
 	if s.opts.member.group != GroupReplication {
 		return nil
 	}
+	s.opts.member.hasJoined = true
+	s.SetArgs(s.opts.ExtraArgs...)
 	return s.Exec(ctx, "SET sql_log_bin=0", "SET GLOBAL read_only=0",
 		"GRANT CONNECTION_ADMIN, BACKUP_ADMIN, GROUP_REPLICATION_STREAM ON *.* TO "+ReplUser.Name,
 		"GRANT GROUP_REPLICATION_ADMIN ON *.* TO "+RemoraUser.Name,
@@ -206,5 +208,5 @@ func (s *Server) join(ctx context.Context) error {
 		fmt.Sprintf("CHANGE REPLICATION SOURCE TO SOURCE_USER='%s', SOURCE_PASSWORD='%s' FOR CHANNEL "+
 			"'group_replication_recovery'", ReplUser.Name, ReplUser.Password),
 		fmt.Sprint("SET GLOBAL group_replication_bootstrap_group=", bit(s.opts.member.isFirst)), "START GROUP_REPLICATION",
-		"SET GLOBAL group_replication_bootstrap_group=OFF", "SET PERSIST_ONLY group_replication_start_on_boot=ON")
+		"SET GLOBAL group_replication_bootstrap_group=OFF")
 }
