@@ -100,10 +100,11 @@ func (c *Cluster) Receivers(source topology.Addr) []*Server {
 
 // Dead is the only definition of a dead instance: a majority of all sidecars cannot reach it, none
 // can, and no replica still receives from it. So a frozen server is dead once its replicas receive
-// no heartbeats. A server that only the sidecars cannot reach is not dead.
+// no heartbeats. A server that only the sidecars cannot reach is not dead, except in a group, where
+// another writer loses nothing.
 func (c *Cluster) Dead(a topology.Addr) bool {
 	i := c.Server(a)
-	return i != nil && i.Reach == topology.Down && len(c.Receivers(a)) == 0
+	return i != nil && i.Reach == topology.Down && (c.IsMember(i) || len(c.Receivers(a)) == 0)
 }
 
 // Downtime is the current downtime of an instance; nil without one.

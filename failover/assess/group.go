@@ -36,6 +36,10 @@ func (c *Cluster) findGroup() Group {
 		model = c.Server(c.Intent.To)
 	case c.Request != nil && c.Request.Force && c.Request.Kind == failover.KindFailover:
 		model = c.Server(c.Request.To)
+	case slices.ContainsFunc(c.Servers, func(s *Server) bool {
+		return isMember(s) && s.Fresh() && g.ID != "" &&
+			s.Member().Group == g.ID
+	}):
 	case c.Observed || route.Writer == "":
 		if model, _ = xslices.Find(c.Servers, isMember); model == nil && g.Kind == "" {
 			model, _ = xslices.Find(c.Servers, func(s *Server) bool { return s.Member() != nil })
@@ -80,10 +84,13 @@ func (c *Cluster) WhyNotInMajority(s *Server) string {
 	case !claims(s):
 		return s.state.WhyNoWriter(c.Group.ID)
 	}
-	// A member that was bootstrapped beside the others claims a majority too.
-	all := xslices.Filter(c.Servers, claims)
-	most := max(len(all), slices.Max(xslices.Map(all, func(o *Server) int { return o.Member().Size })))
-	return phrase.When(2*s.Member().Size <= most, "forms a separate group of %s", phrase.Count(s.Member().Size, "member"))
+	// A member that was bootstrapped beside the others claims a majority too. Only its own size counts
+	// against it, so that no member can exclude another one.
+	rivals := xslices.Filter(c.Servers, func(o *Server) bool {
+		return o != s && claims(o) && !slices.Contains(xslices.Map(o.Member().Peers, c.Resolve), s.Addr)
+	})
+	return phrase.When(2*s.Member().Size <= 1+len(rivals), "forms a separate group of %s",
+		phrase.Count(s.Member().Size, "member"))
 }
 
 // WhyNoWriter is [Cluster.WhyNotInMajority] for a member that must accept writes now.
@@ -124,12 +131,23 @@ func (c *Cluster) IsUnusable(s *Server) bool {
 	return s != nil && (c.Dead(s.Addr) || s.Fresh() && c.WhyNoWriter(s) != "")
 }
 
+// CommitsAlone says that a server would commit writes that never reach the group.
+func (c *Cluster) CommitsAlone(s *Server) bool {
+	return s.Fresh() && s.Writable() && c.WhyNotInMajority(s) != "" && (s.Member() == nil || s.Member().State.Answers())
+}
+
+// FollowsElection says that an intent only records what Group Replication decides. Neither a pause
+// nor a hook can stop it.
+func (c *Cluster) FollowsElection(in *failover.Intent) bool {
+	return c.Group.Kind == topology.GroupReplication && in.Kind == failover.KindFailover && !in.Forced
+}
+
 // RefuseInGroup refuses a command that applies only to replication; nil in other clusters.
 func (c *Cluster) RefuseInGroup(command, instead string) *failover.Refusal {
 	if !c.IsGroup() {
 		return nil
 	}
-	return &failover.Refusal{Rule: "group", Remedy: instead, Message: fmt.Sprintf("`remora %s` does not apply to "+
+	return &failover.Refusal{Rule: "group", Remedy: instead, Message: fmt.Sprintf("the command %q does not apply to "+
 		"cluster %s, which uses %s", command, c.Snapshot.Cluster, GroupName(c.Group.Kind))}
 }
 

@@ -28,7 +28,7 @@ type HeartbeatPlan struct {
 // replicas, clients already use the new primary, so it gets test writes.
 func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
 	plan.Blocked = mayBeBlocked(c)
-	if c.IsChangingPrimary() || c.PrimaryAddr == "" || c.Primary.ManagedBy() != "" {
+	if c.IsChangingPrimary() || c.PrimaryAddr == "" || c.IsGroup() || c.Primary.ManagedBy() != "" {
 		return plan
 	}
 	if c.Policy.Heartbeat.Interval > 0 && c.Primary.IsOpen() && c.Site.State.MayWrite() {

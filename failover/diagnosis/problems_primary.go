@@ -116,7 +116,7 @@ var primaryProblems = []Problem{
 		Code: "DeadReplicationGroupMemberWithReplicas", Priority: serious,
 		Title:   "Replicas depend on SUBJECT, which {is|are} down",
 		Meaning: "A member of a replication group is dead, and replicas outside the group replicate from it.",
-		Remedy:  "Repoint these replicas to another member of the group. Remora does not manage replication groups.",
+		Remedy:  "Repoint these replicas to another member. Remora does that only if the group is a cluster of its own.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				n := len(c.ReplicasOf(i.Addr))

@@ -43,18 +43,13 @@ func inMajority(c *assess.Cluster) []*assess.Server {
 	return xslices.Filter(c.Servers, func(s *assess.Server) bool { return c.WhyNotInMajority(s) == "" })
 }
 
-// elected returns the primary in the newest view of a majority; nil if there is none, or if Remora
-// does not know that server.
+// elected returns the member that most members of the majority name as their primary; nil if there
+// is none, or if Remora does not know it.
 func elected(c *assess.Cluster) *assess.Server {
 	all := inMajority(c)
-	if len(all) == 0 || !elects(c) {
-		return nil
-	}
-	newest := slices.MaxFunc(all, func(a, b *assess.Server) int {
-		return cmp.Or(cmp.Compare(a.Member().View, b.Member().View), a.ReadAt.Compare(b.ReadAt))
-	})
 	s, _ := xslices.Find(c.Servers, func(s *assess.Server) bool {
-		return s.ID() != "" && s.ID() == newest.Member().Primary
+		names := func(o *assess.Server) bool { return o.Member().Primary == s.ID() }
+		return elects(c) && s.Member() != nil && s.ID() != "" && 2*len(xslices.Filter(all, names)) > len(all)
 	})
 	return s
 }
@@ -138,8 +133,7 @@ func choose(c *assess.Cluster, list []failover.Candidate, wanted topology.Addr) 
 // apply, because the change loses nothing. Remora always follows an election.
 func guards(c *assess.Cluster) []failover.Refusal {
 	return xslices.Filter(promotion.FailoverGuards(c), func(r failover.Refusal) bool {
-		return r.Rule == "observed" || r.Rule == "hook" ||
-			!elects(c) && slices.Contains([]string{"paused", "manual", "downtime"}, r.Rule)
+		return r.Rule == "observed" || !elects(c) && slices.Contains([]string{"hook", "paused", "manual", "downtime"}, r.Rule)
 	})
 }
 
@@ -300,6 +294,9 @@ func Adopt(c *assess.Cluster) (topology.Route, *failover.Refusal) {
 		switch m := s.Member(); {
 		case !s.Fresh() && s.Reach != topology.Down:
 			return topology.Route{}, routing.RefuseUnreadable(c, s)
+		case m == nil && s.Fresh() && s.Writable() && !s.IsReplica():
+			return topology.Route{}, refuse("adopt", s.Addr, "correct the seeds, or add a rule with `ignore: true`",
+				"%s is writable, and no member of the group", s.Addr)
 		case m != nil && m.IsMultiPrimary:
 			return topology.Route{}, refuse("adopt", s.Addr, "run `SELECT group_replication_switch_to_single_primary_mode()`",
 				"the group of %s is in multi-primary mode", s.Addr)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
@@ -65,9 +64,6 @@ func readiness(c *assess.Cluster) failover.Readiness {
 	return r
 }
 
-// stalledFor is how long flow control must hold all commits before the status reports it.
-const stalledFor = topology.Duration(3 * time.Second)
-
 func writes(c *assess.Cluster) failover.Writes {
 	impossible := func(cause string, actions ...advice.Action) failover.Writes {
 		return failover.Writes{Possible: failover.WritesImpossible, Cause: phrase.Sentence(cause), Actions: actions}
@@ -94,7 +90,7 @@ func writes(c *assess.Cluster) failover.Writes {
 	case !c.Primary.Fresh():
 		return failover.Writes{Possible: failover.WritesUnknown, Cause: phrase.Sentence(fmt.Sprintf("writer %s %s",
 			c.PrimaryAddr, c.WhyNotInMajority(c.Primary)))}
-	case c.Primary.Member().Stalled >= stalledFor:
+	case c.Primary.Member().Stalled >= topology.LongStall:
 		slowest := slices.MaxFunc(inMajority(c), func(a, b *assess.Server) int {
 			return cmp.Compare(a.Member().Queue, b.Member().Queue)
 		})

@@ -9,9 +9,11 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/group"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -133,9 +135,18 @@ func TestWhoIsTheWriter(t *testing.T) {
 		"to a lagging member": {galera(switchover(at("c")), func(b *build) {
 			b.member("c").Lag = topology.Duration(time.Hour)
 		}), "refused lag"},
-		"an election":             {electing(kill("a"), func(b *build) { b.elect("c") }), "failover c"},
-		"a primary in offline":    {electing(func(b *build) { b.Snapshot.State(at("a")).OfflineMode = true }), "refused group"},
-		"a primary that is stale": {electing(func(b *build) { b.elect("c") }), "failover c"},
+		"an election":          {electing(kill("a"), func(b *build) { b.elect("c") }), "failover c"},
+		"a primary in offline": {electing(func(b *build) { b.Snapshot.State(at("a")).OfflineMode = true }), "refused group"},
+		"the last member, and an old reading": {galera(kill("c"), func(b *build) {
+			b.member("a").Size, b.member("b").Size, b.member("b").Peers = 1, 2, []topology.Addr{at("a"), at("b")}
+		}), "stays"},
+		"frozen, with a replica": {galera(kill("a"), func(b *build) {
+			b.add("d").Sources = []topology.Source{{Addr: at("a"), IO: topology.ThreadYes, SQL: topology.ThreadYes,
+				Heartbeat: topology.Duration(time.Minute), Silence: new(topology.Duration(time.Second))}}
+		}), "failover b"},
+		"a member that lies about the size": {galera(func(b *build) { b.member("c").Size = 1000 }), "stays"},
+		"a forged election":                 {electing(func(b *build) { b.member("c").Primary, b.member("c").View = "c", 99 }), "stays"},
+		"a primary that is stale":           {electing(func(b *build) { b.elect("c") }), "failover c"},
 	} {
 		if got := tt.b.decided(); got != tt.want {
 			t.Errorf("%s: %s, want %s: %s", name, got, tt.want, tt.b.verdict().Decision.Message)
@@ -168,8 +179,11 @@ func TestTheStepsOfAChange(t *testing.T) {
 		"an election needs no wait": {electing(kill("a"), func(b *build) { b.elect("c") }), func(*build) {}, end},
 		"a planned election":        {electing(switchover("")), drained, "await_transactions elect_primary " + end},
 		"the target dies":           {galera(kill("a")), kill("b"), "retarget"},
-		"it dies in a switchover":   {galera(switchover("")), kill("b"), "roll_back"},
-		"another one is elected":    {electing(kill("a")), func(b *build) { b.elect("c") }, "retarget " + end},
+		"it keeps failing": {galera(kill("a")), func(b *build) {
+			b.StepAttempts = []failover.RepairAttempt{{Instance: at("b"), Count: 3}}
+		}, "retarget"},
+		"it dies in a switchover": {galera(switchover("")), kill("b"), "roll_back"},
+		"another one is elected":  {electing(kill("a")), func(b *build) { b.elect("c") }, "retarget " + end},
 	} {
 		in := tt.b.verdict().Decision.Intent
 		in.Epoch = 13
@@ -221,6 +235,24 @@ func TestAReplicaMovesOnlyWhereThatIsSafe(t *testing.T) {
 			return f.Instance == at("d") && strings.Contains(f.Message, want)
 		}) {
 			t.Errorf("%q: the repairs are %v, and the findings %v", want, v.Repairs, v.Findings)
+		}
+	}
+}
+
+func TestAWriterThatCommitsAloneGetsNothing(t *testing.T) {
+	route := topology.Route{Writer: at("a"), Replication: routing.ReplicationOf(assess.Of(&galera().Case), at("a"))}
+	for name, change := range map[string]func(*topology.State){
+		"healthy":        func(*topology.State) {},
+		"without Galera": func(s *topology.State) { s.Member, s.ManagedBy = nil, "" },
+		"bootstrapped":   func(s *topology.State) { s.Member.Size = 1 },
+		"another UUID":   func(s *topology.State) { s.Member.Group = "other" },
+	} {
+		b := galera(func(b *build) { change(b.Snapshot.State(at("a"))) })
+		c, view := assess.Of(&b.Case), topology.View{Reach: topology.Answered, State: b.Snapshot.State(at("a"))}
+		isFenced, vote := routing.ReplicationOf(c, at("a"))[0].CommitsAlone, route.VoteOf(route.Replication[0], view)
+		if want := name != "healthy"; isFenced != want || (vote.Against != "") != want ||
+			diagnosis.PlanHeartbeat(c).Primary != "" {
+			t.Errorf("%s: fenced %v, %+v, %+v", name, isFenced, vote, diagnosis.PlanHeartbeat(c))
 		}
 	}
 }

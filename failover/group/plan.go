@@ -57,7 +57,7 @@ func (p *planner) add(step failover.Step, format string, args ...any) {
 
 // asksForElection says that Group Replication would not elect the target on its own.
 func (p *planner) asksForElection() bool {
-	return elects(p.Cluster) && (p.in.Kind == failover.KindSwitchover || p.in.Forced)
+	return elects(p.Cluster) && !p.FollowsElection(p.in)
 }
 
 // target returns the member that becomes the writer, and why it is not that of the intent. It is
@@ -74,6 +74,8 @@ func (p *planner) target() (_ topology.Addr, why string) {
 	case elects(p.Cluster) && !p.asksForElection() && chosen == p.Primary && p.WhyNotInMajority(chosen) == "" &&
 		chosen.ReadAt.After(p.RecoveryStart()):
 		return "", fmt.Sprintf("%s is still the primary of the group", p.in.From)
+	case p.keepsFailing(p.in.To) && !p.FollowsElection(p.in):
+		return p.nextTarget(), fmt.Sprintf("a step on %s keeps failing", p.in.To)
 	case to != nil && !to.Fresh() && to.Reach != topology.Down: // a new leader has not read it yet
 		return to.Addr, ""
 	}
@@ -85,6 +87,26 @@ func (p *planner) target() (_ topology.Addr, why string) {
 	}
 	next, _ := choose(p.Cluster, candidates(p.Cluster, failover.KindFailover, p.in.Forced), "")
 	return next, why
+}
+
+// keepsFailing says that a step on a server has failed three times in a row.
+func (p *planner) keepsFailing(a topology.Addr) bool {
+	return slices.ContainsFunc(p.StepAttempts, func(t failover.RepairAttempt) bool {
+		return t.Instance == a && t.Count >= 3
+	})
+}
+
+// nextTarget replaces a target that keeps failing. It is empty if only the old writer is better.
+func (p *planner) nextTarget() topology.Addr {
+	for _, x := range candidates(p.Cluster, failover.KindFailover, p.in.Forced) {
+		if x.Eligible && !p.keepsFailing(x.Addr) && p.in.Kind == failover.KindFailover {
+			return x.Addr
+		}
+	}
+	if p.WhyNoWriter(p.Primary) == "" {
+		return ""
+	}
+	return p.in.To
 }
 
 func (p *planner) nodes(matches func(topology.Proxy) bool) []string {
@@ -116,12 +138,11 @@ func (p *planner) leaveOldWriter() {
 			Drain: policy.Duration(max(left, time.Millisecond)), ProxiesDrained: len(p.undrained()) == 0 && !hasBalancers},
 			"open transactions on %s may end first", from)
 	}
-	if hasBalancers && p.WhyNotInMajority(p.Primary) == "" {
+	if hasBalancers && p.WhyNotInMajority(p.Primary) == "" && !p.keepsFailing(from) {
 		p.add(failover.Step{Act: failover.EndClients, Target: from},
 			"the clients of load balancers must connect to the new writer")
-	} else {
-		p.fenceSessions()
 	}
+	p.fenceSessions()
 }
 
 func (p *planner) undrained() []string {

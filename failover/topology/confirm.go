@@ -19,6 +19,10 @@ type Link struct {
 	GroupKind string `json:"group_kind,omitempty"`
 	// Group identifies that group.
 	Group string `json:"group,omitempty"`
+	// Members is the number of its known members.
+	Members int `json:"members,omitempty"`
+	// CommitsAlone says that the writer accepts writes outside of that group, so the route is fenced.
+	CommitsAlone bool `json:"commits_alone,omitempty"`
 }
 
 // Listed returns the addresses in r.Replication, sorted.
@@ -57,6 +61,8 @@ func (r Route) VoteOf(l Link, v View) Vote {
 	case l.GroupKind != "":
 		if why := v.State.WhyNoWriter(l.Group); why != "" {
 			return against("writer %s %s", l.Addr, why)
+		} else if size := v.State.Member.Size; 2*size <= l.Members { // somebody may have bootstrapped it
+			return against("writer %s is in a group of %d of the %d members", l.Addr, size, l.Members)
 		}
 	case l.ID != "" && v.State.ID() != l.ID:
 		return against("the server_uuid or server_id of %s has changed", l.Addr)

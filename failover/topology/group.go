@@ -41,7 +41,9 @@ type Member struct {
 	Lag Duration `json:"lag,omitempty"`
 	// IsThrottled says that Galera's flow control holds commits.
 	IsThrottled bool `json:"is_throttled,omitempty"`
-	// Stalled is how long it has done so without any commit, in whole seconds.
+	// MayBlock says that it is a donor, with a method of state transfer that blocks commits.
+	MayBlock bool `json:"may_block,omitempty"`
+	// Stalled is how long one of these has lasted without any commit, in whole seconds.
 	Stalled Duration `json:"stalled,omitempty"`
 }
 
@@ -85,7 +87,11 @@ func (s *State) WhyNoWriter(group string) string {
 	return ""
 }
 
-// Backlog sets [Member.Lag] and [Member.Stalled] from consecutive readings of one server.
+// LongStall is how long a member may commit nothing before Remora reports that.
+const LongStall = Duration(3 * time.Second)
+
+// Backlog sets [Member.Lag] and [Member.Stalled] from consecutive readings of one server. It finds
+// the donors that block.
 type Backlog struct {
 	goal, applied       uint64 // goal is what the member had received at goalAt
 	goalAt, committedAt time.Time
@@ -98,7 +104,7 @@ func (b *Backlog) Note(at time.Time, m *Member) {
 		*b = Backlog{}
 		return
 	}
-	if !m.IsThrottled || m.Applied != b.applied || b.committedAt.IsZero() {
+	if !m.IsThrottled && !m.MayBlock || m.Applied != b.applied || b.committedAt.IsZero() {
 		b.committedAt = at
 	}
 	if m.Queue == 0 || b.goalAt.IsZero() || m.Applied < b.applied {
@@ -109,6 +115,9 @@ func (b *Backlog) Note(at time.Time, m *Member) {
 	}
 	b.applied = m.Applied
 	m.Lag, m.Stalled = Duration(max(b.took, at.Sub(b.goalAt))), Duration(at.Sub(b.committedAt).Truncate(time.Second))
+	if m.MayBlock && m.Stalled >= LongStall { // an incremental transfer does not block
+		m.State = Rejecting
+	}
 }
 
 // Neighbors returns the replicas of a server, and the members of its group if it has no source.

@@ -64,7 +64,7 @@ func (d Identity) SameIDs(o Identity) bool {
 // empty and run on the same machine.
 func (d Identity) Matches(st *State) bool {
 	switch {
-	case d.IsZero(), st.Member != nil && d.Group == st.Member.Group:
+	case d.IsZero(), st.Member != nil && d.Group != "" && d.Group == st.Member.Group:
 		return true
 	case d.ServerUUID != "" || st.ServerUUID != "":
 		return d.ServerUUID == st.ServerUUID

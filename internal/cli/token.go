@@ -66,7 +66,7 @@ must have the admin role, because you will need it to create other tokens.`,
 			return a.createToken(ctx, f, api.TokenRequest{Name: args[0], Role: string(parsed), Expires: until, By: a.user()})
 		}),
 	}
-	c.Flags().StringVar(&role, "role", "", "role of the token: read, operate, admin or agent")
+	c.Flags().StringVar(&role, "role", "", "role of the token: read, operate, admin, agent or site")
 	c.Flags().StringVar(&expires, "expires", "", "when the token expires: a `DURATION` such as 30d or 12h, or a "+
 		"date such as 2027-12-31 (default: never)")
 	return c

@@ -22,7 +22,8 @@ func (s *Server) isMember() bool { return s.read() && s.is.Member() != nil }
 func (f *Facts) isNotForGroup(check *Check, h *hit) bool {
 	c, _ := xslices.Find(f.Clusters, func(c Cluster) bool { return c.Name == h.cluster })
 	s, _ := xslices.Find(c.Servers, func(s Server) bool { return string(s.Addr) == h.where })
-	return slices.ContainsFunc(c.Servers, func(s Server) bool { return s.isMember() && !s.is.IsReplica() }) &&
+	w := c.writer()
+	return (w == nil || w.isMember()) && slices.ContainsFunc(c.Servers, func(s Server) bool { return s.isMember() }) &&
 		(slices.Contains(promotionChecks, check.Name) ||
 			check.Area == areaReplication && check.Name != "paused" && check.Name != "rehearsal" && !s.is.IsReplica())
 }

@@ -28,6 +28,16 @@ func (s *session) noteGroup(r *dialect.Reading) bool {
 	return true
 }
 
+// readAgain repeats a reading with other parts. A server cannot cause that twice in a row.
+func (s *session) readAgain(ctx context.Context) (*dialect.Reading, error) {
+	if s.isRepeating {
+		return nil, fmt.Errorf("the server keeps changing its group: %w", sqltext.ErrMalformed)
+	}
+	s.isRepeating = true
+	defer func() { s.isRepeating = false }()
+	return s.read(ctx)
+}
+
 func (a *actor) awaitTransactions(ctx context.Context, step failover.Step) error {
 	return a.finish(ctx, step.Drain.D(), step.ProxiesDrained)
 }
@@ -35,7 +45,11 @@ func (a *actor) awaitTransactions(ctx context.Context, step failover.Step) error
 // endClients ends all sessions of applications. It lets running statements answer first.
 func (a *actor) endClients(ctx context.Context, _ failover.Step) error {
 	a.planned = true
-	return a.endAll(ctx)
+	if err := a.endAll(ctx); err != nil {
+		return err
+	}
+	_, err := a.endSessions(ctx, a.session) // a session that was reading could write next
+	return err
 }
 
 func (a *actor) electPrimary(ctx context.Context, _ failover.Step) error {

@@ -27,7 +27,8 @@ type session struct {
 	serverID string           // only in an act
 	opened   time.Time
 
-	group string // the kind of group that the last reading has shown
+	group       string // the kind of group that the last reading has shown
+	isRepeating bool   // see readAgain
 
 	// Only for a session of an act:
 	hasLock   bool                      // it has the leader's lock, see [Servers.Hold]
@@ -141,7 +142,7 @@ func (s *session) parse(ctx context.Context, b *batch, queries []string, results
 		return nil, err
 	}
 	if s.noteGroup(r) {
-		return s.read(ctx)
+		return s.readAgain(ctx)
 	}
 	changed := s.writable != r.State.Writable()
 	s.writable = r.State.Writable()
@@ -276,7 +277,7 @@ func (s *session) readOneByOne(ctx context.Context) (*dialect.Reading, error) {
 		return nil, err
 	}
 	if s.noteGroup(r) {
-		return s.read(ctx)
+		return s.readAgain(ctx)
 	}
 	r.Detach()
 	return r, s.measure(r, byName)

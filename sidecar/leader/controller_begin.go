@@ -57,7 +57,7 @@ func (ctl *Controller) begin(ctx context.Context, c *failover.Case, dec failover
 func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec failover.Decision) (failover.Decision,
 	error) {
 	point := failover.HooksBefore(dec.Intent.Kind)
-	if len(c.Policy.Hooks.At(point)) == 0 {
+	if len(c.Policy.Hooks.At(point)) == 0 || c.FollowsElection(dec.Intent) {
 		return dec, ctl.begin(ctx, c.Case, dec, nil)
 	}
 	ctx, stop := ctl.untilTermEnds(ctx)

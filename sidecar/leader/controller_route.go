@@ -36,7 +36,7 @@ func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []f
 	if ctl.readersAt.IsZero() || !want.SameServers(ctl.pending) {
 		ctl.pending, ctl.readersAt = want, time.Now()
 	}
-	isUrgent := lost || c.Moves.Current() != nil || c.IsDraining() ||
+	isUrgent := lost || c.Moves.Current() != nil || c.IsDraining() || c.IsGroup() && c.CommitsAlone(c.Primary) ||
 		slices.ContainsFunc(repairs, func(s failover.Step) bool { return routing.MustWithdrawReads(c, s) })
 	if time.Since(ctl.readersAt) < settleReaders && !isUrgent || !ctl.refresher.isCurrent(ctx, c.Case) {
 		return false

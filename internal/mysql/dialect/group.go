@@ -24,7 +24,7 @@ var groupParts = []Part{
 			"'wsrep_local_state_comment')"},
 	{Name: partGaleraVariables, Of: topology.Galera, Essential: true, Privilege: "a login",
 		SQL: "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_desync','wsrep_reject_queries','wsrep_gtid_mode'," +
-			"'gtid_mode','pxc_maint_mode')"},
+			"'gtid_mode','pxc_maint_mode','wsrep_sst_method')"},
 	{Name: partMembers, Of: topology.GroupReplication, Essential: true,
 		Privilege: "SELECT ON performance_schema.replication_group_members and ..._member_stats",
 		SQL: "SELECT m.MEMBER_ID AS id, MEMBER_HOST AS host, MEMBER_PORT AS port, MEMBER_STATE AS state," +
@@ -60,6 +60,8 @@ func galeraMember(results map[string]sqltext.Result) *topology.Member {
 		Applied: count(status["wsrep_last_committed"]), Queue: count(status["wsrep_local_recv_queue"]),
 		SharesGTIDs: vars.On("wsrep_gtid_mode", "gtid_mode"),
 		IsThrottled: status["wsrep_flow_control_active"] == "true" || status.On("wsrep_flow_control_status")}
+	method := vars["wsrep_sst_method"]
+	m.MayBlock = m.State == topology.Donor && (strings.HasPrefix(method, "rsync") || method == "mysqldump")
 	for name := range strings.SplitSeq(short(status["wsrep_incoming_addresses"]), ",") {
 		if a, err := topology.ParseAddr(name); err == nil && strings.Contains(name, ":") && len(m.Peers) < maxPeers {
 			m.Peers = append(m.Peers, a)
