@@ -20,7 +20,9 @@ import (
 func Examine(c *assess.Cluster) failover.Verdict {
 	v := failover.Verdict{Cluster: c.Snapshot.Cluster, Findings: diagnosis.Match(c, problems), Repairs: Repairs(c),
 		Writes: diagnosis.Complete(c, writes(c)), Decision: Decide(c), Readiness: readiness(c)}
-	v.Blockers = v.Readiness.Obstacles
+	if c.Intent == nil && c.PrimaryAddr != "" {
+		v.Blockers = append(guards(c), v.Readiness.Obstacles...)
+	}
 	v.State = diagnosis.StateOf(c, &v)
 	v.Warnings = diagnosis.Warnings(c, &v)
 	describe := func(list []advice.Action) []advice.Action {
@@ -35,6 +37,7 @@ func Examine(c *assess.Cluster) failover.Verdict {
 	}
 	promotion.CompleteRefusals(v.Cluster, v.Decision.Refusals)
 	promotion.CompleteRefusals(v.Cluster, v.Blockers)
+	promotion.CompleteRefusals(v.Cluster, v.Readiness.Obstacles)
 	for _, x := range v.Decision.Candidates {
 		promotion.CompleteRefusals(v.Cluster, x.Refusals)
 	}
@@ -54,7 +57,7 @@ func readiness(c *assess.Cluster) failover.Readiness {
 	}
 	r := failover.NewReadiness(failover.ReadyWithoutLoss, "")
 	if off := guards(c); len(off) > 0 {
-		r, obstacles = failover.NewReadiness(failover.ReadinessOff, off[0].Message), append(off, obstacles...)
+		r = failover.NewReadiness(failover.ReadinessOff, off[0].Message)
 	} else if len(obstacles) > 0 {
 		r = failover.NewReadiness(failover.NotReady, diagnosis.MainObstacle(obstacles))
 	}

@@ -144,7 +144,7 @@ func (c *comparison) event(name string, isHarmless bool, do func(writer *lab.Ser
 	c.calm(2 * time.Second)
 	o := c.judge(began)
 	late := ""
-	if o.groupBack > 3*time.Second && o.pause > 3*time.Second && strings.HasPrefix(name, "the writer") {
+	if o.groupBack > 3*time.Second && (strings.HasSuffix(name, "killed") || strings.HasSuffix(name, "freezes")) {
 		late = fmt.Sprintf(", %v after the group", (o.back - o.groupBack).Round(10*time.Millisecond))
 	}
 	fmt.Printf("MEASURED %s, %s, %s: longest gap %v%s; %d errors (%d deadlocks); %d writes of a second writer\n", c.kind,
@@ -262,6 +262,8 @@ func TestAGroupComparedWithProxySQLsMonitor(t *testing.T) {
 		}}})}
 	c.start()
 	c.checkInit()
+	c.healthy()
+	c.run("manage", fleet.Cluster, "--dry-run").want(t, 0, "mysql_"+string(kind)+"_hostgroups")
 	c.play()
 	if kind == lab.Galera {
 		prefer := []string{fmt.Sprint("UPDATE mysql_servers SET weight = 2000 WHERE port = ", c.after(c.current()).Port),
@@ -279,7 +281,9 @@ func TestAGroupComparedWithProxySQLsMonitor(t *testing.T) {
 		c.run("manage", fleet.Cluster).want(t, 0)
 		return nil
 	})
-	c.isNative = false
+	if c.isNative = false; t.Failed() {
+		t.FailNow()
+	}
 	c.play()
 	c.healthy()
 	c.isNative = true
