@@ -579,8 +579,8 @@ clusters: # Required
     upstream:
       # Each of these servers can be the source. Discovery stops there.
       addresses: []
-      # A `standby` follows the upstream and is read-only. The upstream of an `active` cluster is its
-      # standby. A `writable` cluster follows the upstream and also accepts writes. After a site
+      # A `standby` follows the upstream and is read-only. The upstream of an `active` cluster is
+      # its standby. A `writable` cluster follows the upstream and also accepts writes. After a site
       # switch, the fleet remembers the new role.
       role: ""
       # The replication account of this entry in mysql.accounts logs in to the upstream. With `site`

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -36,7 +37,7 @@ var groupChecks = []Check{{
 		if !s.isMember() {
 			return
 		}
-		m, isGalera := s.is.Member(), s.State.ManagedBy == topology.Galera
+		m, isGalera := s.is.Member(), s.is.ManagedBy() == assess.GroupName(topology.Galera)
 		if isGalera && !s.is.Writable() {
 			add(diagnostics.Warning, "Turn read_only off, also in the option file.", "the Galera node is read-only")
 		}

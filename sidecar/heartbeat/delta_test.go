@@ -21,6 +21,7 @@ import (
 // affects no decision. (Before the leader acts, the sidecars read all instances again.)
 var ignoredFields = map[string]string{
 	"View.RoundTrip":            "changes with every probe, and only scales time limits",
+	"State.Siblings":            "only the assessment sets it",
 	"State.Executed":            "grows with every transaction",
 	"State.Purged":              "grows with every purge",
 	"State.Unlogged":            "matters only for LogTruncated, which is sent",
