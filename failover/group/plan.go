@@ -154,7 +154,7 @@ func (p *planner) undrained() []string {
 // fenceSessions ends the sessions that a pause lets keep their connection. Galera would accept
 // their writes.
 func (p *planner) fenceSessions() {
-	if nodes := p.undrained(); len(nodes) > 0 && p.in.Mode() == topology.Paused && !elects(p.Cluster) {
+	if nodes := p.undrained(); len(nodes) > 0 && p.in.Mode() == topology.Paused {
 		p.add(failover.Step{Act: failover.FenceWrites, Target: p.in.From},
 			"sessions on %s may still have a connection to %s", phrase.List(nodes), p.in.From)
 	}
@@ -168,6 +168,22 @@ func (p *planner) timeLeft() policy.Duration {
 	return policy.Duration(max(p.SwitchoverDeadline().Sub(p.Snapshot.TakenAt), time.Second))
 }
 
+// electionTime is how long a planned election may take before Remora ends the sessions that delay
+// it.
+const electionTime = policy.Duration(2 * time.Second)
+
+// elect asks for an election. MySQL 8.4.2 waits without limit for an idle session with a temporary
+// table, and rejects all queries meanwhile.
+func (p *planner) elect(to topology.Addr) {
+	n := len(p.stages)
+	p.add(failover.Step{Act: failover.ElectPrimary, Target: to, Wait: p.timeLeft()}, "the group must elect %s", to)
+	if len(p.stages) > n && elected(p.Cluster) == p.Primary && p.Primary.Fresh() {
+		p.add(failover.Step{Act: failover.EndClients, Target: p.in.From, Drain: electionTime},
+			"only if they delay the election for %s", phrase.Duration(electionTime.D()))
+		p.stages = append(p.stages[:n], slices.Concat(p.stages[n:]...))
+	}
+}
+
 func (p *planner) openNewWriter(to topology.Addr) {
 	silent := p.nodes(func(x topology.Proxy) bool { return x.MayKeepOlderRoute(p.in.Epoch) && x.Satisfies(p.in.Epoch) })
 	if len(silent) > 0 && !elects(p.Cluster) {
@@ -177,7 +193,7 @@ func (p *planner) openNewWriter(to topology.Addr) {
 			phrase.List(silent), p.in.From)
 	}
 	if p.asksForElection() && elected(p.Cluster) != p.Server(to) {
-		p.add(failover.Step{Act: failover.ElectPrimary, Target: to, Wait: p.timeLeft()}, "the group must elect %s", to)
+		p.elect(to)
 	}
 	await := failover.Step{Act: failover.AwaitMember, Target: to, Source: p.in.From, Wait: p.timeLeft()}
 	if p.Primary != nil {

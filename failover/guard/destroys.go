@@ -92,7 +92,8 @@ func (k *check) sessions() (string, *failover.Refusal) {
 		return k.clients(), nil
 	}
 	if k.step.Act == failover.EndClients {
-		return fmt.Sprintf("ends all sessions of applications on %s", i.Addr), nil
+		return fmt.Sprintf("ends all sessions of applications on %s%s", i.Addr,
+			phrase.When(k.step.Drain > 0, ", if they delay the election")), nil
 	}
 	limits.NeedsEvidence, limits.KeepsClients = !k.isOutage(), i.IsReplica()
 	switch {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
@@ -42,8 +43,14 @@ func (a *actor) awaitTransactions(ctx context.Context, step failover.Step) error
 	return a.finish(ctx, step.Drain.D(), step.ProxiesDrained)
 }
 
-// endClients ends all sessions of applications. It lets running statements answer first.
-func (a *actor) endClients(ctx context.Context, _ failover.Step) error {
+// endClients ends all sessions of applications. It lets running statements answer first. With a
+// Drain, it ends none if the group elects another primary within that time.
+func (a *actor) endClients(ctx context.Context, step failover.Step) error {
+	for began := time.Now(); time.Since(began) < step.Drain.D() && async.Sleep(ctx, pollMost); {
+		if r, err := a.read(ctx); err == nil && r.State.Member != nil && r.State.Member.Primary != r.State.ServerUUID {
+			return nil
+		}
+	}
 	a.planned = true
 	if err := a.endAll(ctx); err != nil {
 		return err

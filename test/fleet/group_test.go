@@ -171,6 +171,11 @@ func TestPlannedWorkInAGroup(t *testing.T) {
 	_, err = pinned.ExecContext(g.ctx, "CREATE TEMPORARY TABLE lab.mine (n INT)")
 	must(t, err)
 	old = g.writer()
+	direct, err := old.DB().Conn(g.ctx) // Group Replication waits for it without limit
+	must(t, err)
+	defer direct.Close()
+	_, err = direct.ExecContext(g.ctx, "CREATE TEMPORARY TABLE lab.direct (n INT)")
+	must(t, err)
 	g.harmless("a switchover with a pinned session", func() { g.run("switchover", fleet.Cluster, "--yes").want(t, 0) })
 	var port int
 	if err := pinned.QueryRowContext(g.ctx, "SELECT @@port FOR UPDATE").Scan(&port); err == nil && port == old.Port {
