@@ -152,7 +152,7 @@ func (p *planner) undrained() []string {
 }
 
 // fenceSessions ends the sessions that a pause lets keep their connection. Galera would accept
-// their writes.
+// their writes, and Group Replication may wait for them.
 func (p *planner) fenceSessions() {
 	if nodes := p.undrained(); len(nodes) > 0 && p.in.Mode() == topology.Paused {
 		p.add(failover.Step{Act: failover.FenceWrites, Target: p.in.From},

@@ -1,15 +1,19 @@
 package world
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/remora-ha/remora/failover"
 )
 
 func TestTheSimulationKnowsEachActOnServers(t *testing.T) {
+	// No simulated policy clones or injects, and no simulated cluster is a site or a group.
+	unused := []failover.Act{failover.Clone, failover.Inject, failover.FollowUpstream, failover.StopUpstream,
+		failover.LeaveUpstream, failover.AwaitTransactions, failover.EndClients, failover.RevokeRoutes,
+		failover.ElectPrimary, failover.AwaitMember}
 	for act, info := range failover.Acts() {
-		simulated := act != failover.Clone && act != failover.Inject // no simulated policy uses these
-		if info.Executor == failover.ByServers && simulated && serverActs[act] == nil {
+		if info.Executor == failover.ByServers && !slices.Contains(unused, act) && serverActs[act] == nil {
 			t.Errorf("%s has no function in serverActs", act)
 		}
 	}
