@@ -5943,6 +5943,10 @@ export interface components {
             group_kind?: string;
             /** @description Group identifies that group. */
             group?: string;
+            /** @description Members is the number of its known members. */
+            members?: number;
+            /** @description CommitsAlone says that the writer accepts writes outside of that group, so the route is fenced. */
+            commits_alone?: boolean;
         };
         /** @description LoginFailures are the logins that failed with the passwords in the configuration of one sidecar. */
         TopologyLoginFailures: {
@@ -5984,7 +5988,9 @@ export interface components {
             lag?: string;
             /** @description IsThrottled says that Galera's flow control holds commits. */
             is_throttled?: boolean;
-            /** @description Stalled is how long it has done so without any commit, in whole seconds. */
+            /** @description MayBlock says that it is a donor, with a method of state transfer that blocks commits. */
+            may_block?: boolean;
+            /** @description Stalled is how long one of these has lasted without any commit, in whole seconds. */
             stalled?: string;
         };
         /** @description Override is an operator's change of one proxy while its sidecar had no leader. */
