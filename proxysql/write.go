@@ -2,9 +2,10 @@ package proxysql
 
 import (
 	"context"
-	"github.com/remora-ha/remora/internal/xslices"
 	"slices"
 	"time"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // part is what to write for one cluster.

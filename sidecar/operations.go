@@ -28,6 +28,26 @@ var seriesPattern = regexp.MustCompile(`^([1-9]\d?\.\d\d?)?$`)
 
 // validateOperation refuses the fields that do not belong to the kind of a request.
 func validateOperation(r *api.OperationRequest) error {
+	switch isOfCluster := r.Kind == failover.RollingRestart || r.Kind == failover.ScheduledSwitchover ||
+		r.Kind.IsOfSite(); {
+	case usedFields(r) != r.Order || r.Login != nil && r.Kind != failover.AddServer:
+		return fmt.Errorf("the request has a field that does not apply to the operation %q", r.Kind)
+	case r.ID == "" && !r.DryRun:
+		return errors.New("the request requires an id, so that a retry does not start a second operation")
+	case r.Instance == "" && !isOfCluster:
+		return errors.New("the instance (host:port) is missing")
+	case r.Command == "" && r.Kind == failover.RollingRestart:
+		return errors.New("the name of the command is missing")
+	case min(r.Timeout, r.SwitchoverTimeout, r.EndReadsAfter) < 0:
+		return errors.New("a duration is negative")
+	case !seriesPattern.MatchString(r.Series):
+		return fmt.Errorf("invalid release series %.20q; expected two numbers, such as 8.4", r.Series)
+	}
+	return nil
+}
+
+// usedFields returns the parts of a request that apply to its kind.
+func usedFields(r *api.OperationRequest) failover.Order {
 	used := failover.Order{Kind: r.Kind, Instance: r.Instance, Timeout: r.Timeout, Reason: r.Reason, By: r.By}
 	switch r.Kind {
 	case failover.AddServer:
@@ -44,22 +64,7 @@ func validateOperation(r *api.OperationRequest) error {
 	case failover.SiteTakeover, failover.SiteRejoin:
 		used.Instance = ""
 	}
-	switch isOfCluster := r.Kind == failover.RollingRestart || r.Kind == failover.ScheduledSwitchover ||
-		r.Kind.IsOfSite(); {
-	case used != r.Order || r.Login != nil && r.Kind != failover.AddServer:
-		return fmt.Errorf("the request has a field that does not apply to the operation %q", r.Kind)
-	case r.ID == "" && !r.DryRun:
-		return errors.New("the request requires an id, so that a retry does not start a second operation")
-	case r.Instance == "" && !isOfCluster:
-		return errors.New("the instance (host:port) is missing")
-	case r.Command == "" && r.Kind == failover.RollingRestart:
-		return errors.New("the name of the command is missing")
-	case min(r.Timeout, r.SwitchoverTimeout, r.EndReadsAfter) < 0:
-		return errors.New("a duration is negative")
-	case !seriesPattern.MatchString(r.Series):
-		return fmt.Errorf("invalid release series %.20q; expected two numbers, such as 8.4", r.Series)
-	}
-	return nil
+	return used
 }
 
 // Operations returns the last operations of a cluster.

@@ -31,19 +31,13 @@ func (c *Cluster) findGroup() Group {
 			return g
 		}
 	}
-	switch isMember := func(s *Server) bool { return s.Member() != nil && s.Member().State != topology.Outside }; {
+	switch {
 	case c.Intent != nil && c.Intent.Forced && c.Intent.Kind == failover.KindFailover:
 		model = c.Server(c.Intent.To)
 	case c.Request != nil && c.Request.Force && c.Request.Kind == failover.KindFailover:
 		model = c.Server(c.Request.To)
-	case slices.ContainsFunc(c.Servers, func(s *Server) bool {
-		return isMember(s) && s.Fresh() && g.ID != "" &&
-			s.Member().Group == g.ID
-	}):
 	case c.Observed || route.Writer == "":
-		if model, _ = xslices.Find(c.Servers, isMember); model == nil && g.Kind == "" {
-			model, _ = xslices.Find(c.Servers, func(s *Server) bool { return s.Member() != nil })
-		}
+		model = c.anyMember(g)
 	}
 	// Members that replicate from a server of the cluster are only replicas in it.
 	if model.Member() == nil || g.Kind == "" && slices.ContainsFunc(c.Servers, func(s *Server) bool {
@@ -52,6 +46,23 @@ func (c *Cluster) findGroup() Group {
 		return g
 	}
 	return Group{model.state.ManagedBy, model.Member().Group}
+}
+
+// anyMember returns a server that shows a group. It prefers the known group.
+func (c *Cluster) anyMember(known Group) *Server {
+	all := xslices.Filter(c.Servers, func(s *Server) bool {
+		return s.Member() != nil && (known.Kind == "" || s.Member().State != topology.Outside)
+	})
+	for _, fits := range []func(*Server) bool{
+		func(s *Server) bool { return s.Fresh() && known.ID != "" && s.Member().Group == known.ID },
+		func(s *Server) bool { return s.Member().State != topology.Outside },
+		func(*Server) bool { return true },
+	} {
+		if s, ok := xslices.Find(all, fits); ok {
+			return s
+		}
+	}
+	return nil
 }
 
 // Member returns what the server has last said about its group; nil if it is in none.

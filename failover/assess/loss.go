@@ -16,14 +16,14 @@ import (
 // reported as a possible loss. With semi_sync it is not, because no client knows these transactions
 // to be committed.
 func (c *Cluster) LostTransactions() []failover.LostPart {
-	if c.Intent == nil || c.IsGroup() || c.Site.State == failover.SiteStandby { // its upstream has them
+	if c.Intent == nil || c.hasOtherCopies() {
 		return nil
 	}
 	to := c.Server(c.Intent.To)
 	if c.Intent.Positions {
 		return c.lossWithoutGTID(c.Intent)
 	}
-	if to == nil || to.state == nil || c.Intent.Kind == failover.KindSwitchover && c.handedOver(to) {
+	if !to.WasRead() || c.Intent.Kind == failover.KindSwitchover && c.handedOver(to) {
 		return nil
 	}
 	var lost []failover.LostPart
@@ -54,6 +54,9 @@ func (c *Cluster) LostTransactions() []failover.LostPart {
 	}
 	return lost
 }
+
+// hasOtherCopies says that a group or an upstream has all transactions of the primary.
+func (c *Cluster) hasOtherCopies() bool { return c.IsGroup() || c.Site.State == failover.SiteStandby }
 
 // discardedTransactions names transactions that servers had received and have lost, and that
 // neither the old nor the new primary is known to have.

@@ -65,11 +65,16 @@ func (c *Cluster) present(i *topology.Instance) *topology.State {
 		st.ReadOnly, st.SuperReadOnly = false, false
 	}
 	st.Lost = st.Lost.Subtract(c.Site.Reverting).Subtract(c.Site.Reverted)
-	leads := i.Addr == writer || c.Promoting(i.Addr) && !st.IsReplica()
-	if leads && (c.FollowsUpstream() || c.Site.State == failover.SiteOpening) {
+	if c.relaysUpstream(i.Addr, &st) {
 		st.Siblings = c.originsExcept(i.Addr)
 	}
 	return &st
+}
+
+// relaysUpstream says that the transactions of the upstream enter the cluster at a server.
+func (c *Cluster) relaysUpstream(a topology.Addr, st *topology.State) bool {
+	leads := a == c.Snapshot.Route.Writer || c.Promoting(a) && !st.IsReplica()
+	return leads && (c.FollowsUpstream() || c.Site.State == failover.SiteOpening)
 }
 
 // originsExcept returns the IDs of the other servers. The list is never nil.

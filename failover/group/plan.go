@@ -66,12 +66,11 @@ func (p *planner) target() (_ topology.Addr, why string) {
 	to, chosen := p.Server(p.in.To), elected(p.Cluster)
 	isSwitchover := p.in.Kind == failover.KindSwitchover
 	switch {
-	case chosen != nil && chosen != p.Primary && !p.Dead(chosen.Addr) && !(p.asksForElection() && p.in.Chosen &&
-		chosen != to && !isSwitchover):
+	case p.accepts(chosen):
 		return chosen.Addr, fmt.Sprintf("the group has elected %s", chosen.Addr)
 	case isSwitchover && !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline()):
 		return "", fmt.Sprintf("not done within %s", phrase.Duration(p.in.Deadline.Sub(p.in.At)))
-	case elects(p.Cluster) && !p.asksForElection() && chosen == p.Primary && p.WhyNotInMajority(chosen) == "" &&
+	case p.FollowsElection(p.in) && chosen == p.Primary && p.WhyNotInMajority(chosen) == "" &&
 		chosen.ReadAt.After(p.RecoveryStart()):
 		return "", fmt.Sprintf("%s is still the primary of the group", p.in.From)
 	case p.keepsFailing(p.in.To) && !p.FollowsElection(p.in):
@@ -87,6 +86,13 @@ func (p *planner) target() (_ topology.Addr, why string) {
 	}
 	next, _ := choose(p.Cluster, candidates(p.Cluster, failover.KindFailover, p.in.Forced), "")
 	return next, why
+}
+
+// accepts says that the group has elected a new primary, and that no operator insists on another
+// one.
+func (p *planner) accepts(chosen *assess.Server) bool {
+	return chosen != nil && chosen != p.Primary && !p.Dead(chosen.Addr) &&
+		(chosen.Addr == p.in.To || !p.in.Forced || !p.in.Chosen || p.in.Kind == failover.KindSwitchover)
 }
 
 // keepsFailing says that a step on a server has failed three times in a row.
@@ -222,6 +228,12 @@ func newSource(c *assess.Cluster, r *assess.Server) (_ *assess.Server, why strin
 	case !c.Policy.Repair.Orphans || c.Downtime(r.Addr) != nil || r.Record.Manual.IsHold():
 		return nil, "repair.orphans is off, or an operator has taken it out of service"
 	}
+	return safeSource(c, r, old)
+}
+
+// safeSource returns a synced member that a replica can follow, or why there is none. It prefers
+// members other than the writer.
+func safeSource(c *assess.Cluster, r, old *assess.Server) (_ *assess.Server, why string) {
 	why = "no member is synced"
 	for _, s := range slices.SortedStableFunc(slices.Values(c.Members()), func(a, b *assess.Server) int {
 		return assess.FalseFirst(a == c.Primary, b == c.Primary)

@@ -45,8 +45,7 @@ func WantedRepairs(c *assess.Cluster) []failover.Step {
 		}
 	}
 	for _, i := range c.Servers {
-		// The instance may be joining the replication group of the primary.
-		if !i.Fresh() || i.ManagedBy() != "" || c.Primary.ManagedBy() != "" && !i.IsReplica() {
+		if !i.Fresh() || mayBeMember(c, i) {
 			continue
 		}
 		switch {
@@ -75,6 +74,11 @@ func WantedRepairs(c *assess.Cluster) []failover.Step {
 		settings = heartbeatRepair(c)
 	}
 	return allowed(c, slices.Concat(steps, settings, restoreSettings(c)))
+}
+
+// mayBeMember says that a server is in a group, or may be joining that of the primary.
+func mayBeMember(c *assess.Cluster, i *assess.Server) bool {
+	return i.ManagedBy() != "" || c.Primary.ManagedBy() != "" && !i.IsReplica()
 }
 
 // allowed returns the steps that the guard allows, and that do not undo an operator's move.

@@ -35,7 +35,7 @@ func NextStep(c *assess.Cluster) (*failover.Step, *failover.Refusal) {
 	switch state := c.Site.State; {
 	case state == failover.SiteOpening:
 		step = open(c)
-	case (state == failover.SiteSealing || state == failover.SiteSealed || state == failover.SiteStandby) &&
+	case slices.Contains([]failover.SiteState{failover.SiteSealing, failover.SiteSealed, failover.SiteStandby}, state) &&
 		(!c.Primary.IsClosed() || state == failover.SiteSealing && c.Upstream.StepError != ""):
 		step = closePrimary(c)
 	case c.RefuseInactive() != nil || !state.MayWrite() && state != failover.SiteStandby:

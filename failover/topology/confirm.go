@@ -59,17 +59,13 @@ func (r Route) VoteOf(l Link, v View) Vote {
 	source := cmp.Or(v.State.Source(), &Source{}).Addr
 	switch isWriter := l.Addr == r.Writer; {
 	case l.GroupKind != "":
-		if why := v.State.WhyNoWriter(l.Group); why != "" {
-			return against("writer %s %s", l.Addr, why)
-		} else if size := v.State.Member.Size; 2*size <= l.Members { // somebody may have bootstrapped it
-			return against("writer %s is in a group of %d of the %d members", l.Addr, size, l.Members)
-		}
+		return l.voteOfMember(v.State)
 	case l.ID != "" && v.State.ID() != l.ID:
 		return against("the server_uuid or server_id of %s has changed", l.Addr)
 	case isWriter && source != "" && source != l.Source:
 		return Vote{Against: fmt.Sprintf("primary %s replicates from %s", l.Addr, source), IsDemoted: !v.State.Writable()}
 	case isWriter && r.IsStandby:
-		if v.State.Upstream == nil || v.State.Writable() {
+		if !v.State.isTopServer() {
 			return against("%s is not the top server of a standby", l.Addr)
 		}
 	case isWriter && !v.State.Writable():
@@ -81,6 +77,20 @@ func (r Route) VoteOf(l Link, v View) Vote {
 		source = r.Replication[n].Parent
 	}
 	return Vote{Source: source}
+}
+
+func (s *State) isTopServer() bool { return s.Upstream != nil && !s.Writable() }
+
+// voteOfMember is the vote of the writer of a group.
+func (l Link) voteOfMember(s *State) Vote {
+	why := s.WhyNoWriter(l.Group)
+	if why == "" && 2*s.Member.Size <= l.Members { // somebody may have bootstrapped it
+		why = fmt.Sprintf("is in a group of %d of the %d members", s.Member.Size, l.Members)
+	}
+	if why == "" {
+		return Vote{}
+	}
+	return Vote{Against: fmt.Sprintf("writer %s %s", l.Addr, why)}
 }
 
 // Contradiction says why the votes of the listed servers do not confirm the route; empty if they

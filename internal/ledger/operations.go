@@ -52,7 +52,8 @@ func (b *BeginOperation) change(s *State, c *Cluster, e entry) Result {
 		c.forgetIdentity(op.Instance)
 	}
 	for _, old := range c.Operations {
-		if (old.State == failover.OperationFailed || old.State == failover.OperationExpired) && op.Repeats(&old) {
+		if slices.Contains([]failover.OperationState{failover.OperationFailed, failover.OperationExpired}, old.State) &&
+			op.Repeats(&old) {
 			old.State, old.Message, old.Remedy = failover.OperationCancelled, "operation "+op.ID+" has replaced it", ""
 			s.storeOperation(c, e, old)
 		}

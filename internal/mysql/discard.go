@@ -92,12 +92,17 @@ func (a *actor) discard(ctx context.Context, extra gtid.Set, dry bool) (Discarde
 			a.log.Warn("earlier primaries not recorded in the GTID state", "error", err)
 		}
 	}
-	// MySQL would still report them as received. The next repoint deletes the relay log anyway.
+	return p.done, a.forgetReceived(ctx, r, extra)
+}
+
+// forgetReceived deletes a relay log of MySQL that would still report reverted transactions as
+// received. The next repoint deletes it anyway.
+func (a *actor) forgetReceived(ctx context.Context, r *dialect.Reading, reverted gtid.Set) error {
 	if c := r.DefaultChannel(); c != nil && c.Delay == 0 && r.State.Flavor == string(gtid.MySQL) &&
-		!c.Received.Intersect(extra).Empty() {
-		return p.done, a.do(ctx, a.session.dialect.ResetRelayLog(c.Channel))
+		!c.Received.Intersect(reverted).Empty() {
+		return a.do(ctx, a.session.dialect.ResetRelayLog(c.Channel))
 	}
-	return p.done, nil
+	return nil
 }
 
 // ofOwnAccount selects Remora's account in a list of privileges.

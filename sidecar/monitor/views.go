@@ -25,18 +25,22 @@ func differs(a, b *topology.State) bool {
 	}
 	if b.RestartedSince(a.Run()) || a.UsesSemiSync() != b.UsesSemiSync() ||
 		a.Lost.Empty() != b.Lost.Empty() || a.ReadOnly != b.ReadOnly || a.SuperReadOnly != b.SuperReadOnly ||
-		(a.Obstacle() == "") != (b.Obstacle() == "") || len(a.Sources) != len(b.Sources) ||
-		(a.Upstream == nil) != (b.Upstream == nil) ||
+		(a.Obstacle() == "") != (b.Obstacle() == "") ||
+		(a.Upstream == nil) != (b.Upstream == nil) || place(a.Member) != place(b.Member) ||
 		!slices.Equal(a.Replicas, b.Replicas) || a.SemiSync.SourceActive != b.SemiSync.SourceActive {
 		return true
 	}
-	for i := range a.Sources {
-		x, y := a.Sources[i], b.Sources[i]
-		if x.Addr != y.Addr || x.IO != y.IO || x.SQL != y.SQL || x.IOError != y.IOError || x.SQLError != y.SQLError {
-			return true
-		}
+	return !slices.EqualFunc(a.Sources, b.Sources, func(x, y topology.Source) bool {
+		return x.Addr == y.Addr && x.IO == y.IO && x.SQL == y.SQL && x.IOError == y.IOError && x.SQLError == y.SQLError
+	})
+}
+
+// place is the state of a member, and the primary that it names.
+func place(m *topology.Member) string {
+	if m == nil {
+		return ""
 	}
-	return false
+	return string(m.State) + m.Primary
 }
 
 // Views returns the newest views of the given instances. It omits instances without a view.

@@ -81,6 +81,10 @@ func (e Environment) version(server int) lab.Version {
 	return cmp.Or(e.Version, lab.Version(e.Group.Flavor()), lab.Version(lab.DefaultFlavor()))
 }
 
+func (e Environment) fitsGroup() bool {
+	return e.Group == "" || e.Group.Flavor() == e.version(0).Flavor() && !e.Chain && !e.SemiSync && !e.OwnSemiSync
+}
+
 func (e Environment) validate() error {
 	isKnown := func(v lab.Version) bool { return v == "" || v == "mysql" || slices.Contains(lab.Versions, v) }
 	switch {
@@ -90,7 +94,7 @@ func (e Environment) validate() error {
 		return errors.New("replica_version needs a version of the same flavor")
 	case e.servers() < 2 || e.servers() > 5:
 		return errors.New("servers must be between 2 and 5")
-	case e.Group != "" && (e.Group.Flavor() != e.version(0).Flavor() || e.Chain || e.SemiSync || e.OwnSemiSync):
+	case !e.fitsGroup():
 		return errors.New("group must be galera on MariaDB or group_replication on MySQL, without a chain or semi-sync")
 	case e.Chain && e.servers() < 3:
 		return errors.New("a chain needs at least 3 servers")
