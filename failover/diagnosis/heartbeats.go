@@ -28,11 +28,14 @@ type HeartbeatPlan struct {
 // replicas, clients already use the new primary, so it gets test writes.
 func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
 	plan.Blocked = mayBeBlocked(c)
-	if c.IsChangingPrimary() || c.PrimaryAddr == "" || c.IsGroup() || c.Primary.ManagedBy() != "" {
+	if c.IsChangingPrimary() || c.PrimaryAddr == "" || !c.IsGroup() && c.Primary.ManagedBy() != "" {
 		return plan
 	}
 	if c.Policy.Heartbeat.Interval > 0 && c.Primary.IsOpen() && c.Site.State.MayWrite() {
 		plan.Watched = c.Primary
+	}
+	if c.IsGroup() { // a write to a member that has just left would keep it from joining again
+		return plan
 	}
 	if plan.Watched != nil && !c.Observed {
 		plan.Primary, plan.Replicated = c.PrimaryAddr, c.Intent == nil && mayReplicateHeartbeats(c)
