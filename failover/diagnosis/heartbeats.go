@@ -125,7 +125,7 @@ func writesThatStall(c *assess.Cluster, s *failover.Stall) failover.Writes {
 		w.Actions = append([]advice.Action{advice.Wait.Now().Saying("writes return when the commit has finished, unless " +
 			"the disk has failed")}, failoverActions(c)...)
 	case c.Intent != nil:
-	case left > 0 && c.Primary.GTIDMode == "ON" && len(HeldBack(c)) == 0:
+	case left > 0 && c.Primary.GTIDMode == "ON" && !c.IsGroup() && len(HeldBack(c)) == 0:
 		w.Cause += fmt.Sprintf(" Remora will fail over in %s unless a commit succeeds.", phrase.Duration(left))
 		w.Actions = []advice.Action{advice.Wait.Now()}
 	default:

@@ -102,7 +102,7 @@ func explainWrites(c *assess.Cluster) failover.Writes {
 		return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora will not make it writable: %s.", c.PrimaryAddr,
 			c.Primary.ReadOnlyWords(), why), manualOpening(c)...)
 	}
-	return writesToWritable(c)
+	return WritesToWritable(c)
 }
 
 // writesWithoutRoute is the answer for a cluster whose primary Remora does not know. Remora does
@@ -135,9 +135,9 @@ func failingStep(c *assess.Cluster, stage failover.Stage) string {
 	return ""
 }
 
-// writesToWritable is the answer for a primary that is not read-only. Commits that wait also take
+// WritesToWritable is the answer for a primary that is not read-only. Commits that wait also take
 // all connections and keep their locks, so they come first.
-func writesToWritable(c *assess.Cluster) failover.Writes {
+func WritesToWritable(c *assess.Cluster) failover.Writes {
 	isFull := c.Primary.HasTooManyConnections()
 	w := writesThatWait(c)
 	waits := w.Possible != failover.WritesPossible && c.Primary.Commits.Waiting > 0 &&
@@ -159,11 +159,11 @@ func writesToWritable(c *assess.Cluster) failover.Writes {
 	if isFull && !c.Heartbeats.ClientsCommit {
 		return writesWithoutConnections(c)
 	}
-	return WritesToPrimary(c)
+	return writesToPrimary(c)
 }
 
-// WritesToPrimary is the answer for a primary that can commit. It depends on the proxies.
-func WritesToPrimary(c *assess.Cluster) failover.Writes {
+// writesToPrimary is the answer for a primary that can commit. It depends on the proxies.
+func writesToPrimary(c *assess.Cluster) failover.Writes {
 	w := writesThroughProxies(c)
 	if w.Possible == failover.WritesPossible {
 		return writesBeforeMeasurement(c)

@@ -103,7 +103,7 @@ func writes(c *assess.Cluster) failover.Writes {
 	case c.Observed && len(disagreement(c)) > 0:
 		return failover.Writes{Possible: failover.WritesPossible}
 	}
-	return diagnosis.WritesToPrimary(c)
+	return diagnosis.WritesToWritable(c)
 }
 
 // hasNoMajority says that each member is down, or says that it is outside of a majority.

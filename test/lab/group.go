@@ -89,7 +89,7 @@ func (m *member) prepare(s *Server, p *ProcessOptions) error {
 	if _, missing := os.Stat(galeraProvider); err != nil || missing != nil {
 		return fmt.Errorf("start %s: Galera is not installed: run scripts/deps galera", p.Name)
 	}
-	files := map[string]string{"my.cnf": "[sst]\nsockopt=,bind=" + s.Host + "\n"}
+	files := map[string]string{"my.cnf": "[sst]\nsst-log-archive=0\nsockopt=,bind=" + s.Host + "\n"}
 	for _, name := range []string{"wsrep_sst_common", "wsrep_sst_mariabackup"} { // the server may run as another user
 		text, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(scripts)), name))
 		if err != nil {
