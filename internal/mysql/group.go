@@ -51,9 +51,10 @@ func (a *actor) endClients(ctx context.Context, step failover.Step) error {
 			return nil
 		}
 	}
-	a.planned = true
-	if err := a.endAll(ctx); err != nil {
-		return err
+	if a.planned = true; step.Drain == 0 { // during an election, the server rejects the queries of endAll
+		if err := a.endAll(ctx); err != nil {
+			return err
+		}
 	}
 	_, err := a.endSessions(ctx, a.session) // a session that was reading could write next
 	return err
