@@ -162,7 +162,8 @@ func (d *demo) play(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := d.add(ctx, r, promise{pause: 2 * time.Second, noErrors: true}); err != nil {
+	forHAProxy := map[lab.Group]time.Duration{lab.Galera: time.Second}[lab.DefaultGroup()]
+	if err := d.add(ctx, r, promise{pause: forHAProxy + 2*time.Second, noErrors: true}); err != nil {
 		return err
 	}
 
