@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -229,7 +230,13 @@ func (s *sites) replace(f *fleet.Fleet) time.Duration {
 	s.await(f, "a new primary", func(c *api.ClusterStatus) bool {
 		return c.Primary != "" && string(c.Primary) != old.Addr
 	})
+	// The standby may have received a transaction before any replica of the active site. Nobody has
+	// acknowledged it, but only an operator may revert it.
+	rejoin := sync.OnceFunc(func() { s.run(s.other(active), "site", "rejoin", fleet.Cluster, "--yes").want(s.t, 0) })
 	s.await(s.other(active), "the new source", func(c *api.ClusterStatus) bool {
+		if f == active && strings.Contains(c.Message, "they are saved as SQL") {
+			rejoin()
+		}
 		return c.Recovery == nil && string(c.Site.Source) == s.primary(active).Addr
 	})
 	took := time.Since(began)

@@ -59,6 +59,8 @@ var trials = map[string]trial{
 
 	// Blocks that need more than a healthy fleet.
 	"SET GLOBAL read_only = OFF":               {in: "TestTheInstallationPage"},
+	"CREATE USER repl IDENTIFIED BY '…'":       {in: "TestAMigrationIntoAStandby"},
+	"SET GLOBAL super_read_only = ON":          {in: "TestAMigrationIntoAStandby"},
 	"CREATE DATABASE shop":                     {in: "TestTheInstallationPage"},
 	"CREATE USER remora@'%' IDENTIFIED BY '…'": {in: "TestTheInstallationPage"},
 	"INSERT INTO mysql_users (username, password, default_hostgroup) VALUES ('app', '…', 10)":                                         {in: "TestTheInstallationPage"},
