@@ -118,6 +118,9 @@ func TestAGaleraCluster(t *testing.T) {
 	g.run("set-writable", fleet.Cluster).want(t, 3, "does not apply")
 	g.run("rejoin", fleet.Cluster, first.Addr).want(t, 3, "does not apply")
 	g.run("switchover", fleet.Cluster, "--to", replica.Addr).want(t, 3, "no member")
+	if g.writer() == first { // the proxies were empty, so any member can be the first writer
+		g.run("switchover", fleet.Cluster).want(t, 0)
+	}
 	g.harmless("a switchover", func() { g.run("switchover", fleet.Cluster, "--to", first.Addr).want(t, 0) })
 
 	r, err := g.ApplyFault(g.ctx, g.load, "kill", (*lab.Server).Kill, nil)
