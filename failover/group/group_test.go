@@ -93,6 +93,21 @@ func inState(name string, s topology.MemberState) func(*build) {
 
 func kill(names ...string) func(*build) { return func(b *build) { b.kill(names...) } }
 
+func stoppedByHook(b *build) {
+	b.Stopped = &failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: at("a")}, EndedAt: noon}
+}
+
+// blocksFor makes the writer a donor that has committed nothing for some time.
+func blocksFor(d time.Duration) func(*build) {
+	return func(b *build) {
+		var backlog topology.Backlog
+		m := b.member("a")
+		m.State, m.MayBlock = topology.Donor, true
+		backlog.Note(noon.Add(-d), m)
+		backlog.Note(noon, m)
+	}
+}
+
 func switchover(to topology.Addr) func(*build) {
 	return func(b *build) { b.Request = &failover.Request{ID: "r", Kind: failover.KindSwitchover, To: to} }
 }
@@ -144,9 +159,13 @@ func TestWhoIsTheWriter(t *testing.T) {
 			b.add("d").Sources = []topology.Source{{Addr: at("a"), IO: topology.ThreadYes, SQL: topology.ThreadYes,
 				Heartbeat: topology.Duration(time.Minute), Silence: new(topology.Duration(time.Second))}}
 		}), "failover b"},
-		"a member that lies about the size": {galera(func(b *build) { b.member("c").Size = 1000 }), "stays"},
-		"a forged election":                 {electing(func(b *build) { b.member("c").Primary, b.member("c").View = "c", 99 }), "stays"},
-		"a primary that is stale":           {electing(func(b *build) { b.elect("c") }), "failover c"},
+		"after a hook has stopped the failover":    {galera(kill("a"), stoppedByHook), "refused hook"},
+		"no hook stops an election":                {electing(kill("a"), stoppedByHook, func(b *build) { b.elect("c") }), "failover c"},
+		"a donor that has just stopped committing": {galera(blocksFor(time.Second)), "stays"},
+		"a donor that blocks commits":              {galera(blocksFor(topology.LongStall.D())), "failover b"},
+		"a member that lies about the size":        {galera(func(b *build) { b.member("c").Size = 1000 }), "stays"},
+		"a forged election":                        {electing(func(b *build) { b.member("c").Primary, b.member("c").View = "c", 99 }), "stays"},
+		"a primary that is stale":                  {electing(func(b *build) { b.elect("c") }), "failover c"},
 	} {
 		if got := tt.b.decided(); got != tt.want {
 			t.Errorf("%s: %s, want %s: %s", name, got, tt.want, tt.b.verdict().Decision.Message)

@@ -164,9 +164,9 @@ var otherRules = []Rule{
 			"new primary",
 	},
 	{
-		Name: "target", Title: "SUBJECT is not a managed replica in this cluster",
+		Name: "target", Title: "SUBJECT cannot be the target",
 		Command: "remora topology CLUSTER",
-		Meaning: "The specified instance is not a replica in this cluster, or the policy ignores it.",
+		Meaning: "The specified instance is not a replica or another member of this cluster, or the policy ignores it.",
 		Remedy:  "choose an instance listed by `remora topology`",
 	},
 	{

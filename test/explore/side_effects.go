@@ -128,7 +128,9 @@ func report(ctx context.Context, r *run, c call) (undo, error) {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	conn, err := db.Conn(ctx)
+	connecting, connected := context.WithTimeout(ctx, statementTimeout) // the server may be frozen
+	defer connected()
+	conn, err := db.Conn(connecting)
 	r.background.Go(func() {
 		defer db.Close()
 		for err := err; err == nil && sleep(ctx, 200*time.Millisecond); {
