@@ -72,9 +72,11 @@ func (a *actor) electPrimary(ctx context.Context, _ failover.Step) error {
 // up if the server is outside of the majority, or if it is known that the server cannot become the
 // writer. `old` is the primary of Group Replication that the next election replaces.
 func (a *actor) untilGroupAnswers(ctx context.Context, old string, request func(kind string) error) error {
-	for ; ; async.Sleep(ctx, finishPoll) {
+	for awaitsElection := false; ; async.Sleep(ctx, finishPoll) {
 		r, err := a.read(ctx)
-		if err != nil {
+		if err != nil && awaitsElection && ctx.Err() != nil {
+			return a.failed("the group has not made it the primary in time; see the error logs of the members")
+		} else if err != nil {
 			return err
 		}
 		m := r.State.Member
@@ -86,6 +88,7 @@ func (a *actor) untilGroupAnswers(ctx context.Context, old string, request func(
 		case r.State.WhyNoWriter(m.Group) != "" && r.State.ManagedBy == topology.Galera:
 			return a.failed("it %s", r.State.WhyNoWriter(m.Group))
 		case r.State.WhyNoWriter(m.Group) != "":
+			awaitsElection = true
 			async.Sleep(ctx, pollMost-finishPoll)
 			continue
 		}
