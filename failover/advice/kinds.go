@@ -165,7 +165,7 @@ var kinds = []Info{
 	{Kind: AttachByHand, Text: "DETAIL", Meaning: "Make a server of a new cluster a replica of the source."},
 	{Kind: PromoteByHand, Cost: CanLoseData, Text: "DETAIL", Meaning: "Replace the instance with a replica by hand."},
 	{Kind: ForceQuorum, Cost: CanLoseData, Page: "docs/how-to/groups.md#the-group-has-lost-its-majority",
-		Text: "If the other members are stopped, make INSTANCE the whole group."},
+		Text: "If the other members are stopped, make INSTANCE the whole group. DETAIL"},
 	{Kind: ChoosePrimary, Text: "DETAIL", Meaning: "Find out which of the instances was the primary last."},
 	{Kind: ExcludeServer, Text: "DETAIL", Meaning: "Exclude the instance with a rule in the policy."},
 

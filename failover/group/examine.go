@@ -79,7 +79,13 @@ func writes(c *assess.Cluster) failover.Writes {
 			append(diagnosis.BlockingProxyActions(c), advice.Wait.Now())...)
 	case hasNoMajority(c):
 		cause, actions := withoutMajority(c)
-		return impossible(cause, actions...)
+		w := impossible(cause, actions...)
+		if possibleMajority(c) != nil && slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
+			return p.Silent && p.CanConfirm
+		}) {
+			w.Possible = failover.WritesUnknown // that proxy stays open while those members confirm its route
+		}
+		return w
 	case c.PrimaryAddr == "":
 		w := impossible(noRoute(c).Message, follow(noRoute(c)))
 		w.Possible = failover.WritesUnknown // Remora does not change the proxies yet
@@ -112,13 +118,29 @@ func hasNoMajority(c *assess.Cluster) bool {
 		!slices.ContainsFunc(c.Members(), func(s *assess.Server) bool { return !s.Fresh() && !c.Dead(s.Addr) })
 }
 
+// possibleMajority returns the members that may run behind a network fault, if they are a majority.
+func possibleMajority(c *assess.Cluster) []topology.Addr {
+	silent := xslices.Filter(c.Members(), func(s *assess.Server) bool { return !s.Fresh() && !s.HasEnded() })
+	if 2*len(silent) <= len(c.Members()) {
+		return nil
+	}
+	return assess.Addrs(silent)
+}
+
 // withoutMajority names the most advanced readable member, and the statement that makes it a group.
 func withoutMajority(c *assess.Cluster) (cause string, _ []advice.Action) {
 	const page = "docs/how-to/groups.md#the-group-has-lost-its-majority"
 	readable := xslices.Filter(c.Members(), (*assess.Server).Fresh)
 	down := assess.Addrs(xslices.Filter(c.Members(), func(s *assess.Server) bool { return !s.Fresh() }))
+	cause = "the group has no majority"
+	if silent := possibleMajority(c); silent != nil {
+		cause = fmt.Sprintf("Remora reaches no majority of the group. %s may still form one behind a network fault",
+			topology.JoinAddrs(silent))
+	} else if len(readable) == 0 {
+		cause = "all members of the group are down"
+	}
 	if len(readable) == 0 {
-		return "all members of the group are down", []advice.Action{advice.Fix.Now().Saying("start the group; see %s", page)}
+		return cause, []advice.Action{advice.Fix.Now().Saying("repair the network, or start the group; see %s", page)}
 	}
 	progress := func(s *assess.Server) uint64 {
 		if elects(c) || s.Member() == nil {
@@ -127,8 +149,8 @@ func withoutMajority(c *assess.Cluster) (cause string, _ []advice.Action) {
 		return s.Member().Applied
 	}
 	best := slices.MaxFunc(readable, func(a, b *assess.Server) int { return cmp.Compare(progress(a), progress(b)) })
-	cause = fmt.Sprintf("the group has no majority. Of the readable members, %s is the most advanced", best.Addr)
-	statement := `SET GLOBAL wsrep_provider_options="pc.bootstrap=YES"`
+	cause += fmt.Sprintf(". Of the readable members, %s is the most advanced", best.Addr)
+	statement, afterwards := `SET GLOBAL wsrep_provider_options="pc.bootstrap=YES"`, ""
 	switch m := best.Member(); {
 	case slices.ContainsFunc(readable, func(s *assess.Server) bool {
 		return s.Member() != nil && s.Member().State != topology.Outside
@@ -136,13 +158,13 @@ func withoutMajority(c *assess.Cluster) (cause string, _ []advice.Action) {
 		return "the members form separate groups, or a new one", []advice.Action{advice.Fix.Now().Saying("find out which "+
 			"members have all data, and stop the others; see %s", page)}
 	case elects(c) && m != nil && m.Size > 1:
-		const force = "SET GLOBAL group_replication_force_members="
-		statement = fmt.Sprintf(`%s%q; %[1]s""`, force, m.LocalAddress)
+		statement = fmt.Sprintf("SET GLOBAL group_replication_force_members=%q", m.LocalAddress)
+		afterwards = "afterwards set that variable to the empty string"
 	case elects(c):
 		statement = "STOP GROUP_REPLICATION; SET GLOBAL group_replication_bootstrap_group=ON; START GROUP_REPLICATION; " +
 			"SET GLOBAL group_replication_bootstrap_group=OFF"
 	}
-	force := advice.ForceQuorum.On(best.Addr).Running("%s", statement)
+	force := advice.ForceQuorum.On(best.Addr).Running("%s", statement).Saying("%s", afterwards)
 	if len(down) == 0 {
 		return cause, []advice.Action{advice.Fix.Now().Saying("repair the network between the members"), force}
 	}
@@ -187,9 +209,9 @@ func once(why func(*assess.Cluster) string) func(*assess.Cluster) []diagnosis.Fo
 // Problems are those that only groups have.
 var Problems = []diagnosis.Problem{
 	{
-		Code: "GroupHasNoMajority", Priority: 1, Title: "The group has lost its majority",
-		Meaning: "No member of the Galera cluster or replication group is part of a majority, so none can commit.",
-		Remedy: "Start the missing members. Remora never forces a quorum; see " +
+		Code: "GroupHasNoMajority", Priority: 1, Title: "No reachable member is part of a majority",
+		Meaning: "No member of the Galera cluster or replication group that Remora can reach is able to commit.",
+		Remedy: "Start the missing members, or repair the network. Remora never forces a quorum; see " +
 			"docs/how-to/groups.md#the-group-has-lost-its-majority.",
 		Find: once(func(c *assess.Cluster) string {
 			cause, _ := withoutMajority(c)

@@ -235,6 +235,29 @@ func TestWithoutAMajorityTheStatusNamesTheMostAdvancedMember(t *testing.T) {
 	}
 }
 
+func TestMembersThatDoNotAnswerMayStillBeAMajority(t *testing.T) {
+	for _, tt := range []struct {
+		reach    topology.Reach
+		isSilent bool
+		want     string
+	}{
+		{topology.Refused, true, "no The group has no majority."},
+		{topology.TimedOut, false, "no Remora reaches no majority of the group. a:3306 and b:3306 may"},
+		{topology.TimedOut, true, "unknown Remora reaches no majority"},
+	} {
+		b := galera(kill("a", "b"), inState("c", topology.Outside))
+		for _, i := range b.Snapshot.Instances[:2] {
+			for n := range i.Views {
+				i.Views[n].Reach = tt.reach
+			}
+		}
+		b.Snapshot.Proxies[2].Silent = tt.isSilent
+		if w := b.verdict().Writes; !strings.HasPrefix(fmt.Sprint(w.Possible, " ", w.Cause), tt.want) {
+			t.Errorf("%v: %s: %s", tt, w.Possible, w.Cause)
+		}
+	}
+}
+
 func TestAReplicaMovesOnlyWhereThatIsSafe(t *testing.T) {
 	for want, change := range map[string]func(*build, *topology.State){
 		"":                   func(*build, *topology.State) {},

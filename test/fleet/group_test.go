@@ -244,7 +244,7 @@ func TestAGroupConfirmsRoutes(t *testing.T) {
 		return statement != ""
 	})
 	g.run("status").want(t, 2, "no majority")
-	must(t, survivor.Exec(g.ctx, strings.Split(statement, ";")...))
+	must(t, survivor.Exec(g.ctx, statement))
 	_, err = g.load.AwaitWrites(g.ctx, time.Now())
 	must(t, err)
 	g.verify()
