@@ -98,12 +98,12 @@ func (d *demo) run(ctx context.Context) (err error) {
 	d.out.fleet(d.fleet)
 
 	if d.load, err = l.Load(bounded,
-		lab.LoadOptions{Addrs: d.fleet.ClientAddrs(), Writers: d.writers, Pace: 20 * time.Millisecond}); err != nil {
+		lab.LoadOptions{Addrs: d.fleet.ClientAddrs(), Writers: d.writers, Pace: pace()}); err != nil {
 		return interrupted(ctx, err)
 	}
 	if noConsul == nil {
 		d.haproxy, err = l.Load(bounded,
-			lab.LoadOptions{Addrs: d.fleet.HAProxyAddrs(), Writers: 3, Pace: 20 * time.Millisecond, RejectsReadOnly: true})
+			lab.LoadOptions{Addrs: d.fleet.HAProxyAddrs(), Writers: 3, Pace: pace(), RejectsReadOnly: true})
 		if err != nil {
 			return interrupted(ctx, err)
 		}
@@ -144,12 +144,19 @@ func interrupted(ctx context.Context, err error) error {
 	return err
 }
 
-// warm is the number of writes before the first scene.
-const warm = 2000
+// pace is the time between two writes of a client. Group Replication needs several times as much
+// processor time, and a returning member never catches up with a group that is saturated.
+func pace() time.Duration {
+	if lab.DefaultGroup() == lab.GroupReplication {
+		return 200 * time.Millisecond
+	}
+	return 20 * time.Millisecond
+}
 
 // play runs the three scenes.
 func (d *demo) play(ctx context.Context) error {
 	// Servers that have just started answer much more slowly than servers in production.
+	warm := int(40 * time.Second / pace())
 	err := lab.Eventually(ctx, "the servers are warm", 100*time.Millisecond, func() (bool, string) {
 		acked := d.load.Snapshot().Acked
 		return acked >= warm, fmt.Sprintf("%d of %d writes", acked, warm)
