@@ -99,9 +99,11 @@ func (n *Node) Barrier(ctx context.Context) error {
 	return n.leaderError("barrier", err)
 }
 
-// TransferLeadership transfers the leadership to the voter with an ID, or with an empty
-// `to` to the most
-// up-to-date one.
+// TransferLeadership transfers the leadership to the voter with an ID, or with an empty `to` to the
+// most up-to-date one.
+//
+// It refuses a voter that does not answer. Raft commits nothing during a transfer, and its second
+// attempt with such a voter does not end before that voter returns.
 func (n *Node) TransferLeadership(ctx context.Context, to string) error {
 	what := "transfer leadership"
 	transfer := n.raft.LeadershipTransfer
@@ -111,6 +113,9 @@ func (n *Node) TransferLeadership(ctx context.Context, to string) error {
 		i := slices.IndexFunc(peers, func(p Peer) bool { return p.ID == to && !p.NonVoter })
 		if i < 0 {
 			return fmt.Errorf("cannot %s: that node is not a voter", what)
+		}
+		if n.raft.State() == raft.Leader && !n.trans.rounds.isAnswering(ctx, raft.ServerID(to), n.cfg.Election) {
+			return fmt.Errorf("cannot %s: that node does not respond", what)
 		}
 		transfer = func() raft.Future {
 			return n.raft.LeadershipTransferToServer(raft.ServerID(to), address(to, peers[i].Addr))

@@ -111,3 +111,20 @@ func TestLeaderWithAHungRaftCanBeClosed(t *testing.T) {
 		t.Errorf("close: %v", err)
 	}
 }
+
+func TestTransfersToADeadVoterLeaveALeaderThatCommits(t *testing.T) {
+	c := newCluster(t, 3, nil).start()
+	leader, _ := c.leader()
+	dead := c.followers(leader)[0]
+	if err := dead.Close(bounded(t)); err != nil {
+		t.Fatal(err)
+	}
+	delete(c.nodes, dead.cfg.Name)
+	for n := range 4 {
+		c.apply(discover(n + 1))
+		if err := leader.TransferLeadership(bounded(t), dead.cfg.Name); err == nil {
+			t.Fatal("a dead voter has become the leader")
+		}
+	}
+	c.apply(discover(9))
+}

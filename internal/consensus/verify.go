@@ -132,3 +132,21 @@ func (r *rounds) answers() (map[raft.ServerID]answer, <-chan struct{}) {
 	defer r.mu.Unlock()
 	return maps.Clone(r.newest), r.news
 }
+
+// isAnswering says whether a peer has answered within a time. If not, it waits that long for an
+// answer, because the term may have just begun.
+func (r *rounds) isAnswering(ctx context.Context, id raft.ServerID, within time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	for {
+		answers, news := r.answers()
+		if time.Since(answers[id].at) < within {
+			return true
+		}
+		select {
+		case <-news:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
