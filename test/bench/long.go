@@ -111,10 +111,21 @@ func attack(ctx context.Context, r *Run) error {
 }
 
 // runClients runs the client libraries with Remora, and then with orchestrator if it is given.
+// Kills and switchovers get their own servers, because a server that is rebuilt after a kill must
+// apply all earlier transactions.
 func runClients(ctx context.Context, r *Run) error {
+	kills, switchovers := r.opts.Applications, r.opts.Applications
+	kills.Switchovers, switchovers.Switchovers, switchovers.Kills = 0, r.N, 0
+	if kills.Kills > 0 {
+		if err := playClients(ctx, r, kills); err != nil {
+			return err
+		}
+	}
+	return playClients(ctx, r, switchovers)
+}
+
+func playClients(ctx context.Context, r *Run, opts applications.Options) error {
 	servers := lab.Spec{Server: lab.ServerOptions{Flavor: r.Flavor, SemiSync: true, Appliers: 8}}
-	opts := r.opts.Applications
-	opts.Switchovers = r.N
 	play := func(ctx context.Context, l *lab.Lab, tool string, m applications.Manager) error {
 		reports, err := applications.Run(ctx, l, m, opts)
 		for _, report := range reports {
