@@ -25,10 +25,11 @@ func leaseHolds(file string) bool {
 	var lease struct {
 		Until time.Duration `json:"until_boottime_ns"`
 	}
-	raw, err := os.ReadFile(file)
-	if err != nil || json.Unmarshal(raw, &lease) != nil {
+	// The clock comes first. Otherwise a stall of this process would look like an expired lease.
+	var now unix.Timespec
+	if unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) != nil {
 		return false
 	}
-	var now unix.Timespec
-	return unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) == nil && lease.Until > time.Duration(now.Nano())
+	raw, err := os.ReadFile(file)
+	return err == nil && json.Unmarshal(raw, &lease) == nil && lease.Until > time.Duration(now.Nano())
 }
