@@ -64,6 +64,10 @@ func byAge(children map[canceler]struct{}) (list []canceler) {
 	return list
 }
 `},
+	// Only for speed: without garbage collection, the heap grows all the time, and the runtime never
+	// adapts the first size of a stack.
+	{"mem_linux.go", "	// Disable huge pages if the GODEBUG for it is set.\n	//\n", "	madvise(v, n, _MADV_HUGEPAGE)\n"},
+	{"stack.go", "var startingStackSize uint32 = fixedStack", "var startingStackSize uint32 = 16 << 10"},
 	// Time slices
 	{"proc.go", "func retake(now int64) uint32 {\n", "func retake(now int64) uint32 {\n	return 0\n"},
 	{"proc.go", "if pp.schedtick%61 == 0 && ", "if false && "},
