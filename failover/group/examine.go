@@ -77,7 +77,7 @@ func writes(c *assess.Cluster) failover.Writes {
 	case c.IsChangingPrimary():
 		return impossible(fmt.Sprintf("the %s from %s to %s is in progress", c.Intent.Kind, c.Intent.From, c.Intent.To),
 			append(diagnosis.BlockingProxyActions(c), advice.Wait.Now())...)
-	case hasNoMajority(c):
+	case reachesNoMajority(c):
 		cause, actions := withoutMajority(c)
 		w := impossible(cause, actions...)
 		if possibleMajority(c) != nil && slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
@@ -112,8 +112,8 @@ func writes(c *assess.Cluster) failover.Writes {
 	return diagnosis.WritesToWritable(c)
 }
 
-// hasNoMajority says that each member is down, or says that it is outside of a majority.
-func hasNoMajority(c *assess.Cluster) bool {
+// reachesNoMajority says that each member is unreachable, or says that it is outside of a majority.
+func reachesNoMajority(c *assess.Cluster) bool {
 	return len(inMajority(c)) == 0 &&
 		!slices.ContainsFunc(c.Members(), func(s *assess.Server) bool { return !s.Fresh() && !c.Dead(s.Addr) })
 }
@@ -140,7 +140,9 @@ func withoutMajority(c *assess.Cluster) (cause string, _ []advice.Action) {
 		cause = "all members of the group are down"
 	}
 	if len(readable) == 0 {
-		return cause, []advice.Action{advice.Fix.Now().Saying("repair the network, or start the group; see %s", page)}
+		return cause, []advice.Action{advice.Fix.Now().Saying("check the members on their hosts. If they run, repair the "+
+			"network. Start the group only when you know that all members are stopped, or there will be two groups; "+
+			"see %s", page)}
 	}
 	progress := func(s *assess.Server) uint64 {
 		if elects(c) || s.Member() == nil {
@@ -215,7 +217,7 @@ var Problems = []diagnosis.Problem{
 			"docs/how-to/groups.md#the-group-has-lost-its-majority.",
 		Find: once(func(c *assess.Cluster) string {
 			cause, _ := withoutMajority(c)
-			return phrase.When(hasNoMajority(c), "%s", cause)
+			return phrase.When(reachesNoMajority(c), "%s", cause)
 		}),
 	},
 	{
@@ -297,7 +299,7 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
 	w := failover.Writes{Possible: failover.WritesImpossible, Affected: "Clients that use the proxy on this host"}
 	writer := cmp.Or(present(c), &assess.Server{Addr: c.PrimaryAddr}).Addr
 	switch {
-	case hasNoMajority(c):
+	case reachesNoMajority(c):
 		w.Cause, w.Actions = withoutMajority(c)
 	case inUse(c) != nil:
 		return writer, failover.Writes{Possible: failover.WritesPossible}

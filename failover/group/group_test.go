@@ -235,6 +235,13 @@ func TestWithoutAMajorityTheStatusNamesTheMostAdvancedMember(t *testing.T) {
 	}
 }
 
+func TestWithoutAnyAnswerTheAdviceWarnsOfASecondGroup(t *testing.T) {
+	actions := galera(kill("a", "b", "c")).verdict().Writes.Actions
+	if !strings.Contains(actions[0].Text, "only when you know that all members are stopped") {
+		t.Errorf("the advice is %q", actions[0].Text)
+	}
+}
+
 func TestMembersThatDoNotAnswerMayStillBeAMajority(t *testing.T) {
 	for _, tt := range []struct {
 		reach    topology.Reach
