@@ -47,9 +47,11 @@ type Limits struct {
 	// if it is known to block the step, and a statement only if the server can undo it.
 	NeedsEvidence bool
 	// KeepsClients says that read_only is enough. Then sessions that do not write stay connected,
-	// except for those of PrivilegedUsers, whom read_only does not stop.
+	// except for those of PrivilegedUsers, whom read_only does not stop, and for Attached, which
+	// would get errors until their proxy ends them.
 	KeepsClients    bool
 	PrivilegedUsers []string
+	Attached        []topology.Connection
 	// KeepsApplier says that a stopped applier stays stopped.
 	KeepsApplier bool
 	// KeepsReceiver says that a stopped receiver only gets its new source, and stays stopped.

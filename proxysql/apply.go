@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // attempts limits how often an operation is repeated because somebody else wrote between its
@@ -118,7 +119,10 @@ func (a *Admin) settle(ctx context.Context, tasks []*task) {
 	}
 	for _, t := range settled {
 		t.state.applied, t.settled = t.route.Epoch, true
-		t.state.isDrained = t.route.Mode == topology.Paused && a.isDrained(ctx, t.hg, t.route.DrainFor.D())
+		t.state.isDrained, t.state.attached = false, nil
+		if t.route.Mode == topology.Paused {
+			t.state.isDrained, t.state.attached = a.drain(ctx, t.hg, t.route.DrainFor.D())
+		}
 		if t.route.Mode != topology.Open && t.written > 0 {
 			a.lastReadings[t.cluster] = lastReading{t.subject, t.state, time.Now(), true}
 		}
@@ -158,27 +162,33 @@ func (a *Admin) forgetConnections(ctx context.Context) {
 	}
 }
 
-// drainChecks is how often isDrained looks at least, so that running statements of a few
+// drainChecks is how often drain looks at least, so that running statements of a few
 // milliseconds end.
 const drainChecks = 4
 
-// isDrained reports whether no session has a connection to a server of the writer hostgroup. It
-// waits for that up to a limit.
-func (a *Admin) isDrained(ctx context.Context, hg Hostgroups, limit time.Duration) bool {
+// drain waits, up to a limit, until no session has a connection to a server of the writer
+// hostgroup. Otherwise it returns the connections that remain, as far as they are known.
+func (a *Admin) drain(ctx context.Context, hg Hostgroups, limit time.Duration) (isDrained bool,
+	_ []topology.Connection) {
 	for began, n := time.Now(), 0; n < drainChecks || time.Since(began) < limit; n++ {
 		if n >= drainChecks {
 			async.Sleep(ctx, limit/20)
 		}
 		if a.hasManyChanges() { // other clusters are waiting
-			break
+			return false, nil
 		}
 		rows, err := a.query(ctx, 1, statement{"read the connection pool", fmt.Sprintf(
 			"SELECT COUNT(*) FROM stats_mysql_connection_pool WHERE hostgroup = %d AND ConnUsed > 0", hg.Writer)})
 		if err != nil || len(rows) != 1 || rows[0][0] == "0" {
-			return err == nil && len(rows) == 1
+			return err == nil && len(rows) == 1, nil
 		}
 	}
-	return false
+	rows, _ := a.query(ctx, 2, statement{"read sessions", fmt.Sprintf( // without them, the next route ends the sessions
+		"SELECT user, l_srv_port FROM stats_mysql_processlist WHERE hostgroup = %d AND l_srv_port > 0 LIMIT %d",
+		hg.Writer, topology.MaxAttached)})
+	return false, xslices.Map(rows, func(r []string) topology.Connection {
+		return topology.Connection{User: r[0], Port: ints(r[1:])[0]}
+	})
 }
 
 // conclude completes the task of an applied route. If sessions on a closed server could still
@@ -256,7 +266,7 @@ func (a *Admin) warn(s *state, cluster string, hg Hostgroups) {
 // describe returns what ProxySQL does according to a state.
 func (a *Admin) describe(s *state, route topology.Route, hg Hostgroups, drift []string) topology.Proxy {
 	p := s.proxy(route, hg)
-	p.Conflict, p.Drained = conflict(s.claims, hg, a.cluster), s.isDrained
+	p.Conflict, p.Drained, p.Attached = conflict(s.claims, hg, a.cluster), s.isDrained, s.attached
 	if p.Conflict != "" {
 		p.Readers = s.readers(hg)
 	}

@@ -12,11 +12,13 @@ import (
 // state is the state of one cluster, read from the admin interface in one statement, so that its
 // parts are consistent.
 type state struct {
-	isDrained bool // see [topology.Proxy.Drained]
-	hasTable  bool // remora_epoch exists: ProxySQL has not restarted since the last epoch
-	epoch     uint64
-	applied   uint64
-	ticket    string
+	isDrained bool                  // see [topology.Proxy.Drained]
+	attached  []topology.Connection // see [topology.Proxy.Attached]
+
+	hasTable bool // remora_epoch exists: ProxySQL has not restarted since the last epoch
+	epoch    uint64
+	applied  uint64
+	ticket   string
 
 	memory, runtime []row // of the two hostgroups
 	// limit is max_num_online_servers of the writer hostgroup in memory and

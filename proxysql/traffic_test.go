@@ -104,8 +104,15 @@ func TestAPausedProxyIsDrainedOnlyWithoutConnections(t *testing.T) {
 		defer db.Close()
 		tx, err := db.BeginTx(within(t), nil)
 		must(t, err)
-		if r.Epoch, r.Mode = 2, topology.Paused; b.apply(t, r).Drained {
-			t.Error("it is drained during a transaction")
+		r.Epoch, r.Mode = 2, topology.Paused
+		p := b.apply(t, r)
+		if p.Drained || len(p.Attached) != 1 {
+			t.Fatalf("during a transaction: drained %v, attached %v", p.Drained, p.Attached)
+		}
+		row, err := s.Row(within(t), fmt.Sprintf("SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST "+
+			"WHERE USER = '%s' AND HOST LIKE '%%:%d'", p.Attached[0].User, p.Attached[0].Port))
+		if row["n"] != "1" {
+			t.Errorf("the server does not have the connection %v: %v", p.Attached[0], err)
 		}
 		must(t, tx.Commit())
 		eventually(t, "a drained proxy", func() (bool, string) { return b.apply(t, r).Drained, "it is not" })

@@ -120,10 +120,15 @@ func TestASwitchoverSkipsTheWaitForIdleSessionsOnlyIfAllProxiesAreDrained(t *tes
 	for drained := range 4 {
 		b := primary("a").replica("b").replica("c").ask(failover.Request{Kind: failover.KindSwitchover}).begin().
 			until(t, failover.CloseProxies)
-		for n := range drained {
-			b.c.Snapshot.Proxies[n].Drained = true
+		b.c.NeedsProxy = true
+		for n := range 3 {
+			p := &b.c.Snapshot.Proxies[n]
+			if p.Drained = n < drained; !p.Drained {
+				p.Attached = []topology.Connection{{User: "app", Port: 40000 + n}}
+			}
 		}
-		if step := b.first(); step.Act != failover.SetReadOnly || step.ProxiesDrained != (drained == 3) {
+		if step := b.first(); step.Act != failover.SetReadOnly || step.ProxiesDrained != (drained == 3) ||
+			len(step.Limits.Attached) != 3-drained {
 			t.Errorf("%d drained proxies: %+v", drained, step)
 		}
 	}

@@ -118,8 +118,17 @@ func (k *check) clients() string {
 	if t := k.Tested(i.Addr); t != nil && isPlanned {
 		limits.PrivilegedUsers = xslices.Map(t.Privileged, func(s failover.PrivilegedSession) string { return s.User })
 	}
-	return fmt.Sprintf("interrupts the writes on %s that it can roll back, and waits for the others%s", i.Addr,
-		phrase.When(!limits.KeepsClients, "; then ends all sessions there, so that clients connect to the new primary"))
+	text := fmt.Sprintf("interrupts the writes on %s that it can roll back, and waits for the others", i.Addr)
+	if !limits.KeepsClients {
+		return text + "; then ends all sessions there, so that clients connect to the new primary"
+	}
+	limits.Attached = nil
+	for _, p := range k.Snapshot.Proxies {
+		if isPlanned && p.Mode == topology.Paused && k.Resolve(p.Writer) == i.Addr {
+			limits.Attached = append(limits.Attached, p.Attached...)
+		}
+	}
+	return text + phrase.When(isPlanned, "; then ends the sessions that ProxySQL cannot move")
 }
 
 // connection refuses a repair that replaces a working connection, if a new one would be refused.

@@ -134,6 +134,9 @@ type Proxy struct {
 	// Drained says that no session had a connection to the writer when the proxy had paused it. So no
 	// further statement can arrive there. False also means unknown.
 	Drained bool `json:"drained,omitempty"`
+	// Attached are the connections to the writer that sessions still had at that time, at most
+	// MaxAttached. They cannot move to another server.
+	Attached []Connection `json:"attached,omitempty"`
 	// LedgerEpoch is the newest epoch that the sidecar knows. The sidecar never opens the proxy for
 	// writes with an older one.
 	LedgerEpoch uint64 `json:"ledger_epoch,omitempty"`
@@ -289,3 +292,16 @@ func (s *Snapshot) State(a Addr) *State {
 
 // Fresh says that the instance is up, so that its State is recent.
 func (i *Instance) Fresh() bool { return i != nil && i.Reach == Up && i.State != nil }
+
+// MaxAttached limits the connections that a paused proxy reports. Its other sessions end when it
+// opens the new writer.
+const MaxAttached = 500
+
+// Connection identifies a connection of a proxy in the process list of a server. It has no host,
+// because the server may show a name instead of the address.
+type Connection struct {
+	// User is the account of the connection.
+	User string `json:"user"`
+	// Port is the TCP port on the side of the proxy.
+	Port int `json:"port"`
+}

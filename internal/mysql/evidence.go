@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -80,15 +83,30 @@ func (a *actor) sparedSessions(ctx context.Context) func(process) bool {
 		// A read may finish in a planned change. ProxySQL sends no further statements.
 		return func(p process) bool { return a.planned && p.command != "Sleep" && p.statement == "SELECT" }
 	}
-	var locking []uint64
+	due := a.attachedSessions(ctx)
 	if !a.isIdle {
-		locking = sessionIDs(ctx, a.session, lockingTransactions)
+		due = append(due, sessionIDs(ctx, a.session, lockingTransactions)...)
 	}
-	if len(locking)+len(a.limits.PrivilegedUsers) == 0 {
+	if len(due)+len(a.limits.PrivilegedUsers) == 0 {
 		return nil
 	}
 	return func(p process) bool {
-		return p.statement == "SELECT" || !slices.Contains(locking, p.id) && !slices.Contains(a.limits.PrivilegedUsers,
-			p.user)
+		return p.statement == "SELECT" || !slices.Contains(due, p.id) && !slices.Contains(a.limits.PrivilegedUsers, p.user)
 	}
+}
+
+// attachedSessions returns the sessions that the paused proxies still use. It reads the process
+// list, because MySQL's performance_schema has no ports.
+func (a *actor) attachedSessions(ctx context.Context) (ids []uint64) {
+	if len(a.limits.Attached) == 0 {
+		return nil
+	}
+	list, _ := a.ask(ctx, processList) // otherwise the proxies end them with the next route
+	for _, p := range applicationSessions(list, a.keep()) {
+		port, _ := strconv.Atoi(p.host[strings.LastIndex(p.host, ":")+1:]) // IPv6 has no brackets here
+		if slices.Contains(a.limits.Attached, topology.Connection{User: p.user, Port: port}) {
+			ids = append(ids, p.id)
+		}
+	}
+	return ids
 }

@@ -39,14 +39,18 @@ func TestAPlannedReadOnlyEndsOnlyWhatBlocksItAndCanBeUndone(t *testing.T) {
 	step := failover.Step{Act: failover.SetReadOnly, Target: addr(s), Drain: topology.Duration(time.Millisecond),
 		Limits: careful}
 	idle, reading, writing := sessionOf(t, s, lab.AppUser), sessionOf(t, s, lab.AppUser), sessionOf(t, s, lab.AppUser)
+	attached, host := sessionOf(t, s, lab.AppUser), ""
+	must(t, attached.QueryRowContext(testContext(t),
+		"SELECT HOST FROM information_schema.PROCESSLIST WHERE ID = CONNECTION_ID()").Scan(&host))
+	step.Limits.Attached = []topology.Connection{{User: lab.AppUser.Name, Port: topology.Addr(host).Port()}}
 	do(t, reading, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
 	do(t, writing, "START TRANSACTION")
 	do(t, writing, "INSERT INTO lab.writes VALUES (1, 1)")
 	report := inBackground(t, s, "SELECT SLEEP(2)")
 	slow := inBackground(t, s, "/* batch */ INSERT INTO lab.writes SELECT id + 10, SLEEP(20) FROM lab.three")
 	must(t, servers(t, testConfig()).Do(testContext(t), step))
-	for name, c := range map[string]*sql.Conn{"idle": idle, "reading": reading, "writing": writing} {
-		if _, err := c.ExecContext(testContext(t), "SELECT 1"); (err != nil) != (c == writing) {
+	for name, c := range map[string]*sql.Conn{"idle": idle, "reading": reading, "writing": writing, "attached": attached} {
+		if _, err := c.ExecContext(testContext(t), "SELECT 1"); (err != nil) != (c == writing || c == attached) {
 			t.Errorf("the %s session: %v", name, err)
 		}
 	}

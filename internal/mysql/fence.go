@@ -54,8 +54,11 @@ func (a *actor) endWrites(ctx context.Context) error {
 	if a.limits.KeepsClients && !a.isIdle {
 		queries = append(queries, lockingTransactions)
 	}
-	if !a.limits.KeepsClients || len(a.limits.PrivilegedUsers) > 0 {
+	if !a.limits.KeepsClients || len(a.limits.PrivilegedUsers)+len(a.limits.Attached) > 0 {
 		queries = append(queries, a.session.dialect.Texts().Sessions)
+	}
+	if len(a.limits.Attached) > 0 {
+		queries = append(queries, processList)
 	}
 	r, err := a.readWithEvents(ctx, func(ctx context.Context, done <-chan error) error {
 		err := a.awaitReadOnly(ctx, done)

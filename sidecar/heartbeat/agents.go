@@ -30,9 +30,11 @@ const routesWait = 30 * time.Second
 // limits the bytes that an agent reports about one cluster, and maxAgentUser those of a user name.
 const (
 	maxProxyReport = 32 << 10
-	maxAgents      = 4000
-	maxPatterns    = 100
-	maxAgentUser   = 64
+	// maxAgentAttached is how many connections fit into such a report, even with the longest names.
+	maxAgentAttached = 100
+	maxAgents        = 4000
+	maxPatterns      = 100
+	maxAgentUser     = 64
 )
 
 var agentName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,62}\.[0-9a-f]{6}$`)
@@ -100,6 +102,7 @@ func reportOfAgent(h peer.Heartbeat) peer.Heartbeat {
 	proxies := maps.Clone(h.Proxies)
 	for cluster, p := range proxies {
 		p.Rows, p.Drift, p.Users = nil, truncateMessages(p.Drift), truncateMessages(p.Users)
+		p.Attached = p.Attached[:min(len(p.Attached), maxAgentAttached)]
 		if p.Override != nil {
 			// The audit log limits the events of each signature, which is the text in the last
 			// parentheses. So an agent can neither sign as an operator nor displace other events.

@@ -249,6 +249,9 @@ func (s *session) view() view {
 	}
 	if b != nil {
 		v.serverHost, v.serverPort = b.server.host, b.server.port
+		if port := b.localPort.Load(); port > 0 {
+			v.localPort = int(port)
+		}
 	}
 	if s.info != "" {
 		v.info = s.info

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
@@ -239,6 +240,9 @@ func (s *session) dial(b *backend, set *settings) error {
 		return err
 	}
 	b.conn = conn
+	if local, ok := conn.LocalAddr().(*net.TCPAddr); ok {
+		b.localPort.Store(int32(local.Port))
+	}
 	s.router.groups.connected(b.server)
 	return nil
 }

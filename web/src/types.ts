@@ -5811,6 +5811,13 @@ export interface components {
             /** @description Expected is the correct value. */
             expected: string;
         };
+        /** @description Connection identifies a connection of a proxy in the process list of a server. */
+        TopologyConnection: {
+            /** @description User is the account of the connection. */
+            user: string;
+            /** @description Port is the TCP port on the side of the proxy. */
+            port: number;
+        };
         /** @description Coordinates are a position in the binary log of a server: a file and an offset in bytes. */
         TopologyCoordinates: {
             /** @description File is the name of the binary log file. */
@@ -6055,6 +6062,11 @@ export interface components {
              *     further statement can arrive there. False also means unknown.
              */
             drained?: boolean;
+            /**
+             * @description Attached are the connections to the writer that sessions still had at that time, at most
+             *     MaxAttached. They cannot move to another server.
+             */
+            attached?: components["schemas"]["TopologyConnection"][];
             /**
              * @description LedgerEpoch is the newest epoch that the sidecar knows. The sidecar never opens the proxy for
              *     writes with an older one.
@@ -6918,6 +6930,7 @@ export type TokenReply = components['schemas']['TokenReply'];
 export type TokenRequest = components['schemas']['TokenRequest'];
 export type TokenStatus = components['schemas']['TokenStatus'];
 export type TopologyChange = components['schemas']['TopologyChange'];
+export type TopologyConnection = components['schemas']['TopologyConnection'];
 export type TopologyCoordinates = components['schemas']['TopologyCoordinates'];
 export type TopologyDocument = components['schemas']['TopologyDocument'];
 export type TopologyEndpoint = components['schemas']['TopologyEndpoint'];
