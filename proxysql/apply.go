@@ -183,11 +183,11 @@ func (a *Admin) drain(ctx context.Context, hg Hostgroups, limit time.Duration) (
 			return err == nil && len(rows) == 1, nil
 		}
 	}
-	rows, _ := a.query(ctx, 2, statement{"read sessions", fmt.Sprintf( // without them, the next route ends the sessions
-		"SELECT user, l_srv_port FROM stats_mysql_processlist WHERE hostgroup = %d AND l_srv_port > 0 LIMIT %d",
+	rows, _ := a.query(ctx, 3, statement{"read sessions", fmt.Sprintf( // without them, the next route ends the sessions
+		"SELECT user, l_srv_host, l_srv_port FROM stats_mysql_processlist WHERE hostgroup = %d AND l_srv_port > 0 LIMIT %d",
 		hg.Writer, topology.MaxAttached)})
 	return false, xslices.Map(rows, func(r []string) topology.Connection {
-		return topology.Connection{User: r[0], Port: ints(r[1:])[0]}
+		return topology.Connection{User: r[0], Host: r[1], Port: ints(r[2:])[0]}
 	})
 }
 

@@ -109,9 +109,9 @@ func TestAPausedProxyIsDrainedOnlyWithoutConnections(t *testing.T) {
 		if p.Drained || len(p.Attached) != 1 {
 			t.Fatalf("during a transaction: drained %v, attached %v", p.Drained, p.Attached)
 		}
-		row, err := s.Row(within(t), fmt.Sprintf("SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST "+
-			"WHERE USER = '%s' AND HOST LIKE '%%:%d'", p.Attached[0].User, p.Attached[0].Port))
-		if row["n"] != "1" {
+		row, err := s.Row(within(t), fmt.Sprintf("SELECT USER, HOST FROM information_schema.PROCESSLIST "+
+			"WHERE HOST LIKE '%%:%d'", p.Attached[0].Port))
+		if !p.Attached[0].Is(row["USER"], row["HOST"]) {
 			t.Errorf("the server does not have the connection %v: %v", p.Attached[0], err)
 		}
 		must(t, tx.Commit())

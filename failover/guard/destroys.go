@@ -124,7 +124,7 @@ func (k *check) clients() string {
 	}
 	limits.Attached = nil
 	for _, p := range k.Snapshot.Proxies {
-		if isPlanned && p.Mode == topology.Paused && k.Resolve(p.Writer) == i.Addr {
+		if isPlanned && p.Epoch >= k.Snapshot.Route.Epoch { // a silent proxy may still show an earlier pause
 			limits.Attached = append(limits.Attached, p.Attached...)
 		}
 	}

@@ -3,7 +3,10 @@ package topology
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"sort"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -297,11 +300,20 @@ func (i *Instance) Fresh() bool { return i != nil && i.Reach == Up && i.State !=
 // opens the new writer.
 const MaxAttached = 500
 
-// Connection identifies a connection of a proxy in the process list of a server. It has no host,
-// because the server may show a name instead of the address.
+// Connection identifies a connection of a proxy in the process list of a server.
 type Connection struct {
 	// User is the account of the connection.
 	User string `json:"user"`
+	// Host is the IP address on the side of the proxy.
+	Host string `json:"host"`
 	// Port is the TCP port on the side of the proxy.
 	Port int `json:"port"`
+}
+
+// Is compares a connection with the columns User and Host of a process list, such as "app" and
+// "10.0.0.7:40312". If the server shows a name instead of the address, the host is not compared.
+func (c Connection) Is(user, from string) bool {
+	host, hasPort := strings.CutSuffix(from, ":"+strconv.Itoa(c.Port))
+	_, err := netip.ParseAddr(host)
+	return user == c.User && hasPort && (host == c.Host || err != nil)
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
@@ -103,8 +101,7 @@ func (a *actor) attachedSessions(ctx context.Context) (ids []uint64) {
 	}
 	list, _ := a.ask(ctx, processList) // otherwise the proxies end them with the next route
 	for _, p := range applicationSessions(list, a.keep()) {
-		port, _ := strconv.Atoi(p.host[strings.LastIndex(p.host, ":")+1:]) // IPv6 has no brackets here
-		if slices.Contains(a.limits.Attached, topology.Connection{User: p.user, Port: port}) {
+		if slices.ContainsFunc(a.limits.Attached, func(c topology.Connection) bool { return c.Is(p.user, p.host) }) {
 			ids = append(ids, p.id)
 		}
 	}

@@ -42,7 +42,8 @@ func TestAPlannedReadOnlyEndsOnlyWhatBlocksItAndCanBeUndone(t *testing.T) {
 	attached, host := sessionOf(t, s, lab.AppUser), ""
 	must(t, attached.QueryRowContext(testContext(t),
 		"SELECT HOST FROM information_schema.PROCESSLIST WHERE ID = CONNECTION_ID()").Scan(&host))
-	step.Limits.Attached = []topology.Connection{{User: lab.AppUser.Name, Port: topology.Addr(host).Port()}}
+	step.Limits.Attached = []topology.Connection{{User: lab.AppUser.Name, Host: topology.Addr(host).Host(),
+		Port: topology.Addr(host).Port()}}
 	do(t, reading, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
 	do(t, writing, "START TRANSACTION")
 	do(t, writing, "INSERT INTO lab.writes VALUES (1, 1)")

@@ -130,7 +130,7 @@ func (a *actor) endUnanswered(ctx context.Context, readOnlyFor time.Duration, sp
 	for _, p := range list {
 		switch {
 		case spared(p):
-		case p.command != "Sleep" && !p.waits && p.since+time.Millisecond >= readOnlyFor:
+		case p.command != "Sleep" && !p.waits && p.sinceAtMost >= readOnlyFor:
 			awaited++
 		default:
 			due = append(due, p)
@@ -261,6 +261,7 @@ type process struct {
 	waits               bool          // it waits, for example for a lock
 	waitsForTable       bool          // its statement has not begun to change a table
 	since               time.Duration // since its last statement ended or this one started, if that was read
+	sinceAtMost         time.Duration // since can be too low, because the server rounds it
 	commits             bool          // it commits, or waits for a commit
 }
 
@@ -286,9 +287,10 @@ func applicationSessions(list sqltext.Result, keep []string) []process {
 		}
 		age, _ := line.Seconds("Time")
 		forAll := strings.Contains(line["State"], "semi-sync ACK")
+		since, sinceAtMost := elapsed(line, age.D())
 		sessions = append(sessions, process{
 			id: uint64(line.Integer("Id")), user: user, host: line["Host"], command: command, age: age.D(),
-			since: elapsed(line, age.D()), database: line["db"],
+			since: since, sinceAtMost: sinceAtMost, database: line["db"],
 			waitsForAck: forAll, commits: forAll || commitState.MatchString(line["State"]),
 			waitsForTable: strings.HasPrefix(line["State"], "Waiting for table"),
 			waits:         strings.HasPrefix(line["State"], "Waiting for"), statement: statementKind(line["Info"]),
@@ -300,16 +302,17 @@ func applicationSessions(list sqltext.Result, keep []string) []process {
 
 // elapsed returns how long a session has been idle, or how long its statement has run. Without the
 // milliseconds of performance_schema, an idle session counts as idle for a long time. The age of a
-// statement is a difference of whole seconds, so it can be one second too high.
-func elapsed(line sqltext.Row, age time.Duration) time.Duration {
+// statement is a difference of whole seconds, so it can be wrong by one second.
+func elapsed(line sqltext.Row, age time.Duration) (least, most time.Duration) {
 	ms, err := strconv.ParseFloat(line["Since"], 64)
 	switch {
 	case err == nil:
-		return time.Duration(ms * float64(time.Millisecond))
+		least = time.Duration(ms * float64(time.Millisecond))
+		return least, least + time.Millisecond
 	case line["Command"] == "Sleep":
-		return time.Hour
+		return time.Hour, time.Hour
 	}
-	return max(0, age-time.Second)
+	return max(0, age-time.Second), age + time.Second
 }
 
 // timeLeft returns the time until the deadline of ctx.

@@ -102,7 +102,7 @@ func reportOfAgent(h peer.Heartbeat) peer.Heartbeat {
 	proxies := maps.Clone(h.Proxies)
 	for cluster, p := range proxies {
 		p.Rows, p.Drift, p.Users = nil, truncateMessages(p.Drift), truncateMessages(p.Users)
-		p.Attached = p.Attached[:min(len(p.Attached), maxAgentAttached)]
+		p.Attached = slices.Clone(p.Attached[:min(len(p.Attached), maxAgentAttached)])
 		if p.Override != nil {
 			// The audit log limits the events of each signature, which is the text in the last
 			// parentheses. So an agent can neither sign as an operator nor displace other events.

@@ -55,3 +55,16 @@ func TestARevertedChangeIsReportedAfterTheNextCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestAttachedConnectionsAreReportedUntilThePauseEnds(t *testing.T) {
+	d := Dependencies{Config: &config.Config{}, States: NewStates(), Reached: &Reached{},
+		Acknowledged: NewAcknowledged(nil)}
+	k := &reconciler{Dependencies: d, cluster: "main", applied: true}
+	k.report(topology.Proxy{Mode: topology.Paused, Attached: []topology.Connection{{User: "app", Port: 4312}}})
+	for _, mode := range []topology.Mode{topology.Paused, topology.Open} {
+		k.report(topology.Proxy{Mode: mode})
+		if got := k.States.Of("main").Attached; (len(got) == 1) != (mode == topology.Paused) {
+			t.Errorf("%s: %v", mode, got)
+		}
+	}
+}

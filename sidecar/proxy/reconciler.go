@@ -469,6 +469,9 @@ func (k *reconciler) report(p topology.Proxy) {
 	} else if k.applied && time.Since(k.revertedAt) < driftShown {
 		p.Drift = k.reverted
 	}
+	if before := k.States.Of(k.cluster); p.Mode == topology.Paused && p.Epoch == before.Epoch && p.Attached == nil {
+		p.Attached = before.Attached // only the pause itself reads them
+	}
 	if p.Version != "" { // only a complete reading has it
 		k.rows, k.newestEpoch = p.Rows, p.NewestEpoch
 	}

@@ -249,8 +249,8 @@ func (s *session) view() view {
 	}
 	if b != nil {
 		v.serverHost, v.serverPort = b.server.host, b.server.port
-		if port := b.localPort.Load(); port > 0 {
-			v.localPort = int(port)
+		if local := b.local.Load(); local != nil {
+			v.localHost, v.localPort = local.IP.String(), local.Port
 		}
 	}
 	if s.info != "" {

@@ -241,7 +241,7 @@ func (s *session) dial(b *backend, set *settings) error {
 	}
 	b.conn = conn
 	if local, ok := conn.LocalAddr().(*net.TCPAddr); ok {
-		b.localPort.Store(int32(local.Port))
+		b.local.Store(local)
 	}
 	s.router.groups.connected(b.server)
 	return nil

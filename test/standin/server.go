@@ -94,10 +94,10 @@ type profile struct {
 // backend is one connection to a server, free or used by a session. A used one
 // belongs to its session alone.
 type backend struct {
-	server    *server
-	profile   profile
-	conn      *wire.Conn   // nil until it is dialled
-	localPort atomic.Int32 // of conn, for the process list
+	server  *server
+	profile profile
+	conn    *wire.Conn                  // nil until it is dialled
+	local   atomic.Pointer[net.TCPAddr] // of conn, for the process list
 
 	schema     string
 	variables  string

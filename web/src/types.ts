@@ -5815,6 +5815,8 @@ export interface components {
         TopologyConnection: {
             /** @description User is the account of the connection. */
             user: string;
+            /** @description Host is the IP address on the side of the proxy. */
+            host: string;
             /** @description Port is the TCP port on the side of the proxy. */
             port: number;
         };
