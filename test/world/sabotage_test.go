@@ -86,7 +86,7 @@ var sabotages = []sabotage{
 		{"sidecar/leader/executor.go", "err := e.raft.Confirm(bounded)",
 			"err := bounded.Err()\nif !SABOTAGED {\nerr = e.raft.Confirm(bounded)\n}"},
 	}},
-	{"promote before the relay log is applied", "invariant 4", 196, []edit{
+	{"promote before the relay log is applied", "invariant 4", 1145, []edit{
 		skip("failover/plan/failover.go", "p.by.gather(&ch)"),
 	}},
 	{"make a divergent old primary a replica", "invariant 5", 1, []edit{
@@ -143,14 +143,14 @@ var sabotages = []sabotage{
 			"if SABOTAGED && v.Reach != Answered && l.Addr != r.Writer {\nreturn Vote{Source: r.Writer}\n}\n",
 			"if v.Reach != Answered || v.State == nil {"),
 	}},
-	{"without a leader, count the lease from the end of the reading", twoWriters + "|invariant 10", 1665, []edit{
+	{"without a leader, count the lease from the end of the reading", twoWriters + "|invariant 10", 2063, []edit{
 		prefix("sidecar/lease/holder.go", "if SABOTAGED {\nasked.At = now\n}\n", "if asked.jumps == l.jumps {"),
 	}},
 	{"without a leader, let the watchdog keep any route", twoWriters, 10, []edit{
 		{"sidecar/proxy/watchdog.go", "Confirm(ctx, route); err != nil {\n",
 			"Confirm(ctx, route); err != nil {\nif SABOTAGED {\nreturn nil\n}\n"},
 	}},
-	{"without a leader, never confirm", "invariant 13", 29, []edit{
+	{"without a leader, never confirm", "invariant 13", 1309, []edit{
 		skip("sidecar/lease/confirm.go", "k.Lease.Confirm(asked, route, route.LeaseTTL.D())"),
 	}},
 	{"without a leader, need every replica", "invariant 13", 1, []edit{
@@ -167,7 +167,7 @@ var sabotages = []sabotage{
 		prefix("failover/assess/silent.go", "case SABOTAGED && s != nil && !s.Fresh():\nleft++\n",
 			"case s == nil || s == c.Primary || !hasLeft(s):"),
 	}},
-	{"with a silent proxy, consider only the newest route", twoWriters, 513, []edit{
+	{"with a silent proxy, consider only the newest route", twoWriters, 1400, []edit{
 		{"internal/ledger/route.go", "if c.Observed { // no proxy", "if SABOTAGED || c.Observed { // no proxy"},
 	}},
 	{"members: start a fleet although a listed node is silent", "invariant 14", 231, []edit{
