@@ -3,7 +3,6 @@ package topology
 import (
 	"cmp"
 	"fmt"
-	"net/netip"
 	"sort"
 	"strconv"
 	"strings"
@@ -314,6 +313,6 @@ type Connection struct {
 // "10.0.0.7:40312". If the server shows a name instead of the address, the host is not compared.
 func (c Connection) Is(user, from string) bool {
 	host, hasPort := strings.CutSuffix(from, ":"+strconv.Itoa(c.Port))
-	_, err := netip.ParseAddr(host)
-	return user == c.User && hasPort && (host == c.Host || err != nil)
+	isAddress := strings.Contains(host, ":") || strings.Trim(host, "0123456789.") == ""
+	return user == c.User && hasPort && (host == c.Host || !isAddress)
 }
