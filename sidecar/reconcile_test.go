@@ -354,3 +354,28 @@ func TestARefusedConnectionIsNoEndOfAProxyThatWasNeverReached(t *testing.T) {
 		})
 	}
 }
+
+// After the loss of all data directories, the proxy has a higher epoch than the new ledger.
+func TestAProxyThatRefusesAnEpochHasNotAppliedIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFollower()
+		f.lease.Inherit(f.ports.Clock().Boot + time.Minute)
+		f.proxy.Now = topology.Proxy{Epoch: 400, NewestEpoch: 400, Writer: fake.A, Mode: topology.Open}
+		after := f.start(t)
+		after(time.Second)
+		if p := f.local.States.Of("main"); p.NewestEpoch != 400 {
+			t.Errorf("before the first route, the leader does not learn the epoch of the proxy: %+v", p)
+		}
+		f.routed(t)
+		after(time.Second)
+		if p := f.local.States.Of("main"); p.Satisfies(f.raft.State().Clusters["main"].Route.Epoch) || p.Error == "" {
+			t.Errorf("the refused route is reported as %+v", p)
+		}
+		f.begin(t, failover.KindFailover)
+		after(time.Second)
+		if p := f.local.States.Of("main"); f.proxy.Routes() != topology.Fenced ||
+			!p.Satisfies(f.raft.State().Clusters["main"].Intent.Epoch) {
+			t.Errorf("in a failover the proxy is %s, and is reported as %+v", f.proxy.Routes(), p)
+		}
+	})
+}

@@ -137,7 +137,7 @@ type Proxy struct {
 	// further statement can arrive there. False also means unknown.
 	Drained bool `json:"drained,omitempty"`
 	// Attached are the connections to the writer that sessions still had at that time, at most
-	// MaxAttached. They cannot move to another server.
+	// MaxAttached. Such a session is in a transaction, or has a state that ProxySQL cannot move.
 	Attached []Connection `json:"attached,omitempty"`
 	// LedgerEpoch is the newest epoch that the sidecar knows. The sidecar never opens the proxy for
 	// writes with an older one.

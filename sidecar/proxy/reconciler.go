@@ -63,7 +63,8 @@ func (p *States) set(cluster string, now topology.Proxy) {
 	p.mu.Unlock()
 	if before.Epoch != now.Epoch || before.LedgerEpoch != now.LedgerEpoch || before.Mode != now.Mode ||
 		before.RoutesNothing() != now.RoutesNothing() || before.Hung != now.Hung || before.Error != now.Error ||
-		before.LastReadEpoch != now.LastReadEpoch || (before.Override == nil) != (now.Override == nil) {
+		before.LastReadEpoch != now.LastReadEpoch || before.NewestEpoch != now.NewestEpoch ||
+		(before.Override == nil) != (now.Override == nil) {
 		p.Changed.Notify()
 	}
 }
@@ -264,7 +265,9 @@ func (k *reconciler) isUnrouted(ctx context.Context, state *ledger.State, want t
 	ctx, cancel := context.WithTimeout(ctx, k.Config.ProxySQL.Timeout.D())
 	defer cancel()
 	p, err := k.Admin.Observe(ctx, topology.Route{Cluster: k.cluster}, k.hostgroups())
-	k.newestEpoch = p.NewestEpoch
+	if k.newestEpoch = p.NewestEpoch; k.newestEpoch > 0 { // a new ledger must continue above it
+		k.setState(k.States.Of(k.cluster))
+	}
 	return p.NewestEpoch == 0 && (err == nil || isRefused(err) || errors.Is(err, proxysql.ErrBusy))
 }
 
@@ -399,9 +402,14 @@ func (k *reconciler) notApplied(ctx context.Context, p topology.Proxy, want topo
 	if endedByLease(ctx) {
 		return 0 // step either fences the writer or tries again with a new lease
 	}
-	// A proxy with a conflict gets no route, but it must not keep a writer that is being replaced.
+	isStale := errors.Is(err, proxysql.ErrStaleEpoch)
+	if isStale {
+		p.Epoch = 0 // the epoch in ProxySQL can be from a lost ledger, so it proves nothing about this route
+	}
+	// A proxy that refuses the route must not keep a writer that is being replaced.
 	isReplaced := want.Mode == topology.Fenced || p.Writer != want.Writer && p.Writer != "" && p.Writer == k.route.Writer
-	if errors.Is(err, proxysql.ErrConflict) && isReplaced && (p.Mode != topology.Fenced || k.verifiedEpoch != want.Epoch) {
+	if (isStale || errors.Is(err, proxysql.ErrConflict)) && isReplaced &&
+		(p.Mode != topology.Fenced || k.verifiedEpoch != want.Epoch) {
 		if fenceErr := errors.Join(k.fenceWriter(ctx, true),
 			k.Acknowledged.wait(ctx, k.cluster, want.Epoch)); fenceErr != nil {
 			err, k.verifiedEpoch = fenceErr, 0

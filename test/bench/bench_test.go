@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -146,10 +147,19 @@ func TestAKillIsMeasured(t *testing.T) {
 	if diff := sum - back.Values[0]; back.Name != "writes back" || diff > 0.1 || diff < -0.1 {
 		t.Errorf("%s took %.1f ms and the phases %.1f ms", back.Name, back.Values[0], sum)
 	}
-	for _, name := range []string{"detect", "fence", "promote", "route"} {
+	// A failover needs no step for the fence if the proxies have already closed, and it can promote
+	// while it waits for them. But a replica that it stops is stopped before the promotion.
+	needed := []string{"detect", "promote", "route"}
+	for _, s := range r.Recoveries[0].Steps {
+		if s.Step.Act == failover.StopReceiving {
+			needed = append(needed, "fence")
+			break
+		}
+	}
+	for _, name := range needed {
 		for _, f := range r.Phases {
 			if f.Name == name && f.Values[0] == 0 {
-				t.Errorf("the record has no time for %s", name)
+				t.Errorf("the record has no time for %s: %+v", name, r.Recoveries[0].Steps)
 			}
 		}
 	}

@@ -6066,7 +6066,7 @@ export interface components {
             drained?: boolean;
             /**
              * @description Attached are the connections to the writer that sessions still had at that time, at most
-             *     MaxAttached. They cannot move to another server.
+             *     MaxAttached. Such a session is in a transaction, or has a state that ProxySQL cannot move.
              */
             attached?: components["schemas"]["TopologyConnection"][];
             /**
