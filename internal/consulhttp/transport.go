@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -30,7 +31,10 @@ const (
 // ErrInvalid is the error for an answer that is too large, or that Consul would not send.
 var ErrInvalid = errors.New("invalid response")
 
-var errTooLarge = fmt.Errorf("%w: it is too large, or has too many values", ErrInvalid)
+var (
+	errTooLarge   = fmt.Errorf("%w: it is too large, or has too many values", ErrInvalid)
+	errIncomplete = fmt.Errorf("%w: an entry is incomplete, so it is not from Consul", ErrInvalid)
+)
 
 // TLS are the settings for HTTPS.
 type TLS struct {
@@ -119,7 +123,7 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &checked, nil
 }
 
-// check returns an error for too many values, and for a list that lacks an object which the
+// check returns an error for too many values, and for an answer that lacks a value which the
 // libraries use without a check.
 func check(path string, body []byte) error {
 	objects, values := 0, 0
@@ -132,24 +136,55 @@ func check(path string, body []byte) error {
 		return errTooLarge
 	}
 	var first json.RawMessage // the libraries ignore what follows
-	var list []json.RawMessage
-	if json.NewDecoder(bytes.NewReader(body)).Decode(&first) != nil || json.Unmarshal(first, &list) != nil {
-		return nil //nolint:nilerr // the library reports it, if it expects a list
+	if json.NewDecoder(bytes.NewReader(body)).Decode(&first) != nil {
+		return nil //nolint:nilerr // the library reports it, if it expects JSON
 	}
-	isHealth := strings.Contains(path, "/v1/health/service/") || strings.Contains(path, "/v1/health/connect/")
+	var list []json.RawMessage
+	if json.Unmarshal(first, &list) != nil || list == nil {
+		return checkObject(path, first)
+	}
 	for _, element := range list {
 		var pair struct{ Value []byte } // templates parse it as JSON
 		if json.Unmarshal(element, &pair) == nil && isTooLarge(pair.Value) {
 			return errTooLarge
 		}
-		var entry struct {
+		if string(element) == "null" {
+			return errIncomplete
+		}
+		if err := checkObject(path, element); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkObject checks an answer that is no list, or one element of a list. It accepts a value of
+// another type, because the library reports that as an error.
+func checkObject(path string, raw []byte) error {
+	isComplete := true
+	switch {
+	case strings.Contains(path, "/v1/health/service/"), strings.Contains(path, "/v1/health/connect/"):
+		var entry *struct {
 			Node, Service *struct{}
 			Checks        []*struct{}
 		}
-		if string(element) == "null" || isHealth && (json.Unmarshal(element, &entry) != nil || entry.Node == nil ||
-			entry.Service == nil || slices.Contains(entry.Checks, nil)) {
-			return fmt.Errorf("%w: an entry is incomplete, so it is not from Consul", ErrInvalid)
+		isComplete = json.Unmarshal(raw, &entry) != nil || entry == nil ||
+			entry.Node != nil && entry.Service != nil && !slices.Contains(entry.Checks, nil)
+	case strings.Contains(path, "/v1/catalog/node/"):
+		var entry *struct { // nil: there is no such node
+			Node     *struct{}
+			Services map[string]*struct{}
 		}
+		isComplete = json.Unmarshal(raw, &entry) != nil || entry == nil ||
+			entry.Node != nil && !slices.Contains(slices.Collect(maps.Values(entry.Services)), nil)
+	case strings.HasSuffix(path, "/v1/agent/self"):
+		var self map[string]map[string]any
+		if json.Unmarshal(raw, &self) == nil {
+			_, isComplete = self["Config"]["NodeName"].(string)
+		}
+	}
+	if !isComplete {
+		return errIncomplete
 	}
 	return nil
 }
