@@ -131,6 +131,13 @@ func TestASwitchoverSkipsTheWaitForIdleSessionsOnlyIfAllProxiesAreDrained(t *tes
 			len(step.Limits.Attached) != 3-drained {
 			t.Errorf("%d drained proxies: %+v", drained, step)
 		}
+		// The ports in the report of an earlier pause may belong to other sessions by now.
+		old := &b.c.Snapshot.Proxies[2]
+		if old.Epoch, old.Agent, old.Silent = 1, true, true; drained < 3 {
+			if step := b.first(); step.Act != failover.SetReadOnly || len(step.Limits.Attached) != 2-drained {
+				t.Errorf("%d drained proxies and an old report: %+v", drained, step)
+			}
+		}
 	}
 }
 

@@ -324,3 +324,19 @@ func TestEventsEndWhenAPrimaryBecomesReadOnly(t *testing.T) {
 		t.Errorf("opened again: %s", now)
 	}
 }
+
+func TestTheAgeOfAStatementHasTwoBounds(t *testing.T) {
+	for _, tt := range []struct {
+		line             sqltext.Row
+		age, least, most time.Duration
+	}{
+		{sqltext.Row{"Command": "Query", "Since": "40"}, 0, 40 * time.Millisecond, 41 * time.Millisecond},
+		{sqltext.Row{"Command": "Query"}, 0, 0, time.Second},
+		{sqltext.Row{"Command": "Query"}, 3 * time.Second, 2 * time.Second, 4 * time.Second},
+		{sqltext.Row{"Command": "Sleep"}, 0, time.Hour, time.Hour},
+	} {
+		if least, most := elapsed(tt.line, tt.age); least != tt.least || most != tt.most {
+			t.Errorf("%v at %s: from %s to %s", tt.line, tt.age, least, most)
+		}
+	}
+}

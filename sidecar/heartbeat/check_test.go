@@ -1,6 +1,7 @@
 package heartbeat
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -39,5 +40,14 @@ func TestAnAgentCannotForgeOrDamageAnOverride(t *testing.T) {
 		if p := report(o); p.Override != nil || p.Error == "" {
 			t.Errorf("%s: %+v", name, p)
 		}
+	}
+}
+
+func TestTheLeaderKeepsFewConnectionsOfAnAgent(t *testing.T) {
+	longest := topology.Connection{User: strings.Repeat("u", 128), Host: strings.Repeat("f", 45), Port: 65535}
+	p := topology.Proxy{Mode: topology.Paused, Attached: slices.Repeat([]topology.Connection{longest}, 100_000)}
+	got := reportOfAgent(peer.Heartbeat{Proxies: map[string]topology.Proxy{"main": p}}).Proxies["main"]
+	if got.Error != "" || len(got.Attached) != maxAgentAttached || cap(got.Attached) > 2*maxAgentAttached {
+		t.Errorf("%d connections, memory for %d, error %q", len(got.Attached), cap(got.Attached), got.Error)
 	}
 }
