@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/proxy"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -378,4 +379,26 @@ func TestAProxyThatRefusesAnEpochHasNotAppliedIt(t *testing.T) {
 			t.Errorf("in a failover the proxy is %s, and is reported as %+v", f.proxy.Routes(), p)
 		}
 	})
+}
+
+func TestAProxyWithAHigherEpochLosesAnotherWriter(t *testing.T) {
+	for _, refusal := range []error{proxysql.ErrStaleEpoch, proxysql.ErrConflict} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFollower()
+			f.lease.Inherit(f.ports.Clock().Boot + time.Minute)
+			other := topology.Proxy{Epoch: 400, NewestEpoch: 400, Writer: fake.B, Mode: topology.Open}
+			f.proxy.Now, f.proxy.Refusal = other, refusal
+			after := f.start(t)
+			f.routed(t)
+			for _, when := range []string{"at first", "after another tool has opened it"} {
+				after(time.Second)
+				if p := f.local.States.Of("main"); f.proxy.Routes() != topology.Fenced || p.Satisfies(100) {
+					t.Errorf("%v, %s: the proxy is %s, and is reported as %+v", refusal, when, f.proxy.Routes(), p)
+				}
+				f.proxy.Mu.Lock()
+				f.proxy.Now = other
+				f.proxy.Mu.Unlock()
+			}
+		})
+	}
 }

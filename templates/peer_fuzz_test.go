@@ -21,7 +21,9 @@ const (
 // FuzzConsulTemplate calls each function for Consul while a server sends arbitrary answers.
 func FuzzConsulTemplate(f *testing.F) {
 	for _, body := range []string{`[null]`, `[null] x`, `[{}]`, `null`, `[{"Node":{},"Service":{},"Checks":[null]}]`,
-		`{}`, `{"Node":{},"Services":{"a":null}}`, `{"Config":{"NodeName":1}}`, `{"Roots":[null]}`} {
+		`{}`, `{"Node":{},"Services":{"a":null}}`, `{"Config":{"NodeName":1}}`, `{"Roots":[null]}`,
+		`[{"Node":{},"Service":{},"Checks":[{"Definition":null,"Definition":{}}]}]`,
+		`{"Config":{"NodeName":"x/v1/health/service/y"},"Node":{},"Service":{},"Services":{"a":null}}`} {
 		f.Add(fakeserver.HTTP(body), 1)
 	}
 	f.Add(fakeserver.HTTP(`[{},`), 1_000_000)

@@ -161,29 +161,44 @@ func check(path string, body []byte) error {
 // checkObject checks an answer that is no list, or one element of a list. It accepts a value of
 // another type, because the library reports that as an error.
 func checkObject(path string, raw []byte) error {
+	_, endpoint, _ := strings.Cut(path, "/v1/") // the rest of the path can contain any name
 	isComplete := true
 	switch {
-	case strings.Contains(path, "/v1/health/service/"), strings.Contains(path, "/v1/health/connect/"):
+	case strings.HasPrefix(endpoint, "health/"):
 		var entry *struct {
 			Node, Service *struct{}
-			Checks        []*struct{}
+			Checks        []*struct{ Definition notNull }
 		}
-		isComplete = json.Unmarshal(raw, &entry) != nil || entry == nil ||
-			entry.Node != nil && entry.Service != nil && !slices.Contains(entry.Checks, nil)
-	case strings.Contains(path, "/v1/catalog/node/"):
+		if err := json.Unmarshal(raw, &entry); err != nil || entry == nil {
+			isComplete = !errors.Is(err, errIncomplete)
+		} else {
+			isComplete = entry.Node != nil && entry.Service != nil && !slices.Contains(entry.Checks, nil)
+		}
+	case strings.HasPrefix(endpoint, "catalog/node/"):
 		var entry *struct { // nil: there is no such node
 			Node     *struct{}
 			Services map[string]*struct{}
 		}
 		isComplete = json.Unmarshal(raw, &entry) != nil || entry == nil ||
 			entry.Node != nil && !slices.Contains(slices.Collect(maps.Values(entry.Services)), nil)
-	case strings.HasSuffix(path, "/v1/agent/self"):
+	case endpoint == "agent/self":
 		var self map[string]map[string]any
 		if json.Unmarshal(raw, &self) == nil {
 			_, isComplete = self["Config"]["NodeName"].(string)
 		}
 	}
 	if !isComplete {
+		return errIncomplete
+	}
+	return nil
+}
+
+// notNull is a value that the library cannot decode from null.
+type notNull struct{}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (*notNull) UnmarshalJSON(raw []byte) error {
+	if string(raw) == "null" {
 		return errIncomplete
 	}
 	return nil

@@ -402,12 +402,16 @@ func (k *reconciler) notApplied(ctx context.Context, p topology.Proxy, want topo
 	if endedByLease(ctx) {
 		return 0 // step either fences the writer or tries again with a new lease
 	}
-	isStale := errors.Is(err, proxysql.ErrStaleEpoch)
+	// A higher epoch in ProxySQL can be from a lost ledger. So it proves nothing about this route.
+	isStale := max(p.Epoch, p.NewestEpoch) > want.Epoch
 	if isStale {
-		p.Epoch = 0 // the epoch in ProxySQL can be from a lost ledger, so it proves nothing about this route
+		if p.Epoch = 0; p.Mode != topology.Fenced {
+			k.verifiedEpoch = 0
+		}
 	}
 	// A proxy that refuses the route must not keep a writer that is being replaced.
-	isReplaced := want.Mode == topology.Fenced || p.Writer != want.Writer && p.Writer != "" && p.Writer == k.route.Writer
+	isReplaced := want.Mode == topology.Fenced ||
+		p.Writer != want.Writer && p.Writer != "" && (isStale || p.Writer == k.route.Writer)
 	if (isStale || errors.Is(err, proxysql.ErrConflict)) && isReplaced &&
 		(p.Mode != topology.Fenced || k.verifiedEpoch != want.Epoch) {
 		if fenceErr := errors.Join(k.fenceWriter(ctx, true),

@@ -1,6 +1,7 @@
 package fake
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -22,6 +23,8 @@ type Proxy struct {
 	Now   topology.Proxy
 	Calls []string
 	Err   error
+	// Refusal is the error for a route with an older epoch; nil: ErrStaleEpoch.
+	Refusal error
 }
 
 func (p *Proxy) Call(name string) error {
@@ -51,7 +54,7 @@ func (p *Proxy) Apply(_ context.Context, r topology.Route, _ proxysql.Hostgroups
 	p.Mu.Lock()
 	defer p.Mu.Unlock()
 	if r.Epoch < p.Now.Epoch {
-		return p.Now, proxysql.ErrStaleEpoch
+		return p.Now, cmp.Or(p.Refusal, proxysql.ErrStaleEpoch)
 	}
 	p.Now = topology.Proxy{Epoch: r.Epoch, Writer: r.Writer, Mode: r.Mode}
 	return p.Now, nil
