@@ -73,8 +73,9 @@ func TestAHungServerIsFenced(t *testing.T) {
 		must(t, err)
 		defer load.Stop()
 		must(t, s.Freeze())
+		// The writers share the connections to the server, so some may wait for a new one.
 		eventually(t, "statements in flight", func() (bool, string) {
-			n := table(t, b.Proxy, "SELECT COUNT(*) FROM stats_mysql_processlist WHERE srv_port <> ''")
+			n := table(t, b.Proxy, "SELECT COUNT(*) FROM stats_mysql_processlist WHERE command IN ('Query', 'Connect')")
 			return n == "8", n + " of 8"
 		})
 		start := time.Now()
