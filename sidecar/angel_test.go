@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -251,6 +252,52 @@ func TestAProxyThatItsAngelRestartsRoutesNothingByItself(t *testing.T) {
 	}
 	f.peer.Set(true)
 	fake.Await(t, "writes under the next lease", func() bool { return d.write() == nil })
+}
+
+// A ledger that was lost has left a higher epoch in the proxy, and a writer that is not the primary.
+func TestAProxyWithTheWriterOfALostLedgerIsFenced(t *testing.T) {
+	l := lab.ForTest(t, lab.Options{})
+	s, err := l.Server(t.Context(), lab.ServerOptions{Name: "db", Writable: true})
+	lab.Must(t, err)
+	lab.Must(t, s.Exec(t.Context(), "CREATE DATABASE lab", "CREATE TABLE lab.t (id INT PRIMARY KEY AUTO_INCREMENT)"))
+	p, err := l.Proxy(t.Context(), lab.ProxyOptions{Name: "proxy",
+		Variables: map[string]string{"mysql-connect_timeout_server_max": "1000"}})
+	lab.Must(t, err)
+	admin := proxysql.New(proxysql.Config{Addr: p.AdminAddr, User: lab.AdminUser.Name,
+		Password: lab.AdminUser.Password, Timeout: 5 * time.Second}, nil, nil)
+	f := newFollower()
+	_, err = admin.Apply(t.Context(), topology.Route{Cluster: "main", Epoch: 400, Writer: topology.MustParseAddr(s.Addr),
+		Mode: topology.Open}, f.cfg.Clusters["main"].Hostgroups)
+	lab.Must(t, err)
+	db := open(p.ClientAddr, lab.AppUser, "lab")
+	defer db.Close()
+	tx, err := db.BeginTx(t.Context(), nil)
+	lab.Must(t, err)
+	_, err = tx.ExecContext(t.Context(), "INSERT INTO t VALUES (NULL)")
+	lab.Must(t, err)
+
+	f.cfg.ProxySQL.Timeout = topology.Duration(5 * time.Second)
+	f.ports.Proxy = admin
+	f.build()
+	f.lease.Inherit(f.ports.Clock().Boot + time.Hour) // so that a missing lease is not what fences it
+	ctx, stop := context.WithCancel(context.Background())
+	ended := make(chan error, 1)
+	go func() { ended <- f.Run(ctx) }()
+	defer func() {
+		stop()
+		lab.Must(t, <-ended)
+	}()
+	f.routed(t)
+	fake.Await(t, "a fence that is explained", func() bool {
+		told := f.local.States.Of("main")
+		return told.Mode == topology.Fenced && strings.Contains(told.Error, "(epoch 400); Remora has fenced writes")
+	})
+	if tx.Commit() == nil {
+		t.Error("the open transaction was committed")
+	}
+	if (daemon{clients: p.ClientAddr}).write() == nil {
+		t.Error("a new write passed")
+	}
 }
 
 // If ProxySQL is frozen when a failover begins, the sidecar kills it and reports the epoch to the
