@@ -254,7 +254,7 @@ func TestAProxyThatItsAngelRestartsRoutesNothingByItself(t *testing.T) {
 	fake.Await(t, "writes under the next lease", func() bool { return d.write() == nil })
 }
 
-// A ledger that was lost has left a higher epoch in the proxy, and a writer that is not the primary.
+// A lost ledger has left a higher epoch in the proxy, and a writer that is not the primary.
 func TestAProxyWithTheWriterOfALostLedgerIsFenced(t *testing.T) {
 	l := lab.ForTest(t, lab.Options{})
 	s, err := l.Server(t.Context(), lab.ServerOptions{Name: "db", Writable: true})
@@ -279,7 +279,7 @@ func TestAProxyWithTheWriterOfALostLedgerIsFenced(t *testing.T) {
 	f.cfg.ProxySQL.Timeout = topology.Duration(5 * time.Second)
 	f.ports.Proxy = admin
 	f.build()
-	f.lease.Inherit(f.ports.Clock().Boot + time.Hour) // so that a missing lease is not what fences it
+	f.lease.Inherit(f.ports.Clock().Boot + time.Hour) // a missing lease would fence it too
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- f.Run(ctx) }()
