@@ -76,7 +76,8 @@ func TestAHungServerIsFenced(t *testing.T) {
 		// The writers share the connections to the server, so some may wait for a new one.
 		eventually(t, "statements in flight", func() (bool, string) {
 			n := table(t, b.Proxy, "SELECT COUNT(*) FROM stats_mysql_processlist WHERE command IN ('Query', 'Connect')")
-			return n == "8", n + " of 8"
+			sent := table(t, b.Proxy, "SELECT COUNT(*) FROM stats_mysql_processlist WHERE srv_port <> ''")
+			return n == "8" && sent != "0", n + " of 8 wait, " + sent + " of them for the server"
 		})
 		start := time.Now()
 		r.Epoch, r.Mode = 2, topology.Fenced

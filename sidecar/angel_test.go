@@ -9,7 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
+	"regexp"
 	"syscall"
 	"testing"
 	"time"
@@ -277,7 +277,10 @@ func TestAProxyWithTheWriterOfALostLedgerIsFenced(t *testing.T) {
 	lab.Must(t, err)
 
 	f.cfg.ProxySQL.Timeout = topology.Duration(5 * time.Second)
-	f.ports.Proxy = admin
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	lab.Must(t, err)
+	defer log.Close()
+	f.ports.Proxy, f.log = admin, slog.New(slog.NewTextHandler(log, nil))
 	f.build()
 	f.lease.Inherit(f.ports.Clock().Boot + time.Hour) // a missing lease would fence it too
 	ctx, stop := context.WithCancel(context.Background())
@@ -289,8 +292,9 @@ func TestAProxyWithTheWriterOfALostLedgerIsFenced(t *testing.T) {
 	}()
 	f.routed(t)
 	fake.Await(t, "a fence that is explained", func() bool {
-		told := f.local.States.Of("main")
-		return told.Mode == topology.Fenced && strings.Contains(told.Error, "(epoch 400); Remora has fenced writes")
+		logged, _ := os.ReadFile(log.Name())
+		return f.local.States.Of("main").Mode == topology.Fenced &&
+			regexp.MustCompile(`"proxy fenced".*epoch 400.* writer=`+s.Addr).Match(logged)
 	})
 	if tx.Commit() == nil {
 		t.Error("the open transaction was committed")

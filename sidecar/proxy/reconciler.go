@@ -412,18 +412,15 @@ func (k *reconciler) notApplied(ctx context.Context, p topology.Proxy, want topo
 	// A proxy that refuses the route must not keep a writer that is being replaced.
 	isReplaced := want.Mode == topology.Fenced ||
 		p.Writer != want.Writer && p.Writer != "" && (isStale || p.Writer == k.route.Writer)
-	isRejected := isStale || errors.Is(err, proxysql.ErrConflict)
-	isFenced := func() bool { return p.Mode == topology.Fenced && k.verifiedEpoch == want.Epoch }
-	if isRejected && isReplaced && !isFenced() {
+	if (isStale || errors.Is(err, proxysql.ErrConflict)) && isReplaced &&
+		(p.Mode != topology.Fenced || k.verifiedEpoch != want.Epoch) {
 		if fenceErr := errors.Join(k.fenceWriter(ctx, true),
 			k.Acknowledged.wait(ctx, k.cluster, want.Epoch)); fenceErr != nil {
 			err, k.verifiedEpoch = fenceErr, 0
 		} else {
+			k.Log.Warn("proxy fenced", "reason", err, "writer", p.Writer, "epoch", want.Epoch)
 			p.Writer, p.Mode, k.verifiedEpoch = "", topology.Fenced, want.Epoch
 		}
-	}
-	if isRejected && isFenced() {
-		err = fmt.Errorf("%w; Remora has fenced writes through this ProxySQL", err)
 	}
 	if want.Mode == topology.Fenced {
 		err = k.cutOff(err)

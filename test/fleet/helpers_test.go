@@ -186,6 +186,17 @@ func remoraOn(t *testing.T, ctx context.Context, f *fleet.Fleet, node int, stdin
 	return output{cmd.ProcessState.ExitCode(), stdout.String(), stderr.String()}
 }
 
+// readyStatus waits until `remora status` exits with 0. After a server or a sidecar has returned,
+// the status reports the failed probes of each sidecar until that has probed again.
+func readyStatus(t *testing.T, ctx context.Context, f *fleet.Fleet, args ...string) (out output) {
+	t.Helper()
+	eventually(t, ctx, "a status without problems", func() (bool, string) {
+		out = remora(t, ctx, f, "", append([]string{"status"}, args...)...)
+		return out.code == 0, out.stdout + out.stderr
+	})
+	return out
+}
+
 // want checks the exit code, and that stdout or stderr has all of the words.
 func (o output) want(t *testing.T, code int, words ...string) {
 	t.Helper()

@@ -306,10 +306,7 @@ func TestAServerIsAdded(t *testing.T) {
 	if w.run(w.addCommand(s)...).want(t, 0, "succeeded"); t.Failed() {
 		t.FailNow()
 	}
-	eventually(t, w.ctx, "the readiness", func() (bool, string) {
-		out := remora(t, w.ctx, w.Fleet, "", "status")
-		return out.code == 0, out.stdout
-	})
+	readyStatus(t, w.ctx, w.Fleet)
 	if s.Flavor() == lab.MariaDB {
 		row, err := s.Row(w.ctx, "SELECT @@gtid_binlog_state AS state")
 		if !strings.Contains(row["state"], fmt.Sprintf("0-%d-", w.DB.Servers[1].ServerID)) {

@@ -62,7 +62,7 @@ func TestTheFleetChangesItsSecretUnderLoad(t *testing.T) {
 			t.Fatal(err)
 		}
 		reconfigure(t, ctx, f, func(node int) string { return methods[i](node) + "\n" })
-		remora(t, ctx, f, "", "status").want(t, 0, "leader node")
+		readyStatus(t, ctx, f).want(t, 0, "leader node")
 	}
 
 	changeTokens(t, ctx, f)

@@ -214,8 +214,7 @@ func operator(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab.Load) {
 	others, err := replicas(ctx, f)
 	must(t, err)
 
-	out := remora(t, ctx, f, "", "status", "--json")
-	out.want(t, 0)
+	out := readyStatus(t, ctx, f, "--json")
 	var s api.Status
 	must(t, json.Unmarshal([]byte(out.stdout), &s))
 	if len(s.Nodes) != len(f.Sidecars) || len(s.Clusters) != 1 || string(s.Clusters[0].Primary) != primary.Addr ||

@@ -38,11 +38,10 @@ func (w *World) separate(roundTrip func(from, to string) time.Duration) {
 // A simulated step is one request and one reading. So this counts the stages and the quorum rounds
 // before the route is committed, in virtual time.
 //
-// The report of a pause also waits for a heartbeat or a statement that is in flight. That depends
-// on random timers, and adds up to one round trip. A new request delays every run, so the fastest
-// run counts.
+// A report or a reading also waits for a heartbeat, a probe or a statement that is in flight. That
+// depends on random timers, and one run in ten takes longer for it. So the median counts.
 func TestTheRoundTripsOfTheLeader(t *testing.T) {
-	const roundTrip, runs = 80 * time.Millisecond, 7
+	const roundTrip, runs = 80 * time.Millisecond, 15
 	for _, tt := range []struct {
 		recovery int
 		from     string
@@ -72,7 +71,8 @@ func TestTheRoundTripsOfTheLeader(t *testing.T) {
 				took = append(took, to.(time.Time).Sub(from.(time.Time)))
 			})
 		}
-		if got := int(slices.Min(took) / roundTrip); got > tt.want {
+		slices.Sort(took)
+		if got := int(took[runs/2] / roundTrip); got > tt.want {
 			t.Errorf("%d round trips after %q, want at most %d; the runs took %v. The last one:\n%s", got, tt.from,
 				tt.want, took, strings.Join(trace, "\n"))
 		}
