@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // MayBeDraining says that a step of the open recovery may have disabled GTID positioning on a
@@ -90,12 +91,20 @@ func (c *Cluster) UnreachableBySidecar() map[string][]topology.Addr {
 	return blind
 }
 
-// SidecarsCutOff names the sidecars that cannot reach an instance which others reach.
+// SidecarsCutOff names the sidecars that cannot reach an instance which others reach. A probe from
+// before the start of the server says nothing about the network.
 func (c *Cluster) SidecarsCutOff(i *Server) []string {
 	if i.Reach != topology.Up && i.Reach != topology.Stuck {
 		return nil
 	}
-	return c.ObserversOfFailure(i)
+	var firstRead time.Time
+	if i.WasRead() {
+		_, firstRead = i.Running()
+	}
+	return slices.DeleteFunc(c.ObserversOfFailure(i), func(node string) bool {
+		v, _ := xslices.Find(i.Views, func(v topology.View) bool { return v.Observer == node })
+		return v.At.Before(firstRead)
+	})
 }
 
 // LeaderSidecar returns the name of the leader; empty if the case does not contain it.

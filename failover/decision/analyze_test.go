@@ -130,6 +130,8 @@ func TestAnalyze(t *testing.T) {
 		{"a file as it should be", three().file(topology.File{Node: "s1", Destination: "/f", Valid: true}), nil},
 		{"a leader that cannot reach what others reach", three().unreachable("a", "s1").leads("s1"), []string{"LeaderCannotSee a", "SidecarAlone a"}},
 		{"a sidecar other than the leader cannot reach the primary", three().unreachable("a", "s2").leads("s1"), []string{"SidecarAlone a"}},
+		{"a probe that failed before the server started", three().unreachable("a", "s1").leads("s1").started("a", 0), nil},
+		{"a probe that failed after that", three().unreachable("a", "s1").started("a", time.Second), []string{"SidecarAlone a"}},
 		{"a leader that reaches all", three().leads("s1"), nil},
 		{"a disk that hangs", three().leads("s1", "its disk has not responded for 3s"), []string{"SidecarDiskHung"}},
 		{"an ignored server has no findings", three().replica("d", writable()).rule("d", policy.ServerRule{Ignore: true}), nil},

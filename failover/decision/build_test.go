@@ -161,6 +161,16 @@ func (b *build) logIns(list ...any) *build {
 	return b
 }
 
+// started says how long ago a server was first read in this run. All probes are a moment old.
+func (b *build) started(name string, ago time.Duration) *build {
+	i := b.inst(name)
+	i.State.ObservedUptime = topology.Duration(ago)
+	for n := range i.Views {
+		i.Views[n].At = i.ReadAt.Add(-100 * time.Millisecond)
+	}
+	return b
+}
+
 func (b *build) policy(change func(*policy.Policy)) *build { change(&b.c.Policy); return b }
 
 func (b *build) rule(name string, r policy.ServerRule) *build {
