@@ -209,6 +209,7 @@ func TestARepeatedCommandThatCannotStartKeepsTheDrain(t *testing.T) {
 		w.must(w.begin(rollingRestart))
 		w.settled(failover.OperationFailed)
 		w.servers[3].crash(false)
+		w.Wait(2 * time.Second) // no check can find a crash that no probe has seen yet
 		w.failure, w.restarts = nil, nil
 		w.must(w.control("repeat"))
 		op := w.settled(failover.OperationFailed)
