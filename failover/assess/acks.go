@@ -183,6 +183,8 @@ type AckQuorum struct {
 	Unread    []topology.Addr // cannot be read
 	Restarted []topology.Addr // may have lost what they had acknowledged
 	Unapplied []topology.Addr // can be read, and do not say what is in their relay log
+	// Unseen are those that are not Known, and may have acknowledged more since their last reading.
+	Unseen []topology.Addr
 	// Strangers describes semi-sync clients of the primary that are no known instance, if they can
 	// change the result.
 	Strangers string
@@ -216,7 +218,9 @@ func (c *Cluster) QuorumFor(promoted, donor *Server) (q AckQuorum) {
 			list = &q.Known
 		}
 		*list = append(*list, i.Addr)
-		q.All++
+		if q.All++; list != &q.Known && i != promoted && !c.hasLastWord(i) {
+			q.Unseen = append(q.Unseen, i.Addr)
+		}
 	}
 	q.Needed = q.All - c.requiredAcknowledgements() + 1
 	q.Strangers = c.describeStrangers(len(q.Known) - q.Needed)
@@ -264,12 +268,14 @@ func (c *Cluster) canBound(i *Server) bool {
 	return c.isSettledAt(i.Addr, c.Primary.ReadAt) && (ref.Writable() || !ref.MayLoseCommits && ref.Lost.Empty())
 }
 
-// hasLastWord says that a server has acknowledged nothing since its last reading: that is current,
-// or the open recovery had taken the server from the old primary.
+// hasLastWord says that no client depends on what a server has acknowledged since its last reading:
+// that is current, or the open recovery had taken the server from the old primary. A restart undoes
+// a stop, so a stop counts only if the server was read after all proxies were fenced.
 func (c *Cluster) hasLastWord(i *Server) bool {
-	in := c.Intent
-	return i.Fresh() || c.HasLeft(i) || in != nil && i.state != nil && i.ReadAt.After(in.At) && !c.IsUnsettled(i) &&
-		i.ChannelTo(c.PrimaryAddr) == nil && slices.Contains(in.Replicas, i.Addr)
+	in, fenced := c.Intent, c.FirstSeen.Fenced
+	return i.Fresh() || c.HasLeft(i) && (!c.CanReturn(i) || !fenced.IsZero() && i.ReadAt.After(fenced)) ||
+		in != nil && i.state != nil && i.ReadAt.After(in.At) && !c.IsUnsettled(i) &&
+			i.ChannelTo(c.PrimaryAddr) == nil && slices.Contains(in.Replicas, i.Addr)
 }
 
 // WhyMayCommit says why the old primary of the open recovery might still report commits to clients;

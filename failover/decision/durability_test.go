@@ -204,6 +204,9 @@ func TestAStopThatARestartCanUndo(t *testing.T) {
 		silent   = func(b *build) { b.proxyOf("s2").Silent = true }
 		forced   = func(b *build) { b.c.Intent.Forced = true }
 		later    = func(b *build) { b.pass(plan.Patience / 2) }
+		dies     = func(b *build) { b.died("d") }
+		moved    = func(b *build) { b.effect(failover.Step{Act: failover.Repoint, Target: at("d"), Source: at("b")}) }
+		read     = func(b *build) { b.c.FirstSeen.Fenced = b.inst("d").ReadAt.Add(-time.Nanosecond) }
 		opened   = func(b *build) {
 			p := b.proxyOf("s2")
 			p.Override, p.Mode, p.Writer = &topology.Override{Mode: topology.Open}, topology.Open, at("b")
@@ -227,6 +230,10 @@ func TestAStopThatARestartCanUndo(t *testing.T) {
 		"d cannot send it":              {changes: changes{ahead, fenced, noDonor}, want: closes},
 		"b has transactions of its own": {changes: changes{ahead, restarts, written}, want: stops},
 		"the failover is forced":        {changes: changes{ahead, fenced, forced}, want: routes},
+		"d dies before the fence":       {changes: changes{dies, fenced}, want: closes},
+		"d dies after the fence":        {changes: changes{fenced, read, dies}, want: routes},
+		"d dies after its move":         {changes: changes{moved, dies, fenced}, want: routes},
+		"d dies, and b has written":     {changes: changes{dies, fenced, written}, want: routes},
 		"an operator routes to b":       {changes: changes{ahead, opened}, want: routes},
 	} {
 		t.Run(name, func(t *testing.T) {

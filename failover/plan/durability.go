@@ -140,9 +140,9 @@ func (p *Planner) secureFence() {
 }
 
 // fenceAgain repairs the durability fence if replicas have returned to the old primary between the
-// promotion and the route. It stops them. If one has received more than the target, it also undoes
-// the promotion: the target has no transaction of its own, so the next plan can treat it as a
-// candidate again. The result says that the route must wait.
+// promotion and the route. It stops them. If one may have received more than the target, it also
+// undoes the promotion: the target has no transaction of its own, so the next plan can treat it as
+// a candidate again. The result says that the route must wait.
 func fenceAgain(p *Planner, ch *promotion.Choice) bool {
 	if p.Policy.Durability != policy.SemiSync || !p.Passed() || p.In.Forced ||
 		slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool { return x.IsOpenedTo(p.target) }) {
@@ -158,9 +158,9 @@ func fenceAgain(p *Planner, ch *promotion.Choice) bool {
 			}
 		}
 	}
-	if ahead := aheadOfTarget(p, ch); ahead != "" {
-		steps = append(steps, failover.Step{Act: failover.SetReadOnly, Target: p.target, Reason: fmt.Sprintf(
-			"%s has received more from %s than %s, so the promotion is repeated", ahead, p.In.From, p.target)})
+	if why := whyTargetMayLack(p, ch); why != "" {
+		steps = append(steps, failover.Step{Act: failover.SetReadOnly, Target: p.target,
+			Reason: why + ", so the promotion is repeated"})
 	}
 	if len(steps) > 0 {
 		p.stages = []failover.Stage{steps}
@@ -168,17 +168,21 @@ func fenceAgain(p *Planner, ch *promotion.Choice) bool {
 	return len(steps) > 0
 }
 
-// aheadOfTarget returns a replica of the old primary that has all transactions of the target and
-// more, so that the target would not be promoted now; empty if there is none.
-func aheadOfTarget(p *Planner, ch *promotion.Choice) topology.Addr {
+// whyTargetMayLack names replicas of the old primary that have or may have more than the target, so
+// that it would not be promoted now. It is empty if there are none, or if the target has
+// transactions of its own.
+func whyTargetMayLack(p *Planner, ch *promotion.Choice) string {
 	x, kept := ch.Find(p.target), ch.Keep(p.target)
 	if x == nil || !p.by.isFree() || kept.Ok() && kept.Donor == nil {
 		return ""
 	}
 	for _, o := range ch.DataSources() {
 		if o.ChannelTo(p.In.From) != nil && o.Counted.Compare(x.Counted) == gtid.Ahead {
-			return o.Addr
+			return fmt.Sprintf("%s has received more from %s than %s", o.Addr, p.In.From, p.target)
 		}
 	}
-	return ""
+	q := p.QuorumFor(x.Server, nil)
+	return phrase.When(x.Errant.Empty() && len(q.Unseen) > q.All-q.Needed,
+		"%s cannot be reached, and may have returned to %s before all proxies were fenced", topology.JoinAddrs(q.Unseen),
+		p.In.From)
 }

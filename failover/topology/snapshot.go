@@ -3,6 +3,7 @@ package topology
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -273,6 +274,11 @@ func (p Proxy) Fault() string {
 // RoutesNothing says that the proxy routes nothing: its process has ended, or the sidecar has
 // disconnected it.
 func (p Proxy) RoutesNothing() bool { return p.ProcessEnded || p.CutoffMethod != "" }
+
+// IsFenced says that no proxy can use a route from before an epoch, with any kind of lease.
+func (s *Snapshot) IsFenced(epoch uint64) bool {
+	return !slices.ContainsFunc(s.Proxies, func(p Proxy) bool { return !p.Satisfies(epoch) || p.MayKeepOlderRoute(epoch) })
+}
 
 // Instance returns the instance with an address; nil if there is none.
 func (s *Snapshot) Instance(a Addr) *Instance {

@@ -81,10 +81,13 @@ func (m *memory) noteSeen(c *failover.Case, now time.Time) {
 	if in := c.Intent; in != nil {
 		if in.Epoch > m.intent {
 			m.intent, m.seen.Intent, m.sources = in.Epoch, now, map[topology.Addr]seenSource{}
-			m.seen.Backlog = map[topology.Addr]uint64{}
+			m.seen.Backlog, m.seen.Fenced = map[topology.Addr]uint64{}, time.Time{}
 		}
 		if in.Epoch == m.intent {
-			c.FirstSeen.Intent = m.seen.Intent
+			if m.seen.Fenced.IsZero() && in.Mode() == topology.Fenced && c.Snapshot.IsFenced(in.Epoch) {
+				m.seen.Fenced = now
+			}
+			c.FirstSeen.Intent, c.FirstSeen.Fenced = m.seen.Intent, m.seen.Fenced
 		}
 	}
 	m.noteSources(c, now)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
@@ -112,6 +113,11 @@ func TestAProxyThatWasLeftBehindCommitsNothing(t *testing.T) {
 // A proxy hangs, so it is not fenced. A lock delays the move of the last replica, which crashes
 // after the promotion. While the sidecars are frozen, it acknowledges a write of the old primary.
 func TestAPromotionIsUndoneIfAReplicaReturnsToTheOldPrimary(t *testing.T) {
+	t.Run("it stays up", func(t *testing.T) { returnToTheOldPrimary(t, false) })
+	t.Run("it crashes again", func(t *testing.T) { returnToTheOldPrimary(t, true) })
+}
+
+func returnToTheOldPrimary(t *testing.T, crashesAgain bool) {
 	options := measured
 	options.Topology.Servers = 4
 	ctx, f, all := start(t, options, lab.LoadOptions{})
@@ -141,14 +147,21 @@ func TestAPromotionIsUndoneIfAReplicaReturnsToTheOldPrimary(t *testing.T) {
 			return err == nil && !closed
 		}), "all replicas are read-only"
 	})
-	must(t, last.Kill())
 	for _, node := range f.Sidecars {
 		must(t, node.Freeze())
 	}
+	must(t, last.Kill())
+	killed := time.Now()
+	eventually(t, ctx, "the shortest restart that the guarantees allow", func() (bool, string) {
+		return time.Since(killed) > policy.Default().Detection.MaxAge.D(), ""
+	})
 	must(t, old.Thaw())
 	must(t, last.Start(ctx))
 	must(t, last.StartReplication(ctx))
 	must(t, old.Exec(ctx, "CREATE DATABASE acknowledged"))
+	if crashesAgain {
+		must(t, last.Kill())
+	}
 	for _, node := range f.Sidecars {
 		must(t, node.Thaw())
 	}

@@ -1,6 +1,8 @@
 package world
 
 import (
+	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,6 +85,65 @@ func TestTheRouteWaitsWhileAStoppedReplicaCanReturn(t *testing.T) {
 		w.nodes[0].proxy.refusesAdmin, w.servers[2].moveTime = false, 0
 		w.mu.Unlock()
 	})
+}
+
+// One proxy cannot be fenced. The stopped replica d crashes, and restarts where no sidecar can read
+// it. It acknowledges writes of the old primary until the proxy is fenced.
+func TestAStoppedReplicaThatReturnsUnseenLosesNothing(t *testing.T) {
+	for _, isMySQL := range []bool{false, true} {
+		for name, lag := range map[string]time.Duration{"before the promotion": 10 * time.Second, "after it": 0} {
+			for _, first := range []string{"a", "d"} {
+				t.Run(fmt.Sprintf("%s, %s is readable first, MySQL %t", name, first, isMySQL), func(t *testing.T) {
+					inWorld(t, Options{Seed: 1, Servers: 4, SemiSync: true, MySQL: isMySQL}, func(w *World) {
+						w.returnUnseen(lag, first)
+					})
+				})
+			}
+		}
+	}
+}
+
+func (w *World) returnUnseen(lag time.Duration, first string) {
+	d := w.serverNamed("d")
+	moveIn := func(takes time.Duration) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		d.moveTime = takes
+	}
+	hide := func(s *server) (show func()) {
+		for _, n := range w.nodes {
+			w.net.cut(n.host, s.host, AllTraffic, 1)
+		}
+		return sync.OnceFunc(func() {
+			for _, n := range w.nodes {
+				w.net.cut(n.host, s.host, AllTraffic, -1)
+			}
+		})
+	}
+	moveIn(time.Hour)
+	for _, s := range w.servers[1:] {
+		s.stall(lag)
+	}
+	allowAdmin := w.nodes[0].refuseAdmin()
+	w.Wait(time.Second)
+	heal := w.strike(Fault{Kind: Partition, Who: []string{"a"}, OtherSide: []string{"b", "c", "d"}}, 0)
+	show := map[string]func(){"a": hide(w.serverNamed("a"))}
+	w.Wait(6 * time.Second)
+	restart := w.strike(Fault{Kind: Crash, Who: []string{"d"}}, 1)
+	show["d"] = hide(d)
+	moveIn(0)
+	w.Wait(2 * time.Second)
+	heal()
+	if restart(); !w.writesReturn(10 * time.Second) {
+		w.fail("d acknowledges nothing: %s", w.sentence())
+	}
+	allowAdmin()
+	w.Wait(10 * time.Second)
+	if show[first](); !w.writesReturn(15 * time.Second) {
+		w.fail("no writes although %s is readable: %s", first, w.sentence())
+	}
+	show["a"]()
+	show["d"]()
 }
 
 // refuseAdmin makes the admin login of a proxy fail, and returns the end of that fault.

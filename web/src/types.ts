@@ -3658,6 +3658,11 @@ export interface components {
              */
             route?: string;
             /**
+             * Format: date-time
+             * @description Fenced is since when all proxies have been fenced for the open intent.
+             */
+            fenced?: string;
+            /**
              * @description Sources says since when each server has had its present source, or none, in every reading during
              *     the open intent.
              */
