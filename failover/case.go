@@ -250,8 +250,6 @@ type FirstSeen struct {
 	Intent time.Time `json:"intent,omitzero"`
 	// Route is when this leader first saw the route at its epoch.
 	Route time.Time `json:"route,omitzero"`
-	// Fenced is since when all proxies have been fenced for the open intent.
-	Fenced time.Time `json:"fenced,omitzero"`
 	// Sources says since when each server has had its present source, or none, in every reading during
 	// the open intent.
 	Sources map[topology.Addr]time.Time `json:"sources,omitempty"`

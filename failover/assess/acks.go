@@ -272,8 +272,8 @@ func (c *Cluster) canBound(i *Server) bool {
 // that is current, or the open recovery had taken the server from the old primary. A restart undoes
 // a stop, so a stop counts only if the server was read after all proxies were fenced.
 func (c *Cluster) hasLastWord(i *Server) bool {
-	in, fenced := c.Intent, c.FirstSeen.Fenced
-	return i.Fresh() || c.HasLeft(i) && (!c.CanReturn(i) || !fenced.IsZero() && i.ReadAt.After(fenced)) ||
+	in := c.Intent
+	return i.Fresh() || c.HasLeft(i) && (!c.CanReturn(i) || c.Snapshot.WasFencedBefore(i.ReadAt, in.Epoch)) ||
 		in != nil && i.state != nil && i.ReadAt.After(in.At) && !c.IsUnsettled(i) &&
 			i.ChannelTo(c.PrimaryAddr) == nil && slices.Contains(in.Replicas, i.Addr)
 }

@@ -153,8 +153,7 @@ func TestAFailureDuringARecovery(t *testing.T) {
 		}, []string{"wait for d:3306 to catch up"}},
 		{"the same dies when it was stopped, and read after the fence", func(t *testing.T) *build {
 			b := primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a").begin()
-			b.c.FirstSeen.Fenced = b.c.Snapshot.TakenAt
-			return b.until(t, failover.CloseProxies).died("d")
+			return b.fencedAt(b.c.Snapshot.TakenAt).until(t, failover.CloseProxies).died("d")
 		}, []string{"repoint c:3306 to b:3306", "promote b:3306", "route writes to b:3306", "finish"}},
 		{"the candidate of a switchover dies", func(t *testing.T) *build {
 			return primary("a").replica("b").replica("c").ask(failover.Request{ID: "s", Kind: failover.KindSwitchover,

@@ -44,6 +44,14 @@ func (b *build) acknowledge() *build {
 	return b
 }
 
+// fencedAt sets since when the proxies are fenced, if they have applied the epoch of the intent.
+func (b *build) fencedAt(t time.Time) *build {
+	for n := range b.c.Snapshot.Proxies {
+		b.c.Snapshot.Proxies[n].FencedAt = t
+	}
+	return b
+}
+
 // stop has the effect of StopReceiving on replicas.
 func (b *build) stop(names ...string) *build {
 	for _, name := range names {
@@ -206,8 +214,14 @@ func TestAStopThatARestartCanUndo(t *testing.T) {
 		later    = func(b *build) { b.pass(plan.Patience / 2) }
 		dies     = func(b *build) { b.died("d") }
 		moved    = func(b *build) { b.effect(failover.Step{Act: failover.Repoint, Target: at("d"), Source: at("b")}) }
-		read     = func(b *build) { b.c.FirstSeen.Fenced = b.inst("d").ReadAt.Add(-time.Nanosecond) }
-		opened   = func(b *build) {
+		read     = func(b *build) { b.fencedAt(b.inst("d").ReadAt.Add(-time.Nanosecond)) }
+		tolerant = func(b *build) {
+			b.c.Policy.Errant = policy.ErrantTolerate
+			for _, name := range []string{"b", "c", "d"} {
+				b.inst(name).State.Executed = gtid.MustParse("0-1-100,1-2-1")
+			}
+		}
+		opened = func(b *build) {
 			p := b.proxyOf("s2")
 			p.Override, p.Mode, p.Writer = &topology.Override{Mode: topology.Open}, topology.Open, at("b")
 		}
@@ -234,6 +248,9 @@ func TestAStopThatARestartCanUndo(t *testing.T) {
 		"d dies after the fence":        {changes: changes{fenced, read, dies}, want: routes},
 		"d dies after its move":         {changes: changes{moved, dies, fenced}, want: routes},
 		"d dies, and b has written":     {changes: changes{dies, fenced, written}, want: routes},
+		"d has more, and dies":          {changes: changes{ahead, fenced, read, dies}, want: closes},
+		"d dies, and errants are fine":  {changes: changes{tolerant, dies, fenced}, want: closes},
+		"d dies beside an open proxy":   {changes: changes{read, dies}, want: closes},
 		"an operator routes to b":       {changes: changes{ahead, opened}, want: routes},
 	} {
 		t.Run(name, func(t *testing.T) {

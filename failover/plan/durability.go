@@ -176,13 +176,14 @@ func whyTargetMayLack(p *Planner, ch *promotion.Choice) string {
 	if x == nil || !p.by.isFree() || kept.Ok() && kept.Donor == nil {
 		return ""
 	}
-	for _, o := range ch.DataSources() {
+	unread := xslices.Filter(ch.All, func(o *promotion.Candidate) bool { return o.WasRead() && !o.Fresh() })
+	for _, o := range slices.Concat(ch.DataSources(), unread) {
 		if o.ChannelTo(p.In.From) != nil && o.Counted.Compare(x.Counted) == gtid.Ahead {
 			return fmt.Sprintf("%s has received more from %s than %s", o.Addr, p.In.From, p.target)
 		}
 	}
 	q := p.QuorumFor(x.Server, nil)
-	return phrase.When(x.Errant.Empty() && len(q.Unseen) > q.All-q.Needed,
+	return phrase.When(!x.Refused("errant") && len(q.Unseen) > q.All-q.Needed,
 		"%s cannot be reached, and may have returned to %s before all proxies were fenced", topology.JoinAddrs(q.Unseen),
 		p.In.From)
 }

@@ -134,6 +134,8 @@ type Proxy struct {
 	WritesHeldAt time.Time `json:"writes_held_at,omitzero"`
 	// WritesOpenedAt is when the proxy started to send writes again.
 	WritesOpenedAt time.Time `json:"writes_opened_at,omitzero"`
+	// FencedAt is the time of the first report at its epoch since which no write can pass the proxy.
+	FencedAt time.Time `json:"fenced_at,omitzero"`
 	// Drained says that no session had a connection to the writer when the proxy had paused it. So no
 	// further statement can arrive there. False also means unknown.
 	Drained bool `json:"drained,omitempty"`
@@ -275,9 +277,12 @@ func (p Proxy) Fault() string {
 // disconnected it.
 func (p Proxy) RoutesNothing() bool { return p.ProcessEnded || p.CutoffMethod != "" }
 
-// IsFenced says that no proxy can use a route from before an epoch, with any kind of lease.
-func (s *Snapshot) IsFenced(epoch uint64) bool {
-	return !slices.ContainsFunc(s.Proxies, func(p Proxy) bool { return !p.Satisfies(epoch) || p.MayKeepOlderRoute(epoch) })
+// WasFencedBefore says that no proxy has been able to send a write since a time, by a route from
+// before an epoch.
+func (s *Snapshot) WasFencedBefore(t time.Time, epoch uint64) bool {
+	return !slices.ContainsFunc(s.Proxies, func(p Proxy) bool {
+		return !p.Satisfies(epoch) || p.MayKeepOlderRoute(epoch) || p.FencedAt.IsZero() || !p.FencedAt.Before(t)
+	})
 }
 
 // Instance returns the instance with an address; nil if there is none.

@@ -79,6 +79,21 @@ type report struct {
 type writeChange struct {
 	stopped, started time.Time
 	writer           topology.Addr // since started
+	fenced           time.Time     // see [topology.Proxy.FencedAt]
+}
+
+// fencedSince returns [topology.Proxy.FencedAt] after a report. A proxy may have been open between
+// two epochs without a report of that.
+func (t writeChange) fencedSince(old, p topology.Proxy, now time.Time) time.Time {
+	isFenced := p.Mode == topology.Fenced || p.Mode == topology.Paused && p.Drained || p.RoutesNothing()
+	isUnchanged := !t.fenced.IsZero() && max(p.Epoch, p.LastReadEpoch) == max(old.Epoch, old.LastReadEpoch)
+	switch {
+	case isUnchanged && (isFenced || p.Mode == ""):
+		return t.fenced
+	case isFenced:
+		return now
+	}
+	return time.Time{}
 }
 
 // recordWriteChanges records which proxies stop or start to send writes. It must run before
@@ -87,15 +102,18 @@ func (r *report) recordWriteChanges(proxies map[string]topology.Proxy, now time.
 	for cluster, p := range proxies {
 		old, known := r.Proxies[cluster]
 		t := r.writeChanges[cluster]
+		t.fenced = t.fencedSince(old, p, now)
 		switch {
 		case !known || old.Mode == p.Mode && old.Writer == p.Writer:
-			continue
 		case p.Mode == topology.Open && old.Mode == "" && t.writer == p.Writer && t.started.After(t.stopped):
-			continue // only its admin interface was slow
+			// only its admin interface was slow
 		case p.Mode == topology.Open:
 			t.started, t.writer = now, p.Writer
 		case old.Mode == topology.Open && p.Mode != "":
 			t.stopped = now
+		}
+		if t == r.writeChanges[cluster] {
+			continue
 		}
 		if r.writeChanges == nil {
 			r.writeChanges = map[string]writeChange{}
@@ -226,7 +244,8 @@ func (e *Evidence) Proxies(cluster string, state *ledger.State, now time.Duratio
 				isStuck = p.CannotBeFenced()
 			}
 			p.StoredEpoch = r.Acked[cluster]
-			p.Seen, p.WritesHeldAt, p.WritesOpenedAt = r.heard, r.writeChanges[cluster].stopped, r.writeChanges[cluster].started
+			t := r.writeChanges[cluster]
+			p.Seen, p.WritesHeldAt, p.WritesOpenedAt, p.FencedAt = r.heard, t.stopped, t.started, t.fenced
 		}
 		e.mu.Unlock()
 		// After the end of the lease, the sidecar fences its proxy. It does not if it cannot reach it,

@@ -81,13 +81,10 @@ func (m *memory) noteSeen(c *failover.Case, now time.Time) {
 	if in := c.Intent; in != nil {
 		if in.Epoch > m.intent {
 			m.intent, m.seen.Intent, m.sources = in.Epoch, now, map[topology.Addr]seenSource{}
-			m.seen.Backlog, m.seen.Fenced = map[topology.Addr]uint64{}, time.Time{}
+			m.seen.Backlog = map[topology.Addr]uint64{}
 		}
 		if in.Epoch == m.intent {
-			if m.seen.Fenced.IsZero() && in.Mode() == topology.Fenced && c.Snapshot.IsFenced(in.Epoch) {
-				m.seen.Fenced = now
-			}
-			c.FirstSeen.Intent, c.FirstSeen.Fenced = m.seen.Intent, m.seen.Fenced
+			c.FirstSeen.Intent = m.seen.Intent
 		}
 	}
 	m.noteSources(c, now)

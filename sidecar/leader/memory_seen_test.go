@@ -54,25 +54,3 @@ func TestAPromotionIsRepeatedUntilThisLeaderHasDoneIt(t *testing.T) {
 		t.Error("the promotion is repeated")
 	}
 }
-
-func TestALeaderRemembersSinceWhenAllProxiesAreFenced(t *testing.T) {
-	var m memory
-	at := func(seconds int) time.Time { return time.Unix(int64(seconds), 0) }
-	for n, step := range []struct {
-		intent uint64
-		proxy  topology.Proxy
-		want   time.Time
-	}{
-		{6, topology.Proxy{Epoch: 5}, time.Time{}},
-		{6, topology.Proxy{Epoch: 5, LeaseExpired: true, CanConfirm: true}, time.Time{}},
-		{6, topology.Proxy{Epoch: 6, CanConfirm: true}, at(2)},
-		{6, topology.Proxy{Epoch: 6}, at(2)},
-		{9, topology.Proxy{Epoch: 6}, time.Time{}},
-	} {
-		c := failover.Case{Intent: &failover.Intent{Epoch: step.intent}}
-		c.Snapshot.Proxies = []topology.Proxy{{Epoch: step.intent}, step.proxy}
-		if m.noteSeen(&c, at(n)); !c.FirstSeen.Fenced.Equal(step.want) {
-			t.Errorf("case %d is fenced since %v, want %v", n, c.FirstSeen.Fenced, step.want)
-		}
-	}
-}

@@ -103,6 +103,22 @@ func TestAStoppedReplicaThatReturnsUnseenLosesNothing(t *testing.T) {
 	}
 }
 
+// The new primary still applies its relay log when d crashes. All proxies are fenced by then.
+func TestAFailoverDoesNotWaitForAReplicaThatWasReadAfterTheFence(t *testing.T) {
+	inWorld(t, Options{Seed: 1, Servers: 4, SemiSync: true}, func(w *World) {
+		for _, s := range w.servers[1:] {
+			s.stall(15 * time.Second)
+		}
+		w.Wait(time.Second)
+		defer w.strike(Fault{Kind: Crash, Who: []string{"a"}}, 0)()
+		w.Wait(3 * time.Second)
+		defer w.strike(Fault{Kind: Crash, Who: []string{"d"}}, 1)()
+		if !w.writesReturn(30 * time.Second) {
+			w.fail("no writes: %s", w.sentence())
+		}
+	})
+}
+
 func (w *World) returnUnseen(lag time.Duration, first string) {
 	d := w.serverNamed("d")
 	moveIn := func(takes time.Duration) {

@@ -3658,11 +3658,6 @@ export interface components {
              */
             route?: string;
             /**
-             * Format: date-time
-             * @description Fenced is since when all proxies have been fenced for the open intent.
-             */
-            fenced?: string;
-            /**
              * @description Sources says since when each server has had its present source, or none, in every reading during
              *     the open intent.
              */
@@ -6064,6 +6059,11 @@ export interface components {
              * @description WritesOpenedAt is when the proxy started to send writes again.
              */
             writes_opened_at?: string;
+            /**
+             * Format: date-time
+             * @description FencedAt is the time of the first report at its epoch since which no write can pass the proxy.
+             */
+            fenced_at?: string;
             /**
              * @description Drained says that no session had a connection to the writer when the proxy had paused it. So no
              *     further statement can arrive there. False also means unknown.
