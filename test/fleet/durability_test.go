@@ -55,7 +55,11 @@ func TestASidecarThatIsNotHeardDoesNotHoldUpAFailover(t *testing.T) {
 				}
 			}
 			t.Logf("%s; %s", r, why)
-			if left := strings.Contains(why, node.Name+" has not confirmed that it stopped sending writes"); left != c.left {
+			left := strings.Contains(why, node.Name+" has not confirmed that it stopped sending writes")
+			if c.left && !left && r.WritableAfter > 2*time.Second {
+				lab.TooSlow(t, "the failover took %s, so the lease has ended first", r.WritableAfter)
+			}
+			if left != c.left {
 				t.Errorf("it was left behind: %t, want %t: %s", left, c.left, why)
 			}
 			_, err = f.ReturnServer(ctx, r.From)

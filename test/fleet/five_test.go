@@ -87,6 +87,9 @@ func TestFiveServers(t *testing.T) {
 		}
 	})
 
+	if t.Failed() {
+		return
+	}
 	t.Run("the old primary is kept out with what it alone has", func(t *testing.T) {
 		// A load begins when each of its clients has written.
 		load, err := f.Lab.Load(ctx, lab.LoadOptions{Addrs: f.ClientAddrs(), Writers: 3, Pace: 10 * time.Millisecond})

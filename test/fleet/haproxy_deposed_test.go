@@ -22,9 +22,10 @@ func TestADeposedLeaderCannotOverwrite(t *testing.T) {
 	load, err := f.Lab.Load(ctx, lab.LoadOptions{Addrs: f.HAProxyAddrs(), Writers: 3, Pace: 20 * time.Millisecond})
 	must(t, err)
 	watch := watchKV(t, f)
-	t.Run("between two writes", func(t *testing.T) { deposed(t, ctx, f, watch, false) })
-	t.Run("with a write under way", func(t *testing.T) { deposed(t, ctx, f, watch, true) })
-	nothingLost(t, ctx, f, load)
+	if t.Run("between two writes", func(t *testing.T) { deposed(t, ctx, f, watch, false) }) &&
+		t.Run("with a write under way", func(t *testing.T) { deposed(t, ctx, f, watch, true) }) {
+		nothingLost(t, ctx, f, load)
+	}
 }
 
 // deposed plays it once; with underway Consul is frozen before the leader, and thawed after it, so

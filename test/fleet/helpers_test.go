@@ -179,6 +179,7 @@ func remoraOn(t *testing.T, ctx context.Context, f *fleet.Fleet, node int, stdin
 	cmd.Env = slices.Concat(os.Environ(), f.Env(node), []string{"REMORA_CONFIG=" + f.Sidecars[node].ConfigFile()})
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &stdout, &stderr
 	err := f.Lab.Run(f.Nodes[node], cmd)
+	must(t, ctx.Err())
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		t.Fatalf("remora %v: %v", args, err)

@@ -360,6 +360,10 @@ func TestPublicIncidentsWithMembersAndTheRecoveryOfAFleet(t *testing.T) {
 	must(t, f.Sidecars[2].Stop(ctx))
 	copied := filepath.Join(t.TempDir(), "data")
 	must(t, errors.Join(os.CopyFS(copied, os.DirFS(f.DataDir(2))), f.Sidecars[2].Start(ctx), f.AwaitVote(ctx, 2)))
+	eventually(t, ctx, "node3 to hear from the leader", func() (bool, string) {
+		s, err := f.Client(2).Status(ctx)
+		return err == nil && s.Leader != "", fmt.Sprint(err)
+	})
 	text, err := os.ReadFile(f.Sidecars[2].ConfigFile())
 	must(t, err)
 	changes := []string{f.DataDir(2), copied, f.Proxies[2].AdminAddr, "127.0.0.1:1", f.LeaseFile(2), copied + "/lease"}

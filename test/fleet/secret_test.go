@@ -55,12 +55,10 @@ func TestTheFleetChangesItsSecretUnderLoad(t *testing.T) {
 			return fmt.Sprintf("%s\naccept_old: {%s, until: %s}\n", methods[i](node), methods[i-1](node), until)
 		})
 		// Nodes that still use the old method are reported until none is left.
-		if err := lab.Eventually(ctx, "the end of the change", 100*time.Millisecond, func() (bool, string) {
+		must(t, lab.Eventually(ctx, "the end of the change", 100*time.Millisecond, func() (bool, string) {
 			out := remora(t, ctx, f, "", "status", "-v").stdout
 			return strings.Count(out, "no node currently uses such connections") == len(f.Sidecars), out
-		}); err != nil {
-			t.Fatal(err)
-		}
+		}))
 		reconfigure(t, ctx, f, func(node int) string { return methods[i](node) + "\n" })
 		readyStatus(t, ctx, f).want(t, 0, "leader node")
 	}
@@ -113,11 +111,9 @@ func reconfigure(t *testing.T, ctx context.Context, f *fleet.Fleet, method func(
 		if err := syscall.Kill(p.PID(), syscall.SIGHUP); err != nil {
 			t.Fatal(err)
 		}
-		if err := lab.Eventually(ctx, p.Name+" reads its configuration", 20*time.Millisecond, func() (bool, string) {
+		must(t, lab.Eventually(ctx, p.Name+" reads its configuration", 20*time.Millisecond, func() (bool, string) {
 			return countInLog(t, p, done) > before, p.LogTail(3)
-		}); err != nil {
-			t.Fatal(err)
-		}
+		}))
 	}
 }
 

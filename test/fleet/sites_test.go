@@ -18,6 +18,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -551,6 +552,9 @@ func TestAMigrationIntoAStandby(t *testing.T) {
 	began := time.Now()
 	s.run(f, "doctor")
 	s.run(f, "site", "switch", fleet.Cluster, "--hold", "--switch-timeout", "1s").want(t, 8, "until you make "+addr)
+	s.await(f, "the end of the hold in all proxies", func(c *api.ClusterStatus) bool {
+		return !slices.ContainsFunc(c.Proxies, func(p topology.Proxy) bool { return p.Epoch < c.Epoch })
+	})
 	s.run(f, "site", "switch", fleet.Cluster, "--hold", "--switch-timeout", "8s", "--no-wait").want(t, 0)
 	eventually(t, ctx, "the hold", func() (bool, string) {
 		out := remora(t, ctx, f, "", "operation", "show")

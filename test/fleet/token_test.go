@@ -47,12 +47,10 @@ func TestTokensCountOnEveryNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	var r failover.Recovery
-	if err := lab.Eventually(ctx, "the switchover's end", 50*time.Millisecond, func() (done bool, state string) {
+	must(t, lab.Eventually(ctx, "the switchover's end", 50*time.Millisecond, func() (done bool, state string) {
 		r, err = c.Recovery(ctx, "s")
 		return err == nil && r.Outcome != failover.InProgress, string(r.Outcome)
-	}); err != nil {
-		t.Fatal(err)
-	}
+	}))
 	if r.Outcome != failover.Succeeded || r.Intent.By != "ana (token oncall)" ||
 		!strings.Contains(r.Intent.Reason, "ana (token oncall)") {
 		t.Errorf("it was asked for by %q and is %s: %s%s", r.Intent.By, r.Outcome, r.Intent.Reason, r.Error)

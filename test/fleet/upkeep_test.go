@@ -31,7 +31,9 @@ func TestAFleetThroughItsTroubles(t *testing.T) {
 		{"a leader killed in the middle of a failover", leaderDiesAtWork},
 		{"an operator at the command line", operator},
 	} {
-		t.Run(trouble.name, func(t *testing.T) { trouble.play(t, ctx, f, load) })
+		if !t.Run(trouble.name, func(t *testing.T) { trouble.play(t, ctx, f, load) }) {
+			return
+		}
 	}
 	nothingLost(t, ctx, f, load)
 }
@@ -160,8 +162,8 @@ func follower(t *testing.T, ctx context.Context, f *fleet.Fleet) int {
 	return 0
 }
 
-// leaderDiesAtWork: a frozen sidecar makes the failover wait for a lease, so it is still running
-// when the leader is killed.
+// leaderDiesAtWork kills the leader during a failover beside a frozen sidecar. The test has only
+// about 50 ms for that.
 func leaderDiesAtWork(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) {
 	list, err := f.Recoveries(ctx)
 	must(t, err)
@@ -191,7 +193,7 @@ func leaderDiesAtWork(t *testing.T, ctx context.Context, f *fleet.Fleet, load *l
 			return err
 		}
 		if strings.Contains(since(), `step="route writes`) {
-			return fmt.Errorf("the failover was done before its leader was killed:\n%s", since())
+			return fmt.Errorf("the failover was done before its leader was killed: %w\n%s", context.DeadlineExceeded, since())
 		}
 		return nil
 	}, func() error { return leader.Start(ctx) })

@@ -103,7 +103,9 @@ func TestTheNewPrimaryDiesWithTheLeader(t *testing.T) {
 	second := w.DB.ByAddr(strings.TrimPrefix(promoted, "promote "))
 	must(t, second.Kill())
 	must(t, killed.Start(ctx))
-	_, err = load.AwaitWrites(ctx, time.Now())
+	soon, cancel := context.WithTimeout(ctx, time.Minute) // anti_flap applies if the kill came after the recovery
+	defer cancel()
+	_, err = load.AwaitWrites(soon, time.Now())
 	must(t, err)
 	must(t, w.Converged(ctx))
 	third, err := w.Primary(ctx)
@@ -220,7 +222,7 @@ func (w *walker) interrupt(t *testing.T, ctx context.Context, kind, order string
 		w.giveUpUnsent(t, ctx, o.from)
 	}
 	if err := w.Converged(ctx); err != nil {
-		t.Fatalf("%s, interrupted %s, with the steps %q: %v", kind, order, w.steps(), err)
+		must(t, fmt.Errorf("%s, interrupted %s, with the steps %q: %w", kind, order, w.steps(), err))
 	}
 	w.judge(t, ctx, o, took)
 	w.clients(t, ctx, o, began, patient)

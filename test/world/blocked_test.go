@@ -2,14 +2,13 @@ package world
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
 // A session that nobody may end holds a lock on the first candidate: another replica is promoted.
 func TestALockedServerIsPassedOver(t *testing.T) {
 	for _, semi := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		inBubble(t, func(t *testing.T) {
 			w := New(Options{Seed: 1, SemiSync: semi})
 			defer w.Close()
 			if err := w.Start(); err != nil {

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -53,7 +52,7 @@ func TestTheRoundTripsOfTheLeader(t *testing.T) {
 		var took []time.Duration
 		var trace []string
 		for range runs {
-			synctest.Test(t, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
 				var at sync.Map
 				w := distant(t, Options{Seed: 1, Servers: 3, SemiSync: true,
 					AfterStep: func(_ int, _, what string) { at.Store(what, time.Now()) }},
@@ -80,7 +79,7 @@ func TestTheRoundTripsOfTheLeader(t *testing.T) {
 }
 
 func TestTheLeadershipMovesOnceToACloserVoter(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := distant(t, Options{Seed: 1, Servers: 3}, func(_, _ string) time.Duration { return 0 })
 		defer w.Close()
 		first := w.leading()

@@ -3,7 +3,6 @@ package world
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -45,7 +44,7 @@ func TestAStoppedReplicaThatRestartsLosesNothing(t *testing.T) {
 		for _, slow := range []bool{false, true} {
 			for step, crashed := 1, true; crashed && step < 30; step++ {
 				t.Run(fmt.Sprintf("%d servers, slow %t, step %d", servers, slow, step), func(t *testing.T) {
-					synctest.Test(t, func(t *testing.T) { crashed = restartLastReplica(t, servers, step, slow) })
+					inBubble(t, func(t *testing.T) { crashed = restartLastReplica(t, servers, step, slow) })
 				})
 			}
 		}

@@ -4,14 +4,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
 // Both replicas receive a transaction, their acknowledgements get lost, and they reconnect:
 // nothing is acknowledged until Remora has another transaction written.
 func TestACommitWhoseAcknowledgementsWereLostIsFoundAndFreed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := New(Options{Seed: 1, SemiSync: true})
 		defer w.Close()
 		if err := w.Start(); err != nil {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/remora-ha/remora/api"
@@ -29,7 +28,7 @@ type workshop struct {
 
 func inWorkshop(t *testing.T, o Options, afterStep func(w *workshop, n int, node, what string), do func(w *workshop)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := &workshop{t: t}
 		if o.Restart = w.restart; afterStep != nil {
 			o.AfterStep = func(n int, node, what string) { afterStep(w, n, node, what) }
@@ -166,10 +165,10 @@ func TestARollingRestartSurvivesAFaultInEachState(t *testing.T) {
 		},
 	} {
 		var struck []string
-		for step := 1; len(struck) == step-1 && !t.Failed(); step++ {
-			inWorkshop(t, Options{Seed: uint64(step), Servers: 3, SemiSync: true}, func(w *workshop, n int, node, what string) {
-				if n == step {
-					struck = append(struck, what)
+		strike := func(seed int, isDue func(n int, what string) bool) (hasStruck bool) {
+			inWorkshop(t, Options{Seed: uint64(seed), Servers: 3, SemiSync: true}, func(w *workshop, n int, node, what string) {
+				if isDue(n, what) && !hasStruck {
+					struck, hasStruck = append(struck, what), true
 					w.event("the %s is killed after %q", name, what)
 					fault(w, node)
 				}
@@ -178,10 +177,16 @@ func TestARollingRestartSurvivesAFaultInEachState(t *testing.T) {
 				w.complete()
 				w.Wait(11 * time.Second)
 			})
+			return hasStruck
 		}
+		for step := 1; !t.Failed() && strike(step, func(n int, _ string) bool { return n == step }); {
+			step++
+		}
+		// The number of steps differs between runs, so the loop can miss a phase.
 		for _, phase := range []string{"draining", "command", "starting", "attaching", "catching_up", "switching",
 			"commit the route"} {
-			if !strings.Contains(strings.Join(struck, "\n"), phase) {
+			if !strings.Contains(strings.Join(struck, "\n"), phase) &&
+				!strike(1, func(_ int, what string) bool { return strings.Contains(what, phase) }) {
 				t.Errorf("the %s was never killed in the phase %s: %q", name, phase, struck)
 			}
 		}

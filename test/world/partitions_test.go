@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -13,7 +12,7 @@ var durable = Options{Seed: 1, Servers: 3, SemiSync: true}
 // inWorld runs a test in a started world, and then checks all invariants.
 func inWorld(t *testing.T, o Options, test func(w *World)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		w := New(o)
 		defer w.Close()
 		if err := w.Start(); err != nil {

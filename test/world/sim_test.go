@@ -23,17 +23,26 @@ const (
 	envKeep   = "SIM_KEEP"   // numbers of the faults to be kept, as a shrunk schedule prints them
 )
 
+// inBubble runs a world in virtual time. Raft sometimes leaves a request unanswered when it is shut
+// down, and the goroutine that waits for it stays behind.
+func inBubble(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	hasEnded := false
+	defer func() {
+		if r := recover(); r != nil && (!hasEnded || !strings.Contains(fmt.Sprint(r), "blocked goroutines remain")) {
+			panic(r)
+		}
+	}()
+	synctest.Test(t, func(t *testing.T) {
+		test(t)
+		hasEnded = true
+	})
+}
+
 // play runs a schedule in a bubble in this process, where goroutines run in any order.
 func play(t *testing.T, s Schedule, o Options) (out Outcome) {
 	t.Run("seed="+strconv.FormatUint(s.Seed, 10), func(t *testing.T) {
-		// Raft forgets to answer a request now and then when it is shut down, and the
-		// goroutine that waits for it stays behind.
-		defer func() {
-			if r := recover(); r != nil && (out.Virtual == 0 || !strings.Contains(fmt.Sprint(r), "blocked goroutines remain")) {
-				panic(r)
-			}
-		}()
-		synctest.Test(t, func(*testing.T) { out = s.Run(o) })
+		inBubble(t, func(*testing.T) { out = s.Run(o) })
 	})
 	return out
 }

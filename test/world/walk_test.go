@@ -5,7 +5,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -28,7 +27,7 @@ var recoveries = []struct {
 func TestADelayedBatchNeverRunsAfterAStepOfTheNextLeader(t *testing.T) {
 	for _, kind := range recoveries {
 		for step, isDelayed := 1, true; isDelayed; step++ {
-			synctest.Test(t, func(t *testing.T) { isDelayed = delayBatch(t, step, kind.begin) })
+			inBubble(t, func(t *testing.T) { isDelayed = delayBatch(t, step, kind.begin) })
 			if !isDelayed && step < 3 {
 				t.Errorf("%s: only %d batches", kind.name, step-1)
 			}
@@ -73,7 +72,7 @@ func TestWalk(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, semi_sync %t", kind.name, semi), func(t *testing.T) {
 				for step := 1; ; step++ {
 					what := ""
-					synctest.Test(t, func(t *testing.T) { what = walk(t, step, semi, kind.begin) })
+					inBubble(t, func(t *testing.T) { what = walk(t, step, semi, kind.begin) })
 					if what == "" {
 						t.Logf("%d steps", step-1)
 						if step < 4 {

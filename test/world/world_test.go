@@ -4,14 +4,13 @@ import (
 	"log/slog"
 	"os"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
 // The smallest complete scenario: the primary dies, and a replica replaces it.
 func TestAPrimaryDies(t *testing.T) {
 	for _, semi := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		inBubble(t, func(t *testing.T) {
 			o := Options{Seed: 1, SemiSync: semi}
 			if os.Getenv("WORLD_LOG") != "" {
 				o.Log = slog.New(slog.NewTextHandler(os.Stderr, nil))
