@@ -98,7 +98,7 @@ func (c *Cluster) SidecarsCutOff(i *Server) []string {
 		return nil
 	}
 	var firstRead time.Time
-	if i.WasRead() {
+	if i.WasRead() && i.state.Boot != "" { // otherwise each reading counts as the first
 		_, firstRead = i.Running()
 	}
 	return slices.DeleteFunc(c.ObserversOfFailure(i), func(node string) bool {

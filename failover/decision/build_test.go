@@ -164,7 +164,7 @@ func (b *build) logIns(list ...any) *build {
 // started says how long ago a server was first read in this run. All probes are a moment old.
 func (b *build) started(name string, ago time.Duration) *build {
 	i := b.inst(name)
-	i.State.ObservedUptime = topology.Duration(ago)
+	i.State.Boot, i.State.ObservedUptime = cmp.Or(i.State.Boot, "1"), topology.Duration(ago)
 	for n := range i.Views {
 		i.Views[n].At = i.ReadAt.Add(-100 * time.Millisecond)
 	}
