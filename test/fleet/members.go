@@ -131,6 +131,7 @@ func (f *Fleet) AddAgent(ctx context.Context, name string) (a Agent, err error) 
 		var n int
 		err := a.Proxy.Admin().QueryRowContext(ctx, fmt.Sprintf("SELECT COUNT(*) FROM runtime_mysql_servers WHERE "+
 			"hostgroup_id = %d AND status = 'ONLINE'", WriterHostgroup)).Scan(&n)
-		return n == 1, fmt.Sprint(err, a.LogTail(5))
+		// The first lease file can come one heartbeat after the first route.
+		return n == 1 && a.LeaseHolds(), fmt.Sprint(err, a.LogTail(5))
 	})
 }
