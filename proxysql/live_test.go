@@ -161,6 +161,14 @@ func reset(t testing.TB, p *lab.Proxy) {
 		"LOAD MYSQL SERVERS TO RUNTIME", "LOAD PROXYSQL SERVERS TO RUNTIME"} {
 		sqlExec(t, p, st)
 	}
+	// A session of the last test may still wait for a writer, and would use that of the next one.
+	eventually(t, "no sessions", func() (bool, string) {
+		ids := table(t, p, "SELECT SessionID FROM stats_mysql_processlist")
+		for _, id := range strings.Fields(ids) {
+			_, _ = p.Admin().ExecContext(within(t), "KILL CONNECTION "+id) // it may have ended
+		}
+		return ids == "", ids
+	})
 }
 
 func newBench(t testing.TB, p *lab.Proxy) *bench {
