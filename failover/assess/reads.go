@@ -80,17 +80,15 @@ func (c *Cluster) wouldFailReads(i *Server, writer topology.Addr) bool {
 		i != c.Primary && c.CompareAccounts(i.Addr, cmp.Or(c.PrimaryAddr, writer)) != ""
 }
 
-// DescribeOwnFilters says that a replica has filters although another one has none. If all have
-// filters, the operator probably leaves out data that nobody reads.
+// DescribeOwnFilters says that a replica filters what it receives from the cluster. Remora cannot
+// know whether applications read the data that it leaves out.
 func (c *Cluster) DescribeOwnFilters(i *Server) string {
-	src := i.state.Source()
-	if src == nil || src.Filters == "" || i.MultiSource() ||
-		!slices.ContainsFunc(c.Servers, func(o *Server) bool {
-			return o.IsReplica() && o.state.Source().Filters == ""
-		}) {
-		return ""
+	for _, x := range i.Channels {
+		if x.Filters != "" && c.Server(x.Source) != nil {
+			return fmt.Sprintf("%s replicates with filters%s", i.Addr, phrase.Colon(x.Filters))
+		}
 	}
-	return fmt.Sprintf("%s replicates with filters%s", i.Addr, phrase.Colon(src.Filters))
+	return ""
 }
 
 // hasStoppedSource says that replication is stopped on an instance between the primary and a

@@ -127,3 +127,31 @@ func TestAProxyThatIsOpenedByHandHasAReader(t *testing.T) {
 		t.Errorf("the readers are %v", got.Readers)
 	}
 }
+
+func TestAReplicaWithFiltersGetsNoReads(t *testing.T) {
+	filter := func(channel int) option {
+		return with(func(st *topology.State) { st.Sources[channel].Filters = "wild_ignore_table=big.%" })
+	}
+	second := with(func(st *topology.State) {
+		st.Sources = append(st.Sources, topology.Source{Channel: "other", Addr: at("x"), IO: topology.ThreadYes,
+			SQL: topology.ThreadYes, GTID: true})
+	})
+	for name, tt := range map[string]struct {
+		b      *build
+		reader string
+	}{
+		"the only replica":          {primary("a").replica("b", filter(0)), "a"},
+		"all replicas":              {primary("a").replica("b", filter(0)).replica("c", filter(0)), "a"},
+		"one of two replicas":       {primary("a").replica("b", filter(0)).replica("c"), "c"},
+		"one of two channels":       {primary("a").replica("b", second, filter(0)), "a"},
+		"another cluster's channel": {primary("a").replica("b", second, filter(1)), "b"},
+	} {
+		readers, v := routing.ReadersOf(tt.b.assessed()), Examine(tt.b.assessed())
+		if len(readers) != 1 || readers[0].Addr != at(tt.reader) {
+			t.Errorf("%s: the readers are %v", name, readers)
+		}
+		if hasFinding(&v, "ReplicaFiltered") != (tt.reader != "b") {
+			t.Errorf("%s: the findings are %v", name, v.Findings)
+		}
+	}
+}

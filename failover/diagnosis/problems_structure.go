@@ -109,7 +109,7 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "ReplicaFiltered", Priority: Advice, Title: "SUBJECT {has|have} replication filters",
-		Meaning: "A replica's filters exclude data that other replicas have. Remora does not route reads to this " +
+		Meaning: "A replica's filters can exclude data that the primary has. Remora does not route reads to this " +
 			"replica, and promotes it only in a forced failover. If this replica is the only one that received a " +
 			"transaction, either Remora refuses the failover or the transaction is lost.",
 		Remedy: "If the filters are intentional, add a rule with `ignore: true` for the replica to policy.servers, and " +
