@@ -108,6 +108,9 @@ type StepResult struct {
 
 // String says what the step does: "repoint b:3306 to c:3306".
 func (s Step) String() string {
+	if s.Reconnect { // attempts are counted by this text, and must not use up those of a start
+		return "reconnect " + string(s.Target) + " to " + string(s.Source)
+	}
 	return strings.NewReplacer(
 		"TARGET", string(s.Target), "SOURCE", string(s.Source), "MODE", string(s.Mode), "SETTINGS", s.SemiSync.String(),
 	).Replace(s.Act.Info().Name)

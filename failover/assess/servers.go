@@ -160,6 +160,30 @@ func (c *Cluster) HasLostConnection(i *Server) bool {
 	})
 }
 
+// The findings that report a replica which is not connected to its source.
+const (
+	CodeCannotConnectToPrimary failover.Code = "FirstTierReplicaFailingToConnectToMaster"
+	CodeCannotConnectToSource  failover.Code = "ReplicaFailingToConnect"
+	CodeGroupReplicaStopped    failover.Code = "GroupReplicaStopped"
+	CodeUpstreamStopped        failover.Code = "UpstreamStopped"
+)
+
+// connectTime is how long a replica gets to connect to its source without help.
+const connectTime = 3 * time.Second
+
+// KeepsConnecting says that a receiver has had time to connect, and that a new attempt could
+// succeed. An attempt at a former address of the source lasts for replica_net_timeout.
+func (c *Cluster) KeepsConnecting(i *Server, x *Channel) bool {
+	if x == nil || x.IO != topology.ThreadConnecting || x.IOErrno == topology.AccessDenied {
+		return false
+	}
+	codes := []failover.Code{CodeCannotConnectToPrimary, CodeCannotConnectToSource, CodeGroupReplicaStopped,
+		CodeUpstreamStopped}
+	return i.Fresh() && slices.ContainsFunc(c.ActiveFindings, func(f failover.ActiveFinding) bool {
+		return f.Instance == i.Addr && slices.Contains(codes, f.Code) && i.ReadAt.Sub(f.Since) >= connectTime
+	})
+}
+
 // CannotApply says that an error keeps a replica from applying its relay log. A stop within an
 // incomplete transaction is no such error, nor is one of a strict mode that is off now.
 func (s *Server) CannotApply() bool {

@@ -147,7 +147,7 @@ var replicaProblems = []Problem{
 		},
 	},
 	{
-		Code: "ReplicaFailingToConnect", Priority: broken, Title: "SUBJECT cannot connect to {its|their} source",
+		Code: assess.CodeCannotConnectToSource, Priority: broken, Title: "SUBJECT cannot connect to {its|their} source",
 		Meaning: "A replica cannot connect to its intermediate primary, although the sidecars can.",
 		Remedy:  "Check the replication account, the TLS settings, and the network between the two servers.",
 		match: func(c *assess.Cluster) []hit {

@@ -24,7 +24,7 @@ var replicationProblems = []Problem{
 		match: withoutFollowers,
 	},
 	{
-		Code: "FirstTierReplicaFailingToConnectToMaster", Priority: broken, Title: "SUBJECT cannot connect to the primary",
+		Code: assess.CodeCannotConnectToPrimary, Priority: broken, Title: "SUBJECT cannot connect to the primary",
 		Meaning: "A replica cannot connect to the primary, but the sidecars can.",
 		Remedy:  "Check the replication account, the TLS settings, and the network between the two servers.",
 		match: func(c *assess.Cluster) []hit {

@@ -47,7 +47,8 @@ var upstreamProblems = []Problem{
 		},
 	},
 	{
-		Code: "UpstreamStopped", Priority: broken, Repaired: true, Title: "SUBJECT does not replicate from the upstream",
+		Code: assess.CodeUpstreamStopped, Priority: broken, Repaired: true,
+		Title: "SUBJECT does not replicate from the upstream",
 		Meaning: "The channel from the upstream is missing, stopped, or not connected to the right source. Remora starts " +
 			"it again, unless a person has stopped it or its SQL thread has an error.",
 		Remedy: "Correct the cause. To start the channel yourself, run `START REPLICA FOR CHANNEL 'remora_upstream'`, " +

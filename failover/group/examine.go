@@ -249,7 +249,8 @@ var Problems = []diagnosis.Problem{
 		}),
 	},
 	{
-		Code: "GroupReplicaStopped", Priority: 3, Repaired: true, Title: "SUBJECT {does|do} not replicate from the group",
+		Code: assess.CodeGroupReplicaStopped, Priority: 3, Repaired: true,
+		Title: "SUBJECT {does|do} not replicate from the group",
 		Meaning: "An asynchronous replica of a member is down or stopped, or its source has left the group. Remora moves " +
 			"it to another member where GTIDs make that safe.",
 		Remedy: "Correct the cause that the finding names, or repoint the replica yourself.",

@@ -288,6 +288,17 @@ func TestAReplicaMovesOnlyWhereThatIsSafe(t *testing.T) {
 	}
 }
 
+func TestAReplicaThatKeepsConnectingToAMemberIsRestarted(t *testing.T) {
+	b := galera()
+	r := b.add("d")
+	r.ReadOnly, r.Sources = true, []topology.Source{{Addr: at("b"), IO: topology.ThreadConnecting,
+		SQL: topology.ThreadYes, Received: r.Executed, GTID: true}}
+	b.ActiveFindings = []failover.ActiveFinding{{Code: b.verdict().Findings[0].Code, Instance: at("d")}}
+	if steps := b.verdict().Repairs; len(steps) != 1 || !steps[0].Reconnect {
+		t.Errorf("the repairs are %v", steps)
+	}
+}
+
 func TestAWriterThatCommitsAloneGetsNothing(t *testing.T) {
 	route := topology.Route{Writer: at("a"), Replication: routing.ReplicationOf(assess.Of(&galera().Case), at("a"))}
 	for name, change := range map[string]func(*topology.State){

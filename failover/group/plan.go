@@ -275,11 +275,17 @@ func move(c *assess.Cluster, r *assess.Server) (_ *failover.Step, why string) {
 	return &step, ""
 }
 
-// Repairs moves the asynchronous replicas of members that are dead or outside of the majority.
+// Repairs moves the asynchronous replicas of members that are dead or outside of the majority. It
+// reconnects those that wait in vain for a member.
 func Repairs(c *assess.Cluster) (steps []failover.Step) {
+	if c.Intent != nil || c.PrimaryAddr == "" {
+		return nil
+	}
 	for _, r := range c.Servers {
-		if step, _ := move(c, r); step != nil && c.Intent == nil && c.PrimaryAddr != "" {
+		if step, _ := move(c, r); step != nil {
 			steps = append(steps, *step)
+		} else {
+			steps = append(steps, repair.Reconnect(c, r)...)
 		}
 	}
 	return steps

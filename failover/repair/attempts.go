@@ -8,10 +8,14 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// IsExhausted says that a step was attempted as often as the policy allows, or cannot succeed.
+// IsExhausted says that a step was attempted as often as the policy allows, or cannot succeed. A
+// reconnect has no limit, because its cause is outside of the replica and can end at any time.
 func IsExhausted(c *assess.Cluster, step failover.Step) bool {
 	t := c.LastTry(step)
-	return t != nil && (t.Count >= c.Policy.Repair.Attempts || t.Solution != "")
+	if t == nil {
+		return false
+	}
+	return t.Solution != "" || (t.Count >= c.Policy.Repair.Attempts && !step.Reconnect)
 }
 
 // Due says whether a repair may run now. The wait doubles after each attempt, except for the
@@ -22,10 +26,12 @@ func Due(c *assess.Cluster, step failover.Step) bool {
 		return true
 	}
 	wait := c.Policy.Repair.Backoff.D()
-	if !step.RetriesForever() {
-		if IsExhausted(c, step) {
-			return false
-		}
+	switch {
+	case !step.RetriesForever() && IsExhausted(c, step):
+		return false
+	case step.Reconnect: // a slow attempt to connect must get the time to succeed
+		wait <<= min(t.Count-1, 3)
+	case !step.RetriesForever():
 		wait <<= min(t.Count-1, 16)
 	}
 	return c.Snapshot.TakenAt.Sub(t.Last) >= wait

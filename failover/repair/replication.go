@@ -40,17 +40,36 @@ func restartStep(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 	return step, true
 }
 
-// reconnectStep restarts the IO thread of a replica that has lost its connection. The SQL thread
-// must be running, because otherwise MariaDB would discard the relay log.
+// reconnectStep restarts the IO thread of a replica that waits in vain for its source. The SQL
+// thread must be running, because otherwise MariaDB would discard the relay log.
 func reconnectStep(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
-	src := i.Channel()
-	if !c.HasLostConnection(i) || src.SQL != topology.ThreadYes || !c.Policy.Repair.BrokenReplication ||
+	src, why := i.Channel(), whyReconnect(c, i)
+	if why == "" || src.SQL != topology.ThreadYes || !c.Policy.Repair.BrokenReplication ||
 		WhyNotRestart(c, i, src)+c.WouldDisconnect(i, c.SourceOf(i.Addr)) != "" {
 		return failover.Step{}, false
 	}
 	return failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: src.Addr, Reconnect: true,
-		SemiSync: c.ReplicaSemiSync(i),
-		Reason:   fmt.Sprintf("%s is waiting on a replication connection that its source has closed", i.Addr)}, true
+		SemiSync: c.ReplicaSemiSync(i), Reason: why}, true
+}
+
+func whyReconnect(c *assess.Cluster, i *assess.Server) string {
+	switch {
+	case c.HasLostConnection(i):
+		return fmt.Sprintf("%s is waiting on a replication connection that its source has closed", i.Addr)
+	case c.KeepsConnecting(i, i.Channel()):
+		return fmt.Sprintf("%s is still connecting to its source, although the sidecars can reach that server", i.Addr)
+	}
+	return ""
+}
+
+// Reconnect returns the restart of a receiver, if it is needed and allowed. It changes no setting.
+func Reconnect(c *assess.Cluster, i *assess.Server) []failover.Step {
+	step, isWanted := reconnectStep(c, i)
+	if !isWanted || i.IsLeftAlone() || c.RefuseInactive() != nil {
+		return nil
+	}
+	step.SemiSync = nil
+	return allowed(c, []failover.Step{step})
 }
 
 // WhyNotRestart says why stopped replication is not started; empty if it is. On MariaDB a start

@@ -182,6 +182,19 @@ func TestTheChannelIsLeftAlone(t *testing.T) {
 	}
 }
 
+func TestAChannelThatKeepsConnectingIsRestarted(t *testing.T) {
+	west := newWorld(t).sites[1]
+	west.server.Upstream.IO = topology.ThreadConnecting
+	c := west.assessed()
+	if step, _ := standby.NextStep(c); step != nil {
+		t.Errorf("at first, the step is %v", step)
+	}
+	c.ActiveFindings = []failover.ActiveFinding{{Code: decision.Examine(c).Findings[0].Code, Instance: c.PrimaryAddr}}
+	if step, no := standby.NextStep(c); step == nil || no != nil || step.Act != failover.FollowUpstream {
+		t.Errorf("later, the step is %v: %v", step, no)
+	}
+}
+
 func TestASwitchIsRefused(t *testing.T) {
 	errant, _ := gtid.ParseMySQL("00000000-0000-0000-0000-000000000002:1")
 	for words, change := range map[string]func(*site){

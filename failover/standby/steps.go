@@ -103,6 +103,8 @@ func follow(c *assess.Cluster) *failover.Step {
 	case x == nil || x.Name != topology.UpstreamChannel || x.Addr != source.Addr || x.IsStopped():
 	case x.IOErrno == topology.AccessDenied:
 		why = "the source rejects the account of the channel"
+	case c.KeepsConnecting(c.Primary, x) && c.Primary.HasApplied(x.Received):
+		why = "the channel is still connecting, although the leader can reach the source"
 	case c.Primary.IsSemiSyncReplica():
 		why = "it must not acknowledge the commits of the upstream"
 	default:

@@ -235,6 +235,10 @@ func (a *actor) followUpstream(ctx context.Context, step failover.Step) error {
 			return a.failed("somebody has removed the channel from the upstream")
 		case r.Upstream.IOErrno != 0:
 			return a.failed("its IO thread has error %d: %s", r.Upstream.IOErrno, r.Upstream.IOError)
+		case r.Upstream.IO == topology.ThreadConnecting:
+			if time.Now().After(deadline) {
+				return a.failed("its IO thread has not connected within %s", connectTimeout)
+			}
 		case r.Upstream.SourceLog != "" || time.Now().After(deadline):
 			return nil
 		}
