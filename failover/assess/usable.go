@@ -54,7 +54,7 @@ func (c *Cluster) WhyStepsFail(i *Server) []failover.Refusal {
 		refusal.Remedy = "fix Remora's account on that server, or correct mysql.user and mysql.password on the sidecars"
 	case t.Failure != "":
 		refusal.Message = fmt.Sprintf("Remora cannot open a new connection to %s: %s", i.Addr, t.Failure)
-		refusal.Remedy = "fix the cause, for example renew the certificates. Then run `remora doctor`, which tries again"
+		refusal.Remedy = "fix the cause of that error. Then run `remora doctor`, which tries again"
 	default:
 		return t.Rehearsed.Obstacles
 	}

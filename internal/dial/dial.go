@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
+	"slices"
 	"sync"
 	"time"
 )
@@ -15,6 +17,8 @@ const (
 	lookupPatience = 50 * time.Millisecond
 	// lookupLimit limits a lookup. It allows for several name servers that do not answer.
 	lookupLimit = 30 * time.Second
+	// lookupAgain is how often the name of a connection that is in use is looked up.
+	lookupAgain = 5 * time.Second
 )
 
 // TCP connects to "host:port" with a dialer. It looks the host up each time. If that is slow, or
@@ -22,6 +26,10 @@ const (
 func TCP(ctx context.Context, d *net.Dialer, address string) (net.Conn, error) {
 	return system.dial(ctx, d, address)
 }
+
+// HasMoved says that the name in "host:port" no longer leads to the peer of a connection. It never
+// waits for a name server. A name without an answer has not moved.
+func HasMoved(address string, peer net.Addr) bool { return system.hasMoved(address, peer) }
 
 var system = &resolver{lookUp: net.DefaultResolver.LookupHost}
 
@@ -35,6 +43,7 @@ type answers struct {
 	mu      sync.Mutex
 	last    []string // of the last lookup that succeeded
 	running *lookup
+	began   time.Time // of the newest lookup
 }
 
 type lookup struct {
@@ -68,12 +77,7 @@ func (r *resolver) resolve(ctx context.Context, host string) ([]string, error) {
 	stored, _ := r.hosts.LoadOrStore(host, &answers{})
 	a := stored.(*answers)
 	a.mu.Lock()
-	l, isKnown := a.running, a.last != nil
-	if l == nil {
-		l = &lookup{began: time.Now(), done: make(chan struct{})}
-		a.running = l
-		go r.refresh(context.WithoutCancel(ctx), host, a, l)
-	}
+	l, isKnown := r.start(ctx, host, a), a.last != nil
 	a.mu.Unlock()
 	var impatient <-chan time.Time
 	if isKnown {
@@ -91,6 +95,35 @@ func (r *resolver) resolve(ctx context.Context, host string) ([]string, error) {
 		return nil, l.err
 	}
 	return a.last, nil
+}
+
+func (r *resolver) hasMoved(address string, peer net.Addr) bool {
+	host, _, _ := net.SplitHostPort(address)
+	stored, isName := r.hosts.Load(host)
+	tcp, isTCP := peer.(*net.TCPAddr)
+	if !isName || !isTCP {
+		return false
+	}
+	a := stored.(*answers)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if time.Since(a.began) >= lookupAgain {
+		r.start(context.Background(), host, a)
+	}
+	return len(a.last) > 0 && !slices.ContainsFunc(a.last, func(text string) bool {
+		ip, _ := netip.ParseAddr(text)
+		return ip.IsUnspecified() || tcp.IP.Equal(ip.AsSlice())
+	})
+}
+
+// start returns the running lookup, or a new one. The caller holds a.mu.
+func (r *resolver) start(ctx context.Context, host string, a *answers) *lookup {
+	if a.running == nil {
+		a.began = time.Now()
+		a.running = &lookup{began: a.began, done: make(chan struct{})}
+		go r.refresh(context.WithoutCancel(ctx), host, a, a.running)
+	}
+	return a.running
 }
 
 func (r *resolver) refresh(ctx context.Context, host string, a *answers, l *lookup) {

@@ -39,3 +39,31 @@ func TestASlowNameServerDelaysOnlyTheFirstLookup(t *testing.T) {
 		}
 	})
 }
+
+func TestAConnectionNoticesThatItsNameHasMoved(t *testing.T) {
+	peer := &net.TCPAddr{IP: net.ParseIP("10.0.0.1"), Port: 3306}
+	for name, tt := range map[string]struct {
+		answer  []string
+		failure error
+		want    bool
+	}{
+		"a new address":           {[]string{"10.0.0.2"}, nil, true},
+		"one more address":        {[]string{"2001:db8::1", "10.0.0.1"}, nil, false},
+		"no name server":          {nil, &net.DNSError{IsTimeout: true}, false},
+		"a name that was removed": {nil, &net.DNSError{IsNotFound: true}, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := &resolver{lookUp: func(context.Context, string) ([]string, error) { return []string{"10.0.0.1"}, nil }}
+			if _, err := r.resolve(t.Context(), "db1"); err != nil {
+				t.Fatal(err)
+			}
+			r.lookUp = func(context.Context, string) ([]string, error) { return tt.answer, tt.failure }
+			<-time.After(lookupAgain)
+			r.hasMoved("db1:3306", peer) // starts the lookup
+			synctest.Wait()
+			if got := r.hasMoved("db1:3306", peer); got != tt.want {
+				t.Errorf("%s: got %t", name, got)
+			}
+		})
+	}
+}

@@ -76,7 +76,7 @@ func (k *keptSessions) take(a topology.Addr) *session {
 	defer k.mu.Unlock()
 	s := k.of[a]
 	delete(k.of, a)
-	if s != nil && s.Broken() {
+	if !s.isCurrent() {
 		s.Abandon()
 		return nil
 	}
@@ -98,7 +98,7 @@ func (k *keptSessions) isOpenSince(a topology.Addr, since time.Time) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	s := k.of[a]
-	return s != nil && !s.Broken() && !s.opened.Before(since)
+	return s.isCurrent() && !s.opened.Before(since)
 }
 
 // CloseHeartbeatSessions closes the idle sessions for heartbeats, except those of some servers.

@@ -147,13 +147,13 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 	return v
 }
 
-// read uses the kept connection, or a new one if there is none or it is broken. It returns nil for
+// read uses the kept connection, or a new one if that is missing or not current. It returns nil for
 // a successful ping.
 func (p *Prober) read(ctx context.Context, light bool) (r *dialect.Reading, err error) {
 	if p.over() {
 		return nil, errClosed
 	}
-	if s := p.session; s != nil && (s.Broken() || len(s.denied) > 0 && p.now().Sub(s.opened) > deniedRetry) {
+	if s := p.session; s != nil && (!s.isCurrent() || (len(s.denied) > 0 && p.now().Sub(s.opened) > deniedRetry)) {
 		p.drop()
 	}
 	if s := p.session; s != nil {
@@ -183,6 +183,7 @@ func (p *Prober) read(ctx context.Context, light bool) (r *dialect.Reading, err 
 		p.drop()
 		return nil, err
 	}
+	s.identify(r.State.ID())
 	return r, nil
 }
 

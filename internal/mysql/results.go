@@ -84,7 +84,7 @@ func (x *Results) await(ctx context.Context, a topology.Addr) stepResult {
 func (p *Prober) resultOfStep(ctx context.Context) *dialect.Reading {
 	r := p.cfg.Results.await(ctx, p.addr)
 	switch {
-	case r.Reading == nil || p.session == nil || p.session.Broken() || p.state == nil:
+	case r.Reading == nil || !p.session.isCurrent() || p.state == nil:
 		return nil
 	case r.State == p.state: // the probe before has waited for it
 		return r.Reading

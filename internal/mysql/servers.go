@@ -226,7 +226,7 @@ const actSession = "SET SESSION sql_mode='', autocommit=1, completion_type=0, sq
 // prepareForActs executes actSession and reads the ID of the server, in one round trip.
 func (s *session) prepareForActs(ctx context.Context) error {
 	res, err := s.QueryOne(ctx, actSession+";"+s.dialect.Texts().ServerID)
-	s.serverID = res.First()["id"]
+	s.identify(res.First()["id"])
 	return err
 }
 

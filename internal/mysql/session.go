@@ -24,7 +24,8 @@ type session struct {
 	dialect  dialect.Dialect
 	batches  [2]*batch        // the statements that read the state, without the rare parts and with them
 	denied   map[string]error // optional parts whose query has failed
-	serverID string           // only in an act
+	serverID string           // see [session.identify]
+	addr     topology.Addr
 	opened   time.Time
 
 	group       string // the kind of group that the last reading has shown
@@ -57,7 +58,7 @@ func dial(ctx context.Context, addr topology.Addr, cfg *Config) (*session, error
 		c.Close()
 		return nil, err
 	}
-	return &session{Conn: c, dialect: d, opened: time.Now()}, nil
+	return &session{Conn: c, dialect: d, addr: addr, opened: time.Now()}, nil
 }
 
 // Close ends the connection; s may be nil.

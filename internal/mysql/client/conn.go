@@ -11,6 +11,7 @@ import (
 
 	mysqldriver "github.com/go-sql-driver/mysql"
 
+	"github.com/remora-ha/remora/internal/dial"
 	"github.com/remora-ha/remora/internal/login"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
@@ -20,6 +21,7 @@ import (
 //
 // Every call ends with its context, which closes the connection.
 type Conn struct {
+	address string
 	driver  driver.Conn
 	wire    *wire
 	login   *checkedConn // the wire as the driver uses it
@@ -41,7 +43,7 @@ const (
 // Connect logs in. It takes no round trip except those of the protocol. Options.Server is the
 // address.
 func Connect(ctx context.Context, user string, options login.Options) (c *Conn, err error) {
-	c = &Conn{}
+	c = &Conn{address: options.Server}
 	conf := mysqldriver.NewConfig()
 	conf.User, conf.Passwd = user, options.Password
 	conf.Net, conf.Addr = "tcp", options.Server
@@ -227,6 +229,9 @@ func (c *Conn) OnEnd(f func()) { c.wire.onEnd(f) }
 
 // Broken says whether the connection has ended without Close or Abandon.
 func (c *Conn) Broken() bool { return c.wire.cause() != nil }
+
+// HasMoved says that the name of the server now leads to another host than this connection.
+func (c *Conn) HasMoved() bool { return dial.HasMoved(c.address, c.wire.RemoteAddr()) }
 
 // Close tells the server that the connection ends, and closes it.
 func (c *Conn) Close() {
