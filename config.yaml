@@ -194,8 +194,9 @@ mysql:
 
 # Remora finds servers through their sources and replicas.
 discovery:
-  # Remora contacts a server that it has found only if it matches one of these networks or shell
-  # patterns, such as "10.0.4.0/24" or "db-*.example.org". An empty list allows every server.
+  # A server that Remora has found becomes a member if it matches one of these networks or shell
+  # patterns, such as "10.0.4.0/24" or "db-*.example.org". An empty list admits every server until
+  # Remora manages the cluster, and none after that.
   # Only matching servers and the seeds in this file get passwords, so list all your servers.
   allow: []
 

@@ -69,6 +69,8 @@ type Case struct {
 	BlockingHooks []BlockingHook `json:"blocking_hooks,omitempty"`
 	// Consumers have registered as replicas, but never answered as servers. They are not in Snapshot.
 	Consumers []topology.Addr `json:"consumers,omitempty"`
+	// HasAllowList says that discovery.allow is not empty, so that Remora may contact no stranger.
+	HasAllowList bool `json:"has_allow_list,omitempty"`
 	// Losses are the recoveries that may have lost transactions and that nobody has acknowledged.
 	Losses []Recovery `json:"losses,omitempty"`
 	// Foreign are the instances of other clusters that replicate from this one, or from which this

@@ -68,6 +68,8 @@ type Intent struct {
 	IsFenced bool `json:"is_fenced,omitempty"`
 	// OutsideSources are the sources of From that are not part of the cluster. To does not get them.
 	OutsideSources []topology.Addr `json:"outside_sources,omitempty"`
+	// Strangers are the replicas of From that are not members of the cluster. They keep their source.
+	Strangers Strangers `json:"strangers,omitzero"`
 	// LackingErrant are the instances that may never receive the errant transactions of To. They
 	// count as incomplete once the route is committed.
 	LackingErrant []topology.Addr `json:"lacking_errant,omitempty"`

@@ -152,7 +152,7 @@ func (d *Direct) Read(ctx context.Context, cluster string) failover.Case {
 // probeAll reads some servers, then the servers that they report, and so on.
 func (d *Direct) probeAll(ctx context.Context, cluster string, next []topology.Addr) (known []topology.Addr,
 	views []topology.View) {
-	policy := d.specs.Clusters[cluster].Policy
+	policy, knowsMembers := d.specs.Clusters[cluster].Policy, len(d.store.Routes[cluster].Instances) > 0
 	for len(next) > 0 {
 		next = slices.DeleteFunc(topology.SortAddrs(next), func(a topology.Addr) bool {
 			return slices.Contains(known, a) || policy.Server(a).Ignore
@@ -173,7 +173,7 @@ func (d *Direct) probeAll(ctx context.Context, cluster string, next []topology.A
 		for _, v := range found {
 			if v.State != nil {
 				next = append(next, slices.DeleteFunc(slices.Clone(v.State.Replicas),
-					func(a topology.Addr) bool { return !d.cfg.Discovery.Allows(a) })...)
+					func(a topology.Addr) bool { return !d.cfg.Discovery.Admits(a, knowsMembers) })...)
 			}
 		}
 	}

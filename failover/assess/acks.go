@@ -1,7 +1,6 @@
 package assess
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -237,8 +236,11 @@ func (c *Cluster) describeStrangers(spare int) string {
 	var list []string
 	for _, a := range ref.Replicas {
 		if c.Server(c.Resolve(a)) == nil && !c.Policy.Server(a).Ignore {
-			list = append(list, cmp.Or(string(a), "a replica without report_host"))
+			list = append(list, string(a))
 		}
+	}
+	for range ref.UnnamedReplicas {
+		list = append(list, "a replica without a unique report_host")
 	}
 	known := xslices.Filter(c.Servers, func(i *Server) bool {
 		a := i.Record.Acks
@@ -252,7 +254,8 @@ func (c *Cluster) describeStrangers(spare int) string {
 		n, list = n+ref.SemiSync.Unlisted, append(list, "a semi-sync client")
 	}
 	return phrase.When(n > max(0, spare), "at least one replica is unknown to Remora: %s. An unknown replica may have "+
-		"the only copy of some acknowledged transactions from primary %s", strings.Join(list, ", "), c.PrimaryAddr)
+		"the only copy of some acknowledged transactions from primary %s", strings.Join(slices.Compact(list), ", "),
+		c.PrimaryAddr)
 }
 
 // mayHaveDiscarded says that a replica may have lost acknowledged commits that no other one has.
@@ -328,6 +331,7 @@ func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) s
 		return s.Addr != from && (!s.Fresh() || !hasLeft(s))
 	}))
 	unknown := len(xslices.Filter(ref.Replicas, func(a topology.Addr) bool { return c.Server(c.Resolve(a)) == nil }))
+	unknown += c.StrangersOf(c.Primary).Unnamed
 	unknown = max(unknown+ref.SemiSync.Unlisted, ref.SemiSync.Clients-(len(c.Servers)-1))
 	if len(might)+unknown < ref.SemiSync.WaitCount {
 		return ""

@@ -267,7 +267,9 @@ func (s *Server) Lists(a topology.Addr) bool {
 }
 
 // HasReplicas says that any program is connected to the server as a replica.
-func (s *Server) HasReplicas() bool { return s.WasRead() && len(s.state.Replicas) > 0 }
+func (s *Server) HasReplicas() bool {
+	return s.WasRead() && len(s.state.Replicas)+s.state.UnnamedReplicas > 0
+}
 
 // SharesID says that a source cannot tell two replicas apart.
 func (s *Server) SharesID(o *Server) bool { return s.state.ID() != "" && s.state.ID() == o.state.ID() }

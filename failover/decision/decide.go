@@ -147,6 +147,7 @@ func newIntent(c *assess.Cluster, kind failover.Kind, ch *promotion.Choice, reas
 		Stopped: c.StoppedReplicas(), At: c.Snapshot.TakenAt, Positions: !c.UsesGTID,
 		IsInStandby: c.Site.State == failover.SiteStandby, OutsideSources: c.OutsideSources(), Settings: c.ManualSettings(),
 		Durability: c.Policy.Durability, LackingErrant: c.LackingErrant(ch.Best.Addr),
+		Strangers: c.StrangersOf(c.Primary),
 	}
 	if req := c.Request; req != nil {
 		in.Request, in.Forced, in.By, in.Chosen = req.ID, req.Force, byWhom(req), req.To != ""

@@ -47,11 +47,11 @@ func (b *build) attached(clients int, names ...string) *build {
 	return b.change("a", func(st *topology.State) {
 		st.SemiSync.Clients, st.Replicas = clients, nil
 		for _, n := range names {
-			a := topology.Addr("")
-			if n != "" {
-				a = at(n)
+			if n == "" {
+				st.UnnamedReplicas++
+			} else {
+				st.Replicas = append(st.Replicas, at(n))
 			}
-			st.Replicas = append(st.Replicas, a)
 		}
 	})
 }

@@ -26,3 +26,9 @@ func DrawIncompleteCase(t *rapid.T) *failover.Case {
 	}
 	return &b.c
 }
+
+// WithReplicaX returns a healthy case with one more replica, x:3306, after a change of its reading.
+func WithReplicaX(change func(*topology.State)) *failover.Case {
+	ownHost := with(func(st *topology.State) { st.Machine = "x" })
+	return &primary("a").replica("b").replica("x", ownHost, with(change)).c
+}

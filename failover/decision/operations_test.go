@@ -1,6 +1,7 @@
 package decision_test
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/operation"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/routing"
@@ -85,6 +87,33 @@ func TestOperationsInAnyState(t *testing.T) {
 		})
 		if round > 300 || t.Failed() {
 			t.Fatalf("stopped after %d restarts", restarts)
+		}
+	}
+}
+
+func TestWhichStrangersCanBeAdded(t *testing.T) {
+	warehouse := func(st *topology.State) { st.ReadOnly, st.Executed = false, gtid.MustParse("0-1-100,5-24-3") }
+	primary := func(st *topology.State) { st.ReadOnly, st.Replicas = false, []topology.Addr{"y:3306"} }
+	for name, tt := range map[string]struct {
+		change   func(*topology.State)
+		rule     string
+		warnings int
+	}{
+		"a replica":                  {func(*topology.State) {}, "", 0},
+		"a replica of a replica":     {func(st *topology.State) { st.Sources[0].Addr = "b:3306" }, "", 0},
+		"a warehouse":                {warehouse, "", 2},
+		"another cluster's primary":  {primary, "writable", 0},
+		"another cluster's replica":  {func(st *topology.State) { st.Sources[0].Addr = "y:3306" }, "target", 0},
+		"a member with another name": {func(st *topology.State) { st.Machine = "" }, "target", 0},
+	} {
+		c := assess.Of(decision.WithReplicaX(tt.change))
+		now := c.Snapshot.TakenAt
+		op, no := operation.PlanAdmission(c, failover.Order{Kind: failover.AddServer, Instance: "x:3306"}, now)
+		if cmp.Or(no, &failover.Refusal{}).Rule != tt.rule || len(op.Warnings) != tt.warnings {
+			t.Errorf("%s: the refusal is %v, and the warnings are %q", name, no, op.Warnings)
+		}
+		if next := operation.Next(c, op, now); next.HasWork() {
+			t.Errorf("%s: the operation changes the server: %v", name, next.Steps)
 		}
 	}
 }

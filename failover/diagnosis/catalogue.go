@@ -58,7 +58,7 @@ func Common() []Problem {
 	others := xslices.Filter(catalogue, func(p Problem) bool {
 		return p.Code == "LogInRefused" || p.Code == "OperationStopped" || p.Code == "ServerReplaced"
 	})
-	return slices.Concat(others, routingProblems, clientProblems, publicationProblems, pauseProblems)
+	return slices.Concat(others, routingProblems, clientProblems, publicationProblems, strangerProblems, pauseProblems)
 }
 
 // hit is one place where a problem was found.
@@ -108,7 +108,7 @@ func Catalogue() []Problem { return slices.Clone(catalogue) }
 var catalogue = slices.Concat(primaryProblems, heartbeatProblems, replicationProblems,
 	semiSyncProblems, intermediateProblems, writerProblems, identityProblems, replicaProblems, rejoinProblems,
 	routingProblems, clientProblems, publicationProblems, structureProblems, outsideProblems, upstreamProblems,
-	pauseProblems)
+	strangerProblems, pauseProblems)
 
 // Explain finds a problem of the catalogue by its code.
 func Explain(code failover.Code) (Problem, bool) {

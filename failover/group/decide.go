@@ -169,7 +169,7 @@ func Decide(c *assess.Cluster) failover.Decision {
 			c.PrimaryAddr, c.Snapshot.Route.Epoch, len(inMajority(c)), phrase.Count(len(c.Members()), "member"))}
 	}
 	in := &failover.Intent{ID: diagnosis.NewID(c), Cluster: name, Kind: kind, From: c.PrimaryAddr, Reason: why,
-		At: c.Snapshot.TakenAt, IsInGroup: true}
+		At: c.Snapshot.TakenAt, IsInGroup: true, Strangers: c.StrangersOf(c.Primary)}
 	d := failover.Decision{Refusals: refuseAutomatic(c, kind)}
 	if req != nil {
 		in.Kind, in.To, in.Request, in.Forced, in.Chosen = req.Kind, req.To, req.ID, req.Force, req.To != ""

@@ -20,9 +20,9 @@ func changeOf(q Criteria) string {
 }
 
 // RegisterReplica is the action for replicas that the cluster does not know.
-const RegisterReplica = "if the unknown host is a binary log consumer, disable semi-sync on it. If the host is a " +
-	"replica, set report_host on it and restart it. If the host is listed in another cluster, run `remora forget` " +
-	"for that cluster. To ignore the host, add a rule with `ignore: true` to policy.servers"
+const RegisterReplica = "disable semi-sync on the unknown host, and restart its IO thread. Or make it a member: " +
+	"give it a unique report_host, and list it in discovery.allow. If the host is listed in another cluster, run " +
+	"`remora forget` for that cluster. To ignore the host, add a rule with `ignore: true` to policy.servers"
 
 // refuseLoss guarantees durability: semi_sync, which means that no acknowledged transaction is
 // lost. Each commit was acknowledged by WaitCount replicas. So of n replicas that may have

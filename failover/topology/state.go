@@ -119,8 +119,10 @@ type State struct {
 	// an upstream. Only the assessment sets them.
 	Siblings []string `json:"-"`
 	// Replicas are the connected replicas, by their report_host.
-	Replicas []Addr   `json:"replicas,omitempty"`
-	SemiSync SemiSync `json:"semi_sync"`
+	Replicas []Addr `json:"replicas,omitempty"`
+	// UnnamedReplicas counts the further replicas, which report no address, or that of another one.
+	UnnamedReplicas int      `json:"unnamed_replicas,omitempty"`
+	SemiSync        SemiSync `json:"semi_sync"`
 
 	// Uptime is the time since the server started.
 	Uptime Duration `json:"uptime"`

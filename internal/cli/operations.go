@@ -233,6 +233,8 @@ func plannedSteps(op *failover.Operation, n int) string {
 	case op.Kind == failover.RollingRestart:
 		return phrase.When(n == len(op.Tasks)-1, "%s%s, ", phrase.When(op.PauseBeforeSwitchover, "pause, "), switchover) +
 			fmt.Sprintf("drain, run %q, undrain", op.Command)
+	case task.Phase == failover.PhaseCatchingUp:
+		return "become a member, catch up, test, serve reads"
 	case op.Kind == failover.DrainServer:
 		return "end its reads, and wait for the last one"
 	case op.Kind == failover.ScheduledSwitchover:

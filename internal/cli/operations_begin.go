@@ -52,7 +52,8 @@ func (a *app) addServerCommand() *cobra.Command {
 		Use: "add CLUSTER HOST:PORT", Short: "Turn a new server into a replica that serves reads",
 		Long: `Copies the data of a healthy server to an empty one, starts replication, and returns when the
 new replica serves reads. MySQL uses CLONE, and MariaDB needs clone.command in the policy.
-A server that was restored from a backup of the cluster is attached without a copy.
+A server that was restored from a backup of the cluster is attached without a copy. A replica
+that the status reports as outside of the cluster becomes a member with its data and its source.
 
 An empty server does not have Remora's account yet. Name an account with all privileges with
 --user. Its password comes from --password-file or from $REMORA_SERVER_PASSWORD. Remora uses it

@@ -76,7 +76,7 @@ func viewConfig(p *page, c *config.Config) {
 	fact(p, "MySQL", "logs in as %s, %s, TLS mode %s; %s", c.MySQL.User,
 		secretPlace(c.MySQL.Password, "password", "without a password"), c.MySQL.TLS.Mode, publicKeys(&c.MySQL))
 	fact(p, "discovery", "%s", cmp.Or(strings.Join(c.Discovery.Allow, ", "),
-		"all instances that are sources or replicas of a known instance"))
+		"the servers that Remora finds before it manages their cluster"))
 	fact(p, "replication", "as %s, %s", cmp.Or(c.MySQL.ReplicationUser, "nobody"),
 		secretPlace(c.MySQL.ReplicationPassword, "password", "without a password"))
 	if c.ProxySQL.Admin != "" {

@@ -77,6 +77,7 @@ func viewRecovery(p *page, r *failover.Recovery, sum recoverySummary, verbose bo
 		lost = bad
 	}
 	p.label("Lost", lost, sum.Lost)
+	p.label("Note", warn, r.DescribeStrangers())
 	for n, line := range sum.Now {
 		p.label(map[bool]string{true: "Now"}[n == 0], plain, line)
 	}

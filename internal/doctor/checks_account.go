@@ -134,7 +134,8 @@ var accountChecks = []Check{
 				if c.AllowsAll {
 					found.at(c.Name, "cluster "+c.Name)(diagnostics.Hint,
 						"List the hosts or networks of your servers in discovery.allow.",
-						"discovery.allow is empty, so Remora connects to every address that registers as a replica")
+						"discovery.allow is empty, so Remora admits every replica until it manages the cluster, and only "+
+							"seeds after that")
 				}
 				for _, a := range c.NotAllowed {
 					found.at(c.Name, string(a))(diagnostics.Hint,

@@ -14,6 +14,15 @@ import (
 // allowed.
 func (d *Discovery) Allows(a topology.Addr) bool { return len(d.Allow) == 0 || d.Names(a) }
 
+// Admits says whether a server that Remora has found becomes a member of its cluster. Once Remora
+// manages the cluster, an empty list admits nobody.
+func (d *Discovery) Admits(a topology.Addr, isManaged bool) bool {
+	if isManaged {
+		return d.Names(a)
+	}
+	return d.Allows(a)
+}
+
 // Names says whether a pattern in Allow matches the server.
 func (d *Discovery) Names(a topology.Addr) bool {
 	return slices.ContainsFunc(d.Allow, func(pattern string) bool { return matchesServer(pattern, a) })

@@ -154,7 +154,7 @@ func sameState(x, y *topology.State) bool {
 	return sameIdentity(x, y) && sameSettings(x, y) && sameEvents(x.Events, y.Events) && x.ManagedBy == y.ManagedBy &&
 		sameMember(x.Member, y.Member) &&
 		x.Lost.Empty() == y.Lost.Empty() && x.LostTail.Empty() == y.LostTail.Empty() &&
-		x.LogGap.Equal(y.LogGap) && x.Unread == y.Unread && slices.Equal(x.Replicas, y.Replicas) &&
+		x.LogGap.Equal(y.LogGap) && x.Unread == y.Unread && sameReplicas(x, y) &&
 		sameSemiSync(x.SemiSync, y.SemiSync) && sameUpstream(x.Upstream, y.Upstream) &&
 		slices.EqualFunc(x.Sources, y.Sources, func(a, b topology.Source) bool { return sameSource(&a, &b) })
 }
@@ -173,6 +173,10 @@ func sameUpstream(x, y *topology.Source) bool {
 		return x == y
 	}
 	return sameSource(x, y)
+}
+
+func sameReplicas(x, y *topology.State) bool {
+	return slices.Equal(x.Replicas, y.Replicas) && x.UnnamedReplicas == y.UnnamedReplicas
 }
 
 func sameSettings(x, y *topology.State) bool {

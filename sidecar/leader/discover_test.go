@@ -17,6 +17,7 @@ import (
 func TestTheNumberOfDiscoveredInstancesIsLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newSharedFixture(t, unchanged)
+		f.cfg.Discovery.Allow = []string{"*"}
 		defer f.background.Wait()
 		f.beat(fake.A, fake.B, fake.C)
 		for round := range 3 {
@@ -67,6 +68,7 @@ func TestWhoIsDiscovered(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newSharedFixture(t, unchanged)
+				f.cfg.Discovery.Allow = []string{"*"}
 				defer f.background.Wait()
 				f.beat(fake.A, fake.B, fake.C)
 				c := f.refresher.caseOf(nil)

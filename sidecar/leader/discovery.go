@@ -73,9 +73,12 @@ func (s *discovery) foreignFound() []topology.Addr {
 // The leader later sets each recorded instance read-only, except the primary. So discover must not
 // record a server that does not belong to the cluster. It follows sources only until the primary is
 // known, and only for instances with one source. It ignores instances of other clusters, and other
-// names of instances that can be read.
+// names of instances that can be read. A replica that it does not admit is a stranger, see
+// [assess.Cluster.StrangersOf].
 func (s *discovery) discover(ctx context.Context, c *assess.Cluster) (some, recorded bool) {
 	known := s.raft.State().Clusters[s.cluster].Instances
+	rules, seeds := s.cfg.Current().Discovery, s.raft.State().Spec(s.cluster).Seeds
+	isManaged := c.Snapshot.Route.Epoch > 0 && !c.Observed
 	var found, foreign, notAllowed []topology.Addr
 	add := func(a topology.Addr) {
 		of := s.observer.ClusterOf(a)
@@ -83,10 +86,10 @@ func (s *discovery) discover(ctx context.Context, c *assess.Cluster) (some, reco
 		case a == "" || slices.Contains(known, a) || c.Policy.Server(a).Ignore:
 		case of != "" && of != s.cluster:
 			foreign = append(foreign, a)
-		case !s.cfg.Current().Discovery.Allows(a) && !slices.Contains(s.raft.State().Spec(s.cluster).Seeds, a):
-			notAllowed = append(notAllowed, a)
-		default:
+		case rules.Admits(a, isManaged) || slices.Contains(seeds, a):
 			found = append(found, a)
+		case !rules.Allows(a):
+			notAllowed = append(notAllowed, a)
 		}
 	}
 	for _, a := range addressesIn(c) {

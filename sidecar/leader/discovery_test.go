@@ -70,3 +70,27 @@ func TestAServerThatIsNotAllowedIsNotDiscovered(t *testing.T) {
 		}
 	})
 }
+
+func TestAnEmptyListAdmitsServersOnlyUntilTheClusterIsManaged(t *testing.T) {
+	for name, tt := range map[string]struct {
+		epoch            uint64
+		isObserved, want bool
+	}{
+		"without a route": {0, false, true},
+		"in observe mode": {1, true, true},
+		"managed":         {1, false, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newSharedFixture(t, unchanged)
+			defer f.background.Wait()
+			f.beat(fake.A, fake.B, fake.C)
+			c := f.refresher.caseOf(nil)
+			c.Snapshot.Route.Epoch, c.Observed = tt.epoch, tt.isObserved
+			c.Snapshot.State(fake.A).Replicas = []topology.Addr{fake.B, fake.C, "warehouse:3306"}
+			f.discovery.discover(t.Context(), assess.Of(&c))
+			if known := f.raft.State().Clusters["main"].Instances; slices.Contains(known, "warehouse:3306") != tt.want {
+				t.Errorf("%s: the members are %v", name, known)
+			}
+		})
+	}
+}

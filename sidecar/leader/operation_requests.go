@@ -55,6 +55,8 @@ func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationReques
 	switch {
 	case unread != "" && !r.DryRun && r.Kind != failover.SiteTakeover:
 		refusals = append(refusals, notRead(unread))
+	case o.isAdmission(c, r.Order):
+		op, refusals = o.planAdmission(ctx, c, r.Order)
 	case r.Kind == failover.AddServer:
 		op, prepare, refusals = o.planAddition(ctx, c, &r)
 	case no != nil:

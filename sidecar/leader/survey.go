@@ -66,7 +66,8 @@ func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []t
 		Downtime: s.evidence.Downtimes(cl.Downtimes, now), Rescued: cl.Rescued,
 		Request: request, Paused: s.evidence.Paused(state.PauseOf(cluster), now),
 		Observed: state.Observes(cluster), Promotable: cl.Promotable, EverListed: cl.EverListed,
-		LeaseTime: topology.Duration(s.evidence.Leases.LeaseTime()),
+		HasAllowList: len(s.cfg.Current().Discovery.Allow) > 0,
+		LeaseTime:    topology.Duration(s.evidence.Leases.LeaseTime()),
 	}
 	for _, r := range cl.Recoveries {
 		if r.Acknowledged == nil && r.MayHaveLost() {

@@ -98,7 +98,7 @@ func TestAReplicaOfMariaDB(t *testing.T) {
 		}, {
 			Channel: "third", IO: topology.ThreadNo, SQL: topology.ThreadNo, NeverConnected: true, Lag: second(7),
 		}},
-		Replicas: []topology.Addr{"db1:3310", "db4:3306"},
+		Replicas: []topology.Addr{"db1:3310", "db4:3306"}, UnnamedReplicas: 1,
 		SemiSync: topology.SemiSync{Timeout: *second(10), WaitCount: 1, ReplicaEnabled: true, ReplicaActive: true},
 		Uptime:   *second(77), Connections: 9, MaxConnections: 151,
 	}

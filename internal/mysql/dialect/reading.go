@@ -76,6 +76,7 @@ func (r *Reading) addCommon(results map[string]sqltext.Result, vars sqltext.Row)
 		r.Upstream, r.State.Upstream = new(r.Channels[n]), new(r.Channels[n].Source)
 		r.Channels, r.State.Sources = slices.Delete(r.Channels, n, n+1), slices.Delete(r.State.Sources, n, n+1)
 	}
+	r.State.UnnamedReplicas = len(results[partReplicas]) - len(r.State.Replicas)
 	if replicas, ok := results[partReplicas]; ok && r.State.SemiSync.SourceEnabled {
 		r.Unlisted = max(0, r.State.SemiSync.Clients-len(replicas))
 	}

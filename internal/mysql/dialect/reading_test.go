@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
 
 // The texts in a reading must not keep the complete answer in memory.
@@ -43,5 +44,14 @@ func TestAReadingKeepsNoAnswerInMemory(t *testing.T) {
 				t.Errorf("%s of a %s is a part of the answer", name, v.Type())
 			}
 		})
+	}
+}
+
+func TestReplicasWithoutAUniqueAddressAreCounted(t *testing.T) {
+	rows := sqltext.Result{{"Host": "db2", "Port": "3306"}, {"Host": "db2", "Port": "3306"}, {"Host": "", "Port": "3306"}}
+	r := Reading{State: &topology.State{Replicas: attached(rows)}}
+	r.addCommon(map[string]sqltext.Result{partReplicas: rows}, nil)
+	if st := r.State; len(st.Replicas) != 1 || st.UnnamedReplicas != 2 {
+		t.Errorf("the replicas are %v, and %d more", st.Replicas, st.UnnamedReplicas)
 	}
 }

@@ -1,0 +1,59 @@
+package operation
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+)
+
+// PlanAdmission returns the addition of a stranger. It keeps its data and its source, and the usual
+// repairs do the rest. The assessment must contain the server, see [WithNewServer].
+func PlanAdmission(c *assess.Cluster, order failover.Order, now time.Time) (failover.Operation, *failover.Refusal) {
+	op := failover.Operation{Cluster: c.Snapshot.Cluster, Order: order, State: failover.OperationRunning, StartedAt: now,
+		Tasks: []failover.Task{{Instance: order.Instance, Phase: failover.PhaseCatchingUp, Since: now}}}
+	op.Timeout = cmp.Or(op.Timeout, policy.Duration(defaultTimeout))
+	if other := c.Operations.Conflict(&op); other != nil {
+		return op, refuseConflict(other)
+	}
+	if no := cmp.Or(c.RefuseInactive(), refuseAdmission(c, &op)); no != nil {
+		return op, no
+	}
+	i := c.Server(op.Instance)
+	if i.Writable() {
+		op.Warnings = append(op.Warnings, fmt.Sprintf("Remora will set %s read-only, so writes to it will fail.", i.Addr))
+	}
+	if !i.Errant.Empty() {
+		op.Warnings = append(op.Warnings, fmt.Sprintf("%s has %s that the primary lacks, which Remora will report as "+
+			"errant.", i.Addr, phrase.Count(i.Errant.Count(), "transaction")))
+	}
+	return op, nil
+}
+
+// refuseAdmission judges by the reading of the server, because a replica can report any address.
+func refuseAdmission(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
+	a, i := op.Instance, c.Server(op.Instance)
+	if !c.Primary.Fresh() || c.Intent != nil {
+		return refuse("primary", a, "wait until `remora status` shows a healthy primary", "the primary is unavailable")
+	}
+	if !c.ReplicatesFrom(a, c.PrimaryAddr) || i.IsLeftAlone() {
+		return refuse("target", a, "check the report_host of the replica, and its replication channels",
+			"the server at %s is not a plain replica of cluster %s", a, op.Cluster)
+	}
+	for _, o := range c.Servers {
+		if o != i && o.Fresh() && o.IsSameProcess(i) {
+			return refuse("target", a, "set report_host on that server", "%s is another name of %s", a, o.Addr)
+		}
+	}
+	// A writable server with replicas may be the primary of another cluster.
+	mayBeClosed := c.Policy.Repair.WritableReplica && !c.IsGroup() && !i.HasReplicas()
+	if i.Writable() && !mayBeClosed {
+		return refuse("writable", a, "if no application writes there, run `SET GLOBAL read_only=1` on it",
+			"%s is writable%s", a, phrase.When(i.HasReplicas(), ", and other servers replicate from it"))
+	}
+	return nil
+}
