@@ -37,7 +37,7 @@ func TestAReplicaThatKeepsConnectingIsRestarted(t *testing.T) {
 		"for a moment":               {connectingFor(time.Second), false},
 		"with a wrong password":      {connectingFor(long, errno(topology.AccessDenied)), false},
 		"to a dead source":           {connectingFor(long).kill("a"), false},
-		"to a source that has less":  {connectingFor(long, under("b"), has("0-9-110", "0-1-100")), false},
+		"with foreign transactions":  {connectingFor(long, under("b"), has("0-9-110", "0-1-100")), false},
 		"with a stopped applier":     {connectingFor(long, threads(topology.ThreadConnecting, topology.ThreadNo)), false},
 		"in a downtime":              {connectingFor(long).downtime("c"), false},
 	} {

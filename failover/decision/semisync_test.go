@@ -352,7 +352,7 @@ func TestAnUnknownReplicaThatAcknowledgesIsAFinding(t *testing.T) {
 	b := primary("a").replica("b").replica("c").semiSync(1).attached(3, "b", "c", "x")
 	told := func() bool {
 		return slices.ContainsFunc(diagnosis.Analyze(b.assessed()), func(f failover.Finding) bool {
-			return f.Code == "PolicyMismatch" && strings.Contains(f.Message,
+			return f.Code == "UnlistedReplicaAcknowledges" && strings.Contains(f.Message,
 				"unknown to Remora: x:3306. An unknown replica may have the only copy of some acknowledged transactions")
 		})
 	}

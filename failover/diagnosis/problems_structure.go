@@ -10,7 +10,6 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -268,10 +267,6 @@ func semiSyncMismatch(c *assess.Cluster, add func(a topology.Addr, format string
 		if unmet := c.Primary.Unmet(c.SourceSemiSync(want)); unmet != "" {
 			add(c.PrimaryAddr, "settings on primary %s do not match the policy: %s", c.PrimaryAddr, unmet)
 		}
-	}
-	if words := c.QuorumFor(nil, nil).Strangers; words != "" {
-		add(c.PrimaryAddr, "automatic failover is not possible, because %s. %s", words,
-			phrase.Capitalize(promotion.RegisterReplica))
 	}
 	for _, r := range c.DirectReplicas {
 		if why := repair.WhyNoAcknowledgements(c, r); why != "" {

@@ -4,6 +4,9 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -36,6 +39,21 @@ var strangerProblems = []Problem{
 				}
 			}
 			return list
+		},
+	},
+	{
+		Code: "UnlistedReplicaAcknowledges", Priority: weak, Title: "A replica outside of the cluster acknowledges commits",
+		Meaning: "The primary has more semi-sync clients than the members explain. Such a client may have the only " +
+			"copy of a commit, so Remora refuses an automatic failover.",
+		Remedy: phrase.Sentence(promotion.RegisterReplica),
+		match: func(c *assess.Cluster) []hit {
+			if c.Policy.Durability != policy.SemiSync || !c.Primary.Fresh() || c.Intent != nil {
+				return nil
+			}
+			words := c.QuorumFor(nil, nil).Strangers
+			return hits(words != "", func() hit {
+				return hitf(c.PrimaryAddr, "automatic failover is not possible, because %s", words)
+			})
 		},
 	},
 	{
