@@ -117,6 +117,9 @@ func (a *Agent) Run(ctx context.Context) {
 		Describe: func() peer.Heartbeat {
 			h := a.describe()
 			h.Version, h.Notices = a.version, a.reloader.notices()
+			if trouble := a.diskHealth.trouble(time.Now()); trouble != "" {
+				h.Problems = []string{trouble}
+			}
 			for cluster, p := range h.Proxies {
 				p.Node, p.Rows = "", nil // the leader would ignore them
 				h.Proxies[cluster] = p

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/host"
+	"github.com/remora-ha/remora/sidecar/proxy"
 )
 
 const (
@@ -30,23 +32,46 @@ const (
 
 // diskFile tests the disk of the data directory with a small file. It does not write to Raft's log,
 // which must not grow while nothing is decided.
-type diskFile string
+type diskFile struct {
+	dir     string
+	hasRaft bool
+}
 
-// Try implements Disk.
+func (f diskFile) testPath() string { return filepath.Join(f.dir, "disk-test") }
+
+// Try implements Disk. Raft writes to an existing file, but each route needs a new one.
 func (f diskFile) Try() error {
-	file, err := os.OpenFile(string(f), os.O_CREATE|os.O_WRONLY, 0o600)
-	if err == nil {
-		_, err = file.WriteString("remora writes this file once a second to test the disk\n")
-		err = cmp.Or(err, file.Sync(), file.Close())
+	path := f.testPath()
+	if err := writeTestFile(path); err != nil {
+		return &consensus.FileError{Path: path, Err: err}
 	}
-	if err != nil {
-		return &consensus.FileError{Path: string(f), Err: err}
+	if err := createAndRemove(path + ".new"); err != nil {
+		return &consensus.FileError{Path: path + ".new", Err: err}
 	}
-	if free, ok := freeBytes(filepath.Dir(string(f))); ok && free < leastFree {
-		return fmt.Errorf("%s has only %d MiB free, but Raft needs at least %d MiB", filepath.Dir(string(f)), free>>20,
-			leastFree>>20)
+	if free, ok := freeBytes(f.dir); ok && f.hasRaft && free < leastFree {
+		return fmt.Errorf("%s has only %d MiB free, but Raft needs at least %d MiB", f.dir, free>>20, leastFree>>20)
 	}
 	return nil
+}
+
+const diskTestText = "remora writes this file once a second to test the disk\n"
+
+func writeTestFile(path string) error {
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = file.WriteString(diskTestText)
+	return cmp.Or(err, file.Sync(), file.Close())
+}
+
+// createAndRemove needs a free inode and a free block. The doctor may remove the same file first.
+func createAndRemove(path string) error {
+	written := os.WriteFile(path, []byte(diskTestText), 0o600)
+	if err := os.Remove(path); !errors.Is(err, os.ErrNotExist) {
+		return cmp.Or(written, err)
+	}
+	return written
 }
 
 // freeBytes returns the free space in the file system of a directory.
@@ -57,20 +82,17 @@ func freeBytes(dir string) (free uint64, ok bool) {
 
 // Save implements Disk.
 func (f diskFile) Save(name string, document any) error {
-	return atomicfile.WriteJSON(filepath.Join(filepath.Dir(string(f)), name), 0o600, document)
+	return atomicfile.WriteJSON(filepath.Join(f.dir, name), 0o600, document)
 }
 
 // Load implements Disk.
 func (f diskFile) Load(name string, document any) error {
-	raw, err := os.ReadFile(filepath.Join(filepath.Dir(string(f)), name))
+	raw, err := os.ReadFile(filepath.Join(f.dir, name))
 	if err != nil {
 		return err
 	}
 	return json.Unmarshal(raw, document)
 }
-
-// newDiskFile returns the test file in a directory.
-func newDiskFile(dir string) diskFile { return diskFile(filepath.Join(dir, "disk-test")) }
 
 // diskHealth is the result of the last tests of the disk.
 type diskHealth struct {
@@ -106,18 +128,19 @@ func (h *diskHealth) trouble(now time.Time) string {
 }
 
 // test tests the disk repeatedly until ctx ends. It does not wait for a test that hangs then.
-func (h *diskHealth) test(ctx context.Context, disk Disk, log *slog.Logger) {
+// A route that cannot be stored fails the test too, whatever the cause is.
+func (h *diskHealth) test(ctx context.Context, disk Disk, routes *proxy.Acknowledged, log *slog.Logger) {
 	logged := ""
 	for ctx.Err() == nil {
 		done := make(chan error, 1)
 		h.begin(time.Now())
 		go func() {
 			if file, ok := disk.(diskFile); ok {
-				if free, ok := freeBytes(filepath.Dir(string(file))); ok {
+				if free, ok := freeBytes(file.dir); ok {
 					h.free.Store(&free)
 				}
 			}
-			done <- disk.Try()
+			done <- cmp.Or(disk.Try(), routes.Retry())
 		}()
 		slow := time.NewTimer(diskTimeout)
 		for trying := true; trying; {
@@ -133,7 +156,7 @@ func (h *diskHealth) test(ctx context.Context, disk Disk, log *slog.Logger) {
 				if logged = now; now == "" {
 					log.Info("data_dir usable again")
 				} else {
-					log.Error("data_dir not usable, cannot lead", "trouble", now)
+					log.Error("data_dir not usable", "trouble", now)
 				}
 			}
 		}

@@ -33,7 +33,7 @@ type leaderless struct {
 // time of its last test of the disk.
 func (l *leaderless) load(disk diskFile) {
 	if disk.Load(leaderlessFile, &l.before) != nil || l.before.IsZero() {
-		if info, err := os.Stat(string(disk)); err == nil {
+		if info, err := os.Stat(disk.testPath()); err == nil {
 			l.before = info.ModTime().Add(diskTestInterval)
 		}
 	}

@@ -34,6 +34,8 @@ type router struct {
 	logger *slog.Logger
 	id     string // of a voter; empty for an agent
 
+	diskHealth diskHealth
+
 	local  *proxy.Local
 	lease  *lease.Holder
 	keeper *lease.Keeper
@@ -102,6 +104,9 @@ func (r *router) start(ctx context.Context, loops *sync.WaitGroup, ports *Ports,
 	loops.Go(func() { r.storeSpecs(ctx) })
 	loops.Go(func() { r.lease.WatchClocks(ctx, r.config.Lease.FenceTime.D(), r.logger) })
 	loops.Go(func() { r.keeper.Run(ctx) })
+	if ports.Disk != nil {
+		loops.Go(func() { r.diskHealth.test(ctx, ports.Disk, r.local.Acknowledged, r.logger) })
+	}
 	if r.leaseFile != nil {
 		loops.Go(func() { r.leaseFile.Keep(ctx, r.config.Lease.Heartbeat.D(), r.logger) })
 	}

@@ -208,7 +208,7 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 		ports.SaveLease, ports.ReadConfirmed = lease.SaveTo(cfg.Lease.File), proxy.ReadConfirmed(cfg.Lease.File)
 	}
 	if cfg.DataDir != "" {
-		ports.Disk = newDiskFile(cfg.DataDir)
+		ports.Disk = diskFile{dir: cfg.DataDir, hasRaft: !cfg.IsAgent()}
 	}
 	ports.Prober = func(cluster string, addr topology.Addr, onBreak func()) monitor.Prober {
 		return mysql.NewProber(addr, passwords.adapter(cluster), cfg.Node, onBreak)

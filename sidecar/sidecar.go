@@ -51,9 +51,8 @@ type Sidecar struct {
 	observer *monitor.Monitor
 	sender   *heartbeat.Sender
 	// rendering writes the files of this node that are made from templates.
-	rendering  *publish.Renderers
-	diskHealth diskHealth
-	tests      *leader.Accounts
+	rendering *publish.Renderers
+	tests     *leader.Accounts
 	// nextHandover is the earliest time at which this node may transfer the leadership on its own
 	// again. Only the loop of the leader uses it.
 	nextHandover time.Time
@@ -214,7 +213,6 @@ func (s *Sidecar) Run(ctx context.Context) error {
 		loops.Go(func() { s.greeter.run(ctx) })
 	}
 	if s.ports.Disk != nil {
-		loops.Go(func() { s.diskHealth.test(ctx, s.ports.Disk, s.log) })
 		loops.Go(func() { s.observer.KeepReadings(ctx) })
 		loops.Go(func() { s.leaderless.keep(ctx, s.lease, s.ports.Disk) })
 		loops.Go(func() { s.watchCommits(ctx) })

@@ -6,6 +6,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // With the durability fence, a failover does not wait for every proxy. Such a proxy sends writes to
@@ -28,7 +29,11 @@ func (c *Cluster) ProxiesStillWritingTo(i *Server) (nodes []string) {
 		if x.IsSilentAgent() && in.Kind == failover.KindSwitchover && i.Fresh() && i.IsFullyReadOnly() {
 			continue
 		}
-		if !x.IsOpenedTo(in.To) && (!x.Satisfies(in.Epoch) || isRecent && x.MayKeepOlderRoute(in.Epoch)) {
+		// A sidecar that cannot store the new route never acknowledges it, but its proxy uses it.
+		usesNewPrimary := x.LedgerEpoch >= in.Epoch && x.Mode == topology.Open && x.Writer == in.To
+		mayBeLeased := !x.Satisfies(in.Epoch) && !usesNewPrimary
+		mayBeConfirmed := isRecent && x.MayKeepOlderRoute(in.Epoch)
+		if !x.IsOpenedTo(in.To) && (mayBeLeased || mayBeConfirmed) {
 			nodes = append(nodes, x.Node)
 		}
 	}

@@ -61,8 +61,18 @@ func (c *Cluster) DescribeConfirmers(hasLeft func(*Server) bool) string {
 	if len(may) > 1 {
 		why = fmt.Sprintf("Remora cannot read or change %s, which may still confirm that route", topology.JoinAddrs(may[1:]))
 	}
-	return fmt.Sprintf("no sidecar is reporting from %s, and ProxySQL there could keep sending writes to %s, because %s",
-		phrase.List(nodes), c.PrimaryAddr, why)
+	return fmt.Sprintf("%s, and ProxySQL there could keep sending writes to %s, because %s",
+		c.DescribeSilence(nodes), c.PrimaryAddr, why)
+}
+
+// DescribeSilence says why some nodes acknowledge no route.
+func (c *Cluster) DescribeSilence(nodes []string) string {
+	for _, p := range c.Snapshot.Proxies {
+		if p.SidecarProblem != "" && slices.Contains(nodes, p.Node) {
+			return "no sidecar can store the new route on " + phrase.List(nodes)
+		}
+	}
+	return "no sidecar is reporting from " + phrase.List(nodes)
 }
 
 // HaveConfirmationsEnded says that no proxy has a lease from the servers for the old primary of the

@@ -103,6 +103,8 @@ func ProxyChecks(c *assess.Cluster) []assess.Precondition {
 		case p.RoutesNothing(): // its writer is fenced after a restart
 			cause, _ := diagnosis.ClosedProxy(c, p)
 			off = append(off, phrase.Clause(cause))
+		case p.SidecarProblem != "": // clients would wait until its lease has expired
+			behind = append(behind, p.DescribeProblem())
 		case p.LeaseExpired:
 			behind, lost = append(behind, fmt.Sprintf("the sidecar on %s is not reporting (last report %s)", p.Node,
 				c.Ago(p.Seen))), append(lost, p.Node)

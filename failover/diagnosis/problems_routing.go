@@ -86,9 +86,10 @@ var routingProblems = []Problem{
 	{
 		Code: "SidecarDiskHung", Priority: broken, Repaired: true, Title: "Remora cannot use its data directory on SUBJECT",
 		Meaning: "A sidecar cannot use its data_dir, or the sidecar's version is too old to read the Raft log. If this " +
-			"sidecar is the leader, it transfers leadership.",
-		Remedy: "If the sidecar cannot use its data_dir, check that directory and the disk. If the sidecar is too old " +
-			"to read the Raft log, upgrade it. See docs/how-to/sidecars.md#damaged-files.",
+			"sidecar is the leader, it transfers leadership. A failover treats it as silent, which can take longer.",
+		Remedy: "If the sidecar cannot use its data_dir, check that directory, and the free space and inodes of its " +
+			"disk. If the sidecar is too old to read the Raft log, upgrade it. See " +
+			"docs/how-to/sidecars.md#damaged-files.",
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
 			for _, s := range c.Snapshot.Sidecars {
@@ -96,7 +97,9 @@ var routingProblems = []Problem{
 					found = append(found, hit{node: s.Node, sentence: fmt.Sprintf("sidecar %s: %s", s.Node, phrase.List(s.Problems))})
 				}
 			}
-			return found
+			return append(found, proxies(func(_ *assess.Cluster, p topology.Proxy) string {
+				return phrase.When(p.Agent && p.SidecarProblem != "", "agent %s: %s", p.Node, p.SidecarProblem)
+			})(c)...)
 		},
 	},
 	{
@@ -141,7 +144,8 @@ var routingProblems = []Problem{
 				}
 			}
 			return append(found, proxies(func(_ *assess.Cluster, p topology.Proxy) string {
-				return phrase.When(p.Agent && p.LeaseExpired, "agent %s is not reporting; if it is permanently gone, see "+
+				isSilent := p.LeaseExpired && p.SidecarProblem == ""
+				return phrase.When(p.Agent && isSilent, "agent %s is not reporting; if it is permanently gone, see "+
 					"docs/how-to/agents.md#automatic-removal", p.Node)
 			})(c)...)
 		},
@@ -197,6 +201,8 @@ var routingProblems = []Problem{
 					"respond", p.Node, phrase.Colon(p.Error), phrase.Sentence(describeProxyWait(c)))
 			case p.Seen.IsZero():
 				return fmt.Sprintf("the sidecar on %s has not reported to the current leader", p.Node)
+			case p.SidecarProblem != "":
+				return p.DescribeProblem()
 			case p.LeaseExpired:
 				return fmt.Sprintf("the sidecar on %s is not reporting (last report %s). At that time, its proxy had "+
 					"applied routing epoch %d; the current epoch is %d", p.Node, c.Ago(p.Seen), p.Epoch, want)

@@ -315,6 +315,9 @@ func ClosedProxy(c *assess.Cluster, p topology.Proxy) (cause string, _ []advice.
 	case p.Hung:
 		return because("The admin interface of ProxySQL on NODE is not responding, so Remora cannot tell whether that proxy "+
 			"serves clients.", advice.TestProxy.AtProxy(p), advice.RestartProxy.AtProxy(p).Saying("do this only if the query fails"))
+	case p.LeaseExpired && p.SidecarProblem != "":
+		return phrase.Sentence(p.DescribeProblem()), []advice.Action{advice.Fix.At(p.Node).
+			Saying("check data_dir and its disk on %s", p.Node)}
 	case p.LeaseExpired:
 		return because("The sidecar on NODE is not reporting"+phrase.When(c.WhyClosed(p) != "",
 			", and its ProxySQL probably blocks writes, because %s", c.WhyClosed(p))+".", advice.CheckSidecar.AtProxy(p))

@@ -195,8 +195,8 @@ func (p *planner) openNewWriter(to topology.Addr) {
 	if len(silent) > 0 && !elects(p.Cluster) {
 		p.add(failover.Step{Act: failover.RevokeRoutes, Target: to, Epoch: p.in.Epoch, Drain: p.LeaseTime,
 			Wait: policy.Duration(failover.RevokeRoutes.Info().Limit) + p.LeaseTime},
-			"no sidecar is reporting from %s, and ProxySQL there keeps its route while %s confirms it",
-			phrase.List(silent), p.in.From)
+			"%s, and ProxySQL there keeps its route while %s confirms it",
+			p.DescribeSilence(silent), p.in.From)
 	}
 	if p.asksForElection() && elected(p.Cluster) != p.Server(to) {
 		p.elect(to)

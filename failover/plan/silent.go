@@ -23,10 +23,10 @@ func (p *Planner) endConfirmations() {
 		return
 	}
 	wait := failover.Step{Act: failover.CloseProxies, Mode: topology.Fenced,
-		Reason: fmt.Sprintf("no sidecar is reporting from %s, so ProxySQL there may send writes to %s for another %s",
-			phrase.List(nodes), p.In.From, p.LeaseTime)}
-	why := fmt.Sprintf("no sidecar is reporting from %s. ProxySQL there stops sending writes to %s only after half of "+
-		"the servers have left it", phrase.List(nodes), p.In.From)
+		Reason: fmt.Sprintf("%s, so ProxySQL there may send writes to %s for another %s",
+			p.DescribeSilence(nodes), p.In.From, p.LeaseTime)}
+	why := fmt.Sprintf("%s. ProxySQL there stops sending writes to %s only after half of "+
+		"the servers have left it", p.DescribeSilence(nodes), p.In.From)
 	moves, obstacle := p.preventMajority()
 	if obstacle != "" {
 		wait.OnlyWaits, wait.Reason = true, fmt.Sprintf("%s. Stop ProxySQL on %s, then run `%s`", obstacle,

@@ -172,6 +172,9 @@ type Proxy struct {
 	// CanConfirm says that the node can keep a route without the leader while the servers confirm it.
 	// It is false after an operator has confirmed that the proxy is fenced.
 	CanConfirm bool `json:"can_confirm,omitempty"`
+	// SidecarProblem says why a sidecar that still reports cannot store routes. It gets no lease
+	// during a recovery, and then counts as silent.
+	SidecarProblem string `json:"sidecar_problem,omitempty"`
 	// StoredEpoch is the epoch of the route on the sidecar's disk. It never confirms an older one.
 	StoredEpoch uint64 `json:"stored_epoch,omitempty"`
 	// NewestEpoch is the highest epoch that the proxy or its sidecar has, even if it is not applied.
@@ -265,12 +268,19 @@ func (p Proxy) Fault() string {
 		return "not running"
 	case p.Hung:
 		return "not responding"
+	case p.SidecarProblem != "":
+		return "cannot store routes"
 	case p.Silent || p.LeaseExpired:
 		return SidecarSilent
 	case p.Conflict != "":
 		return "conflict"
 	}
 	return ""
+}
+
+// DescribeProblem returns SidecarProblem as a clause that names the node.
+func (p Proxy) DescribeProblem() string {
+	return "the sidecar on " + p.Node + " cannot store routes: " + p.SidecarProblem
 }
 
 // RoutesNothing says that the proxy routes nothing: its process has ended, or the sidecar has

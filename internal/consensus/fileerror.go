@@ -32,7 +32,7 @@ func advice(err error) string {
 	}{
 		{ErrDamagedDir, "stop this sidecar, run `remora node reset`, and start the sidecar again. It will fetch its " +
 			"data from the other nodes. Reset only one node at a time"},
-		{syscall.ENOSPC, "free some space on the file system"},
+		{syscall.ENOSPC, "free some space on the file system, or some inodes if `df -i` shows none"},
 		{syscall.EDQUOT, "raise the disk quota or free some space"},
 		{syscall.EROFS, "check the kernel log to see why the file system is read-only, and then make the file system " +
 			"writable"},

@@ -70,8 +70,8 @@ type Heartbeat struct {
 	ProbeGroup string `json:"probe_group,omitempty"`
 	// Files are those that the sidecar renders, each with its state.
 	Files []topology.File `json:"files,omitempty"`
-	// Problems lists in sentences what prevents the sidecar from leading, such as a disk that does not
-	// respond.
+	// Problems lists in sentences what prevents the sidecar from leading or from storing a route, such
+	// as a disk that does not respond.
 	Problems []string `json:"problems,omitempty"`
 	// LoginFailures are the logins that were refused with the sidecar's passwords. Nil: not all were
 	// tested yet.

@@ -243,7 +243,10 @@ func (e *Evidence) Proxies(cluster string, state *ledger.State, now time.Duratio
 			if !r.heard.IsZero() {
 				isStuck = p.CannotBeFenced()
 			}
-			p.StoredEpoch = r.Acked[cluster]
+			p.StoredEpoch, p.SidecarProblem = r.Acked[cluster], ""
+			if len(r.trouble) > 0 && time.Since(r.heard) < e.lease.TTL.D() {
+				p.SidecarProblem = r.trouble[0]
+			}
 			t := r.writeChanges[cluster]
 			p.Seen, p.WritesHeldAt, p.WritesOpenedAt, p.FencedAt = r.heard, t.stopped, t.started, t.fenced
 		}

@@ -156,7 +156,8 @@ func (r *Receiver) register(ctx context.Context, h peer.Heartbeat, want ledger.N
 // During a recovery, each proxy must get the new route or be fenced. If the disk of a node hangs,
 // or if its ledger is behind, its sidecar does not know the new route. With more leases, it would
 // never fence its proxy. Without a lease it does. If the problem ends before the lease does, the
-// proxy stays open.
+// proxy stays open. A sidecar that has fenced its proxy but cannot store the route gets no lease
+// either. After a restart it would have the old route, so it counts as silent with that route.
 //
 // This also applies after a recovery, because the old primary may still wait for the proxy of a
 // node whose ledger is behind. That sidecar has already fenced its proxy, but the leader only knows

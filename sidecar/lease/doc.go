@@ -11,7 +11,7 @@
 //
 // The first lease contains an index of the ledger. The sidecar routes nothing before its own ledger
 // has reached this index, because the leader made decisions without waiting for this node. During a
-// recovery, nodes get no lease if their disk hangs or their ledger is behind.
+// recovery, nodes get no lease if their disk fails or their ledger is behind.
 //
 // Without a leader, the [Keeper] lets the database servers confirm the route of each cluster. Each
 // confirmation is a lease for that route. [topology.Route.Contradiction] says why this is safe.

@@ -139,6 +139,24 @@ func (a *Acknowledged) startWriter() {
 	}()
 }
 
+// Retry repeats the last write if it has failed. It waits for the write that is running, and
+// returns its error.
+func (a *Acknowledged) Retry() error {
+	a.mu.Lock()
+	if a.err != nil {
+		a.startWriter()
+	}
+	done := a.writing
+	a.mu.Unlock()
+	if done == nil {
+		return nil
+	}
+	<-done
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.err
+}
+
 // wait returns when the epoch is on disk. It returns an error if writing failed or ctx has ended.
 func (a *Acknowledged) wait(ctx context.Context, cluster string, epoch uint64) error {
 	return a.await(ctx, cluster, func(saved topology.Route) bool { return saved.Epoch >= epoch })

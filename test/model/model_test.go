@@ -21,6 +21,7 @@ var options = []string{
 	// Faults.
 	"HUNG",        // the proxy is never fenced
 	"PAUSE",       // the proxy and its sidecar stop together, and resume
+	"DISK",        // the sidecar applies routes, but cannot store them
 	"SPLIT",       // the leader cannot read some replicas
 	"STOPPED",     // some replicas were stopped before the failover
 	"RESTART",     // a replica restarts, reconnects and acknowledges
@@ -35,6 +36,7 @@ var options = []string{
 	"NO_CHAIN",    // let a replica confirm whatever its source is
 	"NEWEST_LIST", // ignore replicas that only some routes list
 	"NO_EPOCH",    // apply a delayed route
+	"NO_STORE",    // acknowledge a route that is not stored
 	"OLD_LEDGER",  // after the end of a lease, route before the ledger is current
 	"NO_STOP",     // ignore replicas that still receive from the old primary
 	"TRUST_STOP",  // commit the route while a stopped replica still has the old source
@@ -86,6 +88,8 @@ var configurations = []configuration{
 	{3, "SPLIT LISTS LATE", holds, true},
 	{4, "SPLIT LISTS", holds, true},
 	{5, "SPLIT", holds, true},
+	{3, "DISK SPLIT LISTS", holds, true},
+	{3, "DISK SEMI RESTART", holds, true},
 	{2, "SEMI HUNG RESTART", holds, true},
 	{3, "SEMI HUNG RESTART", holds, false},
 	{3, "SEMI HUNG LATE", holds, false},
@@ -103,6 +107,7 @@ var configurations = []configuration{
 	{3, "SEMI PAUSE SPLIT BATCH", holds, true},
 	{3, "SWITCHOVER SEMI AGENT BATCH", holds, true},
 
+	{3, "DISK REACH", finishes, true},
 	{3, "SPLIT REACH", finishes, true},
 	{3, "SEMI HUNG REACH", finishes, false},
 	{3, "SWITCHOVER REACH", finishes, true},
@@ -116,6 +121,7 @@ var configurations = []configuration{
 	{3, "ONE_SERVER", twoWriters, false},
 	{3, "NO_CHAIN", twoWriters, true},
 	{4, "LISTS NEWEST_LIST", twoWriters, true},
+	{3, "DISK NO_STORE", twoWriters, true},
 	{3, "NO_EPOCH", twoWriters, true},
 	{3, "OLD_LEDGER", twoWriters, true},
 	{3, "SEMI NO_STOP", loss, true},

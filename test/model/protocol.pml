@@ -207,13 +207,14 @@ end:	do
 
 proctype Proxy() {
 end:	do
-	:: d_step { runs -> /* a lease from the leader */
+	:: d_step { runs -> /* a lease from the leader, which it can withhold at any time */
 		if :: lease == 0 && !OLD_LEDGER -> applied = epoch :: else fi;
 		lease = LEASE; granted = (epoch == INTENT -> LEASE : 0); is_open = true }
 	:: d_step { runs && lease > 0 && applied < INTENT -> applied = INTENT }
 	:: d_step { runs && lease > 0 && applied < epoch -> applied = epoch }
 	:: d_step { runs && lease > 0 && NO_EPOCH -> applied = 0 } /* a delayed route */
-	:: d_step { runs && applied >= INTENT -> v_reported = true }
+	:: d_step { runs && applied >= INTENT && (!DISK || NO_STORE) -> v_reported = true }
+	:: d_step { DISK && runs -> applied = 0; lease = 0; confirmed = 0; is_open = false } /* it restarts with the old route */
 	:: d_step { runs && applied == 0 && writable[0] -> /* a lease from the servers */
 		n = 1; m = 1;
 		each(i) { n = n + confirms(i); m = m + (in_all[i] || confirms(i)) }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -20,15 +21,24 @@ type disk struct {
 	*raft.InmemStore
 	stores consensus.Stores
 	id     string // of the node in Raft
+	faults *diskFaults
 
 	mu    sync.Mutex
 	held  chan struct{}     // not nil: the disk hangs until it is closed
 	files map[string][]byte // the sidecar's own
 }
 
+// diskFaults counts the faults of a disk that outlast a restart of its sidecar.
+type diskFaults struct{ inodes, locks atomic.Int32 }
+
+func raise(faults *atomic.Int32) (end func()) {
+	faults.Add(1)
+	return func() { faults.Add(-1) }
+}
+
 func newDisk() *disk {
 	d := &disk{InmemStore: raft.NewInmemStore(), stores: *consensus.MemoryStores(), files: map[string][]byte{}}
-	d.stores.Logs, d.stores.Stable = d, d
+	d.stores.Logs, d.stores.Stable, d.faults = d, d, &diskFaults{}
 	return d
 }
 
@@ -92,7 +102,7 @@ var stableNumbers, stableTexts = []string{"CurrentTerm", "LastVoteTerm"}, []stri
 // There are no snapshots in such short runs.
 func (d *disk) fork() *disk {
 	next := newDisk()
-	next.id = d.id
+	next.id, next.faults = d.id, d.faults
 	first, _ := d.FirstIndex()
 	last, _ := d.LastIndex()
 	for i := first; i <= last && i > 0; i++ {

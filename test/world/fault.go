@@ -41,8 +41,10 @@ const (
 	FreezeNode         FaultKind = "freeze the sidecar"
 	Suspend            FaultKind = "suspend"
 	SetClock           FaultKind = "set the clock of"
-	HangDisk           FaultKind = "hang the disk of" // of a sidecar
-	KillProxy          FaultKind = "kill the proxy"   // its angel restarts it, at once or later
+	HangDisk           FaultKind = "hang the disk of"  // of a sidecar
+	UseInodes          FaultKind = "use all inodes of" // Raft still writes, but no file can be replaced
+	LockFiles          FaultKind = "lock the files of" // the same, but the test of the disk succeeds
+	KillProxy          FaultKind = "kill the proxy"    // its angel restarts it, at once or later
 	FreezeProxy        FaultKind = "freeze the proxy"
 	KillHost           FaultKind = "power off" // sidecar and proxy of a node
 	Partition          FaultKind = "cut off"
@@ -227,6 +229,10 @@ func (w *World) strikeNode(f Fault, x *node) func() {
 		w.mu.Lock()
 		x.set += f.Delay
 		w.mu.Unlock()
+	case UseInodes:
+		return raise(&x.disk.faults.inodes)
+	case LockFiles:
+		return raise(&x.disk.faults.locks)
 	case HangDisk:
 		d := x.disk
 		d.hang()

@@ -128,7 +128,7 @@ func onlySidecars(faults []Fault) bool {
 			return slices.ContainsFunc(slices.Concat(f.Who, f.OtherSide),
 				func(name string) bool { return !slices.Contains(nodeNames, name) })
 		}
-		return !slices.Contains([]FaultKind{Kill, FreezeNode, HangDisk}, f.Kind)
+		return !slices.Contains([]FaultKind{Kill, FreezeNode, HangDisk, UseInodes, LockFiles}, f.Kind)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io/fs"
 	"net"
+	"syscall"
 	"time"
 
 	"github.com/remora-ha/remora/internal/consensus"
@@ -91,13 +92,21 @@ type diskPort struct{ *disk }
 // Try implements sidecar.Disk.
 func (d diskPort) Try() error {
 	d.wait()
+	if d.faults.inodes.Load() > 0 {
+		return syscall.ENOSPC
+	}
 	return nil
 }
 
 // Save implements sidecar.Disk.
 func (d diskPort) Save(name string, document any) error {
 	raw, err := json.Marshal(document)
-	d.wait()
+	if err := d.Try(); err != nil {
+		return err
+	}
+	if d.faults.locks.Load() > 0 {
+		return syscall.EPERM
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.files[name] = raw

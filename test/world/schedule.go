@@ -114,6 +114,26 @@ func (d *drawer) directed() {
 	if d.r = draws(d.s.Seed, 13); d.r.IntN(12) == 0 {
 		d.s.Faults = pick(d.r, d.oneHost, d.oneHost, d.hostOff, d.silentProxyAndDeadReplica)()
 	}
+	if d.r = draws(d.s.Seed, 31); d.r.IntN(20) == 0 && d.s.Faulty == "" {
+		d.s.Faults = d.unstoredRoute()
+	}
+}
+
+// unstoredRoute is a failover while one sidecar cannot store routes. Sometimes its host then
+// restarts with the old route, and reaches only the database servers.
+func (d *drawer) unstoredRoute() []Fault {
+	const until = 26 * time.Second
+	n, at := pick(d.r, nodeNames...), d.between(faultsFrom, 4*time.Second)
+	crash := at + d.between(0, 4*time.Second)
+	back := crash + d.between(time.Second, 6*time.Second)
+	faults := []Fault{{At: at, For: until - at, Kind: pick(d.r, UseInodes, LockFiles), Who: []string{n}}}
+	if d.r.IntN(2) == 0 {
+		return append(faults, Fault{At: crash, For: back - crash, Kind: Crash, Who: []string{"a"}})
+	}
+	return append(faults, d.hidePrimary(n, crash, until),
+		Fault{At: crash, For: back - crash, Kind: Partition, Who: []string{"a"}, OtherSide: []string{n}},
+		Fault{At: back, For: time.Second / 2, Kind: KillHost, Who: []string{n}},
+		Fault{At: back, For: until - back, Kind: Partition, Who: []string{n}, OtherSide: without(nodeNames, n)})
 }
 
 // mild removes faults that Remora does not promise to survive. If a ProxySQL hangs while its
