@@ -268,9 +268,11 @@ func (w *workshop) emptyServer(name string, willBeCloned bool) *lab.Server {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.DB.Servers = append(w.DB.Servers, s)
+	forced, err := filepath.Abs("../../packaging/tools/remora-host")
+	must(w.t, err)
 	for _, s := range w.DB.Servers {
 		if s.Flavor() == lab.MariaDB {
-			must(w.t, s.WriteShell(filepath.Join(w.Lab.Dir(), fmt.Sprint("ssh-", s.Port)), w.service))
+			must(w.t, s.WriteShell(filepath.Join(w.Lab.Dir(), fmt.Sprint("ssh-", s.Port)), forced, w.service))
 		}
 	}
 	return s

@@ -79,10 +79,10 @@ func (s *Server) Upgrade(ctx context.Context, program string) error {
 	return nil
 }
 
-// WriteShell writes a program that runs a command line like ssh on the host of a MariaDB server.
-// The clients log in to this server, and `systemctl` calls a [Lab.Service] with the verb and the
-// address.
-func (s *Server) WriteShell(file, service string) error {
+// WriteShell writes a program that acts like ssh with a forced command on the host of a MariaDB
+// server. The clients log in to this server, and `systemctl` calls a [Lab.Service] with the verb
+// and the address.
+func (s *Server) WriteShell(file, forced, service string) error {
 	home := filepath.Join(s.Dir(), "shell")
 	backup, err := toolOf(s.program, "mariadb-backup")
 	return errors.Join(err, os.MkdirAll(home, 0o755),
@@ -91,6 +91,8 @@ func (s *Server) WriteShell(file, service string) error {
 				s.Host, s.Port, RootUser.Name, RootUser.Password), 0o600),
 		os.WriteFile(filepath.Join(home, "systemctl"), fmt.Appendf(nil, "#!/bin/sh\nexec %s $1 %s\n", service, s.Addr),
 			0o755),
-		os.WriteFile(file, fmt.Appendf(nil, "#!/bin/sh\nMYSQL_HOME=%s PATH=%[1]s:%s:$PATH exec sh -c \"$1\"\n", home,
-			filepath.Dir(backup)), 0o755))
+		os.WriteFile(filepath.Join(home, "config"), []byte("ALLOW_COPY=yes DATA_OWNER=$(id -un)\n"), 0o600),
+		os.WriteFile(file, fmt.Appendf(nil,
+			"#!/bin/sh\nREMORA_HOST_DIR=%s MYSQL_HOME=%[1]s PATH=%[1]s:%s:$PATH exec %s \"$1\"\n", home,
+			filepath.Dir(backup), forced), 0o755))
 }
