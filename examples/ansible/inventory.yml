@@ -6,6 +6,7 @@ remora:
     node3: {ansible_host: 10.0.0.13}
   vars:
     remora_package: remora_1.0.0_amd64.deb
+    remora_package_sha256: copy it from SHA256SUMS
     remora_server: 10.0.1.21:3306
 databases:
   hosts:

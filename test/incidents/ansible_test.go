@@ -2,6 +2,7 @@ package incidents
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -71,11 +72,14 @@ exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root nsenter --all --target
 		servers[db.Name] = map[string]string{"ansible_connection": "local", "remora_instance": db.Addr,
 			"restart_command": fmt.Sprint(service, " ", db.Addr)}
 	}
+	content, err := os.ReadFile(deb)
+	must(s.t, err)
 	text, err := json.Marshal(map[string]any{"remora": map[string]any{"hosts": nodes},
 		"databases": map[string]any{"hosts": servers}, "all": map[string]any{"vars": map[string]any{
 			"ansible_ssh_executable": filepath.Join(dir, "ssh"), "ansible_ssh_transfer_method": "piped", "ansible_become": false,
 			"ansible_python_interpreter": "/usr/bin/python3", "marker_directory": dir, "remora_package": deb,
-			"remora_server": s.db.Primary().Addr, "remora_server_password": lab.RootUser.Password,
+			"remora_package_sha256": fmt.Sprintf("%x", sha256.Sum256(content)),
+			"remora_server":         s.db.Primary().Addr, "remora_server_password": lab.RootUser.Password,
 			"remora_proxysql_password": lab.AdminUser.Password, "remora_manage": true}}})
 	must(s.t, err)
 	must(s.t, os.WriteFile(filepath.Join(dir, "ssh"), []byte(ssh), 0o700))

@@ -1,5 +1,6 @@
 # Required:
 #   remora_package            the deb or the rpm, on the machine that runs Ansible
+#   remora_package_sha256     its checksum, from SHA256SUMS of the release
 #   remora_server             any database server of the cluster, as HOST:PORT
 #   remora_server_password    of remora_server_user; Remora does not store it
 #   remora_proxysql_password  of remora_proxysql_user

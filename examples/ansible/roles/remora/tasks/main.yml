@@ -4,6 +4,14 @@
     dest: /var/cache/{{ remora_package | basename }}
     mode: "0644"
 
+- name: Verify the checksum of the package
+  ansible.builtin.stat:
+    path: /var/cache/{{ remora_package | basename }}
+    checksum_algorithm: sha256
+  register: remora_copy
+  failed_when: remora_copy.stat.checksum != remora_package_sha256
+  when: not ansible_check_mode
+
 # An upgrade restarts the sidecar, so only one node at a time may do it.
 - name: Install the deb
   ansible.builtin.apt:
@@ -15,7 +23,7 @@
 - name: Install the rpm
   ansible.builtin.dnf:
     name: /var/cache/{{ remora_package | basename }}
-    disable_gpg_check: true
+    disable_gpg_check: true # the release signs SHA256SUMS, and not the rpm
   throttle: 1
   when: remora_package is search('\.rpm$')
 
