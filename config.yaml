@@ -482,6 +482,7 @@ policy:
   errant: refuse
   # If an old primary returns, `auto` makes it a replica unless that loses data. `manual` only sets
   # it read-only. `clone` works like `auto`, but replaces all data of a server that has diverged.
+  # With `manual`, a site also waits for `remora site rejoin` before it reverts transactions.
   rejoin: auto
   # These keys say how Remora replaces all data of a server.
   clone:

@@ -119,6 +119,8 @@ type Operation struct {
 	Request string `json:"request,omitempty"`
 	Cluster string `json:"cluster"`
 	Order
+	// MayDeleteData says that the operator of an addition has allowed a copy over existing data.
+	MayDeleteData bool `json:"may_delete_data,omitempty"`
 	// IsAutomatic says that the policy has asked for it.
 	IsAutomatic bool `json:"is_automatic,omitempty"`
 	// State is scheduled, running, paused, failed, succeeded, cancelled or expired.
@@ -197,6 +199,8 @@ type OperationChange struct {
 	Drain *Downtime `json:"drain,omitempty"`
 	// Undrain is the server whose downtime ends.
 	Undrain topology.Addr `json:"undrain,omitempty"`
+	// Forget is the server of a refused addition. It leaves the cluster, so that no repair changes it.
+	Forget topology.Addr `json:"forget,omitempty"`
 }
 
 // String names the operation: "the drain of b:3306".
@@ -218,6 +222,12 @@ func (o *Operation) String() string {
 // IsOpen says that the leader works on the operation, or will.
 func (o *Operation) IsOpen() bool {
 	return o.State == OperationScheduled || o.State == OperationRunning || o.State == OperationPaused
+}
+
+// IsByToken says that a request with this API token has begun the operation. The server writes the
+// end of By, so a client cannot forge it.
+func (o *Operation) IsByToken(name string) bool {
+	return o.By == "token "+name || strings.HasSuffix(o.By, " (token "+name+")")
 }
 
 // Current returns the task that has begun and not ended; nil if there is none.

@@ -41,6 +41,13 @@ func After(op failover.Operation, steps []failover.StepResult, failure string, n
 	return op
 }
 
+// Reject ends an addition whose server no longer passes the checks of the request.
+func Reject(op failover.Operation, no failover.Refusal) failover.OperationChange {
+	op.State, op.Message = failover.OperationFailed, no.Message
+	op.Remedy = no.Remedy + ". Then run `remora server add` again"
+	return failover.OperationChange{Operation: op, Forget: op.Instance}
+}
+
 func describeWork(op *failover.Operation) string {
 	switch t := op.Current(); t.Phase {
 	case failover.PhaseCommand:

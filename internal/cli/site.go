@@ -45,7 +45,8 @@ If the other site is only cut off, it accepts writes until it learns of the take
 the transactions that this site lacks as SQL, reverts them, and becomes the standby.`,
 		Args: takes("CLUSTER"),
 	}, failover.SiteTakeover, &o)
-	c.Flags().BoolVar(&o.Force, "force", false, "take over although the other site still accepts writes")
+	c.Flags().BoolVar(&o.Force, "force", false,
+		"take over although the other site still accepts writes (needs the admin role)")
 	c.Flags().BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
 	return c
 }

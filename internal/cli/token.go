@@ -26,13 +26,34 @@ func (a *app) tokenCommand() *cobra.Command {
 	revoke := &cobra.Command{
 		Use: "revoke NAME", Short: "Revoke an API token on all nodes", Args: takes("NAME"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			if err := f.ask("revoke token "+args[0]).RevokeToken(ctx, args[0]); err != nil {
-				return err
-			}
-			return a.done("Revoked token %s", args[0])
+			return a.revokeToken(ctx, f, args[0])
 		}),
 	}
 	return group("token", "Create, list and revoke API tokens", list, a.createTokenCommand(), list, revoke)
+}
+
+// revokeToken also names the operations of the token that have not ended.
+func (a *app) revokeToken(ctx context.Context, f *fleet, name string) error {
+	if err := f.ask("revoke token "+name).RevokeToken(ctx, name); err != nil {
+		return err
+	}
+	status, err := f.ask("status").Status(ctx)
+	if err != nil { // the caller may have revoked its own token
+		return a.done("Revoked token %s. To see whether it has left operations, run `remora status`.", name)
+	}
+	var open []string
+	for _, c := range status.Clusters {
+		for _, op := range c.Operations {
+			if op.IsOpen() && op.IsByToken(name) {
+				open = append(open, fmt.Sprintf("%s (%s, %s)", op.ID, &op, op.State))
+			}
+		}
+	}
+	if len(open) == 0 {
+		return a.done("Revoked token %s", name)
+	}
+	return a.done("Revoked token %s. These operations of it have not ended: %s. To end one, run "+
+		"`remora operation cancel ID`.", name, strings.Join(open, ", "))
 }
 
 func (a *app) createTokenCommand() *cobra.Command {

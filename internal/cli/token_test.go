@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/internal/access"
 )
 
@@ -52,4 +53,12 @@ func TestParseExpiry(t *testing.T) {
 			t.Errorf("%q is %s, %v; want %s", text, at, err, want)
 		}
 	}
+}
+
+func TestARevocationNamesTheOperationsOfTheToken(t *testing.T) {
+	node := leading()
+	node.status.Clusters[0].Operations = failover.Operations{{ID: "main-op7", State: failover.OperationPaused,
+		Order: failover.Order{Kind: failover.ScheduledSwitchover, By: "ann (token oncall)"}}}
+	c := cli{env: map[string]string{"REMORA_NODES": node.serve(t)}}
+	c.run(t, "token", "revoke", "oncall").want(t, exitOK, "main-op7")
 }

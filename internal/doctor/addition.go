@@ -28,8 +28,8 @@ type Inventory struct {
 	Engines []string
 	// Plugins has the library of each active plugin. It is empty for one that is built in.
 	Plugins map[string]string
-	// Heartbeats has the highest sequence number of each cluster in Remora's heartbeat table.
-	Heartbeats map[string]uint64
+	// Heartbeats has the rows of each cluster in Remora's heartbeat table, the newest last.
+	Heartbeats map[string][]Heartbeat
 	// Configured are the variables that an option file, the command line or SET PERSIST has set.
 	Configured []string
 	// Samples has a few names for each query of [UpgradeChecks] that was answered.
@@ -42,6 +42,8 @@ type Addition struct {
 	Policy          policy.Policy
 	Target, Primary Server
 	Members         []*assess.Server
+	// Resolve returns the address by which the cluster knows a server.
+	Resolve func(topology.Addr) topology.Addr
 	// MayDeleteData says that the operator allows a copy over existing data.
 	MayDeleteData bool
 	// LacksAccount says that Target was read with a temporary account, because it refuses Remora's.
@@ -97,17 +99,9 @@ func (x *Addition) CheckTarget() (needsCopy bool, _ []failover.Refusal) {
 			primary.is.Product)
 		return false, list
 	}
+	x.checkOrigin(&list)
 	x.checkSettings(&list)
-	data := t.Inventory.Databases
-	if needsCopy = len(data) == 0 || x.MayDeleteData; needsCopy {
-		return true, list
-	}
-	if why := x.whyNoBackup(); why != "" {
-		list.add("data", t.Addr, "if nobody needs these data, add --clone, which deletes them",
-			"%s has data (%s), and is not a backup of cluster %s as far as Remora can tell: %s", t.Addr,
-			phrase.Clip(strings.Join(data, ", "), 200), x.Cluster, why)
-	}
-	return false, list
+	return len(t.Inventory.Databases) == 0 || x.MayDeleteData, list
 }
 
 // RefuseSecondCopy returns why a failed copy must not be repeated without a new request, or nil.
@@ -158,21 +152,6 @@ func (x *Addition) checkSettings(list *refusals) {
 	if t.is.HasReplicas() {
 		list.add("replicas", a, "choose another server", "other servers replicate from %s", a)
 	}
-}
-
-// whyNoBackup looks for what Remora itself has written. A GTID position proves too little, because
-// another MariaDB cluster can have the same one.
-func (x *Addition) whyNoBackup() string {
-	own, newest := x.Target.Inventory.Heartbeats[x.Cluster], x.Primary.Inventory.Heartbeats[x.Cluster]
-	switch {
-	case x.LacksAccount:
-		return "it does not have Remora's account"
-	case x.Target.is.Executed.Empty():
-		return "it has no GTID position"
-	case own > newest || own == 0 && newest > 0:
-		return "it does not have the heartbeats of this cluster"
-	}
-	return ""
 }
 
 // CopyTime returns how long a slow copy takes with its catch-up: a minute, and a second for 10 MB.

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -17,8 +18,10 @@ func inventoried(a topology.Addr, id uint32, flavor, version string) Server {
 		Variables: map[string]string{"innodb_page_size": "16384"}, Origins: map[string]string{"read_only": "EXPLICIT"},
 		State: &topology.State{Flavor: flavor, Version: version, ServerID: id, ServerUUID: string(a), ReadOnly: true,
 			SuperReadOnly: true, LogBin: true, LogReplicaUpdates: true, ReportedAs: a},
-		Inventory: Inventory{SeesAll: true, Plugins: map[string]string{"InnoDB": ""}, Heartbeats: map[string]uint64{},
-			Samples: map[string][]string{"native_password": nil, "float_keys": nil, "prepared_xa": nil, "reserved_words": nil}}}
+		Inventory: Inventory{SeesAll: true, Plugins: map[string]string{"InnoDB": ""},
+			Heartbeats: map[string][]Heartbeat{},
+			Samples: map[string][]string{"native_password": nil, "float_keys": nil, "prepared_xa": nil,
+				"reserved_words": nil}}}
 }
 
 func rulesOf(list []failover.Refusal) string {
@@ -28,7 +31,7 @@ func rulesOf(list []failover.Refusal) string {
 func TestTheChecksBeforeAnAddition(t *testing.T) {
 	restore := func(x *Addition) {
 		x.Target.Inventory.Databases, x.Target.State.Executed = []string{"shop"}, gtid.MustParse("0-1-5")
-		x.Target.Inventory.Heartbeats["main"], x.Primary.Inventory.Heartbeats["main"] = 10, 20
+		x.Target.Inventory.Heartbeats["main"], x.Primary.Inventory.Heartbeats["main"] = beats(0, 1, 10), beats(0, 1, 10, 20)
 	}
 	for name, tt := range map[string]struct {
 		change func(x *Addition, donor *Server)
@@ -96,6 +99,48 @@ func TestTheChecksBeforeAnUpgrade(t *testing.T) {
 		if rulesOf(obstacles) != tt.refuses || !strings.Contains(strings.Join(warnings, " "), tt.warns) ||
 			slices.ContainsFunc(obstacles, func(r failover.Refusal) bool { return r.Overridable != (r.Rule == "upgrade") }) {
 			t.Errorf("%s: %v, %q", name, obstacles, warnings)
+		}
+	}
+}
+
+// beats returns heartbeats of a cluster that has written one in each second after a time.
+func beats(start uint64, numbers ...uint64) []Heartbeat {
+	return xslices.Map(numbers, func(n uint64) Heartbeat {
+		return Heartbeat{Sequence: n, Epoch: "5", Written: fmt.Sprintf("%06d", start+n)}
+	})
+}
+
+func TestAServerOfAnotherClusterIsNotAdded(t *testing.T) {
+	kept := beats(0, 1, 900, 901)
+	for name, tt := range map[string]struct {
+		own, primary   []Heartbeat
+		source         topology.Addr
+		clones         bool
+		mariadb, mysql string // the rule that refuses
+	}{
+		"a recent backup":          {own: beats(0, 1, 899, 900), primary: kept},
+		"an old backup":            {own: beats(0, 1, 50), primary: kept},
+		"a backup of a replica":    {own: kept, primary: kept, source: "p:3306"},
+		"a foreign replica":        {kept, kept, "other:3306", false, "source", "source"},
+		"the same with --clone":    {kept, kept, "other:3306", true, "source", "source"},
+		"a younger cluster":        {beats(7, 1, 50), kept, "", false, "data", "data"},
+		"a copy that went on":      {append(beats(0, 1), beats(7, 900)...), kept, "", false, "data", "data"},
+		"an old copy that went on": {append(beats(0, 1), beats(880, 50)...), kept, "", false, "data", "data"},
+		"more than the primary":    {beats(0, 1, 902), kept, "", false, "data", "data"},
+		"no heartbeats at all":     {mariadb: "data"},
+	} {
+		for flavor, want := range map[string]string{"mariadb": tt.mariadb, "mysql": tt.mysql} {
+			x := Addition{Cluster: "main", MayDeleteData: tt.clones, Target: inventoried("t:3306", 4, flavor, "10.11.6"),
+				Primary: inventoried("p:3306", 1, flavor, "10.11.6"), Resolve: func(a topology.Addr) topology.Addr { return a }}
+			x.Members = []*assess.Server{assessed(x.Primary)[0].is}
+			x.Target.Inventory.Databases, x.Target.State.Executed = []string{"shop"}, gtid.MustParse("0-1-5")
+			x.Target.Inventory.Heartbeats["main"], x.Primary.Inventory.Heartbeats["main"] = tt.own, tt.primary
+			if tt.source != "" {
+				x.Target.State.Sources = []topology.Source{{Addr: tt.source, SourceID: x.Primary.State.ID()}}
+			}
+			if _, refusals := x.CheckTarget(); rulesOf(refusals) != want {
+				t.Errorf("%s on %s: %v, want %q", name, flavor, refusals, want)
+			}
 		}
 	}
 }

@@ -50,6 +50,18 @@ var accountChecks = []Check{
 		}),
 	},
 	{
+		Name: "execute_privilege", Meaning: "Remora's account has EXECUTE or ALL, which it does not need.",
+		Why: "Remora tests tables for locks. If an application replaces such a table with a view, a function of that " +
+			"application could run with Remora's privileges.",
+		Remedy: "Revoke EXECUTE from the account and its roles. See docs/reference/privileges.md for what it needs.",
+		look: servers(func(_ *Cluster, s *Server, add adder) {
+			if on := s.Account.Executes; len(on) > 0 {
+				add(diagnostics.Warning, "On the primary, revoke EXECUTE from the account and its roles.",
+					"Remora's account has EXECUTE or ALL on %s", phrase.List(on))
+			}
+		}),
+	},
+	{
 		Name:    "replication_account",
 		Meaning: "The replication account is not configured, has the wrong password, or is missing a privilege.",
 		Why:     "After a failover, servers use this account to replicate from the new primary.",

@@ -141,6 +141,8 @@ var sicknesses = []sick{
 		s.Replication = []Account{{Name: "'repl'@'10.%'", Missing: map[Use][]string{UseReplicate: {"REPLICATION SLAVE"}},
 			Grant: map[Use][]string{UseReplicate: {"GRANT"}}}}
 	})},
+	{"execute_privilege", diagnostics.Warning, "a:3306", "EXECUTE or ALL on *.*", "",
+		main(0, func(s *Server) { s.Account.Executes = []string{"*.*"} })},
 	{"account_limits", diagnostics.Error, "a:3306", "is 3 for Remora's account, but Remora needs up to 7", "", main(0, func(s *Server) { s.Account.Limit = number3 })},
 	{"tls", diagnostics.Hint, "a:3306", "does not offer TLS", "", func(f *Facts) {
 		f.Clusters[0].Want.TLS = "preferred"

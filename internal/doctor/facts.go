@@ -132,6 +132,8 @@ type Account struct {
 	Name string // in the form that GRANT accepts: 'remora'@'%'
 	// Missing are the missing privileges, by their use.
 	Missing map[Use][]string
+	// Executes are the objects on which it has EXECUTE or ALL, such as *.*.
+	Executes []string
 	// Limit is max_user_connections; 0: none.
 	Limit int
 	// Grant contains the statements that grant the missing privileges, by their use.

@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/remora-ha/remora/api/event"
@@ -100,6 +101,9 @@ func (u *UpdateOperation) change(s *State, c *Cluster, e entry) Result {
 		})
 	}
 	s.storeOperation(c, e, op)
+	if u.Forget != "" { // a server that is already in use stays
+		(&Forget{Cluster: c.Name, Addr: u.Forget}).change(s, c, e)
+	}
 	return Result{}
 }
 
@@ -137,6 +141,23 @@ func (s *State) pauseOperations(c *Cluster, e entry) {
 			op.State, op.Message = failover.OperationPaused, fmt.Sprintf("%s %s has paused it", c.Intent.Kind, c.Intent.ID)
 			op.Remedy = fmt.Sprintf("when the cluster is healthy, run `remora operation resume %s`", op.ID)
 			s.storeOperation(c, e, op)
+		}
+	}
+}
+
+// pauseScheduledBy keeps the operations of a revoked token from starting.
+func (s *State) pauseScheduledBy(token string, e entry) {
+	for _, name := range slices.Sorted(maps.Keys(s.Clusters)) {
+		for _, op := range s.Clusters[name].Operations {
+			if op.State != failover.OperationScheduled || !op.IsByToken(token) {
+				continue
+			}
+			op.State, op.Message = failover.OperationPaused, fmt.Sprintf("its token %s was revoked", token)
+			op.Remedy = fmt.Sprintf("if you still want it, run `remora operation resume %s`", op.ID)
+			s.change(name, func(c *Cluster) Result {
+				s.storeOperation(c, e, op)
+				return Result{}
+			})
 		}
 	}
 }

@@ -32,7 +32,7 @@ type AddToken struct {
 	Token Token `json:"token"` // the ledger sets Created to the time of the command
 }
 
-// RevokeToken removes an API token.
+// RevokeToken removes an API token, and pauses the operations that it has scheduled.
 type RevokeToken struct {
 	Name string `json:"name"`
 }
@@ -68,6 +68,7 @@ func (r *RevokeToken) apply(s *State, e entry) Result {
 	s.Tokens = slices.Delete(slices.Clone(s.Tokens), i, i+1)
 	s.note(e, event.Event{Kind: event.TokenRevoked, Message: "Revoked the API token " + r.Name + ".",
 		Details: map[string]string{"token": r.Name}})
+	s.pauseScheduledBy(r.Name, e)
 	return Result{}
 }
 

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/remora-ha/remora/failover"
 )
 
 func token(name string) Token {
@@ -46,6 +48,23 @@ func TestATokenWithoutAValidNameRoleOrHashIsRefused(t *testing.T) {
 		{Name: "a", Role: "read", Hash: "remora_secret"}} {
 		if r := empty(t).apply(&AddToken{Token: tok}); r.Rule != RuleCommand {
 			t.Errorf("%+v: %+v", tok, r)
+		}
+	}
+}
+
+func TestARevocationPausesWhatTheTokenHasScheduled(t *testing.T) {
+	for by, want := range map[string]failover.OperationState{
+		"token a": failover.OperationPaused, "ann (token a)": failover.OperationPaused,
+		"ann (token a) (token b)": failover.OperationScheduled, "token ab": failover.OperationScheduled,
+	} {
+		bk := routed(t)
+		bk.must(&AddToken{Token: token("a")})
+		bk.send(Command{ID: "begin", BeginOperation: &BeginOperation{Operation: failover.Operation{
+			Request: "r", Cluster: "main", State: failover.OperationScheduled, Tasks: []failover.Task{{}},
+			Order: failover.Order{Kind: failover.ScheduledSwitchover, By: by}}}})
+		bk.must(&RevokeToken{Name: "a"})
+		if got := bk.main().Operations[0].State; got != want {
+			t.Errorf("the operation of %q is %s, want %s", by, got, want)
 		}
 	}
 }

@@ -335,3 +335,15 @@ func TestGrantsAreReadWithoutTheirHashes(t *testing.T) {
 		t.Errorf("%v", all)
 	}
 }
+
+func TestWhichGrantsLetRemoraCallFunctions(t *testing.T) {
+	for grant, want := range map[string]string{
+		"ALL PRIVILEGES ON *.*": "*.*", "SELECT, EXECUTE ON `shop`.*": "shop.*", "EXECUTE ON FUNCTION `shop`.`f`": "shop.f",
+		"ALL PRIVILEGES ON `remora`.*": "", "ALL PRIVILEGES ON `shop`.`t`": "", "SELECT ON *.*": "",
+	} {
+		g := parseGrants(sqltext.Result{{"x": "GRANT " + grant + " TO remora"}})
+		if got := strings.Join(g.executable(), " "); got != want {
+			t.Errorf("%s: %q, want %q", grant, got, want)
+		}
+	}
+}

@@ -18,7 +18,7 @@ import (
 type granted map[string][]string
 
 var (
-	grantLine = regexp.MustCompile(`^GRANT (.+?) ON (?:TABLE )?(\S+) TO `)
+	grantLine = regexp.MustCompile(`^GRANT (.+?) ON (?:TABLE |FUNCTION )?(\S+) TO `)
 	columns   = regexp.MustCompile(`\([^)]*\)`)
 )
 
@@ -52,6 +52,19 @@ func (g granted) holds(object, privilege string) bool {
 	return slices.Contains(g[object], privilege) || slices.Contains(g[object], "ALL PRIVILEGES")
 }
 
+// executable returns the objects of applications whose functions the account may call. ALL on a
+// table does not permit that.
+func (g granted) executable() (objects []string) {
+	for object, privileges := range g {
+		isForAll := strings.HasSuffix(object, ".*") && g.holds(object, "EXECUTE")
+		if object != heartbeatSchema && (isForAll || slices.Contains(privileges, "EXECUTE")) {
+			objects = append(objects, object)
+		}
+	}
+	slices.Sort(objects)
+	return objects
+}
+
 // broader maps privileges to others that include them.
 var broader = map[string]string{
 	// MySQL: privileges that replace SUPER.
@@ -78,6 +91,15 @@ func basicPrivileges(r *dialect.Reading) []string {
 	return xslices.Filter(mysqlPrivileges, func(p string) bool { return p != "SYSTEM_USER" || r.Release() >= 80016 })
 }
 
+// copyPrivileges are the global privileges with which Remora examines a new server and replaces
+// its data.
+func copyPrivileges(r *dialect.Reading) []string {
+	if r.IsMariaDB() {
+		return slices.Concat(basicPrivileges(r), []string{"SELECT"})
+	}
+	return slices.Concat(basicPrivileges(r), []string{"SELECT"}, mysqlClone)
+}
+
 // account returns which privileges Remora's account lacks for each purpose, and the statements that
 // grant them.
 func (g granted) account(me string, r *dialect.Reading) doctor.Account {
@@ -98,6 +120,7 @@ func (g granted) account(me string, r *dialect.Reading) doctor.Account {
 			need[doctor.UseDiscard] = append(need[doctor.UseDiscard], mysqlTag)
 		}
 	}
+	a.Executes = g.executable()
 	for use, privileges := range need {
 		if lacks := g.lacking(privileges); len(lacks) > 0 {
 			a.Missing[use] = lacks

@@ -209,7 +209,8 @@ func (a *actor) writeHeartbeat(ctx context.Context, cluster string, epoch, last 
 	case rows.Newest <= keptHeartbeats || rows.Newest%prunedHeartbeats != 0:
 		return rows, nil
 	}
-	return rows, a.doHeartbeat(ctx, fmt.Sprintf("DELETE FROM %s WHERE cluster = %s AND sequence <= %d AND %s",
+	// The first row stays, because it identifies the backups of this cluster.
+	return rows, a.doHeartbeat(ctx, fmt.Sprintf("DELETE FROM %s WHERE cluster = %s AND sequence BETWEEN 2 AND %d AND %s",
 		heartbeatTable, sqltext.Quote(cluster), rows.Newest-keptHeartbeats, whileWritable))
 }
 

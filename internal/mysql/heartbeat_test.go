@@ -305,3 +305,20 @@ func TestASequenceBehindItsColumnIsFound(t *testing.T) {
 		}
 	}
 }
+
+func TestTheFirstHeartbeatIsKept(t *testing.T) {
+	top := startReplication(t, lab.Spec{Servers: 1})
+	p, s := top.Primary(), servers(t, testConfig())
+	_, err := s.WriteHeartbeat(testContext(t), addr(p), "main", 1, 0)
+	must(t, err)
+	unlogged(t, p, "INSERT INTO remora.heartbeat VALUES ('main', 1, 2, NOW()), ('main', 1, 659, NOW())")
+	_, err = s.WriteHeartbeat(testContext(t), addr(p), "main", 1, 659)
+	must(t, err)
+	found := s.Inventory(testContext(t), addr(p), nil)
+	if rows := found.Inventory.Heartbeats["main"]; len(rows) != 3 || rows[0].Sequence != 1 || rows[1].Sequence != 659 {
+		t.Errorf("the rows are %v (%s), want 1, 659 and 660", rows, found.Error)
+	}
+	if rows, err := s.ReadHeartbeats(testContext(t), addr(p), "main", 660); err != nil || rows.Gaps != 0 {
+		t.Errorf("%+v, %v", rows, err)
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
+	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
@@ -60,7 +61,7 @@ func (e *examiner) inventory(ctx context.Context) (failure error) {
 		return res
 	}
 	x := doctor.Inventory{SeesAll: parseGrants(read("SHOW GRANTS")).has("SELECT"), Plugins: map[string]string{},
-		Heartbeats: map[string]uint64{}, Samples: map[string][]string{}}
+		Heartbeats: map[string][]doctor.Heartbeat{}, Samples: map[string][]string{}}
 	e.found.Variables = read("SHOW GLOBAL VARIABLES").Pairs()
 	for _, row := range read("SELECT TABLE_SCHEMA AS name, ENGINE AS engine, SUM(DATA_LENGTH + INDEX_LENGTH) AS size" +
 		" FROM information_schema.TABLES WHERE " + doctor.OfApplications + " GROUP BY 1, 2 UNION ALL" +
@@ -78,17 +79,30 @@ func (e *examiner) inventory(ctx context.Context) (failure error) {
 		" WHERE PLUGIN_STATUS = 'ACTIVE'") {
 		x.Plugins[row["name"]] = row["file"]
 	}
+	failure = cmp.Or(failure, e.heartbeats(ctx, &x))
 	e.optionalInventory(ctx, &x)
 	e.found.Inventory = x
 	return cmp.Or(failure, ctx.Err())
 }
 
+// heartbeats reads the heartbeat table, unless the server refuses that.
+func (e *examiner) heartbeats(ctx context.Context, x *doctor.Inventory) error {
+	query := sqltext.Plain("SELECT cluster, sequence, epoch, written FROM %s WHERE sequence <= %d"+
+		" ORDER BY cluster, sequence, epoch LIMIT 10000", heartbeatTable, uint64(highestStart))
+	rows, err := e.session.QueryOne(ctx, query.SQL)
+	if client.ErrorNumber(err) != 0 {
+		return nil
+	}
+	for _, row := range rows {
+		h := doctor.Heartbeat{Epoch: row["epoch"], Written: row["written"]}
+		h.Sequence, _ = strconv.ParseUint(row["sequence"], 10, 64)
+		x.Heartbeats[row["cluster"]] = append(x.Heartbeats[row["cluster"]], h)
+	}
+	return e.fail(query, err)
+}
+
 // optionalInventory reads the parts whose tables may be missing, or need further privileges.
 func (e *examiner) optionalInventory(ctx context.Context, x *doctor.Inventory) {
-	rows, _ := e.session.QueryOne(ctx, "SELECT cluster, MAX(sequence) AS newest FROM "+heartbeatTable+" GROUP BY 1")
-	for _, row := range rows {
-		x.Heartbeats[row["cluster"]], _ = strconv.ParseUint(row["newest"], 10, 64)
-	}
 	configured, files := configuredOnMySQL, "INNODB_TABLESPACES"
 	if e.found.State.Flavor == "mariadb" {
 		files = "INNODB_SYS_TABLESPACES"
@@ -96,7 +110,7 @@ func (e *examiner) optionalInventory(ctx context.Context, x *doctor.Inventory) {
 			" WHERE GLOBAL_VALUE_ORIGIN IN ('CONFIG', 'COMMAND-LINE')"
 	}
 	// The statistics of tables can be much too low.
-	rows, _ = e.session.QueryOne(ctx, "SELECT SUM(FILE_SIZE) AS size FROM information_schema."+files)
+	rows, _ := e.session.QueryOne(ctx, "SELECT SUM(FILE_SIZE) AS size FROM information_schema."+files)
 	size, _ := strconv.ParseUint(rows.First()["size"], 10, 64)
 	x.Bytes = max(x.Bytes, size)
 	rows, _ = e.session.QueryOne(ctx, configured)
@@ -117,7 +131,7 @@ func (e *examiner) optionalInventory(ctx context.Context, x *doctor.Inventory) {
 	}
 }
 
-// CreateAccount gives Remora's own account all privileges on a server that will get a copy. So no
+// CreateAccount creates Remora's own account on a server that will get a copy. So no
 // later step needs the login. The copy replaces this account. `name` is the account on the primary,
 // such as 'remora'@'%'. No statement is written to the binary log.
 func (s *Servers) CreateAccount(ctx context.Context, addr topology.Addr, login Login, name string) error {
@@ -138,7 +152,7 @@ func (s *Servers) CreateAccount(ctx context.Context, addr topology.Addr, login L
 		create.Add("CREATE USER %s", name)
 		create.Secret(" IDENTIFIED BY ", password)
 		list := []sqltext.Statement{sqltext.Plain("SET SESSION sql_log_bin=0"), sqltext.Plain("DROP USER IF EXISTS %s", name),
-			create.Statement(), sqltext.Plain("GRANT ALL ON *.* TO %s", name)}
+			create.Statement(), sqltext.Plain("GRANT %s ON *.* TO %s", strings.Join(copyPrivileges(r), ", "), name)}
 		if r.State.SuperReadOnly {
 			list = slices.Insert(list, 1, sqltext.Plain(dialect.SuperReadOnlyOff))
 		}

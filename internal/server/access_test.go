@@ -330,3 +330,30 @@ func TestNoTokenIsCreatedWhileAnOldSecretIsAccepted(t *testing.T) {
 		t.Errorf("%v, %d tokens", err, len(n.Tokens()))
 	}
 }
+
+func TestOnlyAnAdminForcesATakeover(t *testing.T) {
+	n := leading()
+	s := serve(t, n, "secret")
+	operate, admin := withToken(n, "oncall", access.Operate), withToken(n, "dba", access.Admin)
+	for _, tt := range []struct {
+		token, body string
+		want        int
+	}{{operate, `{}`, 200}, {operate, `{"force":true}`, 403}, {admin, `{"force":true}`, 200}} {
+		got := ask(t, s.URL, "POST", "/v1/clusters/main/operations/site_takeover", tt.body, bearer(tt.token))
+		if got.status != tt.want {
+			t.Errorf("%s: %d %s, want %d", tt.body, got.status, got.sentence, tt.want)
+		}
+	}
+}
+
+func TestATimeThatTheLedgerCannotStoreIsABadRequest(t *testing.T) {
+	s := serve(t, leading(), "secret")
+	for path, body := range map[string]string{
+		"/v1/clusters/main/operations/switchover": `{"start_at":"2999-01-01T00:00:00+24:00"}`,
+		"/v1/tokens": `{"name":"a","role":"read","expires":"2999-01-01T00:00:00+24:00"}`,
+	} {
+		if got := ask(t, s.URL, "POST", path, body, bearer("secret")); got.status != 400 {
+			t.Errorf("%s: %d %s", path, got.status, got.sentence)
+		}
+	}
+}

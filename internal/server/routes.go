@@ -287,6 +287,10 @@ func (s *server) operationRoutes() []route {
 		return route{"POST " + path + "/" + string(kind), roleFor(kind),
 			onLeader(s, func(r *http.Request, q api.OperationRequest) (any, error) {
 				q.Kind = kind
+				// A forced takeover closes a site that works, and the caller may have no role there.
+				if kind == failover.SiteTakeover && q.Force && !callerOf(r).role.Includes(access.Admin) {
+					return nil, fmt.Errorf("%w: a forced takeover requires the %s role", api.ErrForbidden, access.Admin)
+				}
 				return s.node.BeginOperation(r.Context(), r.PathValue("cluster"), q)
 			})}
 	}
@@ -465,5 +469,10 @@ func decode(body io.Reader, isStrict bool, in any) error {
 	} else if !errors.Is(err, io.EOF) {
 		return errors.New("something follows it")
 	}
-	return nil
+	if !isStrict {
+		return nil
+	}
+	// Go reads some times that it cannot write to the ledger, such as those with the offset +24:00.
+	_, err := json.Marshal(in)
+	return err
 }

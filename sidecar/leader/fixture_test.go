@@ -40,6 +40,7 @@ type node struct {
 
 type nodePorts struct {
 	Ports
+	Provisioner Provisioner
 	// These are by cluster.
 	Servers  map[string]Servers
 	Testers  map[string]Tester
@@ -56,7 +57,7 @@ func (n *node) build() {
 	n.follow(&n.cfg)
 	n.ports.Adapters = func(cluster string) Adapters {
 		return Adapters{Servers: n.ports.Servers[cluster], Tester: n.ports.Testers[cluster],
-			Rescuer: n.ports.Rescuers[cluster]}
+			Rescuer: n.ports.Rescuers[cluster], Provisioner: n.ports.Provisioner}
 	}
 	n.observer = monitor.New(&n.cfg, withSpecs{n.ports.Consensus}, n.ports.Prober, nil, &n.agreed, n.log)
 	n.tests = &Accounts{

@@ -43,6 +43,9 @@ func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationReques
 	if !r.StartAt.IsZero() && r.StartAt.Before(o.now()) {
 		return failover.Operation{}, fmt.Errorf("%w: the start time is in the past", api.ErrBadInput)
 	}
+	if r.StartAt.After(o.now().AddDate(1, 0, 0)) {
+		return failover.Operation{}, fmt.Errorf("%w: the start time is more than a year away", api.ErrBadInput)
+	}
 	ctl.Tests.testNow(ctx, ctl.cluster)
 	c, unread := ctl.readAll(ctx, nil)
 	op, no := operation.Plan(c, r.Order, o.now())
@@ -226,8 +229,7 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
 	defer cancel()
 	inventory := func(a topology.Addr) doctor.Server { return o.adapters.Provisioner.Inventory(ctx, a, nil) }
-	x := doctor.Addition{Policy: c.Policy, Cluster: o.cluster, MayDeleteData: r.Clone, Target: inventory(r.Instance),
-		Primary: inventory(c.PrimaryAddr), Members: c.Servers}
+	x := o.readAddition(ctx, c, r.Instance, r.Clone)
 	if login := (*mysql.Login)(r.Login); x.Target.Error != "" && login != nil {
 		x.Target, x.LacksAccount = o.adapters.Provisioner.Inventory(ctx, r.Instance, login), true
 		prepare = func(ctx context.Context) error {
@@ -259,8 +261,33 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 	if r.Timeout == 0 {
 		op.Timeout = max(op.Timeout, policy.Duration(donor.Inventory.CopyTime()))
 	}
+	op.MayDeleteData = r.Clone
 	op.Warnings, refusals = x.CheckCopy(donor)
 	return op, prepare, refusals
+}
+
+// readAddition reads the primary last, so that it has every heartbeat that a replica can have.
+func (o *operations) readAddition(ctx context.Context, c *assess.Cluster, a topology.Addr,
+	mayDeleteData bool) doctor.Addition {
+	read := o.adapters.Provisioner.Inventory
+	return doctor.Addition{Policy: c.Policy, Cluster: o.cluster, Members: c.Servers, Resolve: c.Resolve,
+		MayDeleteData: mayDeleteData, Target: read(ctx, a, nil), Primary: read(ctx, c.PrimaryAddr, nil)}
+}
+
+// checkOrigin examines a new server again before the steps that copy or attach it. After a copy,
+// its data and its source are those of the donor.
+func (o *operations) checkOrigin(ctx context.Context, op *failover.Operation) ([]failover.Refusal, error) {
+	task := op.Current()
+	if op.Kind != failover.AddServer || task == nil {
+		return nil, nil
+	}
+	if op.Clone && task.Phase != failover.PhaseCopying {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
+	defer cancel()
+	x := o.readAddition(ctx, o.assessed(), op.Instance, op.MayDeleteData)
+	return x.CheckOrigin()
 }
 
 // refuseAddress refuses an addition before any password is sent to the server.

@@ -161,6 +161,7 @@ var errRepeat = errors.New("the step must be planned again")
 // finds the phase without a result.
 func (o *operations) work(ctx context.Context, id string, a *operation.Action) {
 	var results []failover.StepResult
+	var refusals []failover.Refusal
 	var err error
 	switch op := o.list().Find(id); {
 	case op == nil:
@@ -170,15 +171,23 @@ func (o *operations) work(ctx context.Context, id string, a *operation.Action) {
 	case a.Restart != "":
 		err = o.runCommand(ctx, op, a.Restart)
 	default:
-		results, err = o.runSteps(ctx, op, a.Steps, a.Primary)
+		if refusals, err = o.checkOrigin(ctx, op); err == nil && len(refusals) == 0 {
+			results, err = o.runSteps(ctx, op, a.Steps, a.Primary)
+		}
 	}
 	for ctx.Err() == nil && !errors.Is(err, errRepeat) {
 		failure, op := "", o.list().Find(id)
 		if err != nil {
 			failure = topology.ErrorText(err)
 		}
-		if op == nil || !op.IsOpen() ||
-			o.update(ctx, "", failover.OperationChange{Operation: operation.After(*op, results, failure, o.now())}) == nil {
+		if op == nil || !op.IsOpen() {
+			return
+		}
+		change := failover.OperationChange{Operation: operation.After(*op, results, failure, o.now())}
+		if len(refusals) > 0 {
+			change = operation.Reject(*op, refusals[0])
+		}
+		if o.update(ctx, "", change) == nil {
 			return
 		}
 		async.Sleep(ctx, operationPoll)
