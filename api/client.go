@@ -177,6 +177,11 @@ func (c *Client) Rejoin(ctx context.Context, cluster string, r RejoinRequest) (r
 	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "rejoin"), r, &reply)
 }
 
+// Cancel cancels the running recovery of a cluster before its point of no return.
+func (c *Client) Cancel(ctx context.Context, cluster string, r CancelRequest) (reply CancelReply, err error) {
+	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "cancel"), r, &reply)
+}
+
 // SetWritable makes the read-only primary of a cluster writable, if that is safe.
 func (c *Client) SetWritable(ctx context.Context, cluster string, r WritableRequest) (reply WritableReply, err error) {
 	return reply, c.Do(ctx, http.MethodPost, clusterPath(cluster, "set-writable"), r, &reply)

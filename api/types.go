@@ -261,6 +261,25 @@ type RejoinReply struct {
 	Error string `json:"error,omitempty"`
 }
 
+// CancelRequest asks to cancel the running recovery, and to pause the cluster.
+type CancelRequest struct {
+	// Recovery is the ID of the recovery. If it is omitted, any running recovery is cancelled.
+	Recovery string `json:"recovery,omitempty"`
+	Reason   string `json:"reason,omitempty"`
+	DryRun   bool   `json:"dry_run,omitempty"`
+	By       string `json:"by,omitempty"`
+}
+
+// CancelReply is the result of a [CancelRequest].
+type CancelReply struct {
+	// Recovery is the ID of the recovery.
+	Recovery string `json:"recovery"`
+	// Effect says what happens to writes.
+	Effect string `json:"effect"`
+	// Ends says that the recovery ends by itself. Otherwise it stays open, and keeps writes blocked.
+	Ends bool `json:"ends"`
+}
+
 // WritableRequest asks to make the read-only primary writable.
 type WritableRequest struct {
 	// AllowDataLoss continues although other servers have, or may have, transactions that it lacks.

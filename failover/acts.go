@@ -76,6 +76,10 @@ const (
 	ElectPrimary Act = "elect_primary"
 	// AwaitMember waits until Target can write, and has applied all that its group has committed.
 	AwaitMember Act = "await_member"
+	// BeginReopening commits that a failover returns to Target, its old primary.
+	BeginReopening Act = "begin_reopening"
+	// AbandonReopening commits that the failover does not return to Target after all.
+	AbandonReopening Act = "abandon_reopening"
 	// RollBack commits the end of the intent, with Target as the primary again.
 	RollBack Act = "roll_back"
 	// Conclude commits the end of the intent.
@@ -170,7 +174,7 @@ var actTable = map[Act]ActInfo{
 			RemovesDelay, SetsChannel, ChangesSemiSync, ClosesProxies}},
 	SetWritable: {Name: "set TARGET writable", Executor: ByServers, Limit: usual,
 		Starts:  StartsNoReplication,
-		Effects: []EffectKind{ChangesSemiSync}},
+		Effects: []EffectKind{EndsSessions, ChangesSemiSync}},
 	StartReplica: {Name: "start replication on TARGET", Executor: ByServers, Limit: usual,
 		Starts: StartsFromSource,
 		Effects: []EffectKind{DeletesRelayLog, EndsSessions, Reconnects, StartsReceiver, StartsApplier,
@@ -209,6 +213,10 @@ var actTable = map[Act]ActInfo{
 	ElectPrimary: {Name: "ask the group to elect TARGET", Executor: ByServers, Limit: usual,
 		Starts: StartsNoReplication},
 	AwaitMember: {Name: "wait until TARGET can take the writes", Executor: ByServers, Limit: usual,
+		Starts: StartsNoReplication},
+	BeginReopening: {Name: "begin to reopen TARGET", Executor: ByLedger, Limit: usual,
+		Starts: StartsNoReplication},
+	AbandonReopening: {Name: "stop reopening TARGET", Executor: ByLedger, Limit: usual,
 		Starts: StartsNoReplication},
 	RollBack: {Name: "roll back to TARGET", Executor: ByLedger, Limit: usual,
 		Starts: StartsNoReplication},

@@ -172,6 +172,8 @@ type Refusal struct {
 	Command string `json:"command,omitempty"`
 	// Overridable says that a forced request overrides this refusal.
 	Overridable bool `json:"overridable,omitempty"`
+	// Effect says what happens because the refusal is overridden. Other refusals do not have it.
+	Effect string `json:"effect,omitempty"`
 	// Action is Remedy as an action, if it has a kind of its own. Only the leader uses it.
 	Action *advice.Action `json:"-"`
 }
@@ -201,9 +203,11 @@ type Decision struct {
 	Candidates []Candidate `json:"candidates,omitempty"`
 	// Refusals are the reasons why there is no intent.
 	Refusals []Refusal `json:"refusals,omitempty"`
+	// Overridden are the refusals that the request overrides, each with its effect.
+	Overridden []Refusal `json:"overridden,omitempty"`
 	// Checks are the preconditions of a switchover, for a dry run.
 	Checks []Check `json:"checks,omitempty"`
-	// Loss describes what a forced failover would probably lose.
+	// Loss describes what a failover would probably lose.
 	Loss []string `json:"loss,omitempty"`
 	// Wait says that the decision may change without an operator, for example when a replica has
 	// caught up.

@@ -97,6 +97,35 @@ type Intent struct {
 	WasUnsynced bool `json:"was_unsynced,omitempty"`
 	// Deadline is when a switchover is rolled back.
 	Deadline time.Time `json:"deadline,omitzero"`
+	// WasDead says that From was dead at the start. Otherwise it is replaced although it answers.
+	WasDead bool `json:"was_dead,omitempty"`
+	// Reopening says whether a failover returns to From. It is omitted if that was never tried.
+	Reopening Reopening `json:"reopening,omitempty"`
+	// CancelledBy is the operator who has cancelled the recovery. While it is set, nothing is promoted.
+	CancelledBy string `json:"cancelled_by,omitempty"`
+}
+
+// Reopening is the state of a failover's return to its old primary.
+type Reopening string
+
+// The states.
+const (
+	ReopeningStarted   Reopening = "started"
+	ReopeningAbandoned Reopening = "abandoned" // the failover continues, and does not try that again
+)
+
+// IsReversed says that the recovery no longer promotes To: it is cancelled, or it reopens From.
+func (i *Intent) IsReversed() bool { return i.CancelledBy != "" || i.Reopening == ReopeningStarted }
+
+// DescribeState completes a sentence whose subject is the open recovery: "is in progress".
+func (i *Intent) DescribeState() string {
+	switch {
+	case i.CancelledBy != "":
+		return "was cancelled by " + i.CancelledBy
+	case i.Reopening == ReopeningStarted:
+		return "is being rolled back"
+	}
+	return "is in progress"
 }
 
 // Is says whether an ID is that of the recovery or that of its request.
@@ -122,6 +151,9 @@ type Request struct {
 	Force  bool   `json:"force,omitempty"`
 	By     string `json:"by,omitempty"`
 	Reason string `json:"reason,omitempty"`
+	// Confirmed limits Force to the rules with these codes, which a person has seen in a dry run. If
+	// it is omitted, there is no limit.
+	Confirmed []string `json:"confirmed,omitzero"`
 	// Timeout is the time limit. With zero, that of the policy applies.
 	Timeout policy.Duration `json:"timeout,omitempty"`
 }
@@ -165,6 +197,11 @@ type Recovery struct {
 // NewPrimaryDied says that the new primary died before the recovery had ended. Its death is a new
 // failure, so the anti-flap period does not apply.
 func (r *Recovery) NewPrimaryDied() bool { return r != nil && r.Outcome == Succeeded && r.Error != "" }
+
+// HasReopened says that a failover has ended by reopening its old primary. It accepts nil.
+func (r *Recovery) HasReopened() bool {
+	return r != nil && r.Outcome == RolledBack && r.Intent.Reopening == ReopeningStarted
+}
 
 // HookResult is the result of a hook, for the history.
 type HookResult struct {

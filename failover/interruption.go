@@ -29,7 +29,8 @@ func (r *Recovery) Interruption() *Interruption {
 	if r.Intent.IsInStandby {
 		return nil
 	}
-	if r.Intent.IsUnconfirmed {
+	isLeftReadOnly := r.Intent.Kind == KindFailover && r.Intent.CancelledBy != "" && !r.HasReopened()
+	if r.Intent.IsUnconfirmed || isLeftReadOnly {
 		return nil
 	}
 	if r.Intent.Kind == KindOutage {

@@ -45,6 +45,8 @@ type Step struct {
 	Mode topology.Mode `json:"mode,omitempty"`
 	// Reconnect makes StartReplica restart a running IO thread.
 	Reconnect bool `json:"-"`
+	// TestsCommit makes SetWritable fail unless Target first commits a test write.
+	TestsCommit bool `json:"-"`
 	// NewPassword makes Repoint set the replication account even if the source stays the same.
 	NewPassword bool `json:"new_password,omitempty"`
 	// SemiSync says how to set semi-sync on Target (Promote, Repoint, SetSemiSync).

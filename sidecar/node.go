@@ -94,6 +94,16 @@ func (s *Sidecar) Recover(ctx context.Context, cluster string, r api.RecoveryReq
 	return d.Recover(ctx, r)
 }
 
+// Cancel cancels the open recovery of a cluster.
+func (s *Sidecar) Cancel(ctx context.Context, cluster string, r api.CancelRequest) (api.CancelReply, error) {
+	d, err := s.controller(cluster)
+	if err != nil {
+		return api.CancelReply{}, err
+	}
+	r.By = cmp.Or(r.By, "an operator")
+	return d.Cancel(ctx, r)
+}
+
 // Rejoin makes an instance a replica again.
 func (s *Sidecar) Rejoin(ctx context.Context, cluster string, r api.RejoinRequest) (api.RejoinReply, error) {
 	d, err := s.controller(cluster)

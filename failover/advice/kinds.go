@@ -8,6 +8,7 @@ type Kind string
 // Remora's own commands. The leader advises them only if it would accept them now.
 const (
 	Failover        Kind = "failover"
+	CancelRecovery  Kind = "cancel_recovery"
 	Switchover      Kind = "switchover"
 	ForceSwitchover Kind = "force_switchover"
 	SetWritable     Kind = "set_writable"
@@ -98,6 +99,8 @@ var kinds = []Info{
 	{Kind: Wait, Text: "Wait. DETAIL"},
 	{Kind: Failover, Cost: CanLoseData, Text: "Fail over to INSTANCE. DETAIL",
 		Command: "remora failover CLUSTER --to INSTANCE"},
+	{Kind: CancelRecovery, Command: "remora cancel CLUSTER", Page: "docs/how-to/incidents.md#a-failover-takes-long",
+		Text: "If you trust INSTANCE again, cancel the failover. Writes return there, and automatic failover is paused."},
 	{Kind: Switchover, Text: "Switch over to INSTANCE. DETAIL", Command: "remora switchover CLUSTER --to INSTANCE"},
 	{Kind: ForceSwitchover, Cost: CanLoseData, Forces: Switchover, Text: "Force a switchover to INSTANCE. DETAIL",
 		Command: "remora switchover CLUSTER --to INSTANCE --force"},

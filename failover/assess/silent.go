@@ -6,15 +6,18 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // ProxiesKeepingRoute names the nodes that will not acknowledge a failover, and whose proxies may
-// keep the old route while the servers confirm it. A read-only old primary makes that harmless.
+// keep the old route while the servers confirm it. A read-only old primary makes that harmless,
+// unless a late statement of an abandoned reopening can still make it writable.
 func (c *Cluster) ProxiesKeepingRoute() (nodes []string) {
-	if c.Primary.Fresh() && c.Primary.IsFullyReadOnly() {
+	mayOpenLate := c.IsChangingPrimary() && c.Intent.Reopening == failover.ReopeningAbandoned
+	if c.Primary.Fresh() && c.Primary.IsFullyReadOnly() && !mayOpenLate {
 		return nil
 	}
 	epoch, to := c.Snapshot.Route.Epoch+1, topology.Addr("")

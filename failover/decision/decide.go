@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Decide says which recovery starts now, or why none starts. `findings` are the results of Analyze
@@ -25,7 +26,7 @@ func Decide(c *assess.Cluster, findings []failover.Finding) failover.Decision {
 		d.Loss = append(d.Loss, fmt.Sprintf("%s may never receive the errant transactions of %s. Remora will not use "+
 			"such a server for reads or a failover until you clone it", topology.JoinAddrs(in.LackingErrant), in.To))
 	}
-	return d
+	return CheckOverrides(c, d)
 }
 
 func decideByState(c *assess.Cluster, findings []failover.Finding) failover.Decision {
@@ -89,12 +90,9 @@ func decideRequestedFailover(c *assess.Cluster) failover.Decision {
 	if m := c.Primary.ManagedBy(); m != "" {
 		d.Refusals = append(d.Refusals, promotion.FailoverGuards(c)[0])
 	}
-	if !req.Force && !diagnosis.NeedsFailover(c) {
-		d.Refusals = append(d.Refusals, failover.Refusal{
-			Rule: "alive", Subject: c.PrimaryAddr, Message: fmt.Sprintf("primary %s is not considered dead, because %s",
-				c.PrimaryAddr, signsOfLife(c)),
-			Remedy: "run a switchover, which loses no data, or force the failover", Overridable: true,
-		})
+	ofPrimary := refuseReplacing(c)
+	if !req.Force {
+		d.Refusals = append(d.Refusals, ofPrimary...)
 	}
 	d.Refusals = append(d.Refusals, ch.Refusals...)
 	if ch.Best != nil {
@@ -104,12 +102,45 @@ func decideRequestedFailover(c *assess.Cluster) failover.Decision {
 		d.Message = fmt.Sprintf("%s: failover of %s refused: %s", c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])
 		return d
 	}
-	d.Intent = newIntent(c, failover.KindFailover, &ch, RequestReason(c, "failover"))
+	ch.Overridden = slices.Concat(ofPrimary, ch.Overridden)
+	d.Overridden = slices.Concat(ch.Overridden, postponements(c))
+	if len(ch.Overridden) == 0 && keepsAcknowledged(c) {
+		d.Loss = ch.SuspectedLoss()
+	}
+	d.Intent = newIntent(c, failover.KindFailover, &ch, RequestReason(c, len(ch.Overridden) > 0))
 	d.Intent.Evidence = slices.Concat(c.ObserverEvidence(c.Primary), c.ReplicaEvidence(c.PrimaryAddr),
 		describeRanking(d.Candidates))
 	d.Message = fmt.Sprintf("%s: failing over from %s to %s, requested by %s", c.Snapshot.Cluster, c.PrimaryAddr,
 		ch.Best.Addr, byWhom(req))
 	return d
+}
+
+// keepsAcknowledged says that a failover which passes all rules loses no acknowledged transaction.
+func keepsAcknowledged(c *assess.Cluster) bool {
+	return c.Primary.WasRead() && (&rehearsal{Cluster: c}).whyLoss() == ""
+}
+
+// refuseReplacing says why a failover of this primary needs force, whatever the candidate is.
+func refuseReplacing(c *assess.Cluster) []failover.Refusal {
+	if holder, _ := c.LostByPrimary(); holder != nil {
+		return c.RefuseUnread()
+	}
+	if diagnosis.NeedsFailover(c) {
+		return nil
+	}
+	return []failover.Refusal{{
+		Rule: "alive", Subject: c.PrimaryAddr, Message: fmt.Sprintf("primary %s is not considered dead, because %s",
+			c.PrimaryAddr, signsOfLife(c)),
+		Remedy: "run a switchover, which loses no data, or force the failover", Overridable: true,
+	}}
+}
+
+// postponements are the rules that only postpone an automatic failover. An operator's request
+// overrides them, and still gets every protection of an automatic failover.
+func postponements(c *assess.Cluster) []failover.Refusal {
+	return xslices.Filter(promotion.FailoverGuards(c), func(r failover.Refusal) bool {
+		return slices.Contains([]string{"paused", "downtime", "anti_flap", "hook"}, r.Rule)
+	})
 }
 
 // describeRanking explains the order of the best candidates, for the history.
@@ -150,13 +181,17 @@ func newIntent(c *assess.Cluster, kind failover.Kind, ch *promotion.Choice, reas
 		Strangers: c.StrangersOf(c.Primary),
 	}
 	if req := c.Request; req != nil {
-		in.Request, in.Forced, in.By, in.Chosen = req.ID, req.Force, byWhom(req), req.To != ""
+		in.Request, in.Forced, in.By, in.Chosen = req.ID, len(ch.Overridden) > 0, byWhom(req), req.To != ""
 	}
 	if kind == failover.KindFailover {
 		in.LastWritable, in.WasUnsynced = lastWritable(c), c.Primary.WasRead() && c.Primary.MayLoseCommits
+		in.WasDead = c.Dead(c.PrimaryAddr)
 	}
 	if kind == failover.KindSwitchover {
-		in.Deadline, in.Regroup = c.Snapshot.TakenAt.Add(plan.SwitchoverTimeout(c).D()), plan.Regroup(c, ch.Best.Server)
+		in.Deadline = c.Snapshot.TakenAt.Add(plan.SwitchoverTimeout(c).D())
+		if !in.Forced {
+			in.Regroup = plan.Regroup(c, ch.Best.Server)
+		}
 	}
 	return in
 }
@@ -173,11 +208,11 @@ func lastWritable(c *assess.Cluster) time.Time {
 }
 
 // RequestReason says who has asked for a recovery, and why.
-func RequestReason(c *assess.Cluster, what string) string {
+func RequestReason(c *assess.Cluster, isForced bool) string {
 	req := c.Request
-	words := fmt.Sprintf("%s asked for a %s", byWhom(req), what)
-	if req.Force {
-		words = fmt.Sprintf("%s forced a %s", byWhom(req), what)
+	words := fmt.Sprintf("%s asked for a %s", byWhom(req), req.Kind)
+	if isForced {
+		words = fmt.Sprintf("%s forced a %s", byWhom(req), req.Kind)
 	}
 	return words + phrase.Colon(req.Reason)
 }
@@ -218,18 +253,13 @@ func decideOpen(c *assess.Cluster) failover.Decision {
 			next = describeApplying(c, i)
 		}
 	}
-	d := failover.Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s is in progress; %s", c.Snapshot.Cluster, in.Kind,
-		in.ID, in.From, in.To, next), Activity: next}
+	d := failover.Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s %s; %s", c.Snapshot.Cluster, in.Kind,
+		in.ID, in.From, in.To, in.DescribeState(), next), Activity: next}
 	if req := c.Request; req != nil && !in.Is(req.ID) {
-		changed, no := overrideIntent(c)
-		if no == nil {
-			d.Intent = changed
-			d.Message = fmt.Sprintf("%s: %s %s is continuing with target %s, as requested by %s", c.Snapshot.Cluster, in.Kind,
-				in.ID, changed.To, changed.By)
-			return d
+		if no := overrideIntent(c, &d); no != nil {
+			d.Refusals = append(d.Refusals, *no)
+			d.Checks = append(d.Checks, failover.Check{Name: "no open recovery", Message: no.Message})
 		}
-		d.Refusals = append(d.Refusals, *no)
-		d.Checks = append(d.Checks, failover.Check{Name: "no open recovery", Message: no.Message})
 	}
 	return d
 }

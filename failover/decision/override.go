@@ -2,6 +2,8 @@ package decision
 
 import (
 	"fmt"
+	"reflect"
+	"slices"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
@@ -9,33 +11,107 @@ import (
 	"github.com/remora-ha/remora/failover/promotion"
 )
 
-// overrideIntent is the open intent as a forced failover changes it: with another target, and
-// without the overridable refusals that delay it. If it cannot be changed, the result is a refusal.
+// CheckOverrides describes the overridden rules of a decision. It refuses the request if the person
+// who has confirmed it has not seen one of them.
+func CheckOverrides(c *assess.Cluster, d failover.Decision) failover.Decision {
+	if d.Intent == nil || c.Request == nil {
+		return d
+	}
+	promotion.DescribeOverridden(c.Snapshot.Cluster, d.Intent.To, d.Overridden)
+	for _, r := range d.Overridden {
+		if c.Request.Confirmed == nil || slices.Contains(c.Request.Confirmed, r.Rule) {
+			continue
+		}
+		no := failover.Refusal{Rule: "unconfirmed", Subject: r.Subject,
+			Message: "the situation has changed since the dry run: " + r.Message,
+			Remedy:  "repeat the command, and read the overridden rules again"}
+		return failover.Decision{Message: fmt.Sprintf("%s: %s refused: %s", c.Snapshot.Cluster, c.Request.Kind, no),
+			Refusals: []failover.Refusal{no}, Candidates: d.Candidates}
+	}
+	return d
+}
+
+// RefuseDuringRecovery is the answer to a command that meets the open recovery.
+func RefuseDuringRecovery(c *assess.Cluster) *failover.Refusal {
+	in := c.Intent
+	what := fmt.Sprintf("%s %s from %s to %s", in.Kind, in.ID, in.From, in.To)
+	no := &failover.Refusal{Rule: "open_intent", Subject: in.To, Remedy: "wait for the running recovery to finish",
+		Message: fmt.Sprintf("%s started %s and is still running", what, c.Ago(in.At))}
+	switch {
+	case in.CancelledBy != "":
+		no.Message = fmt.Sprintf("%s %s, but has not ended yet", what, in.DescribeState())
+		no.Remedy = fmt.Sprintf("follow the next step of `remora status %s`", in.Cluster)
+	case !c.IsGroup() && !HasPassed(c):
+		no.Remedy += fmt.Sprintf(", or cancel it with `remora cancel %s`", in.Cluster)
+	}
+	return no
+}
+
+// HasPassed says that the open recovery has passed its point of no return.
+func HasPassed(c *assess.Cluster) bool { return c.Routed() || plan.NewPlanner(c).Passed() }
+
+// overrideIntent puts the open intent into the decision as a forced failover changes it: with
+// another target, without the overridable refusals that delay it, or no longer cancelled. If the
+// request cannot change it, the result is a refusal.
 //
 // A failover may wait for as long as no instance can be promoted without a loss. An operator who
 // accepts that loss must not have to wait.
-func overrideIntent(c *assess.Cluster) (*failover.Intent, *failover.Refusal) {
+func overrideIntent(c *assess.Cluster, d *failover.Decision) *failover.Refusal {
+	if no := refuseOverride(c); no != nil {
+		return no
+	}
 	in, req := c.Intent, c.Request
-	refuse := func(change, format string, args ...any) (*failover.Intent, *failover.Refusal) {
-		return nil, &failover.Refusal{Rule: "open_intent", Subject: in.To, Message: fmt.Sprintf(format, args...),
-			Remedy: change}
-	}
-	switch began := c.Ago(in.At); {
-	case req.Kind != failover.KindFailover || !req.Force:
-		return refuse("wait for the running recovery to finish", "%s %s from %s to %s started %s and is still running",
-			in.Kind, in.ID, in.From, in.To, began)
-	case in.Kind != failover.KindFailover && !c.Dead(in.From):
-		return refuse("wait for the running switchover to finish or time out",
-			"%s %s from %s to %s started %s and is still running", in.Kind, in.ID, in.From, in.To, began)
-	case c.Routed() || plan.NewPlanner(c).Passed():
-		return refuse("wait for the running recovery to finish", "%s already accepts writes", in.To)
-	}
 	ch := promotion.Choose(c, promotion.Criteria{Kind: failover.KindFailover, Forced: true, Target: req.To, Open: true})
 	if !ch.Ok() {
-		return nil, &ch.Refusals[0]
+		return &ch.Refusals[0]
 	}
 	changed := *in
-	changed.To, changed.Forced, changed.Chosen, changed.By = ch.Best.Addr, true, req.To != "", byWhom(req)
+	changed.To, changed.Chosen, changed.By = ch.Best.Addr, req.To != "", byWhom(req)
 	changed.LackingErrant = c.LackingErrant(changed.To)
-	return &changed, nil
+	if in.IsReversed() {
+		changed.CancelledBy, changed.Reopening = "", failover.ReopeningAbandoned
+	}
+	overridden := ch.Overridden
+	if len(overridden) == 0 {
+		overridden = refusalsOfPlan(c, changed)
+	}
+	if len(overridden) == 0 && changed.To == in.To && !in.IsReversed() {
+		return RefuseDuringRecovery(c)
+	}
+	changed.Forced = in.Forced || len(overridden) > 0
+	d.Intent, d.Overridden, d.Candidates, d.Loss = &changed, overridden, ch.List(), ch.ExpectedLoss()
+	d.Message = fmt.Sprintf("%s: %s %s is continuing with target %s, as requested by %s", c.Snapshot.Cluster, in.Kind,
+		in.ID, changed.To, changed.By)
+	return nil
+}
+
+func refuseOverride(c *assess.Cluster) *failover.Refusal {
+	in, req, no := c.Intent, c.Request, RefuseDuringRecovery(c)
+	hasFailed := c.Dead(in.From) || c.HasLostData().Answer == assess.Yes
+	switch {
+	case req.Kind != failover.KindFailover || !req.Force || req.To == in.From:
+		return no
+	case in.Kind != failover.KindFailover && !hasFailed:
+		return no
+	case HasPassed(c):
+		no.Message = fmt.Sprintf("%s already accepts writes", in.To)
+		return no
+	}
+	return nil
+}
+
+// refusalsOfPlan returns what force overrides in the plan of an intent whose target passes all
+// rules; nothing if force does not change that plan.
+func refusalsOfPlan(c *assess.Cluster, in failover.Intent) []failover.Refusal {
+	stages := forecast(c, in)
+	in.Forced = true
+	if len(stages) == 0 || reflect.DeepEqual(stages, forecast(c, in)) {
+		return nil
+	}
+	message := fmt.Sprintf("the %s to %s waits for other servers that may have or acknowledge transactions", in.Kind, in.To)
+	if step := stages[0][0]; step.OnlyWaits {
+		message = step.Reason
+	}
+	return []failover.Refusal{{Rule: "durability", Subject: in.To, Overridable: true, Message: message,
+		Remedy: "start the servers that are down"}}
 }

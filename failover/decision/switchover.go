@@ -19,10 +19,15 @@ func decideSwitchover(c *assess.Cluster) failover.Decision {
 	req, q := c.Request, promotion.CurrentRequest(c)
 	ch := promotion.Choose(c, q)
 	d := failover.Decision{Candidates: ch.List(), Refusals: RefuseRepeated(c), Wait: ch.Wait}
+	var overridden []failover.Refusal
 	for _, x := range slices.Concat(primaryChecks(c), c.ForeignSources(), ch.Checks(&ch), c.ReplicationAccount(),
 		diagnosis.PrivilegedSessions(c), ProxyChecks(c)) {
 		d.Checks = append(d.Checks, x.Check)
-		if !x.OK && !(req.Force && x.Refusal.Overridable) {
+		switch {
+		case x.OK:
+		case req.Force && x.Refusal.Overridable:
+			overridden = append(overridden, x.Refusal)
+		default:
 			d.Refusals = append(d.Refusals, x.Refusal)
 		}
 	}
@@ -33,7 +38,8 @@ func decideSwitchover(c *assess.Cluster) failover.Decision {
 		d.Message = fmt.Sprintf("%s: switchover from %s refused: %s", c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])
 		return d
 	}
-	d.Intent = newIntent(c, failover.KindSwitchover, &ch, RequestReason(c, "switchover"))
+	ch.Overridden, d.Overridden = overridden, overridden
+	d.Intent = newIntent(c, failover.KindSwitchover, &ch, RequestReason(c, len(overridden) > 0))
 	d.Message = fmt.Sprintf("%s: switching over from %s to %s, requested by %s, with a timeout of %s",
 		c.Snapshot.Cluster, c.PrimaryAddr, ch.Best.Addr, byWhom(req), plan.SwitchoverTimeout(c))
 	return d

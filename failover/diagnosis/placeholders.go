@@ -165,12 +165,12 @@ var placeholders = []placeholder{
 		switch in := &o.Recovery.Intent; {
 		case in.Kind == failover.KindSwitchover:
 			return "graceful-master-takeover"
-		case in.Forced && in.Chosen:
-			return "force-master-takeover"
-		case in.Forced:
-			return "force-master-failover"
-		default:
+		case !in.Forced && in.Request == "":
 			return ""
+		case in.Chosen:
+			return "force-master-takeover"
+		default:
+			return "force-master-failover"
 		}
 	}},
 	{"failedHost", false, func(o *HookContext) string { return host(o.Recovery.Intent.From) }},

@@ -34,10 +34,13 @@ func actionOf(no failover.Refusal) advice.Action {
 // writesDuringRecovery is the answer while the proxies hold writes for the open recovery.
 func writesDuringRecovery(c *assess.Cluster) failover.Writes {
 	in, stages := c.Intent, plan.Remaining(c)
-	cause := phrase.Sentence("the " + string(in.Kind) + " from " + string(in.From) + " to " + string(in.To) +
-		" is in progress")
+	cause := phrase.Sentence("the " + string(in.Kind) + " from " + string(in.From) + " to " + string(in.To) + " " +
+		in.DescribeState())
 	if c.Dead(in.From) {
 		cause = "Primary " + string(in.From) + " is down. " + cause
+	}
+	if in.IsReversed() {
+		return impossible(cause, reversedActions(c)...)
 	}
 	actions := slices.Concat(BlockingProxyActions(c), correctLogIn(c, in.To))
 	if len(stages) == 0 {
@@ -46,9 +49,33 @@ func writesDuringRecovery(c *assess.Cluster) failover.Writes {
 	if i := Applying(c, stages[0]); i != nil {
 		wait := advice.Wait.On(i.Addr).Saying("writes return by themselves when %s has applied its relay log", i.Addr)
 		wait.Progress = ProgressOf(c, i)
-		return impossible(cause, slices.Concat(actions, lockActions(c.BlockageOf(i.Addr)), []advice.Action{wait})...)
+		return impossible(cause, slices.Concat(actions, lockActions(c.BlockageOf(i.Addr)), []advice.Action{wait},
+			cancelActions(c))...)
 	}
-	return impossible(cause+failingStep(c, stages[0]), append(actions, waitingActions(c, stages[0][0])...)...)
+	return impossible(cause+failingStep(c, stages[0]),
+		slices.Concat(actions, waitingActions(c, stages[0][0]), cancelActions(c))...)
+}
+
+// reversedActions proposes what to do while a recovery is cancelled, or reopens its old primary.
+func reversedActions(c *assess.Cluster) []advice.Action {
+	effect, ends := plan.DescribeCancel(c)
+	switch {
+	case c.Intent.CancelledBy == "":
+		return []advice.Action{advice.Wait.Now().Saying("Remora is trying to reopen %s", c.PrimaryAddr)}
+	case ends:
+		return append([]advice.Action{advice.Wait.Now().Saying("%s", effect)}, failoverActions(c)...)
+	case c.Primary == nil || c.Primary.Fresh():
+		return failoverActions(c)
+	}
+	return append(restorePrimary(c), failoverActions(c)...)
+}
+
+// cancelActions proposes to cancel a failover if that would restore writes on the old primary.
+func cancelActions(c *assess.Cluster) []advice.Action {
+	if !c.Intent.WasDead || c.Intent.Reopening != "" || c.WhyNotReopen() != "" {
+		return nil
+	}
+	return []advice.Action{advice.CancelRecovery.On(c.PrimaryAddr)}
 }
 
 // Applying returns the server whose running applier a stage waits for; nil if there is none.
@@ -159,31 +186,32 @@ func restorePrimary(c *assess.Cluster) []advice.Action {
 		"option file. ", known.ServerID))}
 }
 
-// failoverActions proposes a forced failover; nothing if no instance can be promoted.
+// failoverActions proposes the failover that `remora failover` would choose. If that command needs
+// the name of a server, it proposes the best one. It proposes nothing if none can be promoted.
 func failoverActions(c *assess.Cluster) []advice.Action {
-	ch := promotion.Choose(c, promotion.Criteria{Kind: failover.KindFailover, Forced: true})
-	if ch.Best == nil || c.Observed || c.Primary.ManagedBy() != "" {
+	q := promotion.Criteria{Kind: failover.KindFailover, Forced: true}
+	ch := promotion.Choose(c, q)
+	for _, x := range ch.All {
+		if !ch.Ok() {
+			q.Target = x.Addr
+			ch = promotion.Choose(c, q)
+		}
+	}
+	if !ch.Ok() || c.Observed || c.Primary.ManagedBy() != "" {
 		return nil
 	}
-	// To lose the last transactions is better than to lose whole tables.
-	whole := xslices.Filter(ch.All, func(x *promotion.Candidate) bool {
-		return ch.Eligible(x) && !x.Refused("filters") && !x.Refused("binlog_filters") && !x.Refused("incomplete")
-	})
-	unsuspected := xslices.Filter(whole, func(x *promotion.Candidate) bool {
-		return c.MissingDatabase(x.Addr, c.PrimaryAddr) == "" && (x == whole[0] || !x.Refused("delayed"))
-	})
-	to := slices.Concat(unsuspected, whole, []*promotion.Candidate{ch.Best})[0]
+	to := ch.Best
 	a, cost := advice.Failover.On(to.Addr), "The most recent transactions may be lost"
-	unforced := promotion.Choose(c, promotion.Criteria{Kind: failover.KindFailover, Target: to.Addr})
+	promotion.DescribeOverridden(c.Snapshot.Cluster, to.Addr, to.Refusals)
+	for _, r := range to.Refusals {
+		cost += ". " + r.Title + phrase.When(promotion.LosesRows(r), ": %s", r.Effect)
+	}
 	switch lacks := c.DescribeMissingDatabases(to.Addr); {
 	case lacks != "":
 		return []advice.Action{advice.Investigate.On(to.Addr).Saying("check why %s", lacks),
 			a.Saying("do this only if no application needs that data. %s", cost)}
-	case c.Policy.Durability == policy.SemiSync && unforced.Ok() && c.Dead(c.PrimaryAddr):
+	case c.Policy.Durability == policy.SemiSync && len(ch.Overridden) == 0 && c.Dead(c.PrimaryAddr):
 		a.Cost, cost = advice.Harmless, "It has every acknowledged transaction"
-	case len(to.Refusals) > 0:
-		promotion.CompleteRefusals(c.Snapshot.Cluster, to.Refusals)
-		cost += ". " + to.Refusals[0].Title
 	}
 	return []advice.Action{a.Saying("%s", cost)}
 }

@@ -173,7 +173,7 @@ func Decide(c *assess.Cluster) failover.Decision {
 	d := failover.Decision{Refusals: refuseAutomatic(c, kind)}
 	if req != nil {
 		in.Kind, in.To, in.Request, in.Forced, in.Chosen = req.Kind, req.To, req.ID, req.Force, req.To != ""
-		in.By, in.Reason = cmp.Or(req.By, "an operator"), decision.RequestReason(c, string(req.Kind))
+		in.By, in.Reason = cmp.Or(req.By, "an operator"), decision.RequestReason(c, req.Force)
 		d = checkRequest(c, kind)
 	} else if kind == failover.KindFailover {
 		in.Code, in.Evidence = codeWriterUnusable, c.ObserverEvidence(c.Primary)

@@ -55,6 +55,19 @@ func (p *planner) add(step failover.Step, format string, args ...any) {
 	}
 }
 
+// HasPassed says that the open recovery can no longer be cancelled. Remora cannot undo an election.
+func HasPassed(c *assess.Cluster) bool {
+	return c.Routed() || (elects(c) && elected(c) != c.Primary) || c.FollowsElection(c.Intent)
+}
+
+// DescribeCancel says what happens to writes if the open recovery is cancelled now. It always ends.
+func DescribeCancel(c *assess.Cluster) (effect string, ends bool) {
+	if why := c.WhyNoWriter(c.Primary); why != "" {
+		return fmt.Sprintf("%s stays the writer, although it %s", c.PrimaryAddr, why), true
+	}
+	return fmt.Sprintf("writes continue on %s", c.PrimaryAddr), true
+}
+
 // asksForElection says that Group Replication would not elect the target on its own.
 func (p *planner) asksForElection() bool {
 	return elects(p.Cluster) && !p.FollowsElection(p.in)
@@ -66,6 +79,8 @@ func (p *planner) target() (_ topology.Addr, why string) {
 	to, chosen := p.Server(p.in.To), elected(p.Cluster)
 	isSwitchover := p.in.Kind == failover.KindSwitchover
 	switch {
+	case p.in.CancelledBy != "":
+		return "", fmt.Sprintf("the %s %s", p.in.Kind, p.in.DescribeState())
 	case p.accepts(chosen):
 		return chosen.Addr, fmt.Sprintf("the group has elected %s", chosen.Addr)
 	case isSwitchover && !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline()):

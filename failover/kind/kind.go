@@ -3,6 +3,7 @@
 package kind
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
@@ -10,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/group"
+	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -23,12 +25,17 @@ type Kind struct {
 	PlanManage   func(*assess.Cluster) failover.ManagePlan
 	DirectWrites func(*assess.Cluster) (topology.Addr, failover.Writes)
 	CheckPrimary func(*assess.Cluster, topology.Addr) (refusal string, warnings []string)
+	HasPassed    func(*assess.Cluster) bool
+	// DescribeCancel says what happens to writes if the open recovery is cancelled now, and whether it
+	// then ends by itself.
+	DescribeCancel func(*assess.Cluster) (effect string, ends bool)
 }
 
 var (
 	replication = Kind{decision.Examine, routing.Adopt, decision.NewPrimary, decision.PlanManage, diagnosis.DirectWrites,
-		diagnosis.CheckPrimary}
-	groups = Kind{group.Examine, group.Adopt, group.NewWriter, group.PlanManage, group.DirectWrites, group.CheckWriter}
+		diagnosis.CheckPrimary, decision.HasPassed, plan.DescribeCancel}
+	groups = Kind{group.Examine, group.Adopt, group.NewWriter, group.PlanManage, group.DirectWrites, group.CheckWriter,
+		group.HasPassed, group.DescribeCancel}
 )
 
 // Of returns the decisions for a cluster.
@@ -45,6 +52,25 @@ func Examine(c *assess.Cluster) failover.Verdict { return Of(c).Examine(c) }
 // DirectWrites returns the primary of a cluster that one host has read, and whether the clients of
 // that host can write.
 func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) { return Of(c).DirectWrites(c) }
+
+// RefuseCancel says why an operator cannot cancel a recovery now; nil if that is possible. An empty
+// ID means the open recovery.
+func RefuseCancel(c *assess.Cluster, id string) *failover.Refusal {
+	in := c.Intent
+	no := &failover.Refusal{Rule: "cannot_cancel", Remedy: "run `remora recoveries` to see the result of the last one"}
+	switch {
+	case in == nil:
+		no.Message = "no recovery is running"
+	case id != "" && !in.Is(id):
+		no.Message = fmt.Sprintf("the running recovery is now %s", in.ID)
+	case in.CancelledBy == "" && Of(c).HasPassed(c):
+		no.Message = fmt.Sprintf("%s %s has passed its point of no return", in.Kind, in.ID)
+		no.Remedy = fmt.Sprintf("wait for its end. When %s is healthy, a switchover can return to it", in.From)
+	default:
+		return nil
+	}
+	return no
+}
 
 // Catalogue lists the problems of all kinds.
 func Catalogue() []diagnosis.Problem { return slices.Concat(diagnosis.Catalogue(), group.Problems) }

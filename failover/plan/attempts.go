@@ -41,6 +41,9 @@ func replacement(p *Planner, kept promotion.Choice) *promotion.Candidate {
 		return nil
 	}
 	for _, x := range kept.All {
+		if kept.CompareCosts(x, kept.Best) > 0 {
+			continue
+		}
 		other := kept.Keep(x.Addr)
 		ready := stuck >= p.Policy.Lag.Wait.D() || stuck >= attemptWait.D() && x.Fresh() &&
 			x.HasAppliedAll()

@@ -38,8 +38,12 @@ func Remaining(c *assess.Cluster) []failover.Stage {
 	case chosen != nil && chosen.Primary == p.In.From:
 		p.target = p.In.To
 		p.rollBack(chosen.String())
-	case chosen != nil && chosen.Primary != p.In.To:
+	case chosen != nil && (chosen.Primary != p.In.To || p.In.IsReversed()):
 		p.add(failover.Step{Act: failover.Retarget, Target: chosen.Primary, Reason: chosen.String()})
+	case p.In.Reopening == failover.ReopeningStarted:
+		p.reopenOldPrimary()
+	case p.In.CancelledBy != "":
+		p.cancel()
 	case p.In.Kind == failover.KindFailover || p.hasFailed() && p.continuesWithout():
 		if p.In.Regroups() {
 			why := fmt.Sprintf("%s has failed, so all proxies must stop sending it writes", p.In.From)
@@ -47,6 +51,7 @@ func Remaining(c *assess.Cluster) []failover.Stage {
 		}
 		p.takeOver = true
 		p.failover()
+		p.reconsider()
 	default:
 		p.switchover()
 	}

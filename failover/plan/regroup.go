@@ -28,9 +28,9 @@ const regroupMost = 10 * time.Second
 // Regroup selects the replicas that are moved before writes are paused: as many as commits of the
 // target will wait for, or none if not so many are dispensable.
 func Regroup(c *assess.Cluster, to *assess.Server) []topology.Addr {
-	req, half := c.Request, SwitchoverTimeout(c).D()/2
+	half := SwitchoverTimeout(c).D() / 2
 	if c.Policy.Durability != policy.SemiSync || !c.UsesGTID || c.Primary.IsReplica() ||
-		half < failover.StopReceiving.Info().Limit || req != nil && req.Force || !to.Fresh() || !c.Primary.Fresh() {
+		half < failover.StopReceiving.Info().Limit || !to.Fresh() || !c.Primary.Fresh() {
 		return nil
 	}
 	need, acking := c.WaitCount(to)-len(c.Acknowledgers(to.Addr)), c.Acknowledgers(c.PrimaryAddr)

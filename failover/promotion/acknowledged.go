@@ -37,9 +37,6 @@ const RegisterReplica = "disable semi-sync on the unknown host, and restart its 
 // transactions may die or restart after the recovery has started. Only the semi-sync state of the
 // primary is not checked again: closing the primary may have disabled its semi-sync.
 func (ch *Choice) refuseLoss() {
-	if ch.Request.Forced {
-		return
-	}
 	if ch.Policy.Durability != policy.SemiSync {
 		ch.awaitMore()
 		return

@@ -49,6 +49,9 @@ type Candidate struct {
 	lacks    string // a database of the primary that it does not have
 
 	Refusals []failover.Refusal
+	// MustBeNamed says that it has errant transactions, and that no operator has named it. They would
+	// replicate to all servers, so force alone does not promote it.
+	MustBeNamed bool
 	comparison
 }
 
@@ -64,6 +67,9 @@ type comparison struct {
 
 // Fits says that no rule forbids the promotion. A forced request overrides some rules.
 func (x *Candidate) Fits(forced bool) bool {
+	if x.MustBeNamed {
+		return false
+	}
 	return !slices.ContainsFunc(x.Refusals, func(r failover.Refusal) bool { return !forced || !r.Overridable })
 }
 
@@ -90,6 +96,7 @@ func newSelection(c *assess.Cluster, q Criteria) *selection {
 	}
 	for _, x := range s.All {
 		x.Refusals = s.refusalsOf(x, eligibility)
+		x.MustBeNamed = x.Refused("errant") && !s.isNamed(x)
 	}
 	return s
 }

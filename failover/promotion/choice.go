@@ -24,6 +24,8 @@ type Choice struct {
 	Unread   topology.Addr      // the instance that must be readable to know or fetch them; empty: none
 	Refusals []failover.Refusal // why best is not promoted
 	Wait     bool               // this can change without an operator
+	// Overridden are the refusals that force has lifted. It is empty if the choice needs no force.
+	Overridden []failover.Refusal
 }
 
 // Ok says that the best may be promoted.
@@ -37,7 +39,19 @@ func (ch *Choice) Ok() bool { return ch.Best != nil && len(ch.Refusals) == 0 }
 // best one, and Remora refuses instead of ranking them.
 //
 // In a switchover the primary is alive, and all replicas catch up.
+//
+// Force only lifts refusals. If a choice is possible without it, that is the result. Otherwise the
+// candidate wins whose refusals cost least.
 func Choose(c *assess.Cluster, q Criteria) Choice {
+	unforced := q
+	unforced.Forced = false
+	if ch := choose(c, unforced); ch.Ok() || !q.Forced {
+		return ch
+	}
+	return choose(c, q)
+}
+
+func choose(c *assess.Cluster, q Criteria) Choice {
 	s := newSelection(c, q)
 	ch := Choice{selection: s}
 	sources := s.DataSources()
@@ -68,13 +82,15 @@ func Choose(c *assess.Cluster, q Criteria) Choice {
 
 // weigh finds the donor of the best candidate, and the transactions that would be lost.
 func (ch *Choice) weigh(sources []*Candidate) {
-	if ch.Request.Kind != failover.KindFailover {
-		return
+	if ch.Request.Kind == failover.KindFailover {
+		ch.refuseDivergent(sources)
+		ch.Donor = ch.Best.donor
+		ch.wouldLose()
+		ch.refuseLoss()
 	}
-	ch.refuseDivergent(sources)
-	ch.Donor = ch.Best.donor
-	ch.wouldLose()
-	ch.refuseLoss()
+	if ch.Request.Forced {
+		ch.liftRefusals()
+	}
 }
 
 // judgeLag decides about lag before anything is changed. If a candidate does not lag, the lagging
@@ -101,10 +117,9 @@ func (ch *Choice) judgeLag() {
 var promotionOrder = map[policy.Promotion]int{policy.Must: 0, policy.Prefer: 1, policy.Neutral: 2, policy.PreferNot: 3,
 	policy.MustNot: 4}
 
-// refuseDivergent refuses if two candidates each have what the other lacks. A forced request must
-// name its target: the operator chooses which transactions are lost.
+// refuseDivergent refuses if two candidates each have what the other lacks.
 func (ch *Choice) refuseDivergent(sources []*Candidate) {
-	if ch.Request.Forced && ch.Request.Target != "" || !ch.TrustsHistories() {
+	if !ch.TrustsHistories() {
 		return
 	}
 	for n, a := range sources {
@@ -251,6 +266,7 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 	format := s.MostCommon(func(x *assess.Server) string { return x.BinlogFormat })
 	return func(a, b *Candidate) int {
 		return cmp.Or(assess.FalseFirst(!a.Fits(s.Request.Forced), !b.Fits(s.Request.Forced)),
+			s.CompareCosts(a, b),
 			assess.FalseFirst(a.Record.Held.Applier, b.Record.Held.Applier),
 			assess.FalseFirst(a.Record.Manual.IsHold(), b.Record.Manual.IsHold()),
 			assess.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.level, b.level),

@@ -58,11 +58,15 @@ func FailoverGuards(c *assess.Cluster) []failover.Refusal {
 
 // antiFlap refuses a second automatic failover soon after the last one. The period starts at its
 // end, and an acknowledgement ends the period. Switchovers do not count. Neither does the death of
-// the new primary before the failover had ended, or a rollback that left the primary read-only.
+// the new primary before the failover had ended, a rollback that left the primary read-only, or a
+// failover that has reopened the old primary instead of promoting a replica.
 func antiFlap(c *assess.Cluster) *failover.Refusal {
 	last := c.Last
-	if last == nil || last.Intent.Kind != failover.KindFailover || last.Acknowledged != nil || last.NewPrimaryDied() ||
-		last.Outcome == failover.RolledBack && c.Primary.Fresh() && !c.Primary.Writable() {
+	if last == nil || last.Intent.Kind != failover.KindFailover || last.Acknowledged != nil {
+		return nil
+	}
+	isLeftReadOnly := last.Outcome == failover.RolledBack && c.Primary.Fresh() && !c.Primary.Writable()
+	if isLeftReadOnly || last.NewPrimaryDied() || last.HasReopened() {
 		return nil
 	}
 	ended := c.LastRecoveryEnd()

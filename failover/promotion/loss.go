@@ -43,19 +43,25 @@ func (ch *Choice) wouldLose() {
 	}
 }
 
-// ExpectedLoss describes the known loss, and the transactions that only the old primary has, as far
-// as they are known.
-func (ch *Choice) ExpectedLoss() []string {
+// SuspectedLoss describes the transactions of replicas, the databases and the rows that the chosen
+// candidate lacks or may lack.
+func (ch *Choice) SuspectedLoss() []string {
 	loss := slices.Clone(ch.lost)
 	if lacks := ch.DescribeMissingDatabases(ch.Best.Addr); lacks != "" {
 		loss = append(loss, lacks)
 	}
+	if words := ch.DescribeMissingRows(ch.Best.Addr, ch.PrimaryAddr); words != "" {
+		loss = append(loss, words)
+	}
+	return loss
+}
+
+// ExpectedLoss adds the transactions that only the old primary has, as far as they are known.
+func (ch *Choice) ExpectedLoss() []string {
+	loss := ch.SuspectedLoss()
 	if !ch.Primary.WasRead() {
 		return append(loss, fmt.Sprintf("Remora does not know which writes primary %s committed, because it never read the "+
 			"primary's status", ch.PrimaryAddr))
-	}
-	if words := ch.DescribeMissingRows(ch.Best.Addr, ch.PrimaryAddr); words != "" {
-		loss = append(loss, words)
 	}
 	if rest := ch.final().Missing(ch.Primary.Executed); !rest.Empty() {
 		loss = append(loss, fmt.Sprintf("%s has not received %s that primary %s (last seen %s) executed: %s",

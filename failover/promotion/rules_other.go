@@ -89,7 +89,17 @@ var otherRules = []Rule{
 	{
 		Name: "open_intent", Title: "A recovery is already running",
 		Meaning: "A recovery is already running in this cluster.",
-		Remedy:  "wait for the running recovery to finish",
+		Remedy:  "wait for the running recovery to finish, or cancel it with `remora cancel CLUSTER`",
+	},
+	{
+		Name: "cannot_cancel", Title: "There is no recovery that can be cancelled",
+		Meaning: "No recovery is running, or it has passed its point of no return.",
+		Remedy:  "to return to the old primary after a recovery, run `remora switchover CLUSTER`",
+	},
+	{
+		Name: "unconfirmed", Title: "The situation has changed since the confirmation",
+		Meaning: "The request would now override a rule that its dry run did not list.",
+		Remedy:  "repeat the command, and read the overridden rules again",
 	},
 	{
 		Name: "paused", Overridable: true, Title: "Automatic failover is paused",

@@ -180,7 +180,7 @@ To begin, run ` + "`remora init`" + `. The documentation is at ` + documentation
 		{"Check the state:", []*cobra.Command{a.statusCommand(), a.topologyCommand(), a.doctorCommand(), a.explainCommand(),
 			a.sqlCommand()}},
 		{"Change the primary:", []*cobra.Command{a.switchoverCommand(), a.failoverCommand(), a.siteCommand(),
-			a.ackCommand()}},
+			a.cancelCommand(), a.ackCommand()}},
 		{"Maintenance:", []*cobra.Command{a.pauseCommand(), a.resumeCommand(), a.downtimeCommand(),
 			a.rejoinCommand(), a.setWritableCommand(), a.forgetCommand(), a.relocateCommand(), a.replicaCommand(),
 			a.serverCommand(), a.rollingRestartCommand(), a.operationCommand()}},

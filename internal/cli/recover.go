@@ -51,19 +51,10 @@ func (a *app) request(o *recoveryOptions, kind failover.Kind) (r api.RecoveryReq
 	return r, nil
 }
 
-// dryRun asks what a recovery would do, without changes. If a forced recovery is possible, the
-// refusals in the reply are those that it overrides.
+// dryRun asks what a recovery would do, without changes.
 func dryRun(ctx context.Context, f *fleet, cluster string, r api.RecoveryRequest) (api.RecoveryReply, error) {
 	r.DryRun = true
-	c := f.ask(fmt.Sprintf("%s dry run for %s", r.Kind, cluster))
-	reply, err := c.Recover(ctx, cluster, r)
-	if err != nil || !r.Force || reply.Decision.Intent == nil {
-		return reply, err
-	}
-	r.Force = false
-	unforced, err := c.Recover(ctx, cluster, r)
-	reply.Decision.Refusals = unforced.Decision.Refusals
-	return reply, err
+	return f.ask(fmt.Sprintf("%s dry run for %s", r.Kind, cluster)).Recover(ctx, cluster, r)
 }
 
 // recover starts a recovery, and shows its steps and its result.

@@ -80,12 +80,16 @@ func (a *app) failoverCommand() *cobra.Command {
 	var o recoveryOptions
 	var yes, verbose, isDryRun bool
 	c := &cobra.Command{
-		Use: "failover CLUSTER", Short: "Force a failover, which can lose transactions",
+		Use: "failover CLUSTER", Short: "Replace a failed primary now",
 		Long: `Fences the primary and promotes another instance, even if the primary is still running. If the
 primary is healthy, use ` + "`remora switchover`" + ` instead, which does not lose transactions.
 
-The command first lists the transactions that may be lost and any safety checks that it will
-override. It then asks you to confirm by typing the cluster name. In scripts, add --yes.
+It chooses the server that an automatic failover would choose. If no server passes all rules, it
+chooses the one whose refusals cost least. It promotes a server with errant transactions only if
+you name it with --to.
+
+The command first lists the transactions that may be lost, and each rule that it overrides.
+It then asks you to confirm by typing the cluster name. In scripts, add --yes.
 
 With --json, the command changes nothing unless you also add --yes.
 For the exit codes, see ` + "`remora help exit-codes`" + `.`, Args: takes("CLUSTER"),
@@ -124,7 +128,7 @@ func (a *app) confirmForced(cluster string, reply *api.RecoveryReply, q *api.Rec
 	if !a.flags.json || !would || !yes {
 		err := a.give(reply, func(p *page) {
 			viewDryRun(p, cluster, reply, q, verbose)
-			if would && len(reply.Decision.Loss) == 0 && q.Kind == failover.KindFailover {
+			if would && reply.Decision.Intent.Forced && len(reply.Decision.Loss) == 0 && q.Kind == failover.KindFailover {
 				p.heading("Expected loss")
 				p.say(2, plain, "Remora does not expect to lose any transactions, but a forced failover can still lose some.")
 			}
@@ -136,6 +140,10 @@ func (a *app) confirmForced(cluster string, reply *api.RecoveryReply, q *api.Rec
 	}
 	if !would || yes {
 		return exitIf(!would, exitRefused)
+	}
+	q.Confirmed = []string{} // the situation can change while the person reads
+	for _, r := range reply.Decision.Overridden {
+		q.Confirmed = append(q.Confirmed, r.Rule)
 	}
 	a.interactive = a.interactive && !a.flags.json // --json alone is a dry run
 	return a.confirm(fmt.Sprintf("%s of %s", q.Kind, cluster),

@@ -45,10 +45,7 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 		if d.Intent.Kind == failover.KindSwitchover {
 			p.say(2, plain, "If a step fails before the promotion, writes continue on %s.", d.Intent.From)
 		}
-		if len(d.Refusals) > 0 {
-			p.heading("Overridden")
-			viewReasons(p, d.Refusals)
-		}
+		viewOverridden(p, d, q)
 	}
 	viewReadiness(p, r.Readiness)
 	viewLoss(p, d.Loss)
@@ -60,6 +57,22 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 	if d.Intent != nil && d.Intent.Kind == failover.KindSwitchover && (q.DryRun || !q.Force) {
 		force := map[bool]string{true: " --force"}[q.Force]
 		p.say(0, plain, "To start the switchover, run `remora switchover %s --to %s%s`.", cluster, d.Intent.To, force)
+	}
+}
+
+// viewOverridden lists each rule that a request overrides, with its effect.
+func viewOverridden(p *page, d *failover.Decision, q *api.RecoveryRequest) {
+	if len(d.Overridden) == 0 {
+		if q.Force {
+			p.say(2, plain, "This %s overrides no rule.", q.Kind)
+		}
+		return
+	}
+	p.heading("Overridden")
+	for _, r := range d.Overridden {
+		p.say(2, plain, "- %s", r.Message)
+		p.say(4, warn, "Effect: %s", r.Effect)
+		p.say(4, dim, "To fix this: %s", r.Remedy)
 	}
 }
 
@@ -147,7 +160,7 @@ func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
 		words += fmt.Sprintf(" for up to %s", phrase.Duration(in.Deadline.Sub(in.At)))
 	}
 	lags := func(r failover.Refusal) bool { return r.Rule == "lag" && r.Subject == in.To }
-	if slices.ContainsFunc(d.Refusals, lags) {
+	if slices.ContainsFunc(d.Overridden, lags) {
 		words += fmt.Sprintf(". %s is lagging and must catch up during that time. If it does not, the "+
 			"switchover is rolled back", in.To)
 	}

@@ -37,6 +37,8 @@ type Command struct {
 	HoldWrites      *HoldWrites      `json:"hold_writes,omitempty" action:"hold writes"`
 	Decline         *Decline         `json:"decline,omitempty" action:"cancel the recovery"`
 	Abort           *Abort           `json:"abort,omitempty" action:"abort the recovery"`
+	Reopen          *Reopen          `json:"reopen,omitempty" action:"change the direction of the failover"`
+	Cancel          *Cancel          `json:"cancel,omitempty" action:"cancel the recovery"`
 	CommitRoute     *CommitRoute     `json:"commit_route,omitempty" action:"commit the route"`
 	Conclude        *Conclude        `json:"conclude,omitempty" action:"end the recovery"`
 	Acknowledge     *Acknowledge     `json:"acknowledge,omitempty" action:"acknowledge"`
@@ -166,14 +168,16 @@ type Decline struct {
 }
 
 // Retarget changes the new primary of the open intent. It is possible until the route is committed.
+// A recovery that was cancelled, or that reopens its old primary, continues with that target.
 type Retarget struct {
 	Cluster  string        `json:"cluster"`
 	IntentID string        `json:"intent_id"`
 	To       topology.Addr `json:"to"`
-	// By is the operator who forced the change. It is empty if Remora decided it. Chosen says that
-	// the operator named To.
+	// By is the operator who asked for the change. It is empty if Remora decided it. Chosen says that
+	// the operator named To, and Forced that the change overrides a refusal.
 	By     string `json:"by,omitempty"`
 	Chosen bool   `json:"chosen,omitempty"`
+	Forced bool   `json:"forced,omitempty"`
 	// LackingErrant replaces [failover.Intent.LackingErrant].
 	LackingErrant []topology.Addr `json:"lacking_errant,omitempty"`
 }

@@ -87,9 +87,10 @@ func (r *Retarget) change(s *State, c *Cluster, e entry) Result {
 		return refusal
 	}
 	in, rec := *c.Intent, *c.Recovery
-	in.To, in.LackingErrant = r.To, r.LackingErrant
-	if r.By != "" {
-		in.Forced, in.By, in.Chosen = true, r.By, r.Chosen
+	in.To, in.LackingErrant, in.Chosen = r.To, r.LackingErrant, r.Chosen
+	in.Forced, in.By = in.Forced || r.Forced, cmp.Or(r.By, in.By)
+	if in.IsReversed() {
+		in.CancelledBy, in.Reopening, in.Epoch = "", failover.ReopeningAbandoned, e.epoch
 	}
 	c.setIntent(in, &rec)
 	s.note(e, event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Instance: r.To, Recovery: in.ID, By: r.By,
@@ -153,6 +154,8 @@ func (r *CommitRoute) change(s *State, c *Cluster, e entry) Result {
 	switch {
 	case r.Writer != c.Intent.To:
 		return refuse(RuleNotTheWriter, "the recovery is promoting %s, not %s", c.Intent.To, orNone(r.Writer))
+	case c.Intent.IsReversed():
+		return refuse(RuleCommand, "recovery %s %s", c.Intent.ID, c.Intent.DescribeState())
 	case c.Intent.Regroups():
 		return refuse(RuleRouted, "writes to %s are not paused yet", c.Intent.From)
 	}

@@ -142,6 +142,12 @@ func (a *actor) setWritable(ctx context.Context, step failover.Step) error {
 	if a.upstream.Standby != "" {
 		return a.becomeTop(ctx, r, step)
 	}
+	if step.TestsCommit {
+		if err := a.testCommit(ctx, r); err != nil {
+			a.enableSuperReadOnly(ctx, r)
+			return err
+		}
+	}
 	if step.Events != nil {
 		a.resumeEvents(ctx, r)
 	}

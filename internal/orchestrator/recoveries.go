@@ -100,14 +100,6 @@ func (c *call) recover() (any, error) {
 			return nil, err
 		}
 	}
-	dry, err := c.client.Recover(c.ctx, cl.name, api.RecoveryRequest{Request: r, DryRun: true})
-	if err != nil {
-		return nil, err
-	}
-	r.Force = len(dry.Decision.Refusals) > 0 && !slices.ContainsFunc(dry.Decision.Refusals, func(x failover.Refusal) bool {
-		return !slices.Contains([]string{"manual", "paused", "anti_flap"}, x.Rule) &&
-			(x.Rule != "downtime" || x.Subject != i.addr)
-	})
 	return successor(c.changePrimary(cl, r))
 }
 

@@ -147,6 +147,10 @@ func (n *fakeNode) Manage(_ context.Context, cluster string, r api.ManageRequest
 	return api.ManageReply{}, n.note(cluster, r)
 }
 
+func (*fakeNode) Cancel(context.Context, string, api.CancelRequest) (api.CancelReply, error) {
+	return api.CancelReply{}, nil
+}
+
 func (*fakeNode) SetWritable(context.Context, string, api.WritableRequest) (api.WritableReply, error) {
 	return api.WritableReply{}, nil
 }

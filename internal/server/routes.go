@@ -251,6 +251,7 @@ func (s *server) clusterRoutes() []route {
 				}
 				return node.Rejoin(r.Context(), r.PathValue("cluster"), q)
 			})},
+		{"POST /v1/clusters/{cluster}/cancel", access.Operate, onCluster(s, node.Cancel)},
 		{"POST /v1/clusters/{cluster}/set-writable", access.Operate, onCluster(s, node.SetWritable)},
 		{"GET /v1/clusters/{cluster}/trend", access.Read, onLeader(s, func(r *http.Request, _ none) (any, error) {
 			return node.Trend(r.PathValue("cluster"))

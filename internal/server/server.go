@@ -214,6 +214,7 @@ type Operations interface {
 	Operations(cluster string) (failover.Operations, error)
 	ControlOperation(ctx context.Context, cluster, id string, r api.ControlRequest) (failover.Operation, error)
 	SiteReport(ctx context.Context, cluster string, q api.SiteQuestion) (failover.SiteReport, error)
+	Cancel(ctx context.Context, cluster string, r api.CancelRequest) (api.CancelReply, error)
 	SetWritable(ctx context.Context, cluster string, r api.WritableRequest) (api.WritableReply, error)
 	Trend(cluster string) (api.Trend, error)
 	SetProperties(ctx context.Context, cluster string, r api.PropertiesRequest) error

@@ -53,8 +53,8 @@ func (ctl *Controller) DisallowedServers() []topology.Addr { return ctl.discover
 // SetWritable makes the read-only primary writable for an operator, after new readings of all
 // servers.
 func (ctl *Controller) SetWritable(ctx context.Context, r api.WritableRequest) (api.WritableReply, error) {
-	if !ctl.turn.take(ctx) {
-		return api.WritableReply{}, ctx.Err()
+	if err := ctl.takeTurnUnlessRecovering(ctx); err != nil {
+		return api.WritableReply{}, err
 	}
 	c, unread := ctl.readAll(ctx, nil)
 	ctl.turn.end()

@@ -52,9 +52,7 @@ func NewCounters(started time.Time) *Counters {
 	// Prometheus can only notice the first increase of a counter that it has seen before.
 	for _, kind := range []failover.Kind{failover.KindFailover, failover.KindSwitchover} {
 		for _, outcome := range []failover.Outcome{failover.Succeeded, failover.RolledBack, failover.Aborted} {
-			if kind == failover.KindSwitchover || outcome != failover.RolledBack {
-				c.recoveries.WithLabelValues(string(kind), label(outcome))
-			}
+			c.recoveries.WithLabelValues(string(kind), label(outcome))
 		}
 	}
 	c.recoveries.WithLabelValues(string(failover.KindOutage), label(failover.Aborted))

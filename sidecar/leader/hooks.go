@@ -85,7 +85,7 @@ func (h *hookRunner) before(ctx context.Context, c *assess.Cluster, p policy.Hoo
 		}
 		h.background.Go(func() { _ = h.noteRun(ctx, c, r) }) // without it, the warning stays
 		results = append(results, r)
-		if stopsRecovery(c.Case, r) && !in.Forced || h.pauseOf(c.Case) != nil {
+		if (stopsRecovery(c.Case, r) && !overridesHooks(c.Case, in)) || h.pauseOf(c.Case) != nil {
 			break
 		}
 	}

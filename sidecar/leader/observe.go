@@ -39,8 +39,8 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest,
 	doctor []failover.Refusal) (reply api.ManageReply,
 	err error) {
 	ctl.awaitReaders(ctx)
-	if !ctl.turn.take(ctx) {
-		return reply, fmt.Errorf("manage %s: %w", ctl.cluster, ctx.Err())
+	if err := ctl.takeTurnUnlessRecovering(ctx); err != nil {
+		return reply, err
 	}
 	defer ctl.turn.end()
 	c, unread := ctl.readAll(ctx, nil)
@@ -78,8 +78,8 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest,
 func (ctl *Controller) Release(ctx context.Context, r api.ManageRequest) (reply api.ManageReply, err error) {
 	ctl.awaitReaders(ctx)
 	changes, unplanned := ctl.planReleases(ctx)
-	if !ctl.turn.take(ctx) {
-		return reply, fmt.Errorf("release %s: %w", ctl.cluster, ctx.Err())
+	if err := ctl.takeTurnUnlessRecovering(ctx); err != nil {
+		return reply, err
 	}
 	defer ctl.turn.end()
 	c, _ := ctl.readAll(ctx, nil)
@@ -144,7 +144,7 @@ func (ctl *Controller) awaitReaders(ctx context.Context) {
 		behind := slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 			return p.LedgerEpoch < c.Snapshot.Route.Epoch
 		})
-		if !behind && ctl.wantedRoute(assess.Of(&c), nil).SameServers(c.Snapshot.Route) {
+		if c.Intent != nil || (!behind && ctl.wantedRoute(assess.Of(&c), nil).SameServers(c.Snapshot.Route)) {
 			return
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/internal/ledger"
 )
@@ -27,14 +28,50 @@ func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (repl
 // Without that, sessions would keep their connections to the old primary and get errors.
 var errUnprepared = errors.New("the proxies are not prepared")
 
-// decideRequest reads the servers again, and starts or refuses the recovery.
+// decideRequest takes the turn only if the answer needs it.
 func (ctl *Controller) decideRequest(ctx context.Context, r api.RecoveryRequest,
 	prepared bool) (reply api.RecoveryReply, err error) {
-	if !ctl.turn.take(ctx) {
-		return reply, fmt.Errorf("the %s of cluster %s timed out waiting for another recovery or a hook to finish "+
-			"(%w); try again", r.Kind, ctl.cluster, ctx.Err())
+	if err := ctl.takeTurnUnlessRecovering(ctx); err != nil {
+		if reply, isFinal, err := ctl.answerDuringRecovery(r); isFinal {
+			return reply, err
+		}
+		if err := ctl.takeTurnFromRecovery(ctx); err != nil {
+			return reply, err
+		}
 	}
 	defer ctl.turn.end()
+	return ctl.decideInTurn(ctx, r, prepared)
+}
+
+// answerDuringRecovery answers a request by the current readings. The answer is not final if the
+// request would change the open recovery, or if none is open.
+func (ctl *Controller) answerDuringRecovery(r api.RecoveryRequest) (reply api.RecoveryReply, isFinal bool, err error) {
+	if known := findRecovery(ctl.Ports.Consensus.State().Clusters[ctl.cluster], r.ID); known != nil {
+		return api.RecoveryReply{Recovery: known.Intent.ID}, true, nil
+	}
+	c := assess.Of(new(ctl.WithLeaderState(ctl.CaseOf(&r.Request))))
+	if c.Intent == nil {
+		return reply, false, nil
+	}
+	v := kind.Examine(c)
+	reply = api.RecoveryReply{Decision: v.Decision, Plan: v.Plan, Findings: v.Findings}
+	if r.DryRun {
+		reply.Readiness = v.Readiness
+		return reply, true, nil
+	}
+	if v.Decision.Intent == nil {
+		return reply, true, refusalOf(v.Decision)
+	}
+	return reply, false, nil
+}
+
+func refusalOf(d failover.Decision) error {
+	return &api.RefusedError{Message: d.Message, Refusals: d.Refusals, Checks: d.Checks}
+}
+
+// decideInTurn reads the servers again, and starts, changes or refuses the recovery.
+func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
+	prepared bool) (reply api.RecoveryReply, err error) {
 	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]
 	if known := findRecovery(cl, r.ID); known != nil {
 		return api.RecoveryReply{Recovery: known.Intent.ID}, nil // the client repeated its request
@@ -61,9 +98,7 @@ func (ctl *Controller) decideRequest(ctx context.Context, r api.RecoveryRequest,
 		return reply, nil
 	}
 	if v.Decision.Intent == nil {
-		return reply, &api.RefusedError{
-			Message: v.Decision.Message, Refusals: v.Decision.Refusals, Checks: v.Decision.Checks,
-		}
+		return reply, refusalOf(v.Decision)
 	}
 	if unread != "" {
 		why := notRead(unread)
@@ -102,12 +137,47 @@ func (ctl *Controller) override(ctx context.Context, in *failover.Intent) error 
 	// This replaces a command of the plan whose outcome is unknown.
 	_, err := ctl.recovery.commit(ctx, in.ID,
 		ledger.Command{Retarget: &ledger.Retarget{Cluster: ctl.cluster, IntentID: in.ID,
-			To: in.To, By: in.By, Chosen: in.Chosen, LackingErrant: in.LackingErrant}})
+			To: in.To, By: in.By, Chosen: in.Chosen, Forced: in.Forced, LackingErrant: in.LackingErrant}})
 	if err != nil {
 		return fmt.Errorf("%s: change the %s: %w", ctl.cluster, in.Kind, err)
 	}
-	ctl.Log.Warn("recovery forced", "intent", in.ID, "to", in.To, "by", in.By)
+	ctl.Log.Warn("recovery changed by operator", "intent", in.ID, "to", in.To, "by", in.By, "forced", in.Forced)
 	return nil
+}
+
+// Cancel cancels the open recovery before its point of no return, and pauses the cluster.
+func (ctl *Controller) Cancel(ctx context.Context, r api.CancelRequest) (api.CancelReply, error) {
+	reply, err := ctl.planCancel(ctl.assessed(), r.Recovery)
+	if err != nil || r.DryRun {
+		return reply, err
+	}
+	if err := ctl.takeTurnFromRecovery(ctx); err != nil {
+		return reply, err
+	}
+	defer ctl.turn.end()
+	c, _ := ctl.readAll(ctx, nil) // the last step may have been the promotion
+	if reply, err = ctl.planCancel(c, reply.Recovery); err != nil {
+		return reply, err
+	}
+	res, err := ctl.recovery.commit(ctx, reply.Recovery, ledger.Command{By: r.By,
+		Cancel: &ledger.Cancel{Cluster: ctl.cluster, IntentID: reply.Recovery, By: r.By, Reason: r.Reason}})
+	if res.Refused != "" {
+		return reply, &api.RefusedError{Message: res.Refused}
+	}
+	if err != nil {
+		return reply, fmt.Errorf("%s: cancel recovery %s: %w", ctl.cluster, reply.Recovery, err)
+	}
+	ctl.Log.Warn("recovery cancelled", "intent", reply.Recovery, "by", r.By, "reason", r.Reason)
+	ctl.wake()
+	return reply, nil
+}
+
+func (ctl *Controller) planCancel(c *assess.Cluster, id string) (api.CancelReply, error) {
+	if no := kind.RefuseCancel(c, id); no != nil {
+		return api.CancelReply{}, ctl.refused(no)
+	}
+	effect, ends := kind.Of(c).DescribeCancel(c)
+	return api.CancelReply{Recovery: c.Intent.ID, Effect: effect, Ends: ends}, nil
 }
 
 // findRecovery finds an open or ended recovery by its own ID or by that of its request.

@@ -46,6 +46,7 @@ type recovery struct {
 	executor *executor
 	repairs  *repairs
 	preparer *preparer
+	waits    interruptibleWaits
 
 	mu            sync.Mutex
 	steps         []failover.StepResult // results that are not committed yet
@@ -81,7 +82,7 @@ func (r *recovery) advance(ctx context.Context, c *assess.Cluster, stages []fail
 	if len(stages) == 0 || diagnosis.AwaitsWritableProxy(c, stages[0]) {
 		return false
 	}
-	if reopensOldPrimary(stages[0]) && r.stepsInFlight() > 0 {
+	if changesDirection(stages[0]) && r.stepsInFlight() > 0 {
 		r.endOptionalSteps(ctx)
 		return true // one of these steps may have just set the old primary read-only
 	}
@@ -141,15 +142,17 @@ func (r *recovery) awaitsMove(steps []failover.Step) bool {
 	return false
 }
 
-// reopensOldPrimary says whether a stage makes the old primary writable again.
-func reopensOldPrimary(stage failover.Stage) bool {
-	return slices.ContainsFunc(stage, func(s failover.Step) bool {
-		return s.Act == failover.SetWritable || s.Act == failover.RollBack
-	})
+// changesDirection says that a stage returns to the old primary, or gives that up. The optional
+// steps of the other direction must end first.
+func changesDirection(stage failover.Stage) bool {
+	acts := []failover.Act{failover.SetWritable, failover.RollBack, failover.BeginReopening, failover.AbandonReopening}
+	return slices.ContainsFunc(stage, func(s failover.Step) bool { return slices.Contains(acts, s.Act) })
 }
 
-// runStage executes steps in parallel and returns whether all succeeded.
+// runStage executes steps in parallel and returns whether none has failed.
 func (r *recovery) runStage(ctx context.Context, c *assess.Cluster, steps []failover.Step) bool {
+	ctx, end := r.waits.during(ctx, steps)
+	defer end()
 	results := make([]failover.StepResult, len(steps))
 	var running sync.WaitGroup
 	for i, step := range steps {
@@ -165,6 +168,9 @@ func (r *recovery) runStage(ctx context.Context, c *assess.Cluster, steps []fail
 		})
 	}
 	running.Wait()
+	if errors.Is(context.Cause(ctx), errInterrupted) {
+		return true // the next plan repeats the wait if it is still needed
+	}
 	ok := true
 	for _, res := range results {
 		r.record(res)
@@ -228,6 +234,10 @@ func (r *recovery) commandOf(c *assess.Cluster, step failover.Step, steps []fail
 	case failover.Retarget:
 		cmd.Retarget = &ledger.Retarget{Cluster: r.cluster, IntentID: id, To: step.Target,
 			LackingErrant: c.LackingErrant(step.Target)}
+	case failover.BeginReopening:
+		cmd.Reopen = &ledger.Reopen{Cluster: r.cluster, IntentID: id, State: failover.ReopeningStarted}
+	case failover.AbandonReopening:
+		cmd.Reopen = &ledger.Reopen{Cluster: r.cluster, IntentID: id, State: failover.ReopeningAbandoned}
 	case failover.HoldWrites:
 		cmd.HoldWrites = &ledger.HoldWrites{Cluster: r.cluster, IntentID: id}
 	case failover.FenceWrites:
@@ -242,7 +252,7 @@ func (r *recovery) commandOf(c *assess.Cluster, step failover.Step, steps []fail
 	case failover.RollBack:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.cluster, IntentID: id, Outcome: failover.RolledBack, To: step.Target, Steps: steps,
-			Error: r.failureReason(step), Lost: c.LostDespiteRollback(),
+			Error: r.failureReason(c.Intent, step), Lost: c.LostDespiteRollback(),
 			MissingReplicas: c.MissingReplicas(step.Target), PendingHooks: dueHooks(c.Case, failover.RolledBack),
 		}
 	case failover.Conclude:
@@ -260,11 +270,11 @@ func (r *recovery) commandOf(c *assess.Cluster, step failover.Step, steps []fail
 }
 
 // failureReason returns the reason of a rollback: the error of the first failed step, or else the
-// reason in the plan.
-func (r *recovery) failureReason(step failover.Step) string {
+// reason in the plan. No step is the cause of a cancellation or a reopening.
+func (r *recovery) failureReason(in *failover.Intent, step failover.Step) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.firstError != "" {
+	if r.firstError != "" && !in.IsReversed() {
 		return r.firstError
 	}
 	return step.Reason
@@ -278,7 +288,7 @@ func (r *recovery) abort(ctx context.Context, c *failover.Case) {
 		return
 	}
 	_, err := r.commit(ctx, c.Intent.ID, ledger.Command{Abort: &ledger.Abort{Cluster: r.cluster, IntentID: c.Intent.ID,
-		Reason: r.failureReason(failover.Step{})}})
+		Reason: r.failureReason(c.Intent, failover.Step{})}})
 	if err != nil {
 		r.log.Warn("switchover not aborted", "error", err)
 	}

@@ -58,8 +58,12 @@ func (ctl *Controller) Rejoin(ctx context.Context, r api.RejoinRequest) (api.Rej
 // beginRejoin returns the planned steps, and stores the operation unless the request is a dry run.
 func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (steps []failover.Step,
 	op failover.Operation, _ error) {
-	if !ctl.turn.take(ctx) {
-		return nil, op, ctx.Err()
+	takeTurn := ctl.takeTurnUnlessRecovering
+	if r.Restored && !r.DryRun { // the open recovery may need this server
+		takeTurn = ctl.takeTurnFromRecovery
+	}
+	if err := takeTurn(ctx); err != nil {
+		return nil, op, err
 	}
 	defer ctl.turn.end()
 	if r.Restored { // a restore may have changed the identity of the instance

@@ -17,6 +17,7 @@ var options = []string{
 	"SEMI",       // durability: semi_sync instead of async
 	"SWITCHOVER", // a switchover instead of a failover
 	"AGENT",      // the switchover does not wait for the proxy
+	"REOPEN",     // the old primary returns and crashes at any time, and the failover may reopen it
 
 	// Faults.
 	"HUNG",        // the proxy is never fenced
@@ -44,6 +45,8 @@ var options = []string{
 	"NO_CLOSE",    // switch over while the old primary is writable
 	"NO_COMPARE",  // complete a switchover because the new primary is writable, whatever it has
 	"NO_LOCK",     // read a server without ending the session of the deposed leader
+	"UNSYNCED",    // reopen an old primary that does not sync its commits
+	"REPOINT",     // delete the relay log of a replica that returns to the old primary
 
 	// sites.pml. Its first number is the highest generation.
 	"SITES",
@@ -106,6 +109,14 @@ var configurations = []configuration{
 	{3, "SEMI HUNG BATCH", holds, true},
 	{3, "SEMI PAUSE SPLIT BATCH", holds, true},
 	{3, "SWITCHOVER SEMI AGENT BATCH", holds, true},
+
+	{2, "REOPEN SEMI HUNG", holds, false},
+	{2, "REOPEN LATE", holds, true},
+	{3, "REOPEN SPLIT", holds, true},
+	{3, "REOPEN SEMI HUNG", holds, true},
+	{2, "REOPEN SEMI HUNG BATCH", holds, true},
+	{2, "REOPEN UNSYNCED", loss, true},
+	{2, "REOPEN SEMI REPOINT", loss, true},
 
 	{3, "DISK REACH", finishes, true},
 	{3, "SPLIT REACH", finishes, true},

@@ -24,6 +24,12 @@
 #define OPEN 5
 #define CLOSE 6
 #define REPAIR 7 /* MOVE_BACK before the recovery; the guard allows it only if it deletes nothing */
+#define START 8
+
+/* A failover that returns to server 0. */
+#define STARTED 1
+#define ABANDONED 2
+byte reopening;
 
 /* The servers. */
 byte source[N], has[N];
@@ -86,6 +92,7 @@ inline expire(s) { fresh[s] = 0; v_source[s] = 0; v_has[s] = 0; v_receives[s] = 
 inline execute(what, s) {
 	if
 	:: what == STOP -> receives[s] = false
+	:: what == START -> receives[s] = source[s] != NONE
 	:: what == OPEN -> writable[s] = true
 	:: what == CLOSE -> writable[s] = false
 	:: else ->
@@ -155,11 +162,39 @@ inline roll_back(r) {
 	fi
 }
 
+/* A change of the direction starts a new epoch. The leader then needs new readings and a new fence. */
+inline turn(state) {
+	reopening = state; outvoted_for = 0; v_reported = false;
+	for (i : 0 .. N - 1) { expire(i) }
+}
+
+#define may_reopen (is_closed && v_has[0] >= most && fresh[target] && !v_writable[target] && v_source[target] != NONE)
+
+inline reconsider() {
+	if
+	:: v_writable[0] -> step(CLOSE, 0)
+	:: reopening == 0 && may_reopen -> turn(STARTED)
+	:: else
+	fi
+}
+
+inline reopen(r) {
+	if
+	:: r != 0 && may_reopen && v_source[r] == 0 && !v_receives[r] && !REPOINT -> step(START, r)
+	:: r != 0 && may_reopen && (v_source[r] != 0 || REPOINT) -> step(MOVE_BACK, r)
+	:: r == 0 && may_reopen -> step(OPEN, 0)
+	:: r == 0 && v_writable[0] -> epoch = ROLLED_BACK; assert(!old_confirmed || has[0] == APPLIED)
+	:: turn(ABANDONED)
+	fi
+}
+
 /* The leader plans the next step for server r. It may choose any step whose conditions hold. */
 inline plan(r) {
 	assess();
 	if
-	:: epoch == INTENT && !SWITCHOVER -> failover(r)
+	:: epoch == INTENT && !SWITCHOVER && reopening != STARTED && r != 0 -> failover(r)
+	:: epoch == INTENT && REOPEN && reopening != STARTED && r == 0 -> reconsider()
+	:: epoch == INTENT && reopening == STARTED -> reopen(r)
 	:: epoch == INTENT && rolls_back -> roll_back(r)
 	:: epoch == INTENT && SWITCHOVER && fresh[target] && !rolls_back -> switchover(r)
 	:: epoch == ROUTED && r != 0 && r != target && v_source[r] != target && !on_old(r) -> step(MOVE, r)
@@ -175,6 +210,8 @@ end:	do
 	:: d_step { has[r] == RELAYED -> has[r] = APPLIED }
 	:: d_step { RESTART && r != 0 && !has_restarted && (may_acknowledge[r] || RESTART_ANY) ->
 		has_restarted = true; restarted[r] = true; writable[r] = false; receives[r] = source[r] != NONE; expire(r) }
+	:: d_step { REOPEN && r == 0 && epoch == INTENT -> /* it crashes, any number of times */
+		writable[0] = false; has[0] = (UNSYNCED -> 0 : has[0]); expire(0) }
 	:: d_step { !is_hidden[r] && epoch != ROLLED_BACK ->
 		fresh[r] = true; v_source[r] = source[r]; v_receives[r] = receives[r]; v_has[r] = has[r];
 		v_writable[r] = writable[r]; v_restarted[r] = restarted[r];
@@ -243,7 +280,7 @@ end:	do
 
 init {
 	atomic {
-		source[0] = NONE; writable[0] = true; is_hidden[0] = !SWITCHOVER;
+		source[0] = NONE; writable[0] = true; is_hidden[0] = !SWITCHOVER && !REOPEN;
 		each(i) {
 			if :: receives[i] = true; may_acknowledge[i] = true :: STOPPED fi;
 			if :: skip :: SPLIT && i != target -> is_hidden[i] = true fi;

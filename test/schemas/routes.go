@@ -45,6 +45,7 @@ var operations = []operation{
 	{"POST " + cluster + "/hook-test", "admin", "Run a hook as a test", api.HookTestRequest{}, failover.HookResult{}, ""},
 	{"POST " + cluster + "/release", "operate", "Stop managing a cluster", api.ManageRequest{}, api.ManageReply{}, ""},
 	{"POST " + cluster + "/rejoin", "operate", "Make a server a replica", api.RejoinRequest{}, api.RejoinReply{}, ""},
+	{"POST " + cluster + "/cancel", "operate", "Cancel the running recovery", api.CancelRequest{}, api.CancelReply{}, ""},
 	{"POST " + cluster + "/set-writable", "operate", "Make the primary writable", api.WritableRequest{},
 		api.WritableReply{}, ""},
 	{"GET " + cluster + "/trend", "read", "Get the lag and the commit time of the last hour", nil, api.Trend{}, ""},

@@ -291,6 +291,11 @@ func (s *server) forget() {
 func (s *server) open(_ context.Context, step failover.Step) error {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
+	if step.TestsCommit {
+		if err := s.admitWrites(); err != nil {
+			return err
+		}
+	}
 	s.w.checks.reopened(s)
 	s.openLocked(step.SemiSync)
 	s.event = s.event || step.Events != nil

@@ -59,6 +59,8 @@ const (
 	Detach   FaultKind = "detach"
 	TakeLock FaultKind = "take a backup's lock on"
 	KeepLock FaultKind = "take a lock that nobody may end on"
+	// Cancel is `remora cancel`. At its end, the operator runs the advised failover, and resumes.
+	Cancel FaultKind = "cancel the recovery"
 	// TakeConnections leaves no connection for a client that writes.
 	TakeConnections FaultKind = "take all connections of"
 	Errant          FaultKind = "write an errant transaction on"
@@ -106,6 +108,8 @@ func (w *World) strike(f Fault, n int) (heal func()) {
 	switch f.Kind {
 	case Partition:
 		return w.partition(f)
+	case Cancel:
+		return w.cancelForAWhile()
 	case Slow:
 		return w.slowDown(f)
 	}

@@ -17,6 +17,7 @@ type Schedule struct {
 	SemiSync      bool
 	WaitCount     int
 	KillHungProxy bool
+	Syncs, Manual bool // see [Options]
 	Share         int
 	Faults        []Fault
 	// Faulty names the only node whose clients may notice the faults; empty if others may too.
@@ -96,6 +97,7 @@ func NewSchedule(seed uint64, isMySQL bool) Schedule {
 	d.operators(first)
 	s.mild()
 	d.directed()
+	d.reconsidered(first)
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 	return s
 }
@@ -348,6 +350,9 @@ func (s Schedule) String() string {
 	if s.KillHungProxy {
 		durability += ", with a cutoff method"
 	}
+	if s.Manual {
+		durability += ", failover: manual"
+	}
 	if s.Share > 0 {
 		durability += fmt.Sprintf(", the primary watched by %d", s.Share)
 	}
@@ -370,7 +375,7 @@ type Outcome struct {
 // Run plays the schedule in a new world. Call it in a bubble of testing/synctest.
 func (s Schedule) Run(o Options) Outcome {
 	o.Seed, o.Servers, o.SemiSync, o.KillHungProxy, o.Share = s.Seed, s.Servers, s.SemiSync, s.KillHungProxy, s.Share
-	o.MySQL, o.WaitCount = s.MySQL, s.WaitCount
+	o.MySQL, o.WaitCount, o.Syncs, o.Manual = s.MySQL, s.WaitCount, s.Syncs, s.Manual
 	w := New(o)
 	if err := w.Start(); err != nil {
 		w.fail("%v", err)

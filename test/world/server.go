@@ -278,7 +278,8 @@ func (s *server) crash(lose bool) {
 	s.stopIO()
 	s.endSessions()
 	s.attached = map[topology.Addr]bool{}
-	if lose && !s.semiSource && s.synced < len(s.log) && s.source == "" {
+	isSynced := s.semiSource || s.w.options.Syncs
+	if lose && !isSynced && s.synced < len(s.log) && s.source == "" {
 		for _, t := range s.log[s.synced:] {
 			delete(s.at, t)
 			s.unsynced[t.write], s.lost = true, append(s.lost, t)
@@ -338,7 +339,7 @@ func (s *server) mariaDBState() *topology.State {
 		Flavor: "mariadb", Version: "10.11.6-MariaDB", ServerID: s.id, ReportedAs: s.name, Machine: s.host,
 		Boot:     strconv.Itoa(s.born),
 		ReadOnly: s.readOnly, LogBin: true, LogReplicaUpdates: true, BinlogFormat: "ROW", GTIDMode: "ON", GTIDStrict: true,
-		Executed: s.set(), MaxConnections: 100, MayLoseCommits: !s.w.options.SemiSync,
+		Executed: s.set(), MaxConnections: 100, MayLoseCommits: !s.w.options.SemiSync && !s.w.options.Syncs,
 		// Like a real server, it subtracts two times in whole seconds.
 		Uptime: topology.Duration(time.Duration(time.Now().Unix()-s.started.Unix()) * time.Second),
 		SemiSync: topology.SemiSync{

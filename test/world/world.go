@@ -29,6 +29,8 @@ type Options struct {
 	SemiSync      bool
 	WaitCount     int  // 0 means 1
 	KillHungProxy bool // a proxy that hangs is killed
+	Syncs         bool // the servers sync each commit even without SemiSync
+	Manual        bool // the policy has `failover: manual`, and an operator runs the advised failover
 	// Share is how many sidecars monitor the primary, as in a large fleet; each replica then has one.
 	// 0: all monitor everything.
 	Share int
@@ -127,6 +129,9 @@ func (w *World) Start() error {
 		return fmt.Errorf("the world did not settle at its beginning: %s", w.unsettled())
 	}
 	w.running.Go(w.schedule)
+	if w.options.Manual {
+		w.running.Go(w.followAdvice)
+	}
 	for _, n := range founders {
 		w.startUsers(n)
 	}
@@ -186,6 +191,9 @@ func (w *World) config(name string) config.Config {
 	p.Repair.Stopped, p.Repair.Grace, p.Repair.ReadOnlyPrimary = policy.StoppedStart, d(time.Second), policy.ReadOnlyAlways
 	if w.options.SemiSync {
 		p.Durability, p.WaitCount = policy.SemiSync, max(1, w.options.WaitCount)
+	}
+	if w.options.Manual {
+		p.Failover = policy.Manual
 	}
 	if w.options.Share > 0 {
 		cfg.Sharding = config.Sharding{MinInstances: 0, PrimaryObservers: w.options.Share, ReplicaObservers: 1}
@@ -292,6 +300,10 @@ func (w *World) committed(p *process, cmd ledger.Command, res ledger.Result) {
 		what = fmt.Sprintf("begin %s %s to %s", cmd.Begin.Intent.Kind, cmd.Begin.Intent.From, cmd.Begin.Intent.To)
 	case cmd.Retarget != nil:
 		what = "retarget to " + string(cmd.Retarget.To)
+	case cmd.Reopen != nil:
+		what = "reopening " + string(cmd.Reopen.State)
+	case cmd.Cancel != nil:
+		what = "cancel"
 	case cmd.Abort != nil:
 		what = "abort"
 	case cmd.CommitRoute != nil:
@@ -319,15 +331,9 @@ func (w *World) committed(p *process, cmd ledger.Command, res ledger.Result) {
 
 // Switchover requests a switchover from the leader and returns the result.
 func (w *World) Switchover(id string, to topology.Addr) error {
-	n := w.leading()
-	if n == nil {
-		return fmt.Errorf("switchover to %s: nobody leads", to)
-	}
-	w.mu.Lock()
-	p := n.running
-	w.mu.Unlock()
+	p := w.leaderProcess()
 	if p == nil {
-		return fmt.Errorf("switchover to %s: the leader has ended", to)
+		return fmt.Errorf("switchover to %s: nobody leads", to)
 	}
 	ctx, cancel := context.WithTimeout(w.ctx, 5*time.Second)
 	defer cancel()

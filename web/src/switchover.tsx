@@ -42,6 +42,8 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
   const decision = dry.data?.decision;
   const chosen = to || decision?.intent?.to || '';
   const possible = !dry.loading && !dry.error && !!decision?.intent;
+  const overridden = decision?.overridden ?? [];
+  const forced = failover ? !!decision?.intent?.forced : force;
   const words = [
     'remora',
     kind,
@@ -51,7 +53,8 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
     ...(reason ? ['--reason', reason] : []),
   ];
   const run = async (): Promise<void> => {
-    const reply = await post<RecoveryReply>(path, { id, to: chosen, force, reason, by: 'web UI' });
+    const confirmed = overridden.map((refusal) => refusal.rule);
+    const reply = await post<RecoveryReply>(path, { id, to: chosen, force, confirmed, reason, by: 'web UI' });
     if (!reply.recovery) throw new Error(decision?.message ?? 'Nothing was started');
     navigate(recoveryLink(reply.recovery));
   };
@@ -72,9 +75,9 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
           <Name>{cluster.name}</Name>
         </>
       }>
-      {failover && (
+      {failover && forced && (
         <div>
-          <p class="st warn">A failover can lose transactions. If the primary is healthy, use a switchover.</p>
+          <p class="st warn">A forced failover can lose transactions. If the primary is healthy, use a switchover.</p>
         </div>
       )}
       <Candidates cluster={cluster} candidates={decision?.candidates ?? []} chosen={chosen} choose={choose} />
@@ -84,7 +87,7 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
         ) : !decision ? (
           <p class="muted">Checking…</p>
         ) : decision.intent ? (
-          <Plan reply={dry.data!} cluster={cluster} kind={kind} chosen={chosen} forced={force && !failover} />
+          <Plan reply={dry.data!} cluster={cluster} kind={kind} chosen={chosen} forced={forced} />
         ) : (
           <>
             <h3 class="st bad">Dry run: this {kind} is not possible</h3>
@@ -98,13 +101,6 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
             <input type="checkbox" checked={force} onChange={(event) => setForce(event.currentTarget.checked)} />
             <span>Force: switch over despite {overridable.length > 1 ? 'these refusals' : 'this refusal'}</span>
           </label>
-          {force && (
-            <ul>
-              {overridable.map((refusal, i) => (
-                <li key={i}>{prose(refusal.message)}</li>
-              ))}
-            </ul>
-          )}
         </div>
       )}
       <BadProxies cluster={cluster} kind={kind} />
@@ -183,6 +179,12 @@ function Plan({
               {direct.length > 0 && <> Remora disconnects users that bypass ProxySQL: {direct.join(', ')}.</>}
               {transactions.length > 0 && <> Open transactions: {transactions.join('; ')}.</>}
             </>,
+          ],
+          [
+            'Overridden',
+            decision.overridden?.map(({ message, effect }) => (
+              <p key={message}>{prose(`${message}. Effect: ${effect}`)}</p>
+            )),
           ],
           ['Expected loss', decision.loss?.map((text) => <p key={text}>{prose(text)}</p>)],
           [

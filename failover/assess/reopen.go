@@ -1,0 +1,63 @@
+package assess
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// WhyNotReopen says why the open failover must not make its old primary writable again; empty if it
+// may. The step that does so adds a test write.
+func (c *Cluster) WhyNotReopen() string {
+	from := c.Primary
+	switch {
+	case !from.Fresh():
+		return fmt.Sprintf("%s is unavailable (%s)", c.PrimaryAddr, c.WhyUnreadable(c.PrimaryAddr))
+	case c.lossByRestart(from, c.Intent).Message != "":
+		return c.lossByRestart(from, c.Intent).Message
+	case c.Server(c.SourceOf(from.Addr)) != nil:
+		return fmt.Sprintf("%s replicates from %s", from.Addr, c.SourceOf(from.Addr))
+	case from.Obstacle != "":
+		return fmt.Sprintf("applications cannot write to %s: %s", from.Addr, from.Obstacle)
+	case !from.LogBin || from.LogClosed:
+		return fmt.Sprintf("%s does not write its binary log", from.Addr)
+	}
+	if s, ok := xslices.Find(c.Servers, c.mayHaveBeenOpened); ok {
+		return fmt.Sprintf("%s may already have been promoted", s.Addr)
+	}
+	if why := c.WhyOthersKeepItReadOnly(); why != "" {
+		return why
+	}
+	return c.whyCommitsWouldWait()
+}
+
+// mayHaveBeenOpened says that the open recovery may have made a candidate writable. A promotion
+// removes the source first, so a read-only server that still has one was not opened.
+func (c *Cluster) mayHaveBeenOpened(s *Server) bool {
+	isUntouched := s.IsReplica() && !s.Writable()
+	if c.Promoting(s.Addr) {
+		return !s.Fresh() || !isUntouched
+	}
+	return slices.Contains(c.Intent.Replicas, s.Addr) && s.WasRead() && !isUntouched
+}
+
+// whyCommitsWouldWait says why the old primary could not commit under semi-sync after its replicas
+// have returned to it; empty if it could.
+func (c *Cluster) whyCommitsWouldWait() string {
+	if c.Policy.Durability != policy.SemiSync {
+		return ""
+	}
+	if c.Primary.Commits.HasNoPlugin {
+		return fmt.Sprintf("%s does not have the semi-sync plugin", c.PrimaryAddr)
+	}
+	able := xslices.Filter(c.Servers, func(s *Server) bool {
+		canReceive := s != c.Primary && s.Fresh() && !s.Record.Held.Receiver
+		return canReceive && s.Below(c.Primary).WouldAcknowledge()
+	})
+	if len(able) < c.WaitCount(c.Primary) {
+		return fmt.Sprintf("too few replicas can acknowledge the commits of %s", c.PrimaryAddr)
+	}
+	return ""
+}
