@@ -169,8 +169,8 @@ func TestOwnSemiSyncIsRestoredWhenAReplicaAcknowledges(t *testing.T) {
 func TestSessionsEndWithoutEvidenceOnlyInAnOutage(t *testing.T) {
 	planned := failover.Request{ID: "r", Kind: failover.KindSwitchover, To: at("b")}
 	forced := failover.Request{ID: "r", Kind: failover.KindFailover, To: at("b"), Force: true}
-	for request, want := range map[failover.Request]bool{planned: true, forced: false} {
-		b := three().ask(request)
+	for request, want := range map[*failover.Request]bool{&planned: true, &forced: false} {
+		b := three().ask(*request)
 		b.c.NeedsProxy = true
 		for _, step := range slices.Concat(Examine(b.assessed()).Plan...) {
 			if step.Act == failover.Promote && step.Limits.NeedsEvidence != want ||

@@ -27,7 +27,7 @@ func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
 		ask     failover.Request
 		to, why string
 	}{
-		{"the best one goes on", open(), force, "b", ""},
+		{"nothing would change", open(), force, "", "is still running"},
 		{"another one is named", open(), named, "c", ""},
 		{"a loss is accepted", waits, force, "b", ""},
 		{"not once the target accepts writes", opened, named, "", "b:3306 already accepts writes"},
@@ -42,7 +42,7 @@ func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
 			continue
 		}
 		in := d.Intent
-		if in.ID != old.ID || in.Epoch != old.Epoch || in.To != at(c.to) || !in.Forced || in.By != "ann" ||
+		if in.ID != old.ID || in.Epoch != old.Epoch || in.To != at(c.to) || in.Forced != (c.b == waits) || in.By != "ann" ||
 			in.Chosen != (c.ask.To != "") {
 			t.Errorf("%s: it is %+v", c.name, in)
 			continue

@@ -81,3 +81,12 @@ func TestAReopeningDoesNotBlockTheNextFailover(t *testing.T) {
 		t.Error(list)
 	}
 }
+
+func TestAFailoverDoesNotReturnToATargetThatWasTooSlow(t *testing.T) {
+	b := slowFailover().kill("a").replica("c", has("0-1-100", "0-1-10"), lag(10*time.Minute))
+	lag(0)(b, b.inst("b"))
+	b.c.Intent.To = at("c")
+	if step := plan.Remaining(b.assessed())[0][0]; step.Act == failover.Retarget {
+		t.Error(step.Reason)
+	}
+}

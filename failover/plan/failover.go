@@ -25,7 +25,7 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 			Reason: fmt.Sprintf("%s cannot be promoted right now, and %s has received all the same transactions",
 				p.In.To, p.target)})
 		return true
-	case ch.Ok() && ch.Best.Addr != p.In.To && settled && isBetter(ch.Best, kept):
+	case ch.Ok() && ch.Best.Addr != p.In.To && settled && p.isBetter(ch.Best, kept):
 		p.target = ch.Best.Addr
 		p.add(failover.Step{Act: failover.Retarget, Target: p.target, Reason: whyRetarget(p, kept)})
 		return true
@@ -69,9 +69,13 @@ func awaitLost(p *Planner, ch *promotion.Choice) failover.Step {
 		OnlyWaits: true, Reason: ch.Refusals[0].String(), EndsWithFailover: true}
 }
 
-// isBetter says that the best candidate is worth a change of the target.
-func isBetter(best *promotion.Candidate, kept promotion.Choice) bool {
-	return !kept.Ok() || kept.Best.Late || best.Counted.Compare(kept.Best.Counted) == gtid.Ahead
+// isBetter says that the best candidate is worth a change of the target. A lower lag does not count
+// for a candidate that has already been too slow, because [replacement] would undo the change.
+func (p *Planner) isBetter(best *promotion.Candidate, kept promotion.Choice) bool {
+	if !kept.Ok() || best.Counted.Compare(kept.Best.Counted) == gtid.Ahead {
+		return true
+	}
+	return kept.Best.Late && failingFor(p.Cluster, best.Addr) == 0
 }
 
 func whyRetarget(p *Planner, kept promotion.Choice) string {
