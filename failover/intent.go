@@ -101,7 +101,7 @@ type Intent struct {
 	WasDead bool `json:"was_dead,omitempty"`
 	// Reopening says whether a failover returns to From. It is omitted if that was never tried.
 	Reopening Reopening `json:"reopening,omitempty"`
-	// CancelledBy is the operator who has cancelled the recovery. While it is set, nothing is promoted.
+	// CancelledBy is the operator who has cancelled the recovery. Nothing is promoted after that.
 	CancelledBy string `json:"cancelled_by,omitempty"`
 }
 

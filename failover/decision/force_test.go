@@ -27,7 +27,8 @@ func (b *build) forcing(to topology.Addr) failover.Decision {
 }
 
 func (b *build) advisedFailover() advice.Action {
-	a, _ := xslices.Find(Examine(b.assessed()).Next.Actions, func(a advice.Action) bool { return a.Kind == advice.Failover })
+	actions := Examine(b.assessed()).Next.Actions
+	a, _ := xslices.Find(actions, func(a advice.Action) bool { return a.Kind == advice.Failover })
 	return a
 }
 

@@ -50,6 +50,9 @@ func RefuseDuringRecovery(c *assess.Cluster) *failover.Refusal {
 // HasPassed says that the open recovery has passed its point of no return.
 func HasPassed(c *assess.Cluster) bool { return c.Routed() || plan.NewPlanner(c).Passed() }
 
+// DescribeCancel is [plan.DescribeCancel].
+func DescribeCancel(c *assess.Cluster) (effect string, ends bool) { return plan.DescribeCancel(c) }
+
 // overrideIntent puts the open intent into the decision as a forced failover changes it: with
 // another target, without the overridable refusals that delay it, or no longer cancelled. If the
 // request cannot change it, the result is a refusal.
@@ -108,7 +111,7 @@ func refusalsOfPlan(c *assess.Cluster, in failover.Intent) []failover.Refusal {
 	if len(stages) == 0 || reflect.DeepEqual(stages, forecast(c, in)) {
 		return nil
 	}
-	message := fmt.Sprintf("the %s to %s waits for other servers that may have or acknowledge transactions", in.Kind, in.To)
+	message := fmt.Sprintf("the %s to %s waits for servers that may have or acknowledge transactions", in.Kind, in.To)
 	if step := stages[0][0]; step.OnlyWaits {
 		message = step.Reason
 	}

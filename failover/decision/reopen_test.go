@@ -70,7 +70,8 @@ func TestWhenAFailoverReopensItsOldPrimary(t *testing.T) {
 func TestAReopeningKeepsTheRelayLogAndEndsWithTheNextCrash(t *testing.T) {
 	b := slowFailover()
 	b.c.Intent.Reopening, b.c.FirstSeen.Intent = failover.ReopeningStarted, b.c.Snapshot.TakenAt
-	expectPlan(t, plan.Remaining(b.assessed()), "start replication on b:3306", "set a:3306 writable", "roll back to a:3306")
+	expectPlan(t, plan.Remaining(b.assessed()), "start replication on b:3306", "set a:3306 writable",
+		"roll back to a:3306")
 	expectPlan(t, plan.Remaining(b.kill("a").assessed()), "stop reopening a:3306")
 }
 

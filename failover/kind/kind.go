@@ -11,7 +11,6 @@ import (
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/group"
-	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -33,7 +32,7 @@ type Kind struct {
 
 var (
 	replication = Kind{decision.Examine, routing.Adopt, decision.NewPrimary, decision.PlanManage, diagnosis.DirectWrites,
-		diagnosis.CheckPrimary, decision.HasPassed, plan.DescribeCancel}
+		diagnosis.CheckPrimary, decision.HasPassed, decision.DescribeCancel}
 	groups = Kind{group.Examine, group.Adopt, group.NewWriter, group.PlanManage, group.DirectWrites, group.CheckWriter,
 		group.HasPassed, group.DescribeCancel}
 )

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -150,7 +151,7 @@ func TestRequestsContainAllOptions(t *testing.T) {
 
 	want := failover.Request{ID: "S1", Kind: failover.KindSwitchover, To: "b:3306", By: "alice (without login)",
 		Reason: "new kernel", Timeout: ms(7000)}
-	if len(node.asked) != 1 || node.asked[0].Request != want {
+	if len(node.asked) != 1 || !reflect.DeepEqual(node.asked[0].Request, want) {
 		t.Errorf("asked %+v, want %+v once", node.asked, want)
 	}
 	if got, want := node.acks[0], (api.AcknowledgeRequest{Recovery: "main-41", By: "alice (without login)",
@@ -212,7 +213,7 @@ func TestARepeatedRequestHasTheSameID(t *testing.T) {
 	leader.history = [][]failover.Recovery{{switchedOver()}}
 	c := cli{transport: wire{"r1:3030": loseAnswers(1, leader.handler()), "r2:3030": leader.handler()}}
 	c.run(t, "switchover", "main", "--node", "r1", "--node", "r2").want(t, exitOK, "a:3306 → b:3306")
-	if len(leader.asked) != 2 || leader.asked[0] != leader.asked[1] {
+	if len(leader.asked) != 2 || !reflect.DeepEqual(leader.asked[0], leader.asked[1]) {
 		t.Errorf("asked %+v, want the same request twice", leader.asked)
 	}
 }

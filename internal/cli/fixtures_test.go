@@ -277,7 +277,8 @@ func lagging() api.RecoveryReply {
 	r := possible()
 	r.DirectUsers = nil
 	r.Disconnects, r.Transactions, r.Decision.Intent.Deadline = nil, nil, noon.Add(10*time.Second)
-	r.Decision.Refusals = []failover.Refusal{{Rule: "lag", Subject: "b:3306", Overridable: true,
+	r.Decision.Overridden = []failover.Refusal{{Rule: "lag", Subject: "b:3306", Overridable: true,
+		Effect:  "writes wait until b:3306 has caught up",
 		Message: "b:3306 is lagging by 40s, which is more than 1.0s", Remedy: "wait until the instance has caught up, or raise the limit"}}
 	return r
 }
@@ -319,11 +320,13 @@ func candidates() []failover.Candidate {
 
 // forced is the answer to the dry run of a forced failover.
 func forced() api.RecoveryReply {
+	overridden := refusals()[:1]
+	overridden[0].Effect = "all replicas and all writes move to b:3306"
 	in := failedOver().Intent
 	in.Forced, in.By = true, "alice"
 	return api.RecoveryReply{
 		Decision: failover.Decision{
-			Message: "failing over to b:3306", Intent: &in, Candidates: candidates(), Refusals: refusals()[:1],
+			Message: "failing over to b:3306", Intent: &in, Candidates: candidates(), Overridden: overridden,
 			Loss: []string{"12 transactions executed on primary a:3306 (last seen 3s ago) that b:3306 has not received: 0-1-88"},
 		},
 		Plan: plan(),
@@ -332,6 +335,7 @@ func forced() api.RecoveryReply {
 
 func verdict() failover.Verdict {
 	f := forced()
+	f.Decision.Refusals, f.Decision.Overridden = refusals()[:1], nil
 	return failover.Verdict{
 		Cluster: "main", Findings: []failover.Finding{deadPrimary()}, Decision: f.Decision, Plan: f.Plan,
 		Repairs: []failover.Step{{Act: failover.SetReadOnly, Target: "d:3306", Reason: "replica d:3306 is writable"}},

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -48,9 +49,9 @@ func TestAForcedFailoverNeedsConfirmation(t *testing.T) {
 		text  string
 		times int
 	}{
-		{"main\n", exitOK, "writes impossible for at most 850 ms", 3},
-		{"yes\n", exitRefused, "not confirmed, so nothing was changed", 2},
-		{"", exitRefused, "not confirmed, so nothing was changed", 2},
+		{"main\n", exitOK, "writes impossible for at most 850 ms", 2},
+		{"yes\n", exitRefused, "not confirmed, so nothing was changed", 1},
+		{"", exitRefused, "not confirmed, so nothing was changed", 1},
 	} {
 		t.Run(c.typed, func(t *testing.T) {
 			node := leading()
@@ -63,6 +64,9 @@ func TestAForcedFailoverNeedsConfirmation(t *testing.T) {
 			o.want(t, c.code, c.text, "Expected loss", "12 transactions", "type the name of the cluster (main)")
 			if len(node.asked) != c.times {
 				t.Errorf("the node was asked %d times, want %d", len(node.asked), c.times)
+			}
+			if last := node.asked[len(node.asked)-1]; !last.DryRun && !slices.Equal(last.Confirmed, []string{"anti_flap"}) {
+				t.Errorf("the confirmed rules are %v", last.Confirmed)
 			}
 		})
 	}
