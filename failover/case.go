@@ -28,7 +28,7 @@ type Case struct {
 	Intent *Intent `json:"intent,omitempty"`
 	// Last is the last ended recovery that had started.
 	Last *Recovery `json:"last,omitempty"`
-	// Stopped is an automatic recovery after Last that a hook stopped before it started.
+	// Stopped is a failover after Last that a hook stopped before it started.
 	Stopped *Recovery `json:"stopped,omitempty"`
 	// NextID is the ID of the next recovery.
 	NextID string `json:"next_id,omitempty"`

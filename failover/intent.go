@@ -2,6 +2,7 @@ package failover
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/policy"
@@ -48,6 +49,8 @@ type Intent struct {
 	// Forced says that an operator overrode refusals; By names who asked.
 	Forced bool   `json:"forced,omitempty"`
 	By     string `json:"by,omitempty"`
+	// Overridden are the codes of the rules that an operator has overridden.
+	Overridden []string `json:"overridden,omitempty"`
 	// Chosen says that an operator named To. No other instance replaces it; one with more
 	// transactions becomes its donor.
 	Chosen bool `json:"chosen,omitempty"`
@@ -113,6 +116,32 @@ const (
 	ReopeningStarted   Reopening = "started"
 	ReopeningAbandoned Reopening = "abandoned" // the failover continues, and does not try that again
 )
+
+// Overrides says that a rule does not stop the recovery. A rule that begins to apply later needs
+// another request. A forced intent without a list completes what a person has done by hand.
+func (i *Intent) Overrides(rule string) bool {
+	return i.Forced && (len(i.Overridden) == 0 || slices.Contains(i.Overridden, rule))
+}
+
+// IgnoresHooks says that a failed hook does not stop the recovery.
+func (i *Intent) IgnoresHooks() bool { return i.Forced || slices.Contains(i.Overridden, "hook") }
+
+// AddOverridden adds the rules of refusals to Overridden. Copies of the intent stay unchanged.
+func (i *Intent) AddOverridden(refusals []Refusal) {
+	for _, r := range refusals {
+		if !slices.Contains(i.Overridden, r.Rule) {
+			i.Overridden = append(slices.Clip(i.Overridden), r.Rule)
+		}
+	}
+}
+
+// Continue makes a reversed recovery promote To again.
+func (i *Intent) Continue() {
+	i.CancelledBy = ""
+	if i.Reopening == ReopeningStarted {
+		i.Reopening = ReopeningAbandoned
+	}
+}
 
 // IsReversed says that the recovery no longer promotes To: it is cancelled, or it reopens From.
 func (i *Intent) IsReversed() bool { return i.CancelledBy != "" || i.Reopening == ReopeningStarted }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -15,6 +16,8 @@ func (c *Cluster) WhyNotReopen() string {
 	switch {
 	case !from.Fresh():
 		return fmt.Sprintf("%s is unavailable (%s)", c.PrimaryAddr, c.WhyUnreadable(c.PrimaryAddr))
+	case c.Intent.Reopening == failover.ReopeningAbandoned:
+		return fmt.Sprintf("an attempt to reopen %s was abandoned", from.Addr)
 	case c.lossByRestart(from, c.Intent).Message != "":
 		return c.lossByRestart(from, c.Intent).Message
 	case c.Server(c.SourceOf(from.Addr)) != nil:

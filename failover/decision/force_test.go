@@ -115,3 +115,27 @@ func TestAForcedSwitchoverPrefersAFitReplica(t *testing.T) {
 		t.Error(d.Message)
 	}
 }
+
+func TestOverridingOneRuleAcceptsNoLaterLoss(t *testing.T) {
+	behind := has("0-1-99", "0-1-99")
+	b := primary("a").replica("b", drainedByOperator()).replica("c", behind).replica("d", behind).semiSync(1).kill("a")
+	b.ask(failover.Request{ID: "r0", Kind: failover.KindFailover, Force: true, To: at("b")}).begin().kill("b")
+	for _, step := range slices.Concat(Examine(b.assessed()).Plan...) {
+		if step.Act == failover.Promote {
+			t.Errorf("%s, although only b has an acknowledged transaction", step)
+		}
+	}
+	if d := b.forcing(""); d.Intent == nil || !d.Intent.Overrides("durability") {
+		t.Errorf("a second request does not accept the loss: %s", d.Message)
+	}
+}
+
+func TestAManualFailoverOverridesOnlyAHookThatHasFailed(t *testing.T) {
+	b := primary("a").replica("b").kill("a")
+	b.c.Policy.Hooks.BeforeFailover = []policy.Hook{{Command: "fence"}}
+	first := b.forcing("").Intent
+	b.c.Stopped = &failover.Recovery{Intent: *first, Outcome: failover.Aborted, Error: "hook failed"}
+	if second := b.forcing("").Intent; first.IgnoresHooks() || !second.IgnoresHooks() || second.Forced {
+		t.Errorf("the first request overrides %v, and the second %v", first.Overridden, second.Overridden)
+	}
+}

@@ -17,6 +17,8 @@ func CheckOverrides(c *assess.Cluster, d failover.Decision) failover.Decision {
 	if d.Intent == nil || c.Request == nil {
 		return d
 	}
+	d.Overridden = slices.Concat(d.Overridden, overriddenHooks(c))
+	d.Intent.AddOverridden(d.Overridden)
 	promotion.DescribeOverridden(c.Snapshot.Cluster, d.Intent.To, d.Overridden)
 	for _, r := range d.Overridden {
 		if c.Request.Confirmed == nil || slices.Contains(c.Request.Confirmed, r.Rule) {
@@ -29,6 +31,26 @@ func CheckOverrides(c *assess.Cluster, d failover.Decision) failover.Decision {
 			Refusals: []failover.Refusal{no}, Candidates: d.Candidates}
 	}
 	return d
+}
+
+// overriddenHooks returns the refusal of a hook that a request with force overrides. Every
+// `remora failover` has force, so it overrides only a hook that has stopped the previous attempt.
+func overriddenHooks(c *assess.Cluster) []failover.Refusal {
+	req, last := c.Request, c.Stopped
+	if !req.Force || c.Intent != nil || len(c.Policy.Hooks.At(failover.HooksBefore(req.Kind))) == 0 {
+		return nil
+	}
+	no := failover.Refusal{Rule: "hook", Subject: c.PrimaryAddr, Overridable: true}
+	switch {
+	case req.Kind == failover.KindSwitchover:
+		no.Message, no.Remedy = "the before_switchover hooks may fail", "omit --force"
+	case last != nil && last.Intent.From == c.PrimaryAddr:
+		no.Message = fmt.Sprintf("failover %s was stopped %s: %s", last.Intent.ID, c.Ago(last.EndedAt), last.Error)
+		no.Remedy = fmt.Sprintf("check the hook's output with `remora recoveries %s`", last.Intent.ID)
+	default:
+		return nil
+	}
+	return []failover.Refusal{no}
 }
 
 // RefuseDuringRecovery is the answer to a command that meets the open recovery.
@@ -71,12 +93,13 @@ func overrideIntent(c *assess.Cluster, d *failover.Decision) *failover.Refusal {
 	changed := *in
 	changed.To, changed.Chosen, changed.By = ch.Best.Addr, req.To != "", byWhom(req)
 	changed.LackingErrant = c.LackingErrant(changed.To)
-	if in.IsReversed() {
-		changed.CancelledBy, changed.Reopening = "", failover.ReopeningAbandoned
-	}
+	changed.Continue()
 	overridden := ch.Overridden
-	if len(overridden) == 0 {
-		overridden = refusalsOfPlan(c, changed)
+	changed.Forced = in.Forced || len(overridden) > 0
+	changed.AddOverridden(overridden)
+	overridden = append(overridden, refusalsOfPlan(c, changed)...)
+	if in.Reopening == failover.ReopeningStarted {
+		overridden = append(overridden, refuseReplacing(c)...)
 	}
 	if len(overridden) == 0 && changed.To == in.To && !in.IsReversed() {
 		return RefuseDuringRecovery(c)
@@ -103,11 +126,12 @@ func refuseOverride(c *assess.Cluster) *failover.Refusal {
 	return nil
 }
 
-// refusalsOfPlan returns what force overrides in the plan of an intent whose target passes all
-// rules; nothing if force does not change that plan.
+// refusalsOfPlan returns what force overrides in the plan of an intent, beyond the choice of its
+// target; nothing if force does not change that plan.
 func refusalsOfPlan(c *assess.Cluster, in failover.Intent) []failover.Refusal {
 	stages := forecast(c, in)
 	in.Forced = true
+	in.AddOverridden([]failover.Refusal{{Rule: "durability"}})
 	if len(stages) == 0 || reflect.DeepEqual(stages, forecast(c, in)) {
 		return nil
 	}

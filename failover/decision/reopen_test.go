@@ -51,7 +51,7 @@ func TestWhenAFailoverReopensItsOldPrimary(t *testing.T) {
 		"a relay log has more": {func(b *build) { b.inst("a").State.Executed = gtid.MustParse("0-1-99") },
 			false, staysClosed},
 		"the target has no source": {func(b *build) { b.inst("b").State.Sources = nil }, false, staysClosed},
-		"the target is unreadable": {func(b *build) { b.inst("b").Reach = topology.Unclear }, false, staysClosed},
+		"the target is unreadable": {func(b *build) { b.inst("b").Reach = topology.Unclear }, false, waits},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := slowFailover()

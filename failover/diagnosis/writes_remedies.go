@@ -65,14 +65,14 @@ func reversedActions(c *assess.Cluster) []advice.Action {
 	case ends:
 		return append([]advice.Action{advice.Wait.Now().Saying("%s", effect)}, failoverActions(c)...)
 	case c.Primary == nil || c.Primary.Fresh():
-		return failoverActions(c)
+		return append([]advice.Action{advice.Investigate.Now().Saying("%s", effect)}, failoverActions(c)...)
 	}
 	return append(restorePrimary(c), failoverActions(c)...)
 }
 
 // cancelActions proposes to cancel a failover if that would restore writes on the old primary.
 func cancelActions(c *assess.Cluster) []advice.Action {
-	if !c.Intent.WasDead || c.Intent.Reopening != "" || c.WhyNotReopen() != "" {
+	if !c.Intent.WasDead || c.WhyNotReopen() != "" {
 		return nil
 	}
 	return []advice.Action{advice.CancelRecovery.On(c.PrimaryAddr)}

@@ -44,7 +44,7 @@ func (p *Planner) reconsider() {
 // mayReopenItself says that Remora may choose the old primary without an operator.
 func (p *Planner) mayReopenItself() bool {
 	hasFailedAgain := p.Last.HasReopened() && p.In.At.Sub(p.LastRecoveryEnd()) < reopenInterval
-	if !p.In.WasDead || p.In.Reopening != "" || hasFailedAgain {
+	if !p.In.WasDead || hasFailedAgain {
 		return false
 	}
 	return p.Policy.Repair.ReadOnlyPrimary != policy.ReadOnlyNever && p.Downtime(p.In.From) == nil
@@ -156,8 +156,6 @@ func (p *Planner) cancel() {
 	case p.fromOpen():
 		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.In.From,
 			Reason: fmt.Sprintf("%s must not accept writes while Remora compares it with its replicas", p.In.From)})
-	case p.In.Reopening == failover.ReopeningAbandoned:
-		p.endReadOnly("the attempt to make it writable has failed")
 	case p.WhyNotReopen() != "":
 		p.endReadOnly(p.WhyNotReopen())
 	default:
@@ -173,7 +171,11 @@ func (p *Planner) whyCancelWaits() string {
 		return fmt.Sprintf("writes stay blocked until %s returns, or until you run `remora failover %s`", p.In.From,
 			p.In.Cluster)
 	}
-	if lost := p.HasLostData(); lost.Answer == assess.Yes && p.isTargetDetached() {
+	if !isTargetKnown(p) && !p.In.Regroups() {
+		return fmt.Sprintf("writes stay blocked until Remora can read %s, or knows that it is down", p.In.To)
+	}
+	mayBeDetached := p.isTargetDetached() || !p.Server(p.In.To).Fresh()
+	if lost := p.HasLostData(); lost.Answer == assess.Yes && mayBeDetached {
 		return fmt.Sprintf("%s, so writes stay blocked until you run `remora failover %s`", lost.Message, p.In.Cluster)
 	}
 	return ""
@@ -195,6 +197,9 @@ func DescribeCancel(c *assess.Cluster) (effect string, ends bool) {
 		return stays, false
 	case p.In.Kind == failover.KindSwitchover:
 		return fmt.Sprintf("Remora rolls back to %s", p.In.From), true
+	case p.fromOpen() && p.failureOf(p.closeFrom()) != "":
+		return fmt.Sprintf("writes stay blocked while Remora cannot set %s read-only: %s", p.In.From,
+			p.failureOf(p.closeFrom())), false
 	case c.WhyNotReopen() != "":
 		return fmt.Sprintf("%s stays read-only, because %s", p.In.From, c.WhyNotReopen()), true
 	}

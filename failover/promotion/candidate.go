@@ -18,13 +18,20 @@ type Criteria struct {
 	Forced bool
 	Target topology.Addr // only this instance may be chosen; empty: the best one
 	Open   bool          // an intent is open: conditions for starting a recovery do not count any more
+	// intent limits Forced to the rules that it overrides. It is nil for a new request.
+	intent *failover.Intent
+}
+
+// mayOverride says that force is not limited to other rules.
+func (q Criteria) mayOverride(rule string) bool {
+	return !q.Forced || q.intent == nil || q.intent.Overrides(rule)
 }
 
 // CurrentRequest returns the criteria of the open intent, or else of the operator's request.
 func CurrentRequest(c *assess.Cluster) Criteria {
 	switch in, req := c.Intent, c.Request; {
 	case in != nil:
-		q := Criteria{Kind: in.Kind, Forced: in.Forced, Open: true}
+		q := Criteria{Kind: in.Kind, Forced: in.Forced, Open: true, intent: in}
 		if in.Chosen {
 			q.Target = in.To
 		}

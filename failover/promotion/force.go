@@ -68,7 +68,7 @@ var overrides = map[string]override{
 	"proxies":            {effect: "clients of these proxies can get errors"},
 	"sources":            {effect: "INSTANCE does not replicate from the external source"},
 	"privileged_session": {effect: "later writes of that client exist only on the old primary"},
-	"hook":               {effect: "the hooks run again, but cannot stop the failover"},
+	"hook":               {effect: "the hooks run, but cannot stop the recovery"},
 	"paused":             {effect: "the pause continues, so Remora repairs nothing after the failover"},
 }
 
@@ -127,7 +127,8 @@ func (ch *Choice) liftRefusals() {
 	ch.Overridden, ch.Wait = slices.Clone(ch.Best.Refusals), false
 	var remaining []failover.Refusal
 	for _, r := range ch.Refusals {
-		if r.Rule == "divergent" && ch.Request.Target == "" {
+		needsName := r.Rule == "divergent" && ch.Request.Target == ""
+		if needsName || !ch.Request.mayOverride(r.Rule) {
 			remaining = append(remaining, r)
 		} else {
 			ch.Overridden = append(ch.Overridden, r)

@@ -102,7 +102,7 @@ func (s *selection) refusalsOf(x *Candidate, p phase) []failover.Refusal {
 			}
 			list = append(list, failover.Refusal{
 				Rule: r.Name, Subject: x.Addr, Message: sentence, Remedy: WithNames(r.Remedy, s.Snapshot.Cluster, x.Addr),
-				Overridable: r.Overridable,
+				Overridable: r.Overridable && s.Request.mayOverride(r.Name),
 			})
 		}
 	}

@@ -145,6 +145,9 @@ func (a *app) confirmForced(cluster string, reply *api.RecoveryReply, q *api.Rec
 	for _, r := range reply.Decision.Overridden {
 		q.Confirmed = append(q.Confirmed, r.Rule)
 	}
+	if reply.Decision.Intent.Forced {
+		q.To = reply.Decision.Intent.To // the same rules can cost more on another server
+	}
 	a.interactive = a.interactive && !a.flags.json // --json alone is a dry run
 	return a.confirm(fmt.Sprintf("%s of %s", q.Kind, cluster),
 		fmt.Sprintf("To start the %s, type the name of the cluster (%s): ", q.Kind, cluster), cluster)

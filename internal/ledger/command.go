@@ -174,10 +174,11 @@ type Retarget struct {
 	IntentID string        `json:"intent_id"`
 	To       topology.Addr `json:"to"`
 	// By is the operator who asked for the change. It is empty if Remora decided it. Chosen says that
-	// the operator named To, and Forced that the change overrides a refusal.
-	By     string `json:"by,omitempty"`
-	Chosen bool   `json:"chosen,omitempty"`
-	Forced bool   `json:"forced,omitempty"`
+	// the operator named To. With By, Forced and Overridden replace those of the intent.
+	By         string   `json:"by,omitempty"`
+	Chosen     bool     `json:"chosen,omitempty"`
+	Forced     bool     `json:"forced,omitempty"`
+	Overridden []string `json:"overridden,omitempty"`
 	// LackingErrant replaces [failover.Intent.LackingErrant].
 	LackingErrant []topology.Addr `json:"lacking_errant,omitempty"`
 }

@@ -249,7 +249,8 @@ func (f *ForgetNode) apply(s *State, e entry) Result {
 func (s *State) OpenIntent() string {
 	first := ""
 	for name, c := range s.Clusters {
-		if c.Intent != nil && !c.Intent.Regroups() && (first == "" || name < first) {
+		waits := c.Intent != nil && !c.Intent.Regroups() && c.Intent.CancelledBy == ""
+		if waits && (first == "" || name < first) {
 			first = name
 		}
 	}

@@ -88,9 +88,12 @@ func (r *Retarget) change(s *State, c *Cluster, e entry) Result {
 	}
 	in, rec := *c.Intent, *c.Recovery
 	in.To, in.LackingErrant, in.Chosen = r.To, r.LackingErrant, r.Chosen
-	in.Forced, in.By = in.Forced || r.Forced, cmp.Or(r.By, in.By)
+	if r.By != "" {
+		in.Forced, in.Overridden, in.By = r.Forced, r.Overridden, r.By
+	}
 	if in.IsReversed() {
-		in.CancelledBy, in.Reopening, in.Epoch = "", failover.ReopeningAbandoned, e.epoch
+		in.Continue()
+		in.Epoch = e.epoch
 	}
 	c.setIntent(in, &rec)
 	s.note(e, event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Instance: r.To, Recovery: in.ID, By: r.By,

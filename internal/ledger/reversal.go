@@ -61,9 +61,6 @@ func (x *Cancel) change(s *State, c *Cluster, e entry) Result {
 		return Result{Epoch: in.Epoch} // an earlier command has done this
 	}
 	in.CancelledBy = x.By
-	if in.Reopening == failover.ReopeningAbandoned {
-		in.Reopening = "" // the operator asks for another attempt
-	}
 	c.setIntent(in, &rec)
 	s.note(e, event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Recovery: in.ID, By: x.By,
 		Message: fmt.Sprintf("Cancelled %s %s.", in.Kind, in.ID)})

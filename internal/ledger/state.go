@@ -149,7 +149,7 @@ func (c Cluster) Last() *failover.Recovery {
 // without one.
 func (c Cluster) Stopped() *failover.Recovery {
 	for i := len(c.Recoveries) - 1; i >= 0 && c.Recoveries[i].Outcome == failover.Aborted; i-- {
-		if r := c.Recoveries[i]; r.Intent.By == "" && r.Intent.Kind == failover.KindFailover {
+		if r := c.Recoveries[i]; r.Intent.Kind == failover.KindFailover {
 			return &r
 		}
 	}

@@ -67,12 +67,15 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec failov
 	if err != nil {
 		return dec, err
 	}
-	if n := len(results); n > 0 && stopsRecovery(c.Case, results[n-1]) && !overridesHooks(c.Case, dec.Intent) {
+	if n := len(results); n > 0 && stopsRecovery(c.Case, results[n-1]) && !dec.Intent.IgnoresHooks() {
 		r := failover.Refusal{
 			Rule: "hook", Subject: dec.Intent.From, Message: hookFailed(results[n-1]), Overridable: true,
 			Remedy: fmt.Sprintf("fix the hook, or set `may_fail: true` for it. To see the hook's output, run `remora "+
 				"recoveries %s`",
 				dec.Intent.ID),
+		}
+		if dec.Intent.Kind == failover.KindFailover {
+			r.Remedy += fmt.Sprintf(". The next `remora failover %s` overrides the hook", ctl.cluster)
 		}
 		return dec, ctl.decline(ctx, c.Case, dec.Intent, results, r)
 	}
@@ -96,11 +99,6 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec failov
 		return v.Decision, ctl.decline(ctx, now.Case, dec.Intent, results, notRead(unread))
 	}
 	return v.Decision, ctl.begin(ctx, now.Case, v.Decision, results)
-}
-
-// overridesHooks says that force lifts the refusal of a hook, even if it lifts no other.
-func overridesHooks(c *failover.Case, in *failover.Intent) bool {
-	return in.Forced || (c.Request != nil && c.Request.Force)
 }
 
 // decline records in the history that a recovery did not start. Its error is the refusal.

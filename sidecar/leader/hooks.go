@@ -85,7 +85,7 @@ func (h *hookRunner) before(ctx context.Context, c *assess.Cluster, p policy.Hoo
 		}
 		h.background.Go(func() { _ = h.noteRun(ctx, c, r) }) // without it, the warning stays
 		results = append(results, r)
-		if (stopsRecovery(c.Case, r) && !overridesHooks(c.Case, in)) || h.pauseOf(c.Case) != nil {
+		if (stopsRecovery(c.Case, r) && !in.IgnoresHooks()) || h.pauseOf(c.Case) != nil {
 			break
 		}
 	}
@@ -144,7 +144,8 @@ func errUndefined(cfg *config.Config, command string) error {
 // failure run only for the first attempt.
 func isRepeated(c *failover.Case, in *failover.Intent) bool {
 	last := c.Stopped
-	return in.By == "" && last != nil && last.Intent.From == in.From &&
+	areAutomatic := in.By == "" && last != nil && last.Intent.By == ""
+	return areAutomatic && last.Intent.From == in.From &&
 		c.Snapshot.TakenAt.Sub(last.EndedAt).Abs() < c.Policy.Hooks.Retry.D()+detectAgain
 }
 

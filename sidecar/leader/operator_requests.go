@@ -137,7 +137,8 @@ func (ctl *Controller) override(ctx context.Context, in *failover.Intent) error 
 	// This replaces a command of the plan whose outcome is unknown.
 	_, err := ctl.recovery.commit(ctx, in.ID,
 		ledger.Command{Retarget: &ledger.Retarget{Cluster: ctl.cluster, IntentID: in.ID,
-			To: in.To, By: in.By, Chosen: in.Chosen, Forced: in.Forced, LackingErrant: in.LackingErrant}})
+			To: in.To, By: in.By, Chosen: in.Chosen, Forced: in.Forced, Overridden: in.Overridden,
+			LackingErrant: in.LackingErrant}})
 	if err != nil {
 		return fmt.Errorf("%s: change the %s: %w", ctl.cluster, in.Kind, err)
 	}
