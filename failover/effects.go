@@ -11,12 +11,13 @@ type EffectKind string
 
 // The effects that destroy something.
 const (
-	DeletesRelayLog  EffectKind = "deletes_relay_log"
-	DeletesBinaryLog EffectKind = "deletes_binary_log"
-	DeletesData      EffectKind = "deletes_data"
-	RevertsRows      EffectKind = "reverts_rows"
-	EndsSessions     EffectKind = "ends_sessions" // also their running statements
-	Reconnects       EffectKind = "reconnects"    // ends a working connection of the receiver
+	DeletesRelayLog    EffectKind = "deletes_relay_log"
+	DeletesUpstreamLog EffectKind = "deletes_upstream_log" // the relay log of the upstream channel
+	DeletesBinaryLog   EffectKind = "deletes_binary_log"
+	DeletesData        EffectKind = "deletes_data"
+	RevertsRows        EffectKind = "reverts_rows"
+	EndsSessions       EffectKind = "ends_sessions" // also their running statements
+	Reconnects         EffectKind = "reconnects"    // ends a working connection of the receiver
 )
 
 // The effects that change a setting.
@@ -71,6 +72,21 @@ type Threads struct {
 // Any says that at least one thread is selected.
 func (t Threads) Any() bool { return t.Receiver || t.Applier }
 
+// With returns the threads that t or o selects.
+func (t Threads) With(o Threads) Threads {
+	return Threads{Receiver: t.Receiver || o.Receiver, Applier: t.Applier || o.Applier}
+}
+
+// Among returns the threads that both select.
+func (t Threads) Among(o Threads) Threads {
+	return Threads{Receiver: t.Receiver && o.Receiver, Applier: t.Applier && o.Applier}
+}
+
+// Without returns the threads that only t selects.
+func (t Threads) Without(o Threads) Threads {
+	return Threads{Receiver: t.Receiver && !o.Receiver, Applier: t.Applier && !o.Applier}
+}
+
 // ManualSettings are the settings of a person on one server that a recovery may have to change.
 type ManualSettings struct {
 	// Stopped are the replication threads that the person has stopped.
@@ -79,6 +95,8 @@ type ManualSettings struct {
 	Delay topology.Duration `json:"delay,omitempty"`
 	// SemiSync says that commits wait for a replica, although the policy does not require it.
 	SemiSync bool `json:"semi_sync,omitempty"`
+	// AllowsAdminWrites says that a MySQL replica has read_only without super_read_only.
+	AllowsAdminWrites bool `json:"allows_admin_writes,omitempty"`
 }
 
 // ServerSettings are the [ManualSettings] of one server.

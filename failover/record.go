@@ -36,6 +36,14 @@ type Record struct {
 	Source topology.Addr `json:"source,omitempty"`
 	// StoppedBy is the recovery that may have left replication stopped.
 	StoppedBy string `json:"stopped_by,omitempty"`
+	// Interrupted is a stop of replication that a step has announced, and has not ended yet.
+	Interrupted TemporaryStop `json:"interrupted,omitzero"`
+	// Suspended are settings that the next change of the server's source or role turns on again.
+	Suspended Suspended `json:"suspended,omitzero"`
+	// NeedsSuperReadOnly says that an abandoned promotion may have left super_read_only off.
+	NeedsSuperReadOnly bool `json:"needs_super_read_only,omitempty"`
+	// IsSeparated says that a member has formed its own group beside that of the writer.
+	IsSeparated bool `json:"is_separated,omitempty"`
 	// Held are the replication threads that a person has stopped. An applier with an UNTIL condition
 	// counts as stopped.
 	Held Threads `json:"held,omitzero"`
@@ -212,10 +220,10 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 		})
 	}
 	for _, s := range in.Settings { // the next reading shows which of them have changed
-		l = l.With(s.Instance, func(r *Record) {
-			r.Held, r.Restore = s.Settings.Stopped, ManualSettings{Delay: s.Settings.Delay,
-				Stopped: Threads{Receiver: s.Settings.Stopped.Receiver && !slices.Contains(rec.MissingReplicas, s.Instance)}}
-		})
+		l = l.With(s.Instance, func(r *Record) { r.Held = s.Settings.Stopped })
+	}
+	if rec.Outcome == RolledBack && !in.SettingsOf(in.To).AllowsAdminWrites {
+		l = l.With(in.To, func(r *Record) { r.NeedsSuperReadOnly = true })
 	}
 	l = l.With(rec.To, func(r *Record) {
 		r.StoppedBy, r.Held, r.Restore = "", Threads{}, ManualSettings{SemiSync: in.SettingsOf(in.From).SemiSync}

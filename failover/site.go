@@ -60,6 +60,8 @@ type Site struct {
 	Events *topology.Events `json:"events,omitempty"`
 	// IsTakeover says that a person has begun this generation without a seal.
 	IsTakeover bool `json:"is_takeover,omitempty"`
+	// DiscardsRelayLog says that this person has given up what the top server has not applied.
+	DiscardsRelayLog bool `json:"discards_relay_log,omitempty"`
 	// WasReplaced says that the other site has taken over, and that this one does not follow it yet.
 	WasReplaced bool `json:"was_replaced,omitempty"`
 	// Forward are the addresses to which a standby forwards writes. At an active site, the sessions

@@ -72,6 +72,10 @@ type Step struct {
 	Effects []Effect `json:"effects,omitempty"`
 	// Upstream is set by the executor. The history does not contain this field.
 	Upstream *UpstreamPlan `json:"-"`
+	// Suspended is that of the record of Target. It is set by the executor.
+	Suspended Suspended `json:"-"`
+	// Announce commits a temporary change before the adapter makes it. It is set by the executor.
+	Announce func(Change) error `json:"-"`
 	// Limits are set by the guard. The history does not contain this field.
 	Limits Limits `json:"-"`
 	// Optional steps may fail: the recovery continues, and a repair does the rest later.

@@ -84,24 +84,102 @@ func (c *Cluster) Members() []*Server { return xslices.Filter(c.Servers, c.IsMem
 // WhyNotInMajority says why a server is not known to be in the majority of the group; empty if it
 // is. The result continues a sentence that begins with the address.
 func (c *Cluster) WhyNotInMajority(s *Server) string {
-	claims := func(o *Server) bool {
-		return o.Fresh() && o.Member() != nil && o.Member().State != topology.Outside && o.Member().Group == c.Group.ID
-	}
 	switch {
 	case s == nil:
 		return "is not a server of the cluster"
 	case !s.Fresh():
 		return fmt.Sprintf("is unavailable (%s)", c.WhyUnreadable(s.Addr))
-	case !claims(s):
+	case !c.claimsMajority(s):
 		return s.state.WhyNoWriter(c.Group.ID)
+	case c.isOutnumbered(s):
+		return "forms a separate group of " + phrase.Count(s.Member().Size, "member")
+	case c.isAccepted(s):
+		return ""
 	}
-	// A member that was bootstrapped beside the others claims a majority too. Only its own size counts
-	// against it, so that no member can exclude another one.
-	rivals := xslices.Filter(c.Servers, func(o *Server) bool {
-		return o != s && claims(o) && !slices.Contains(xslices.Map(o.Member().Peers, c.Resolve), s.Addr)
-	})
-	return phrase.When(2*s.Member().Size <= 1+len(rivals), "forms a separate group of %s",
-		phrase.Count(s.Member().Size, "member"))
+	return c.WhySeparated(s)
+}
+
+func (c *Cluster) isOfGroup(s *Server) bool {
+	return s.Member() != nil && s.Member().Group == c.Group.ID
+}
+
+func (c *Cluster) claimsMajority(s *Server) bool {
+	return s.Fresh() && c.isOfGroup(s) && s.Member().State != topology.Outside
+}
+
+// sees says that the view of a member contains another one.
+func (c *Cluster) sees(s, other *Server) bool {
+	return slices.Contains(xslices.Map(s.Member().Peers, c.Resolve), other.Addr)
+}
+
+// isRival says that a member claims a majority without another one.
+func (c *Cluster) isRival(s, other *Server) bool {
+	return s != other && c.claimsMajority(s) && !c.sees(s, other)
+}
+
+// isOutnumbered finds a member that was bootstrapped beside the others, and so claims a majority
+// too. Only its own size counts against it, so that no member can exclude another one.
+func (c *Cluster) isOutnumbered(s *Server) bool {
+	rivals := xslices.Filter(c.Servers, func(o *Server) bool { return c.isRival(o, s) })
+	return 2*s.Member().Size <= 1+len(rivals)
+}
+
+func (c *Cluster) hasMostMembers(s *Server) bool { return 2*s.Member().Size > len(c.Members()) }
+
+// isWithWriter says that a member is the writer, or in its group.
+func (c *Cluster) isWithWriter(s *Server) bool {
+	return s == c.Primary || (c.claimsMajority(c.Primary) && c.sees(c.Primary, s) && c.sees(s, c.Primary))
+}
+
+// isAccepted says that an operator has named a member in a forced failover.
+func (c *Cluster) isAccepted(s *Server) bool {
+	if r := c.Request; r != nil && r.Force && r.Kind == failover.KindFailover {
+		return c.Resolve(r.To) == s.Addr
+	}
+	in := c.Intent
+	return c.Promoting(s.Addr) && in.Kind == failover.KindFailover && in.Forced && in.Chosen
+}
+
+// WhySeparated says why a member that claims a majority may lack transactions of the group; empty
+// if nothing shows that. Its size alone does not: a group also shrinks when members stop cleanly.
+func (c *Cluster) WhySeparated(s *Server) string {
+	if !c.claimsMajority(s) || c.hasMostMembers(s) || c.isWithWriter(s) {
+		return ""
+	}
+	size, has := phrase.Count(s.Member().Size, "member"), c.GroupProgress(s)+s.Member().Queue
+	for _, o := range xslices.Filter(c.Servers, c.isOfGroup) {
+		// A member that is still with it may only have been read later.
+		isPeer := c.sees(s, o) || (c.claimsMajority(o) && (c.sees(o, s) || !c.sees(o, o)))
+		if !isPeer && !o.Record.IsSeparated && c.GroupProgress(o) > has {
+			return fmt.Sprintf("forms a separate group of %s, and lacks at least %s of %s", size,
+				phrase.Count(c.GroupProgress(o)-has, "transaction"), o.Addr)
+		}
+	}
+	return phrase.When(s.Record.IsSeparated, "has formed a separate group of %s, and lacks what the others have "+
+		"committed since", size)
+}
+
+// GroupProgress counts the transactions of the group that a member has applied.
+func (c *Cluster) GroupProgress(s *Server) uint64 {
+	if c.Group.Kind == topology.GroupReplication || s.Member() == nil {
+		return s.Executed.Set().Count()
+	}
+	return s.Member().Applied
+}
+
+// updateSeparated records a member that runs beside the group of the writer. When that group has
+// failed, no reading shows this any more.
+func (c *Cluster) updateSeparated(s *Server, r *failover.Record) {
+	switch {
+	case !c.IsGroup() || !c.claimsMajority(s):
+	case c.hasMostMembers(s) || c.isWithWriter(s):
+		r.IsSeparated = false
+	case c.isRival(c.Primary, s) && c.isOutnumbered(s):
+		// If the views have other addresses than Remora, an older reading may be that of a writer
+		// that has left since.
+		isCertain := c.sees(c.Primary, c.Primary) || c.Primary.ReadAt.After(s.ReadAt)
+		r.IsSeparated = r.IsSeparated || isCertain
+	}
 }
 
 // WhyNoWriter is [Cluster.WhyNotInMajority] for a member that must accept writes now.

@@ -206,9 +206,11 @@ func (p Pair) Lost() gtid.Set {
 		from).Subtract(p.replica.Record.Errant)
 }
 
-// StartDeletesRelayLog says that starting a thread deletes the relay log.
-func (s *Server) StartDeletesRelayLog() bool {
-	x := s.Channel()
+// StartDeletesRelayLog is [Server.StartDeletesRelayLogOf] for the default channel.
+func (s *Server) StartDeletesRelayLog() bool { return s.StartDeletesRelayLogOf(s.Channel()) }
+
+// StartDeletesRelayLogOf says that the start of a thread deletes the relay log of a channel.
+func (s *Server) StartDeletesRelayLogOf(x *Channel) bool {
 	return s.Traits.DropsRelayLog && x.IO == topology.ThreadNo && x.SQL != topology.ThreadYes
 }
 

@@ -25,6 +25,8 @@ func (c *Cluster) Record(a topology.Addr) *failover.Record {
 func (c *Cluster) updateRecords() {
 	for _, s := range c.Servers {
 		r := s.Record
+		c.updateTemporary(s, r)
+		c.updateSeparated(s, r)
 		if s == c.Primary {
 			c.updatePrimary(r)
 			c.updateRestore(s, r)

@@ -7,6 +7,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // updateHeld records which threads of a replica a person has stopped. During a recovery, Remora
@@ -26,11 +27,44 @@ func (c *Cluster) updateHeld(i *Server, r *failover.Record) {
 		before = c.Intent.SettingsOf(i.Addr).Stopped
 	}
 	isManual := r.Manual.IsHold() || !r.StartedIdle && c.respectsStop(i)
-	stopped := stoppedThreads(x)
+	stopped := stoppedThreads(x).Without(r.Interrupted.On(x.Name))
 	r.Held = failover.Threads{
 		Receiver: (isManual || r.Held.Receiver || before.Receiver) && stopped.Receiver,
 		Applier:  (isManual || r.Held.Applier || before.Applier) && stopped.Applier || x.HasUntil,
 	}
+}
+
+// updateTemporary removes the temporary changes that have ended although no step has said so.
+func (c *Cluster) updateTemporary(i *Server, r *failover.Record) {
+	if !i.Fresh() || c.Intent != nil {
+		return
+	}
+	if i.Restarted {
+		r.Suspended = failover.Suspended{}
+	}
+	if i == c.Primary || (i.IsFullyReadOnly() && i.ReadAt.After(c.endOf(r.Handover))) {
+		r.NeedsSuperReadOnly = false
+	}
+	// Until its time limit, the step may still stop the threads that a reading shows running.
+	deadline := c.LocalTime(r.Interrupted.At).Add(failover.Repoint.Info().Limit)
+	isOver := i.ReadAt.After(deadline) && !c.IsUnsettled(i)
+	if r.Manual.IsHold() || (isOver && i.InterruptedChannel() == nil) {
+		r.Interrupted = failover.TemporaryStop{}
+	}
+}
+
+// IsInterrupted says that Remora has stopped a thread of a channel, and has to start it again.
+func (s *Server) IsInterrupted(x *Channel) bool {
+	return x != nil && s.Record.Interrupted.On(x.Name).Among(stoppedThreads(x)).Any()
+}
+
+// InterruptedChannel returns the channel for which [Server.IsInterrupted] is true, or nil.
+func (s *Server) InterruptedChannel() *Channel {
+	if x := s.UpstreamChannel(); s.IsInterrupted(x) {
+		return x
+	}
+	x, _ := xslices.Find(s.Channels, s.IsInterrupted)
+	return x
 }
 
 // respectsStop says that Remora cannot have caused a stop of replication, and must not end it.
@@ -64,6 +98,9 @@ func (c *Cluster) updateRestore(i *Server, r *failover.Record) {
 		!i.ReadAt.After(c.endOf(r.Handover)) {
 		return
 	}
+	if i != c.Primary && c.IsUnsettled(i) { // a step may have announced a change that it has not made yet
+		return
+	}
 	x, todo := i.Channel(), &r.Restore
 	todo.SemiSync = todo.SemiSync && i == c.Primary && !i.Commits.IsEnabled && c.Policy.Durability != policy.SemiSync &&
 		!i.Restarted
@@ -81,9 +118,7 @@ func (c *Cluster) ManualSettings() (list []failover.ServerSettings) {
 		s := i.Record.Restore
 		s.Stopped = failover.Threads{Receiver: s.Stopped.Receiver || i.Record.Held.Receiver, Applier: i.Record.Held.Applier}
 		s.SemiSync = i == c.Primary && c.UsesOwnSemiSync()
-		if i.IsDelayed() {
-			s.Delay = i.Channel().Delay
-		}
+		s.AllowsAdminWrites = i.IsReplica() && !i.Writable() && !i.IsFullyReadOnly()
 		if s != (failover.ManualSettings{}) {
 			list = append(list, failover.ServerSettings{Instance: i.Addr, Settings: s})
 		}

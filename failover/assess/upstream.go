@@ -17,7 +17,7 @@ import (
 // The decisions about replication know one way in which new transactions enter a cluster: through a
 // writable server. A channel from the upstream is a second one. So the assessment presents a server
 // with that channel as writable, and as the origin of what it relays. The same rules then fence it,
-// and replace the top server of a standby. Only package standby sees the difference.
+// and replace the top server of a standby. Package standby and the guard see the difference.
 
 // upstreamValidFor is how long a reading of the upstream or a report of the other site is current.
 const upstreamValidFor = 3 * time.Second
@@ -236,6 +236,12 @@ func (c *Cluster) sharedDomain(source *failover.UpstreamReading) gtid.Set {
 	return own.Subtract(own.OutsideDomainsOf(source.Executed)).Subtract(source.Executed)
 }
 
+// isUpstreamHeld says that a person has stopped the primary's channel from the upstream.
+func (c *Cluster) isUpstreamHeld(x *Channel) bool {
+	hasRun := !x.NeverConnected && c.Site.Follower == c.Primary.Follower()
+	return hasRun && x.IsStoppedManually() && !c.Primary.IsInterrupted(x)
+}
+
 // WhyNotFollow says why Remora does not point the channel of the readable primary to the right
 // source; empty if it may.
 func (c *Cluster) WhyNotFollow() string {
@@ -244,7 +250,7 @@ func (c *Cluster) WhyNotFollow() string {
 	switch {
 	case x != nil && x.SQLErrno != 0:
 		return fmt.Sprintf("its SQL thread has stopped with error %d: %s", x.SQLErrno, x.SQLError)
-	case x != nil && x.IsStoppedManually() && !x.NeverConnected && c.Site.Follower == c.Primary.Follower():
+	case x != nil && c.isUpstreamHeld(x):
 		return "somebody has stopped it"
 	case source == nil:
 		return why
@@ -271,16 +277,31 @@ func (c *Cluster) WhyNotReplaceChannel() string {
 	return c.Site.Obstacle
 }
 
-// OnlyInUpstreamRelayLog returns what the primary has received and not applied, and what no
-// readable server of the upstream has.
-func (c *Cluster) OnlyInUpstreamRelayLog() gtid.Set {
-	x := c.Primary.UpstreamChannel()
+// UnappliedFromUpstream returns what a server has received from the upstream and has not applied.
+func (s *Server) UnappliedFromUpstream() gtid.Set {
+	x := s.UpstreamChannel()
 	if x == nil {
 		return gtid.Set{}
 	}
-	only := x.raw.Received.SubtractLinear(c.Primary.state.Executed)
-	if len(c.ReadableUpstream()) > 0 && c.AheadOfUpstream().Empty() {
-		return gtid.Set{}
+	return x.raw.Received.SubtractLinear(s.read.Executed)
+}
+
+// OnlyInUpstreamRelayLog returns the part of [Server.UnappliedFromUpstream] that neither the
+// primary nor a readable server of the upstream has.
+func (s *Server) OnlyInUpstreamRelayLog() gtid.Set {
+	only := s.UnappliedFromUpstream()
+	if only.Empty() {
+		return only
+	}
+	c, x := s.cluster, s.UpstreamChannel()
+	for _, r := range c.ReadableUpstream() {
+		if r.Addr == x.Addr && x.IO == topology.ThreadYes { // the reading may be older than what it has sent
+			return gtid.Set{}
+		}
+		only = only.SubtractLinear(r.Executed)
+	}
+	if c.Primary.Fresh() {
+		only = only.SubtractLinear(c.Primary.read.Executed)
 	}
 	return only
 }

@@ -96,7 +96,7 @@ func (c *Cluster) ReplicationAccount() []Precondition {
 func (c *Cluster) ForeignSources() []Precondition {
 	foreign := c.OutsideSources()
 	if x := c.Primary.UpstreamChannel(); x != nil && (c.WhyNotReplaceChannel() != "" ||
-		!c.OnlyInUpstreamRelayLog().Empty()) {
+		!c.Primary.OnlyInUpstreamRelayLog().Empty()) {
 		foreign = append(foreign, x.Addr) // the new primary could not continue where this channel is
 	}
 	if !c.Primary.Fresh() || len(foreign) == 0 {

@@ -7,6 +7,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -57,6 +58,24 @@ var upstreamProblems = []Problem{
 			why := whyUpstreamStopped(c)
 			return hits(why != "", func() hit {
 				return hitf(c.PrimaryAddr, "%s does not follow the upstream as it should: %s", c.PrimaryAddr, why)
+			})
+		},
+	},
+	{
+		Code: "UpstreamRelayLogKept", Priority: broken, Title: "SUBJECT {has|have} an unapplied relay log of the upstream",
+		Meaning: "A former top server has received transactions that Remora finds nowhere else. Remora does not remove " +
+			"its channel from the upstream, so the server cannot become a replica.",
+		Remedy: "Apply the relay log, or give it up. See docs/how-to/standby.md#an-unapplied-relay-log.",
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Others(), func(i *assess.Server) (string, bool) {
+				if !i.Fresh() || i.UpstreamChannel() == nil {
+					return "", false
+				}
+				_, no := guard.Check(c, failover.Step{Act: failover.SetReadOnly, Target: i.Addr}, guard.Consent{})
+				if no == nil {
+					return "", false
+				}
+				return no.String(), true
 			})
 		},
 	},
@@ -118,6 +137,10 @@ func writesOfSite(c *assess.Cluster) (w failover.Writes, isDecided bool) {
 	case site.State == failover.SiteStandby && !site.Holds:
 		return writesOfStandby(c, other), true
 	case site.State == failover.SiteOpening:
+		if no := guard.RefuseOpening(c); no != nil && !site.DiscardsRelayLog {
+			return impossible(fmt.Sprintf("This site does not open, because %s.", no.Message),
+				advice.Fix.Now().Saying("%s", no.Remedy)), c.Primary.Fresh() && c.Intent == nil
+		}
 		why := cmp.Or(c.Upstream.StepError, "Remora is making "+string(c.PrimaryAddr)+" writable")
 		return impossible(fmt.Sprintf("This site is opening, because %s. %s", site.Message, phrase.Sentence(why)),
 			advice.Wait.Now()), c.Primary.Fresh() && c.Intent == nil

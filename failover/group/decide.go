@@ -9,6 +9,7 @@ package group
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
@@ -54,36 +55,65 @@ func elected(c *assess.Cluster) *assess.Server {
 	return s
 }
 
-// refuseMember says why a member cannot become the writer; nil if it can. A failover of Group
-// Replication follows the election, whatever the policy says.
-func refuseMember(c *assess.Cluster, s *assess.Server, kind failover.Kind) *failover.Refusal {
+// costs orders the refusals that force overrides, the most expensive one first.
+var costs = []string{"downtime", "must_not", "users", "group", "lag", "region", "data_center"}
+
+// refuseMember returns all reasons why a member cannot become the writer, in the order of [costs].
+func refuseMember(c *assess.Cluster, s *assess.Server, kind failover.Kind) (list []failover.Refusal) {
 	why := c.WhyNoWriter(s)
 	if elects(c) {
 		why = c.WhyNotInMajority(s)
 	}
-	own, old, dc := c.Policy.Server(s.Addr), c.Policy.Server(c.PrimaryAddr), c.Policy.DataCenter
-	switch {
-	case why != "":
-		return refuse("group", s.Addr, seeStatus, "%s %s", s.Addr, why)
-	case elects(c) && kind == failover.KindFailover:
-	case own.Promotion == policy.MustNot:
-		return overridable(refuse("must_not", s.Addr, "change that rule", "%s has `promotion: must_not`", s.Addr))
-	case c.Downtime(s.Addr) != nil:
-		return overridable(refuse("downtime", s.Addr, "return it to service", "%s is drained or in downtime", s.Addr))
-	case dc.CrossRegion == policy.Forbid && promotion.Crosses(old.Region, own.Region):
-		return overridable(refuse("region", s.Addr, "change data_center.cross_region", "%s is in another region", s.Addr))
-	case dc.Cross == policy.Forbid && promotion.Crosses(old.DataCenter, own.DataCenter):
-		return overridable(refuse("data_center", s.Addr, "change data_center.cross", "%s is in another data center", s.Addr))
-	case kind == failover.KindFailover:
-	case s.Member().Lag > c.Policy.Switchover.MaxLag:
-		return overridable(refuse("lag", s.Addr, "wait until it has caught up", "%s is %s behind the group", s.Addr,
-			phrase.Duration(s.Member().Lag.D())))
-	case s.Member().State != topology.Synced:
-		return overridable(refuse("group", s.Addr, "wait until it is synced", "%s %s", s.Addr, c.WhyNotSynced(s)))
-	case c.DescribeRefusedUsers(s.Addr) != "":
-		return overridable(refuse("users", s.Addr, "correct these accounts", "%s", c.DescribeRefusedUsers(s.Addr)))
+	if why != "" {
+		remedy := seeStatus
+		if why == c.WhySeparated(s) {
+			remedy = fmt.Sprintf("stop it, and bring back the other members. To give up their transactions, stop them "+
+				"instead, and run `remora failover %s --to %s`", c.Snapshot.Cluster, s.Addr.ShellWord())
+		}
+		return []failover.Refusal{*refuse("group", s.Addr, remedy, "%s %s", s.Addr, why)}
 	}
-	return nil
+	if kind == failover.KindFailover && groupChooses(c) {
+		return nil
+	}
+	add := func(isBroken bool, rule, remedy, format string, args ...any) {
+		if isBroken {
+			list = append(list, *overridable(refuse(rule, s.Addr, remedy, format, args...)))
+		}
+	}
+	add(c.Downtime(s.Addr) != nil, "downtime", "return it to service", "%s is drained or in downtime", s.Addr)
+	own, old, dc := c.Policy.Server(s.Addr), c.Policy.Server(c.PrimaryAddr), c.Policy.DataCenter
+	add(own.Promotion == policy.MustNot, "must_not", "change that rule", "%s has `promotion: must_not`", s.Addr)
+	if kind != failover.KindFailover {
+		m, users := s.Member(), c.DescribeRefusedUsers(s.Addr)
+		add(users != "", "users", "correct these accounts", "%s", users)
+		add(m.State != topology.Synced, "group", "wait until it is synced", "%s %s", s.Addr, c.WhyNotSynced(s))
+		add(m.Lag > c.Policy.Switchover.MaxLag, "lag", "wait until it has caught up", "%s is %s behind the group", s.Addr,
+			phrase.Duration(m.Lag.D()))
+	}
+	add(dc.CrossRegion == policy.Forbid && promotion.Crosses(old.Region, own.Region), "region",
+		"change data_center.cross_region", "%s is in another region", s.Addr)
+	add(dc.Cross == policy.Forbid && promotion.Crosses(old.DataCenter, own.DataCenter), "data_center",
+		"change data_center.cross", "%s is in another data center", s.Addr)
+	return list
+}
+
+// groupChooses says that a failover follows an election, whatever the policy says. If the old
+// primary still has its role, the choice of a requested failover is Remora's.
+func groupChooses(c *assess.Cluster) bool {
+	isRequested := c.Request != nil || (c.Intent != nil && c.Intent.Forced)
+	keepsPrimary := elected(c) == c.Primary && c.WhyNotInMajority(c.Primary) == ""
+	return elects(c) && (!isRequested || !keepsPrimary)
+}
+
+// costOf compares the refusals of members. One refusal costs more than all cheaper ones together.
+func costOf(refusals []failover.Refusal) (cost int) {
+	for _, no := range refusals {
+		if !no.Overridable {
+			return math.MaxInt
+		}
+		cost += 1 << (len(costs) - slices.Index(costs, no.Rule))
+	}
+	return cost
 }
 
 // candidates ranks the members except the writer, the best one first. Of equal members, Group
@@ -93,8 +123,7 @@ func candidates(c *assess.Cluster, kind failover.Kind, isForced bool) []failover
 	old, chosen := c.Policy.Server(c.PrimaryAddr), elected(c)
 	rank := func(s *assess.Server) []int {
 		own, bit := c.Policy.Server(s.Addr), map[bool]int{true: 1}
-		no := refuseMember(c, s, kind)
-		return []int{bit[no != nil && !no.Overridable], bit[no != nil], bit[s != chosen], bit[c.WhyNotSynced(s) != ""],
+		return []int{costOf(refuseMember(c, s, kind)), bit[s != chosen], bit[c.WhyNotSynced(s) != ""],
 			bit[promotion.Crosses(old.Region, own.Region)], bit[promotion.Crosses(old.DataCenter, own.DataCenter)],
 			slices.Index(preference, cmp.Or(own.Promotion, policy.Neutral))}
 	}
@@ -103,8 +132,8 @@ func candidates(c *assess.Cluster, kind failover.Kind, isForced bool) []failover
 		return cmp.Or(slices.Compare(rank(a), rank(b)), cmp.Compare(a.ServerUUID, b.ServerUUID))
 	})
 	return xslices.Map(members, func(s *assess.Server) failover.Candidate {
-		if no := refuseMember(c, s, kind); no != nil && !(isForced && no.Overridable) {
-			return failover.Candidate{Addr: s.Addr, Refusals: []failover.Refusal{*no}}
+		if list := refuseMember(c, s, kind); len(list) > 0 && !(isForced && list[0].Overridable) {
+			return failover.Candidate{Addr: s.Addr, Refusals: list}
 		}
 		return failover.Candidate{Addr: s.Addr, Eligible: true, Rank: []string{"it is " + string(s.Member().State)}}
 	})

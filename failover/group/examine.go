@@ -144,13 +144,9 @@ func withoutMajority(c *assess.Cluster) (cause string, _ []advice.Action) {
 			"network. Start the group only when you know that all members are stopped, or there will be two groups; "+
 			"see %s", page)}
 	}
-	progress := func(s *assess.Server) uint64 {
-		if elects(c) || s.Member() == nil {
-			return s.Executed.Set().Count()
-		}
-		return s.Member().Applied
-	}
-	best := slices.MaxFunc(readable, func(a, b *assess.Server) int { return cmp.Compare(progress(a), progress(b)) })
+	best := slices.MaxFunc(readable, func(a, b *assess.Server) int {
+		return cmp.Compare(c.GroupProgress(a), c.GroupProgress(b))
+	})
 	cause += fmt.Sprintf(". Of the readable members, %s is the most advanced", best.Addr)
 	statement, afterwards := `SET GLOBAL wsrep_provider_options="pc.bootstrap=YES"`, ""
 	switch m := best.Member(); {

@@ -275,6 +275,19 @@ func move(c *assess.Cluster, r *assess.Server) (_ *failover.Step, why string) {
 	return &step, ""
 }
 
+// resume returns the step that starts a replica after an interrupted move; nil if there is none.
+func resume(c *assess.Cluster, r *assess.Server) *failover.Step {
+	step, wanted := repair.Resume(c, r)
+	if !wanted || c.RefuseInactive() != nil || c.WhyNotInMajority(c.Server(c.Resolve(step.Source))) != "" {
+		return nil
+	}
+	step, no := guard.Check(c, step, guard.Consent{})
+	if no != nil || repair.IsExhausted(c, step) {
+		return nil
+	}
+	return &step
+}
+
 // Repairs moves the asynchronous replicas of members that are dead or outside of the majority. It
 // reconnects those that wait in vain for a member.
 func Repairs(c *assess.Cluster) (steps []failover.Step) {
@@ -282,7 +295,11 @@ func Repairs(c *assess.Cluster) (steps []failover.Step) {
 		return nil
 	}
 	for _, r := range c.Servers {
-		if step, _ := move(c, r); step != nil {
+		step, _ := move(c, r)
+		if step == nil {
+			step = resume(c, r)
+		}
+		if step != nil {
 			steps = append(steps, *step)
 		} else {
 			steps = append(steps, repair.Reconnect(c, r)...)

@@ -14,9 +14,11 @@ import (
 // relayLog refuses to delete the last copy of a transaction.
 func (k *check) relayLog() (string, *failover.Refusal) {
 	i, keeper := k.server, k.Server(k.Resolve(k.step.Source))
-	if !i.IsReplica() || i.HasAppliedAll() || i.Record.Cloning != nil || k.step.Replaces != "" ||
-		k.step.Act == failover.StartReplica && !i.StartDeletesRelayLog() {
+	if !i.IsReplica() || i.HasAppliedAll() || i.Record.Cloning != nil || k.keepsRelayLog() {
 		return "", nil
+	}
+	if k.step.Act == failover.Discard {
+		keeper = k.Primary
 	}
 	if source := k.Server(k.SourceOf(i.Addr)); keeper == nil && source.Fresh() {
 		keeper = source
@@ -25,6 +27,9 @@ func (k *check) relayLog() (string, *failover.Refusal) {
 		keeper = k.Server(in.To)
 	}
 	only := i.OnlyInRelayLog(keeper)
+	if x := k.selectedChannel(); x != nil {
+		only = only.Subtract(only.SubtractLinear(x.Received.Set()))
+	}
 	if k.step.Act == failover.StopReplica && (only.Empty() || !i.Traits.DropsRelayLog) {
 		return "", nil
 	}
@@ -37,6 +42,28 @@ func (k *check) relayLog() (string, *failover.Refusal) {
 	}
 	return message, k.refuse("last_copy", KeepRelayLog(k.Cluster, i), "the relay log on %s may contain the only copy "+
 		"of %s, and Remora would have to delete it", i.Addr, assess.ClipSet(only))
+}
+
+// selectedChannel returns the only channel of a multi-source replica that the step changes, or nil.
+func (k *check) selectedChannel() *assess.Channel {
+	source := k.step.Replaces
+	if k.step.Act == failover.StartReplica && k.server.MultiSource() {
+		source = k.step.Source
+	}
+	x, _ := xslices.Find(k.server.Channels, func(x *assess.Channel) bool { return x.Addr == source })
+	return x
+}
+
+// keepsRelayLog says that an act that can delete a relay log does not in the present state.
+func (k *check) keepsRelayLog() bool {
+	switch k.step.Act {
+	case failover.StartReplica:
+		return !k.server.StartDeletesRelayLogOf(cmp.Or(k.selectedChannel(), k.server.Channel()))
+	case failover.SetWritable: // only the top server of a standby loses its sources
+		return k.Site.State.MayWrite()
+	default:
+		return false
+	}
 }
 
 // KeepRelayLog says how to rejoin a replica whose relay log has the last copy of transactions.

@@ -35,19 +35,20 @@ type check struct {
 // rules judge the effects. A rule returns what the step does in the present state, or nothing if
 // the effect does not occur. It may also limit the step, or refuse it.
 var rules = map[failover.EffectKind]func(*check) (message string, no *failover.Refusal){
-	failover.DeletesRelayLog:  (*check).relayLog,
-	failover.DeletesBinaryLog: (*check).binaryLog,
-	failover.DeletesData:      (*check).data,
-	failover.RevertsRows:      (*check).rows,
-	failover.EndsSessions:     (*check).sessions,
-	failover.Reconnects:       (*check).connection,
-	failover.StartsReceiver:   (*check).receiver,
-	failover.StartsApplier:    (*check).applier,
-	failover.RemovesDelay:     (*check).delay,
-	failover.SetsChannel:      (*check).channel,
-	failover.ChangesSemiSync:  (*check).semiSync,
-	failover.EnablesWrites:    (*check).writes,
-	failover.ClosesProxies:    (*check).proxies,
+	failover.DeletesRelayLog:    (*check).relayLog,
+	failover.DeletesUpstreamLog: (*check).upstreamLog,
+	failover.DeletesBinaryLog:   (*check).binaryLog,
+	failover.DeletesData:        (*check).data,
+	failover.RevertsRows:        (*check).rows,
+	failover.EndsSessions:       (*check).sessions,
+	failover.Reconnects:         (*check).connection,
+	failover.StartsReceiver:     (*check).receiver,
+	failover.StartsApplier:      (*check).applier,
+	failover.RemovesDelay:       (*check).delay,
+	failover.SetsChannel:        (*check).channel,
+	failover.ChangesSemiSync:    (*check).semiSync,
+	failover.EnablesWrites:      (*check).writes,
+	failover.ClosesProxies:      (*check).proxies,
 }
 
 // Check returns the step with its effects and its limits, and the reason why it must not run now.

@@ -157,7 +157,7 @@ func (t *turn) withdraw() Action {
 	}
 	t.task.Run = ""
 	a := t.enter(failover.PhaseWaiting)
-	if d != nil && d.Operation == t.op.ID {
+	if isDrainOf(&t.op, d) {
 		a.Change.Undrain = d.Instance
 	}
 	return a
@@ -207,7 +207,7 @@ func (t *turn) drain() Action {
 // refuseStop says why the server must not be stopped now.
 func (t *turn) refuseStop() *failover.Refusal {
 	if t.op.Kind == failover.RollingRestart {
-		if no := refuseUnhealthy(t.Cluster, t.server); no != nil {
+		if no := refuseUnhealthy(t.Cluster, &t.op, t.server); no != nil {
 			return no
 		}
 	}
@@ -262,12 +262,23 @@ func (t *turn) draining() Action {
 	case !hasReceivers(t.Cluster, t.server, t.task.Goal):
 		return t.await("find out why they are slow", "other replicas to receive the commits that %s has acknowledged", a)
 	case t.op.Kind == failover.DrainServer:
-		return t.enter(failover.PhaseDone)
+		return t.finishDrain()
 	}
 	t.task.Run = cmp.Or(t.server.Run(), t.server.Record.Run)
 	action := t.enter(failover.PhaseCommand)
 	action.Activity, action.Restart = fmt.Sprintf("running the command %q for %s", t.op.Command, a), a
 	return action
+}
+
+// finishDrain takes over the drain of another operation, which would otherwise end it when it is
+// resumed.
+func (t *turn) finishDrain() Action {
+	a := t.enter(failover.PhaseDone)
+	if d := *t.Downtime(t.server.Addr); d.IsDrain() && !isDrainOf(&t.op, &d) {
+		d.Operation, d.By, d.Reason = t.op.ID, t.op.By, cmp.Or(t.op.Reason, t.op.String())
+		a.Change.Drain = &d
+	}
+	return a
 }
 
 // interrupted repeats only MySQL's CLONE. The result of a user's command is unknown, and the
@@ -282,8 +293,10 @@ func (t *turn) interrupted() Action {
 }
 
 func (t *turn) starting() Action {
-	i := t.server
+	i, d := t.server, t.Downtime(t.server.Addr)
 	switch {
+	case t.op.Kind == failover.RollingRestart && d != nil && !isDrainOf(&t.op, d):
+		return t.blocked(refuseDrained(t.Cluster, i))
 	case t.task.Run != "" && !(i.Fresh() && i.RestartedSince(t.task.Run)), !i.Fresh():
 		return t.await("start the server", "%s to %s", i.Addr, cmp.Or(phrase.When(i.Fresh(), "restart"), "start"))
 	case t.op.Series != "" && i.Series != t.op.Series:
@@ -295,7 +308,7 @@ func (t *turn) starting() Action {
 			i.Version)
 		t.op.Remedy = fmt.Sprintf("run `remora operation cancel %s`, and start again with --upgrade-to %s", t.op.ID, i.Series)
 	}
-	d, next := t.Downtime(i.Addr), failover.PhaseAttaching
+	next := failover.PhaseAttaching
 	if i == t.Primary || !i.Replicates() && (d != nil && d.WasStopped || d == nil && i.Record.Held.Any()) {
 		next = failover.PhaseDone
 		t.op.Warnings = append(slices.Clone(t.op.Warnings), phrase.When(i != t.Primary,

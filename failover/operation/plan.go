@@ -100,7 +100,7 @@ func planRestarts(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 		return cmp.Or(assess.FalseFirst(a == c.Primary, b == c.Primary), len(c.Between(b))-len(c.Between(a)),
 			assess.FalseFirst(!a.IsDelayed(), !b.IsDelayed()), assess.FalseFirst(a.Addr == op.To, b.Addr == op.To))
 	})
-	if no := refuseUnhealthy(c, nil); no != nil {
+	if no := refuseUnhealthy(c, op, nil); no != nil {
 		return no
 	}
 	isDue := func(i *assess.Server) bool { return op.Series == "" || i.Series != op.Series }
@@ -163,6 +163,20 @@ func planRejoin(c *assess.Cluster, op *failover.Operation) ([]failover.Step, *fa
 	return steps, no
 }
 
+// RefuseAfterSaving checks a rejoin again before it reverts or replaces data. Saving can take
+// minutes, in which the primary may fail, or the server may get more transactions.
+func RefuseAfterSaving(c *assess.Cluster, op *failover.Operation, saved failover.Step) *failover.Refusal {
+	steps, no := planRejoin(c, op)
+	if no != nil {
+		return no
+	}
+	if (op.Clone && op.AllowDataLoss) || steps[0].Until.Equal(saved.Until) {
+		return nil
+	}
+	return refuse("last_copy", op.Instance, "find out what writes to it",
+		"the errant transactions of %s changed while Remora saved them", op.Instance)
+}
+
 // without assesses the cluster without an operation, which would otherwise refuse its own steps.
 func without(c *assess.Cluster, op *failover.Operation) *assess.Cluster {
 	return c.With(func(x *failover.Case) {
@@ -170,22 +184,21 @@ func without(c *assess.Cluster, op *failover.Operation) *assess.Cluster {
 	})
 }
 
-// refuseUnhealthy requires that all servers work, except for `next` if that is drained. It also
+// refuseUnhealthy requires that all servers work, except for `next` if op has drained it. It also
 // accepts a stop of replication on `next`, because an old primary may be unable to follow the
 // upgraded one.
-func refuseUnhealthy(c *assess.Cluster, next *assess.Server) *failover.Refusal {
+func refuseUnhealthy(c *assess.Cluster, op *failover.Operation, next *assess.Server) *failover.Refusal {
 	const remedy = "repair the cluster first; see `remora status`"
 	if no := c.RefuseInactive(); no != nil {
 		return no
 	}
 	for _, i := range c.Servers {
 		switch d := c.Downtime(i.Addr); {
-		case i == next && d != nil && d.IsDrain():
+		case i == next && isDrainOf(op, d):
+		case d != nil:
+			return refuseDrained(c, i)
 		case !i.Fresh():
 			return refuse("stale", i.Addr, remedy, "%s is unavailable (%s)", i.Addr, i.Reach.Describe())
-		case d != nil:
-			return refuse("drained", i.Addr, fmt.Sprintf("run `remora server undrain %s %s`", c.Snapshot.Cluster,
-				i.Addr.ShellWord()), "%s is drained or in downtime", i.Addr)
 		case c.OperationOn(i.Addr) != nil:
 			return refuseConflict(c.OperationOn(i.Addr))
 		case i.IsDoubted():
@@ -199,6 +212,16 @@ func refuseUnhealthy(c *assess.Cluster, next *assess.Server) *failover.Refusal {
 		}
 	}
 	return nil
+}
+
+// isDrainOf says that a downtime belongs to an operation, which may therefore end it.
+func isDrainOf(op *failover.Operation, d *failover.Downtime) bool {
+	return d != nil && d.IsDrain() && d.Operation == op.ID
+}
+
+func refuseDrained(c *assess.Cluster, i *assess.Server) *failover.Refusal {
+	return refuse("drained", i.Addr, fmt.Sprintf("run `remora server undrain %s %s`", c.Snapshot.Cluster,
+		i.Addr.ShellWord()), "%s is drained or in downtime", i.Addr)
 }
 
 // refuseDrain says why clients would get errors, or could not commit, without a server. For the

@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/standby"
@@ -21,7 +22,7 @@ import (
 // there, and the operation only reports its progress.
 
 // PlanSite returns a new operation of a site with the record that begins it, or why it cannot run.
-// isForced allows a takeover while the upstream accepts writes.
+// isForced overrides the refusals of a takeover that [takeoverRisks] lists.
 func PlanSite(c *assess.Cluster, order failover.Order, isForced bool, now time.Time) (failover.Operation, failover.Site,
 	*failover.Refusal) {
 	op := failover.Operation{Cluster: c.Snapshot.Cluster, Order: order, State: failover.OperationRunning, StartedAt: now,
@@ -97,20 +98,17 @@ func refuseUnlisted(c *assess.Cluster) *failover.Refusal {
 // RefuseActivation says why a standby could not take the writes in a switch now; nil if it could.
 func RefuseActivation(c *assess.Cluster) *failover.Refusal {
 	const remedy = "see `remora status`"
-	x, behind := c.Primary.UpstreamChannel(), c.Upstream.Behind
+	x, behind, gaps := c.Primary.UpstreamChannel(), c.Upstream.Behind, dataGaps(c)
 	switch {
 	case c.Site.State != failover.SiteStandby:
 		return refuse("site", "", remedy, "the state of this site is %s", c.Site.State)
 	case !c.Primary.Fresh() || x == nil || !x.Runs():
 		return refuse("stopped", c.PrimaryAddr, remedy, "%s does not replicate from the upstream", c.PrimaryAddr)
-	case x.Filters != "":
-		return refuse("filters", c.PrimaryAddr, "rebuild the standby without filters",
-			"%s has replication filters, so it lacks data that its GTIDs claim", c.PrimaryAddr)
+	case len(gaps) > 0:
+		return gaps[0]
 	case behind == nil || *behind > c.Policy.Switchover.MaxLag:
 		return refuse("lag", c.PrimaryAddr, "wait until it has caught up", "%s is behind its upstream by more than "+
 			"switchover.max_lag (%s)", c.PrimaryAddr, c.Policy.Switchover.MaxLag)
-	case c.Primary.IsDoubted():
-		return refuse("incomplete", c.PrimaryAddr, remedy, "%s", c.Primary.Trust.Message)
 	case len(c.Acknowledgers(c.PrimaryAddr)) < neededAcknowledgers(c):
 		return refuse("acknowledgements", c.PrimaryAddr, remedy, "too few replicas of %s could acknowledge commits",
 			c.PrimaryAddr)
@@ -138,22 +136,31 @@ func planMigration(c *assess.Cluster, op *failover.Operation, site *failover.Sit
 
 func planTakeover(c *assess.Cluster, op *failover.Operation, site *failover.Site, isForced bool) *failover.Refusal {
 	other := c.OtherSite()
-	isAlive := other != nil && other.State.MayWrite() ||
-		slices.ContainsFunc(c.ReadableUpstream(), func(r failover.UpstreamReading) bool { return !r.ReadOnly })
+	hasRival := other != nil && other.State.MayWrite()
+	discardsRelayLog := guard.RefuseOpening(c) != nil
+	isStuck := site.State == failover.SiteOpening && discardsRelayLog
 	switch {
-	case site.State.MayWrite() && (other == nil || !other.State.MayWrite()):
+	case site.State.MayWrite() && !hasRival && !isStuck:
 		return refuse("site", "", "check `remora status`", "this site is already %s", site.State)
 	case c.Intent != nil || !c.Primary.Fresh():
 		return refuse("primary", c.PrimaryAddr, "check `remora status`", "%s is unavailable, or is being changed",
 			c.PrimaryAddr)
-	case isAlive && !site.State.MayWrite() && !isForced:
-		return refuse("site", "", "run `remora site switch`, which loses nothing. Or add --force",
-			"the other site still accepts writes")
 	}
-	if no := refuseIncomplete(c); no != nil && !isForced {
-		return no
+	risks := takeoverRisks(c)
+	if len(risks) > 0 && !isForced {
+		no := *risks[0]
+		no.Message = xslices.Join(risks, "; ", func(r *failover.Refusal) string { return r.Message })
+		return &no
 	}
-	op.Warnings = append(describeTakeoverLoss(c), "If the other site is only cut off, it accepts writes until it "+
+	for _, r := range risks {
+		op.Warnings = append(op.Warnings, fmt.Sprintf("--force overrides the rule %q: %s.", r.Rule, r.Message))
+	}
+	if discardsRelayLog {
+		op.Warnings = append(op.Warnings, "The takeover deletes that relay log, so no server of this site will have "+
+			"these transactions.")
+	}
+	op.Warnings = append(op.Warnings, describeTakeoverLoss(c)...)
+	op.Warnings = append(op.Warnings, "If the other site is only cut off, it accepts writes until it "+
 		"learns of the takeover. Stop its proxies or its primary if you can.")
 	if n := len(c.Acknowledgers(c.PrimaryAddr)); n < neededAcknowledgers(c) {
 		op.Warnings = append(op.Warnings, "Commits will wait, because too few replicas can acknowledge them.")
@@ -166,21 +173,47 @@ func planTakeover(c *assess.Cluster, op *failover.Operation, site *failover.Site
 	}
 	site.State, site.Message = failover.SiteOpening, cmp.Or(op.By, "an operator")+" has started a takeover"
 	site.IsTakeover, site.WasReplaced, site.Forward, site.Holds = true, false, nil, false
-	site.Witnesses, site.Reverting = standby.Witnesses(c), gtid.Set{}
+	site.Witnesses, site.Reverting, site.DiscardsRelayLog = standby.Witnesses(c), gtid.Set{}, discardsRelayLog
 	return nil
 }
 
-// refuseIncomplete refuses a takeover that would lose more than the other site has taken with it.
-func refuseIncomplete(c *assess.Cluster) *failover.Refusal {
+// takeoverRisks returns the refusals of a takeover that force overrides.
+func takeoverRisks(c *assess.Cluster) (list []*failover.Refusal) {
+	other := c.OtherSite()
+	isAlive := (other != nil && other.State.MayWrite()) ||
+		slices.ContainsFunc(c.ReadableUpstream(), func(r failover.UpstreamReading) bool { return !r.ReadOnly })
+	if isAlive && !c.Site.State.MayWrite() {
+		list = append(list, refuse("site", "", "run `remora site switch`, which loses nothing. Or add --force",
+			"the other site still accepts writes"))
+	}
 	if !c.Site.Reverting.Empty() {
-		return refuse("site", "", "wait. If the revert fails, add --force, and rebuild the replicas that it has changed",
-			"the servers are reverting %s", assess.ClipSet(c.Site.Reverting))
+		list = append(list, refuse("site", "", "wait. If the revert fails, add --force, and rebuild the replicas that "+
+			"it has changed", "the servers are reverting %s", assess.ClipSet(c.Site.Reverting)))
 	}
-	if only := c.OnlyInUpstreamRelayLog(); !only.Empty() && c.Primary.UpstreamChannel().SQL != topology.ThreadYes {
-		return refuse("last_copy", c.PrimaryAddr, "start its SQL thread. Or add --force, which deletes the relay log",
-			"%s has received %s, and does not apply that", c.PrimaryAddr, assess.ClipSet(only))
+	if no := guard.RefuseOpening(c); no != nil {
+		list = append(list, no)
 	}
-	return nil
+	for _, no := range dataGaps(c) {
+		no.Remedy = "if this site must accept writes without these data, add --force"
+		list = append(list, no)
+	}
+	return list
+}
+
+// dataGaps says why the top server may lack data that its GTIDs claim.
+func dataGaps(c *assess.Cluster) (list []*failover.Refusal) {
+	switch x := c.Primary.UpstreamChannel(); {
+	case x != nil && x.Filters != "":
+		list = append(list, refuse("filters", c.PrimaryAddr, "rebuild the standby without filters",
+			"%s has replication filters, so it lacks data that its GTIDs claim", c.PrimaryAddr))
+	case (x == nil || x.NeverConnected) && c.Site.Obstacle != "": // that of an earlier top server
+		list = append(list, refuse("incomplete", c.PrimaryAddr, seeStatus, "%s may lack data: %s", c.PrimaryAddr,
+			c.Site.Obstacle))
+	}
+	if c.Primary.IsDoubted() {
+		list = append(list, refuse("incomplete", c.PrimaryAddr, seeStatus, "%s", c.Primary.Trust.Message))
+	}
+	return list
 }
 
 // describeTakeoverLoss says which writes of the other site this one lacks.
@@ -197,13 +230,20 @@ func describeTakeoverLoss(c *assess.Cluster) []string {
 	if x := c.Primary.UpstreamChannel(); x != nil && x.SQL == topology.ThreadYes {
 		has = has.Union(x.Received.Set())
 	}
-	known := cmp.Or(c.Upstream.Report, &failover.SiteReport{}).Executed
+	known := cmp.Or(c.Upstream.Report, &failover.SiteReport{}).Executed.Union(c.Primary.UnappliedFromUpstream())
 	for _, r := range c.Upstream.Readings {
 		known = known.Union(r.Executed)
 	}
 	if lost := known.SubtractLinear(has); !lost.Empty() {
 		return []string{text, fmt.Sprintf("At least %s will be lost: %s.", phrase.Count(lost.Count(), "transaction"),
 			assess.ClipSet(lost))}
+	}
+	switch {
+	case len(dataGaps(c)) > 0:
+		return []string{text, "The GTIDs do not show which rows the servers of this site lack."}
+	case !c.Primary.UnappliedFromUpstream().Empty():
+		return []string{text, "This site has received all transactions that Remora has seen there, and opens when it " +
+			"has applied them."}
 	}
 	return []string{text, "This site has all transactions that Remora has seen there."}
 }

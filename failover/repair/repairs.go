@@ -57,7 +57,11 @@ func WantedRepairs(c *assess.Cluster) []failover.Step {
 		// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
 		case c.ActiveRejoin(i.Addr) != nil && (i.Record.Cloning == nil || c.ActiveRejoin(i.Addr).Current() != nil):
 		case i.MultiSource():
-			add(moveChannel(c, i))
+			step, wanted := moveChannel(c, i)
+			if !wanted {
+				step, wanted = Resume(c, i)
+			}
+			add(step, wanted)
 		case i.Record.Cloning != nil:
 			add(failover.Step{Act: failover.SetReadOnly, Target: i.Addr,
 				Reason: fmt.Sprintf("%s has incomplete data, and some accounts can still write to it because super_read_only is "+
@@ -179,6 +183,10 @@ func fenceRogueWriter(c *assess.Cluster, i *assess.Server) (failover.Step, bool)
 // accounts write. This is necessary before a rejoin that discards or compares transactions: later
 // writes would be overwritten unnoticed.
 func setSuperReadOnly(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
+	if i.Record.NeedsSuperReadOnly && !i.IsFullyReadOnly() {
+		return failover.Step{Act: failover.SetReadOnly, Target: i.Addr,
+			Reason: fmt.Sprintf("super_read_only is off on %s since its promotion was rolled back", i.Addr)}, true
+	}
 	if i.IsFullyReadOnly() || c.Downtime(i.Addr) != nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) ||
 		i.IsReplica() && c.ExtraOf(i).Empty() {
 		return failover.Step{}, false
@@ -301,8 +309,11 @@ func fences(c *assess.Cluster, s failover.Step) bool {
 // from the primary, if its source is dead or wrong. The other channels are not changed.
 func moveChannel(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 	inside := xslices.Filter(i.Channels, func(src *assess.Channel) bool { return c.Server(src.Source) != nil })
-	if len(inside) != 1 || !inside[0].GTID || inside[0].SQL != topology.ThreadYes || !c.Primary.Fresh() ||
-		c.Downtime(i.Addr) != nil || i.Below(c.Primary).Follows().Answer != assess.Yes {
+	if len(inside) != 1 || !inside[0].GTID || !c.Primary.Fresh() {
+		return failover.Step{}, false
+	}
+	isInUse := inside[0].SQL == topology.ThreadYes || i.IsInterrupted(inside[0])
+	if !isInUse || c.Downtime(i.Addr) != nil || i.Below(c.Primary).Follows().Answer != assess.Yes {
 		return failover.Step{}, false
 	}
 	old := c.Server(inside[0].Source)

@@ -24,6 +24,8 @@ func restartStep(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 	switch why := WhyNotRestart(c, i, src); {
 	case why != "":
 		return failover.Step{}, false
+	case i.IsInterrupted(src):
+		step.Reason = describeInterruption(i)
 	case len(stops) == 0:
 		step.Reason = fmt.Sprintf("replication on %s stopped without an error", i.Addr)
 	default:
@@ -38,6 +40,21 @@ func restartStep(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 			"source", i.Addr, stops[0])
 	}
 	return step, true
+}
+
+func describeInterruption(i *assess.Server) string {
+	return fmt.Sprintf("Remora stopped replication on %s for a change that it did not complete", i.Addr)
+}
+
+// Resume ends a stop that an interrupted step has left on a replica that Remora does not start
+// otherwise, because it has several sources or follows a group.
+func Resume(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
+	x := i.InterruptedChannel()
+	if x == nil || !i.Fresh() || c.Downtime(i.Addr) != nil {
+		return failover.Step{}, false
+	}
+	return failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: x.Addr, Reason: describeInterruption(i)},
+		c.Server(x.Source).Fresh()
 }
 
 // reconnectStep restarts the IO thread of a replica that waits in vain for its source. The SQL
@@ -83,11 +100,12 @@ func WhyNotRestart(c *assess.Cluster, i *assess.Server, src *assess.Channel) str
 		return promotion.DescribeDowntime(c, i.Addr)
 	case i.Record.Manual.IsHold():
 		return "an operator used a Remora command to stop replication"
-	case i.MultiSource():
+	case i.MultiSource() && !i.IsInterrupted(src):
 		return "the replica has several sources, and Remora does not reconfigure multi-source replicas"
 	case NeedsRepairByHand(c, i, stops):
 		return "restarting replication would either fail with the same error or hide a data inconsistency"
-	case src.IsStoppedManually() && (stoppedByRecovery(c, i) || i.Record.Manual.Action == failover.MoveStart):
+	case i.IsInterrupted(src),
+		src.IsStoppedManually() && (stoppedByRecovery(c, i) || i.Record.Manual.Action == failover.MoveStart):
 		return whyNotFollow(c, i, source)
 	case src.IsStoppedManually() && c.Policy.Repair.Stopped != policy.StoppedStart:
 		return describeLeftStopped(c, i)

@@ -265,6 +265,7 @@ func (t *turn) asking() {
 func (t *turn) opening() {
 	if t.Intent == nil && t.Primary.IsOpen() && t.Primary.UpstreamChannel() == nil {
 		t.next.State, t.next.Holds, t.next.Source, t.next.Follower = failover.SiteActive, false, "", ""
+		t.next.DiscardsRelayLog = false
 	}
 }
 

@@ -50,7 +50,8 @@ func NextStep(c *assess.Cluster) (*failover.Step, *failover.Refusal) {
 		return nil, nil
 	}
 	step.Target = cmp.Or(step.Target, c.PrimaryAddr)
-	checked, no := guard.Check(c, *step, guard.Consent{Settings: step.Act == failover.Promote})
+	checked, no := guard.Check(c, *step, guard.Consent{Settings: step.Act == failover.Promote,
+		Loss: c.Site.State == failover.SiteOpening && c.Site.IsTakeover && c.Site.DiscardsRelayLog})
 	return &checked, no
 }
 
@@ -75,14 +76,23 @@ func open(c *assess.Cluster) *failover.Step {
 		if c.Primary.IsOpen() || !c.Site.IsTakeover && c.WhyOthersKeepItReadOnly() != "" {
 			return nil
 		}
+	case x.IO != topology.ThreadYes && isApplying(c.Primary):
+		// If the applier failed after a stop of the receiver, MariaDB would delete the relay log at the
+		// next start.
+		return nil
 	case c.Site.IsTakeover && x.IO != topology.ThreadNo:
 		return &failover.Step{Act: failover.StopUpstream, Reason: c.Site.Message}
-	case x.SQL == topology.ThreadYes && !c.Primary.HasApplied(x.Received):
+	case isApplying(c.Primary):
 		return nil
 	default:
 		step.Act, step.BlocksWrites = failover.Promote, true
 	}
 	return step
+}
+
+// isApplying says that a server is still applying the relay log of its channel from the upstream.
+func isApplying(i *assess.Server) bool {
+	return !i.UnappliedFromUpstream().Empty() && i.UpstreamChannel().SQL == topology.ThreadYes
 }
 
 // follow gives the primary a running channel from the right source, or removes its channel.
@@ -92,7 +102,11 @@ func follow(c *assess.Cluster) *failover.Step {
 		if x == nil || x.Name != topology.UpstreamChannel || c.Site.State == "" && c.Upstream.IsSet() {
 			return nil
 		}
-		return &failover.Step{Act: failover.LeaveUpstream, Reason: "the cluster follows no upstream"}
+		step := &failover.Step{Act: failover.LeaveUpstream, Reason: "the cluster follows no upstream"}
+		if x.IO == topology.ThreadYes && isApplying(c.Primary) {
+			step.Act = failover.StopUpstream
+		}
+		return step
 	}
 	source, _ := c.UpstreamSource()
 	if c.WhyNotFollow() != "" {

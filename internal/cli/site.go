@@ -46,7 +46,7 @@ the transactions that this site lacks as SQL, reverts them, and becomes the stan
 		Args: takes("CLUSTER"),
 	}, failover.SiteTakeover, &o)
 	c.Flags().BoolVar(&o.Force, "force", false,
-		"take over although the other site still accepts writes (needs the admin role)")
+		"take over although the other site accepts writes, or data are missing (needs the admin role)")
 	c.Flags().BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
 	return c
 }

@@ -45,6 +45,7 @@ type Command struct {
 	BeginClone      *BeginClone      `json:"begin_clone,omitempty" action:"start the clone"`
 	EndClone        *EndClone        `json:"end_clone,omitempty" action:"end the clone"`
 	UpdateRecords   *UpdateRecords   `json:"update_records,omitempty" action:"update the server records"`
+	NoteChange      *NoteChange      `json:"note_change,omitempty" action:"record the temporary change"`
 	MayAcknowledge  *MayAcknowledge  `json:"may_acknowledge,omitempty" action:"record the semi-sync replica"`
 	CorrectLoss     *CorrectLoss     `json:"correct_loss,omitempty" action:"correct the loss"`
 	Rescue          *Rescue          `json:"rescue,omitempty" action:"record saved transactions"`

@@ -89,6 +89,10 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 			r.Doubts = []failover.Doubt{{Instance: addr, Primary: p.addr(), Reason: failover.HistoryShortened}}
 			return &UpdateRecords{Cluster: cluster, Records: []failover.Record{r}}
 		},
+		func() any {
+			return &NoteChange{Cluster: p.cluster(), Instance: p.addr(),
+				Change: failover.Change{Stops: failover.Threads{Receiver: true}}}
+		},
 		func() any { return &MayAcknowledge{Cluster: p.cluster(), Instance: p.addr()} },
 		func() any {
 			cluster, x := p.cluster(), failover.Comparison{Instance: p.addr(), IsComplete: true}

@@ -141,6 +141,8 @@ func command(id string, at time.Time, op any) Command {
 		cmd.EndClone = op
 	case *UpdateRecords:
 		cmd.UpdateRecords = op
+	case *NoteChange:
+		cmd.NoteChange = op
 	case *MayAcknowledge:
 		cmd.MayAcknowledge = op
 	case *CorrectLoss:

@@ -52,6 +52,7 @@ func mergeRecords(r, o failover.Record) failover.Record {
 	r.Cloning, r.Manual, r.Handover = cmp.Or(r.Cloning, o.Cloning), cmp.Or(r.Manual, o.Manual),
 		cmp.Or(r.Handover, o.Handover)
 	r.HasOldPassword = r.HasOldPassword || o.HasOldPassword
+	r.Interrupted, r.Suspended = cmp.Or(r.Interrupted, o.Interrupted), cmp.Or(r.Suspended, o.Suspended)
 	if o.Acks.May {
 		r.Acks.May, r.Acks.Until, r.Acks.Discarded = true, nil, cmp.Or(r.Acks.Discarded, o.Acks.Discarded)
 	}
@@ -100,6 +101,23 @@ func (m *MayAcknowledge) change(_ *State, c *Cluster, _ entry) Result {
 		return c.refuseUnknown(m.Instance)
 	}
 	c.Records = c.Records.With(m.Instance, func(r *failover.Record) { r.Acks.May, r.Acks.Until = true, nil })
+	return Result{}
+}
+
+// NoteChange records a temporary change that a step is about to make on a server, or its end.
+type NoteChange struct {
+	Cluster  string          `json:"cluster"`
+	Instance topology.Addr   `json:"instance"`
+	Change   failover.Change `json:"change"`
+}
+
+func (n *NoteChange) cluster() string { return n.Cluster }
+
+func (n *NoteChange) change(_ *State, c *Cluster, e entry) Result {
+	if !c.knows(n.Instance) {
+		return c.refuseUnknown(n.Instance)
+	}
+	c.Records = c.Records.With(n.Instance, func(r *failover.Record) { r.Note(n.Change, e.at) })
 	return Result{}
 }
 

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,11 @@ func (a *actor) drain(ctx context.Context, _ failover.Step) error {
 	r, err := a.read(ctx)
 	if err != nil {
 		return err
+	}
+	if c := r.DefaultChannel(); c != nil {
+		if err := a.announceStop(c); err != nil {
+			return err
+		}
 	}
 	if c := r.DefaultChannel(); c != nil && c.SQL != topology.ThreadYes && c.SQLErrno != 0 &&
 		!r.State.IsPastStrictError(&c.Source) {
@@ -110,6 +116,9 @@ func (a *actor) removeDelay(ctx context.Context, r *dialect.Reading) (*dialect.R
 	for _, c := range slices.Clone(r.Channels) {
 		if !a.blocksWrites || c.Delay == 0 || r.IsFailedSecondary(&c) {
 			continue
+		}
+		if err := a.announce(failover.Change{RemovesDelay: c.Delay}); err != nil {
+			return r, err
 		}
 		for _, st := range a.session.dialect.RemoveDelay(c) {
 			if err := a.stop(ctx, r, c, st); err != nil {
@@ -266,10 +275,10 @@ func (a *actor) startAppliers(ctx context.Context, r *dialect.Reading) error {
 }
 
 func (a *actor) startApplier(ctx context.Context, r *dialect.Reading, c dialect.Channel) error {
-	var before, after []sqltext.Statement
+	var before []sqltext.Statement
 	if c.IO == topology.ThreadNo {
 		var err error
-		if before, after, err = a.session.dialect.KeepRelayLog(r, c); err != nil {
+		if before, err = a.session.dialect.KeepRelayLog(r, c); err != nil {
 			return a.failed("its relay log cannot be applied safely: %w", err)
 		}
 		if a.op == string(failover.CatchUp) && len(before) > 0 {
@@ -277,7 +286,12 @@ func (a *actor) startApplier(ctx context.Context, r *dialect.Reading, c dialect.
 				"would discard its relay log")
 		}
 	}
-	a.restoreLater(after...)
+	if len(before) > 0 {
+		a.suspended.Workers = cmp.Or(r.Workers, a.suspended.Workers)
+		if err := a.announce(failover.Change{RemovesDelay: c.Delay, Suspended: new(a.suspended)}); err != nil {
+			return err
+		}
+	}
 	if err := a.do(ctx, append(before, a.session.dialect.StartApplier(c.Channel))...); err != nil {
 		return err
 	}

@@ -84,8 +84,8 @@ func (a *actor) noteUnanswered(s *session, st sqltext.Statement, err error) {
 }
 
 // cleanUp ends the statements that the act has left on the server, also after its time limit. If
-// the act stopped replication to change a setting, cleanUp starts it again: otherwise it would
-// look as if an operator had stopped it.
+// the act stopped replication to change a setting, cleanUp starts it again. If that fails, a
+// repair does it; see [actor.announce].
 func (a *actor) cleanUp(ctx context.Context) {
 	if !a.hasLost && a.restart == (sqltext.Statement{}) {
 		return
@@ -109,7 +109,7 @@ func (a *actor) cleanUp(ctx context.Context) {
 		err = other.do(ctx, a.restart)
 	}
 	if err != nil {
-		a.log.Warn("replication not started again", "error", err, "solution", "run "+a.restart.Redacted)
+		a.log.Warn("replication not started again", "error", err)
 	}
 }
 

@@ -98,17 +98,10 @@ func (a *actor) disableAckWait(ctx context.Context, r *dialect.Reading) error {
 	if !r.State.SemiSync.SourceEnabled || !r.State.IsReplica() {
 		return nil
 	}
-	replica := r.State.SemiSync.ReplicaEnabled
-	off, err := a.session.dialect.SetSemiSync(r, dialect.SemiSyncOptions{Replica: replica})
-	if err != nil {
+	if err := a.suspendAckWait(r); err != nil {
 		return err
 	}
-	on, err := a.session.dialect.SetSemiSync(r, dialect.SemiSyncOptions{Source: true, Replica: replica})
-	if err != nil {
-		return err
-	}
-	a.restoreLater(on)
-	return a.do(ctx, off)
+	return a.do(ctx)
 }
 
 // applierWait returns the lock or the acknowledgement for which an applier thread waits, in the

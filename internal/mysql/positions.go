@@ -100,6 +100,9 @@ func (s *Servers) remainderOfSource(ctx context.Context, step failover.Step, at 
 func (a *actor) findPosition(ctx context.Context, rest remainder) (topology.Coordinates, error) {
 	var none topology.Coordinates
 	r, c, err := a.readPosition(ctx)
+	if err == nil {
+		err = a.announceStop(c)
+	}
 	if err == nil && a.removesDelay(c) {
 		if r, err = a.removeDelay(ctx, r); err == nil {
 			r, c, err = a.readPosition(ctx)
@@ -273,6 +276,9 @@ func (a *actor) repointByPosition(ctx context.Context, r *dialect.Reading, step 
 				"after position %s, and %s does not have that event", rest, step.CurrentPosition, step.Source)
 		}
 	} else {
+		if err := a.announceRestart(c); err != nil {
+			return err
+		}
 		stood, err := a.stopReplication(ctx, r)
 		if err == nil {
 			if _, c, err = a.readPosition(ctx); err == nil && c.AppliedTo != step.CurrentPosition {

@@ -120,6 +120,9 @@ func (a *actor) detach(ctx context.Context, _ failover.Step) error {
 func (a *actor) removeSources(ctx context.Context, r *dialect.Reading,
 	stop func(context.Context, *dialect.Reading, dialect.Channel) error, then ...sqltext.Statement) error {
 	for _, c := range r.Channels {
+		if err := a.announce(failover.Change{RemovesDelay: c.Delay}); err != nil {
+			return err
+		}
 		if !r.State.HasApplied(c.Received) {
 			a.log.Warn("discarding unapplied relay log", "received", c.Received.String(), "executed",
 				r.State.Executed.String())

@@ -54,6 +54,9 @@ func (a *actor) stopReceiving(ctx context.Context, step failover.Step) error {
 		if c.Addr != step.Source || c.IO == topology.ThreadNo {
 			continue
 		}
+		if err := a.announce(failover.Change{Channel: c.Channel, Stops: failover.Threads{Receiver: true}}); err != nil {
+			return err
+		}
 		if c.SQL != topology.ThreadYes && !a.limits.KeepsApplier {
 			if c.SQLErrno != 0 {
 				return a.stoppedAtError(c)

@@ -103,6 +103,7 @@ func (a *actor) follow(ctx context.Context, step failover.Step) error {
 	if _, err := a.semiSync(r, step.SemiSync); err != nil {
 		return err
 	}
+	a.updateKeptThreads(r.DefaultChannel())
 	if c := r.DefaultChannel(); a.isConfigured(c, step) {
 		return a.resume(ctx, r, c, step)
 	}
@@ -175,6 +176,9 @@ func (a *actor) resume(ctx context.Context, r *dialect.Reading, c *dialect.Chann
 	if err != nil {
 		return err
 	}
+	if err := a.announceRestart(c); err != nil {
+		return err
+	}
 	if reconnect && c.IO != topology.ThreadNo {
 		if c.SQL == topology.ThreadYes { // otherwise MariaDB would delete its relay log at the start
 			a.restart = start
@@ -224,6 +228,14 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover
 	var err error
 	if p.User, p.Password, err = a.sourceAccount(c); err != nil {
 		return err
+	}
+	if err := a.announceRestart(c); err != nil {
+		return err
+	}
+	if a.removesDelay(c) {
+		if err := a.announce(failover.Change{RemovesDelay: c.Delay}); err != nil {
+			return err
+		}
 	}
 	switch {
 	case c == nil:
@@ -335,6 +347,7 @@ func (a *actor) applierCanContinue(c *dialect.Channel, p dialect.SourceOptions) 
 // receives waits until the server has received something from the source. If the IO thread is still
 // connecting after that time, this is an error only if it has reported one.
 func (a *actor) receives(ctx context.Context, step failover.Step) error {
+	a.noteResumed()
 	bounded, cancel := context.WithTimeout(ctx, a.allow(connectTimeout))
 	defer cancel()
 	delay := pollFirst

@@ -122,6 +122,9 @@ func (a *actor) adjustSemiSync(ctx context.Context, step failover.Step) error {
 		if err != nil {
 			return err
 		}
+		if err := a.announce(failover.Change{Channel: c.Channel, Stops: failover.Threads{Receiver: true}}); err != nil {
+			return err
+		}
 		a.restart = start
 		if err := a.stop(ctx, r, *c, a.session.dialect.StopReceiver(c.Channel)); err != nil {
 			return err
@@ -129,7 +132,7 @@ func (a *actor) adjustSemiSync(ctx context.Context, step failover.Step) error {
 	}
 	err = a.setSemiSync(ctx, r, step.SemiSync)
 	if restarts {
-		// Also after an error, because nobody else starts it again.
+		// Also after an error, because commits may wait for this replica.
 		started := a.do(ctx, a.restart)
 		if started == nil {
 			a.restart = sqltext.Statement{}

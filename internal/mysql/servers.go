@@ -37,8 +37,7 @@ type Servers struct {
 	cancel   context.CancelFunc
 	acts     sync.WaitGroup
 	lost     lostStatements
-	refusals sync.Map // by address: the last [accountRefusal]
-	settings settings
+	refusals sync.Map     // by address: the last [accountRefusal]
 	kept     keptSessions // for heartbeats
 	held     keptSessions // for steps, see Hold
 	upstream keptSessions // see ReadUpstream
@@ -132,7 +131,8 @@ func (s *Servers) forStep(ctx context.Context, step failover.Step,
 	a := &actor{op: op, addr: addr, cfg: s.cfg.current(), confirm: s.Confirm,
 		lost: &s.lost, blocksWrites: step.BlocksWrites, limits: step.Limits,
 		upstream: *cmp.Or(step.Upstream, &failover.UpstreamPlan{}),
-		settings: &s.settings, refusals: &s.refusals, log: s.log.With("act", op, "instance", string(addr))}
+		record:   step.Announce, suspended: step.Suspended,
+		refusals: &s.refusals, log: s.log.With("act", op, "instance", string(addr))}
 	mayLock, end := s.borrow(ctx, a)
 	defer end()
 	if mayLock {
@@ -202,9 +202,10 @@ type actor struct {
 	confirm      func(context.Context) error
 	session      *session
 	lost         *lostStatements
-	isStep       bool // the act is a step of a plan
-	hasLost      bool // a statement was not answered
-	settings     *settings
+	isStep       bool                        // the act is a step of a plan
+	hasLost      bool                        // a statement was not answered
+	record       func(failover.Change) error // nil outside of a step
+	suspended    failover.Suspended
 	refusals     *sync.Map
 	blocksWrites bool // writes wait for the server, so it may end sessions
 	planned      bool // the act is part of a planned change, so commits may finish

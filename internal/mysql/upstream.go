@@ -99,25 +99,28 @@ func (a *actor) leaveUpstream(ctx context.Context, _ failover.Step) error {
 func (a *actor) removeUpstream(ctx context.Context, r *dialect.Reading) error {
 	channels := a.upstreamChannels(r)
 	for _, c := range channels {
+		if err := a.announceStop(&c); err != nil {
+			return err
+		}
 		a.queue(a.session.dialect.Stop(c.Channel), a.session.dialect.ResetChannel(c.Channel))
 	}
 	if len(channels) == 0 {
 		return nil
 	}
-	return a.do(ctx)
+	if err := a.do(ctx); err != nil {
+		return err
+	}
+	a.noteResumed() // a missing channel needs no record: Remora creates it wherever one belongs
+	return nil
 }
 
 // closeUpstream is removeUpstream for a server that has just become read-only. After a failure, its
 // applier may wait for an acknowledgement that never comes. No client waits any more by then.
 func (a *actor) closeUpstream(ctx context.Context, r *dialect.Reading) error {
 	if semiSync := r.State.SemiSync; len(a.upstreamChannels(r)) > 0 && !a.planned && semiSync.SourceEnabled {
-		off, err := a.session.dialect.SetSemiSync(r, dialect.SemiSyncOptions{Replica: semiSync.ReplicaEnabled})
-		on, onErr := a.session.dialect.SetSemiSync(r, dialect.SemiSyncOptions{Source: true, Replica: semiSync.ReplicaEnabled})
-		if err := errors.Join(err, onErr); err != nil {
+		if err := a.suspendAckWait(r); err != nil {
 			return err
 		}
-		a.restoreLater(on)
-		a.queue(off)
 	}
 	return a.removeUpstream(ctx, r)
 }

@@ -92,6 +92,10 @@ func (e *executor) perform(ctx context.Context, step failover.Step) error {
 	}
 	state := e.raft.State()
 	step.Upstream = standby.PlanFor(state.Spec(e.cluster).Upstream, state.Clusters[e.cluster].Site)
+	step.Suspended = state.Clusters[e.cluster].Records.Of(step.Target).Suspended
+	step.Announce = func(change failover.Change) error {
+		return e.recordChange(ctx, &step, state.Clusters[e.cluster].Intent, change)
+	}
 	if act := e.leaderActs[step.Act]; act != nil {
 		return act(ctx, step)
 	}

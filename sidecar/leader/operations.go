@@ -275,7 +275,13 @@ func (o *operations) runSteps(ctx context.Context, op *failover.Operation, steps
 			return nil, err
 		}
 	}
-	for _, step := range steps {
+	for n, step := range steps {
+		if n > 0 && steps[n-1].Act == failover.SaveErrant {
+			c, _ := o.readAll(ctx, nil)
+			if no := operation.RefuseAfterSaving(c, op, steps[n-1]); no != nil {
+				return nil, fmt.Errorf("nothing was changed, because %s", no)
+			}
+		}
 		o.note(op.ID, func(p *failover.Progress) { p.Activity = step.String() })
 		res, err := o.runStep(ctx, step, primary)
 		if errors.Is(err, errRepeat) {

@@ -55,3 +55,17 @@ func (e *executor) recordAcknowledger(ctx context.Context, step failover.Step) e
 	}
 	return nil
 }
+
+// recordChange commits a temporary change that the adapter announces. `in` is the recovery that was
+// open when the step began.
+func (e *executor) recordChange(ctx context.Context, step *failover.Step, in *failover.Intent,
+	change failover.Change) error {
+	cl := e.raft.State().Clusters[e.cluster]
+	change = change.ToRecord(step, new(cl.Records.Of(step.Target)), in)
+	if change == (failover.Change{}) || !slices.Contains(cl.Instances, step.Target) {
+		return nil
+	}
+	_, err := e.proposer.Commit(ctx, ledger.Command{NoteChange: &ledger.NoteChange{Cluster: e.cluster,
+		Instance: step.Target, Change: change}})
+	return err
+}

@@ -466,3 +466,36 @@ func clonings(c ledger.Cluster) []topology.Addr {
 func (*stage) CheckSaved(context.Context, topology.Addr, io.Reader) ([]failover.SavedTransaction, error) {
 	return nil, nil
 }
+
+// slowRescuer changes the stage while it saves transactions.
+type slowRescuer struct {
+	*stage
+	meanwhile func(*stage)
+}
+
+func (r slowRescuer) SaveTransactions(ctx context.Context, a topology.Addr, want gtid.Set, w io.Writer,
+	limit int) (mysql.Saved, error) {
+	saved, err := r.stage.SaveTransactions(ctx, a, want, w, limit)
+	r.mu.Lock()
+	r.meanwhile(r.stage)
+	r.mu.Unlock()
+	<-time.After(time.Second)
+	return saved, err
+}
+
+func TestARejoinIsCheckedAgainBeforeItChangesData(t *testing.T) {
+	for name, meanwhile := range map[string]func(*stage){
+		"another transaction": func(s *stage) { s.has[fake.B] = "0-1-106" },
+		"the primary dies":    func(s *stage) { s.down[fake.A] = true },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := diverged(t, func(p *policy.Policy) { p.Repair.SaveErrant = false })
+			s.ports.Rescuers["main"] = slowRescuer{s, meanwhile}
+			ctl, _ := s.lead(1)
+			_, err := ctl.Rejoin(t.Context(), rejoin(true, false, false))
+			if err == nil || len(s.done()) != 1 {
+				t.Errorf("%s: the steps are %v, and the error is %v", name, s.done(), err)
+			}
+		})
+	}
+}

@@ -155,7 +155,9 @@ func (s *site) runNextStep(ctx context.Context) bool {
 	case step == nil || s.handoverReason() != "":
 		return false
 	case no != nil:
-		err = errors.New(no.Message)
+		s.note(func(u *failover.Upstream) { u.StepError = fmt.Sprintf("Remora does not %s, because %s", step, no) })
+		s.wake()
+		return false
 	case unread == c.PrimaryAddr:
 		err = errors.New(notRead(unread).Message)
 	default:

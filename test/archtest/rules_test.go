@@ -33,7 +33,7 @@ var rules = []rule{
 	{
 		pkg:     "failover/diagnosis",
 		pure:    true,
-		imports: model + "failover/assess failover/plan failover/promotion failover/repair failover/routing",
+		imports: model + "failover/assess failover/guard failover/plan failover/promotion failover/repair failover/routing",
 	},
 	{
 		pkg:     "failover/decision",
@@ -47,7 +47,7 @@ var rules = []rule{
 		imports: model + "failover/assess failover/decision failover/diagnosis failover/group failover/routing"},
 	{pkg: "failover/operation", pure: true,
 		imports: model + "failover/assess failover/decision failover/kind failover/moves failover/repair failover/routing " +
-			"failover/standby"},
+			"failover/guard failover/standby"},
 
 	// Other pure packages.
 	{pkg: "api/event", pure: true, imports: model},

@@ -103,6 +103,9 @@ func (a acts) Do(ctx context.Context, step failover.Step) error {
 	if err == nil {
 		err = a.admits(step.Target, s.identity())
 	}
+	if err == nil {
+		err = a.announce(ctx, s, step)
+	}
 	if delay := w.options.DelayBatch; err == nil && delay != nil {
 		if by := delay(a.p.node.name, step); by > 0 {
 			a.delay(s, step, by)
@@ -121,9 +124,31 @@ func (a acts) Do(ctx context.Context, step failover.Step) error {
 	if err != nil {
 		return fail(err)
 	}
+	if _, starts := step.Starts(); starts {
+		_ = step.Announce(failover.Change{HasResumed: true}) // otherwise a reading shows it
+	}
 	w.event("%s: %s done", a.p.node.name, step)
 	w.stepDone(a.p, step.String())
 	return nil
+}
+
+// announce records which threads a step stops or starts.
+func (a acts) announce(ctx context.Context, s *server, step failover.Step) error {
+	s.w.mu.Lock()
+	running := failover.Threads{Receiver: s.source != "" && s.io != topology.ThreadNo}
+	s.w.mu.Unlock()
+	change := failover.Change{Stops: running}
+	switch step.Act {
+	case failover.Repoint, failover.StartReplica:
+		change.StartsReceiver = !running.Receiver && !step.Limits.KeepsReceiver
+	case failover.SetSemiSync, failover.StopReceiving, failover.Drain:
+	default:
+		return nil
+	}
+	if err := step.Announce(change); err != nil {
+		return err
+	}
+	return a.raft.Confirm(ctx)
 }
 
 // act executes a step on a server that can answer.

@@ -38,9 +38,9 @@ type Dialect interface {
 	ResetChannel(channel string) sqltext.Statement  // removes the source and its account
 	ResetRelayLog(channel string) sqltext.Statement // deletes the relay log and keeps the source
 	// KeepRelayLog returns the statements that have to be sent before StartApplier if both threads
-	// are stopped, so that the server does not delete its relay log. The restore statements have to
-	// be sent when the relay log is applied.
-	KeepRelayLog(*Reading, Channel) (before, restore []sqltext.Statement, err error)
+	// are stopped, so that the server does not delete its relay log. They turn off the parallel
+	// workers, which [SetWorkers] restores when the relay log is applied.
+	KeepRelayLog(*Reading, Channel) (before []sqltext.Statement, err error)
 	// UseGTID reverts the change of KeepRelayLog to a channel whose relay log is applied.
 	UseGTID(Channel) []sqltext.Statement
 	// RemoveDelay stops the applier of a delayed channel, and removes the delay unless KeepRelayLog

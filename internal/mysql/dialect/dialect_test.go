@@ -106,8 +106,8 @@ func TestAReplicaOfMariaDB(t *testing.T) {
 		t.Error(diff)
 	}
 	if c := r.DefaultChannel(); c.IOErrno != 2003 || c.User != "repl" || c.ReadPosition != "b.2:500" ||
-		c.AppliedPosition != "b.2:400" || c.AppliedAll() || r.workers != 4 {
-		t.Errorf("%+v, %d workers", c, r.workers)
+		c.AppliedPosition != "b.2:400" || c.AppliedAll() || r.Workers != 4 {
+		t.Errorf("%+v, %d workers", c, r.Workers)
 	}
 }
 

@@ -38,7 +38,7 @@ func FuzzReading(f *testing.F) {
 			r.Detach()
 			for _, c := range r.Channels {
 				_ = d.Stop(c.Channel)
-				_, _, _ = d.KeepRelayLog(r, c)
+				_, _ = d.KeepRelayLog(r, c)
 			}
 			_, _ = d.ReplicateFromExecuted(r)
 		})

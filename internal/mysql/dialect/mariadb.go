@@ -124,21 +124,24 @@ func (mariadb) ResetRelayLog(c string) sqltext.Statement {
 //
 // Parallel workers have to be disabled: with them the server (10.11.19) crashes, because they miss
 // the name of the source's log at the beginning of the relay log.
-func (mariadb) KeepRelayLog(r *Reading, c Channel) (before, restore []sqltext.Statement, err error) {
+func (mariadb) KeepRelayLog(r *Reading, c Channel) (before []sqltext.Statement, err error) {
 	if c.Received.Empty() && !r.State.GTIDStrict {
-		return nil, nil, errors.New("transactions could be applied twice, because gtid_strict_mode is OFF and " +
+		return nil, errors.New("transactions could be applied twice, because gtid_strict_mode is OFF and " +
 			"neither replication thread has run since the server started")
 	}
-	if r.workers > 0 {
-		const workers = "SET GLOBAL slave_parallel_threads=%d"
-		before = append(before, sqltext.Plain(workers, 0))
-		restore = append(restore, sqltext.Plain(workers, r.workers))
+	if r.Workers > 0 {
+		before = append(before, SetWorkers(0))
 	}
 	if (c.GTID || c.Delay > 0) && !c.relayLog.IsZero() {
 		before = append(before, sqltext.Plain("CHANGE MASTER%s TO MASTER_USE_GTID=no, MASTER_DELAY=0, RELAY_LOG_FILE=%s,"+
 			" RELAY_LOG_POS=%d", connectionName(c.Channel), sqltext.Quote(c.relayLog.File), c.relayLog.Pos))
 	}
-	return before, restore, nil
+	return before, nil
+}
+
+// SetWorkers sets the number of parallel workers of MariaDB. Replication must be stopped.
+func SetWorkers(n int) sqltext.Statement {
+	return sqltext.Plain("SET GLOBAL slave_parallel_threads=%d", n)
 }
 
 func (d mariadb) UseGTID(c Channel) []sqltext.Statement {

@@ -74,7 +74,7 @@ func (mariadb) Parse(results map[string]sqltext.Result) (*Reading, error) {
 	st.Replicas = attached(results[partReplicas])
 	r := &Reading{
 		State: st, SlavePos: applied, binlogState: binlog, semiSync: semiSyncWords{"master", "slave"},
-		workers: vars.Integer("slave_parallel_threads"),
+		Workers: vars.Integer("slave_parallel_threads"),
 	}
 	for _, line := range results[partReplication] {
 		c, err := mariadbChannel(line)

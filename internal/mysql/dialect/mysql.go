@@ -131,8 +131,8 @@ func (m *mysql) ResetRelayLog(c string) sqltext.Statement {
 }
 
 // KeepRelayLog: the start of the SQL thread does not delete the relay log.
-func (*mysql) KeepRelayLog(*Reading, Channel) (before, restore []sqltext.Statement, err error) {
-	return nil, nil, nil
+func (*mysql) KeepRelayLog(*Reading, Channel) (before []sqltext.Statement, err error) {
+	return nil, nil
 }
 
 func (*mysql) UseGTID(Channel) []sqltext.Statement { return nil }

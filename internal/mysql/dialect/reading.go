@@ -22,7 +22,7 @@ type Reading struct {
 	semiSync    semiSyncWords
 	SlavePos    gtid.Set // gtid_slave_pos (MariaDB)
 	binlogState gtid.Set // gtid_binlog_state (MariaDB)
-	workers     int      // parallel workers, 0 for none (MariaDB)
+	Workers     int      // parallel workers, 0 for none (MariaDB)
 }
 
 // semiSyncWords are parts of the names of the semi-sync variables: "master" or "source", "slave" or

@@ -155,7 +155,7 @@ func statementsOf(t *testing.T, d Dialect, semi semiSyncWords, channelName strin
 	if d.Texts().NoChange != "" { // MySQL
 		st.Executed = gtid.MustParse(uuids + ":1-5")
 	}
-	r := &Reading{State: st, semiSync: semi, workers: 4}
+	r := &Reading{State: st, semiSync: semi, Workers: 4}
 	ch := testChannel
 	ch.Channel = channelName
 	for _, p := range d.Parts() {
@@ -174,9 +174,12 @@ func statementsOf(t *testing.T, d Dialect, semi semiSyncWords, channelName strin
 	from("StartReceiver", d.StartReceiver(channelName))
 	from("StopReceiver", d.StopReceiver(channelName))
 	from("Stop", d.Stop(channelName))
-	before, after, err := d.KeepRelayLog(r, ch)
+	before, err := d.KeepRelayLog(r, ch)
 	must(t, err)
-	from("KeepRelayLog", append(before, after...)...)
+	if len(before) > 0 {
+		before = append(before, SetWorkers(r.Workers))
+	}
+	from("KeepRelayLog", before...)
 	back := ch
 	back.GTID = false
 	from("UseGTID", d.UseGTID(back)...)
@@ -195,7 +198,7 @@ func statementsOf(t *testing.T, d Dialect, semi semiSyncWords, channelName strin
 	position, err := d.ReplicateFromExecuted(r)
 	must(t, err)
 	from("ReplicateFromExecuted", position...)
-	before, after = d.RevertSession()
+	before, after := d.RevertSession()
 	from("RevertSession", append(before, after...)...)
 	from("ResetBinlogs", d.ResetBinlogs(st.Executed))
 	pace := SourceOptions{Channel: channelName, Heartbeat: 500 * time.Millisecond, Retry: time.Second}

@@ -1,0 +1,90 @@
+package guard
+
+import (
+	"fmt"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// upstreamLog is [check.relayLog] for the channel from the upstream, as the server reports it.
+func (k *check) upstreamLog() (string, *failover.Refusal) {
+	i, x := k.server, k.server.UpstreamChannel()
+	unapplied := i.UnappliedFromUpstream()
+	if unapplied.Empty() || k.keepsUpstreamLog(x) {
+		return "", nil
+	}
+	message := fmt.Sprintf("deletes the relay log of the upstream channel on %s", i.Addr)
+	lost := i.OnlyInUpstreamRelayLog()
+	if k.opensSite() { // it will never fetch them again
+		lost = unapplied
+	}
+	if lost.Empty() {
+		return message + ", whose transactions exist elsewhere", nil
+	}
+	message += ", which may have the only copy of " + assess.ClipSet(lost)
+	if k.Loss || k.isFence() {
+		return message, nil
+	}
+	return message, k.refuse("last_copy", k.keepUpstreamLog(x), "%s has received %s from the upstream and has not "+
+		"applied that, so its relay log may have the only copy", i.Addr, assess.ClipSet(lost))
+}
+
+func (k *check) keepsUpstreamLog(x *assess.Channel) bool {
+	switch k.step.Act {
+	case failover.StopUpstream:
+		return x.SQL == topology.ThreadYes || !k.server.Traits.DropsRelayLog
+	case failover.Promote: // a standby keeps the channel of its top server
+		return !k.Site.State.MayWrite()
+	case failover.Detach: // it removes only a channel that a person has created
+		return x.Name == topology.UpstreamChannel
+	default:
+		return false
+	}
+}
+
+func (k *check) opensSite() bool {
+	return k.Site.State == failover.SiteOpening && k.server == k.Primary && k.Intent == nil
+}
+
+// isFence says that the step closes a server, and cannot wait until that has applied its relay log.
+func (k *check) isFence() bool {
+	if k.step.Act != failover.SetReadOnly {
+		return false
+	}
+	if in := k.Intent; in != nil {
+		return in.Forced || k.isOutage()
+	}
+	return !k.server.IsClosed()
+}
+
+// keepUpstreamLog says how to apply the relay log, and how to give it up.
+func (k *check) keepUpstreamLog(x *assess.Channel) string {
+	if x.SQL == topology.ThreadYes {
+		return "wait until it has applied these transactions"
+	}
+	keep := "correct any error of the SQL thread of that channel, and start only that thread"
+	if x.GTID && k.server.StartDeletesRelayLogOf(x) {
+		keep = "do not start that channel, because MariaDB would delete its relay log; see " +
+			"docs/how-to/standby.md#an-unapplied-relay-log"
+	}
+	if k.opensSite() {
+		return fmt.Sprintf("%s. To give up these transactions, run `remora site takeover %s --force`", keep,
+			k.Snapshot.Cluster)
+	}
+	return keep + ". To give up these transactions, stop the channel, and remove it with RESET REPLICA ALL"
+}
+
+// RefuseOpening says why the guard will not let the top server become the primary of an active
+// site. It is nil while that server is applying its relay log.
+func RefuseOpening(c *assess.Cluster) *failover.Refusal {
+	if x := c.Primary.UpstreamChannel(); x == nil || x.SQL == topology.ThreadYes {
+		return nil
+	}
+	site := c.Site
+	site.State = failover.SiteOpening
+	opening := c.With(func(x *failover.Case) { x.Site = &site })
+	_, no := Check(opening, failover.Step{Act: failover.Promote, Target: c.PrimaryAddr}, Consent{Settings: true})
+	return no
+}

@@ -1,0 +1,90 @@
+package operation_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/operation"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+// healthy is the primary a with the replicas b and c.
+func healthy() *failover.Case {
+	x := &failover.Case{Version: failover.CaseVersion, Policy: policy.Default()}
+	x.Snapshot = topology.Snapshot{Cluster: "main", TakenAt: noon, Observers: []string{"s1"},
+		Route:   topology.Route{Cluster: "main", Epoch: 12, Writer: "a:3306", Mode: topology.Open, At: noon.Add(-time.Hour)},
+		Proxies: []topology.Proxy{{Node: "s1", Seen: noon, Epoch: 12, Writer: "a:3306", Mode: topology.Open}}}
+	for n, a := range []topology.Addr{"a:3306", "b:3306", "c:3306"} {
+		st := &topology.State{Flavor: "mariadb", Version: "10.11.6-MariaDB", ServerID: uint32(n + 1), ReadOnly: n > 0,
+			LogBin: true, LogReplicaUpdates: true, BinlogFormat: "ROW", GTIDMode: "ON", GTIDStrict: true, Boot: "1",
+			Executed: gtid.MustParse("0-1-100")}
+		if n > 0 {
+			st.Sources = []topology.Source{{Addr: "a:3306", IO: topology.ThreadYes, SQL: topology.ThreadYes, GTID: true,
+				Received: st.Executed, Lag: new(topology.Duration(0))}}
+		}
+		x.Snapshot.Instances = append(x.Snapshot.Instances,
+			topology.Instance{Addr: a, Reach: topology.Up, ReadAt: noon, State: st})
+		x.Records = x.Records.With(a, func(r *failover.Record) { r.Run = "1" })
+	}
+	return x
+}
+
+// A rolling restart is paused after b. An operator drains c, and stops it to repair its disk. Then
+// somebody resumes the restart.
+func TestARollingRestartLeavesTheDrainOfAnOperator(t *testing.T) {
+	x := healthy()
+	op := failover.Operation{ID: "main-op1", Cluster: "main", State: failover.OperationPaused, StartedAt: noon,
+		Order: failover.Order{Kind: failover.RollingRestart, Command: "restart", Timeout: policy.Duration(time.Hour)},
+		Tasks: []failover.Task{{Instance: "b:3306", Phase: failover.PhaseDone},
+			{Instance: "c:3306", Phase: failover.PhaseWaiting}, {Instance: "a:3306", Phase: failover.PhaseWaiting}}}
+	x.Operations = failover.Operations{op}
+	if _, no := operation.Plan(assess.Of(x), failover.Order{Kind: failover.DrainServer, Instance: "c:3306"},
+		noon); no != nil {
+		t.Fatal(no)
+	}
+	x.Downtime = []failover.Downtime{{Instance: "c:3306", By: "operator", Operation: "main-op2", Reason: "disk repair"}}
+	c := x.Snapshot.Instance("c:3306")
+	c.Reach = topology.Down
+	op, no := operation.Control(assess.Of(x), op, operation.Resume, "colleague", noon)
+	for n := 0; no == nil && n < 5; n++ {
+		x.Operations = failover.Operations{op}
+		a := operation.Next(assess.Of(x), op, noon)
+		if a.Change == nil {
+			return
+		}
+		if op = a.Change.Operation; a.Change.Undrain == c.Addr {
+			t.Fatalf("it ends the drain of %s, which belongs to %s", c.Addr, x.Downtime[0].Operation)
+		}
+		if a.Restart == c.Addr {
+			t.Errorf("it runs its command on %s, which an operator has drained and stopped", c.Addr)
+			op = operation.After(op, nil, "", noon)
+			c.Reach, c.State.Boot = topology.Up, "2"
+		}
+	}
+}
+
+// The restart has drained c, and its command has failed. An operator drains c to repair it.
+func TestAnOperatorTakesOverTheDrainOfARollingRestart(t *testing.T) {
+	x := healthy()
+	x.Downtime = []failover.Downtime{{Instance: "c:3306", Operation: "main-op1"}}
+	next := func(id string, kind failover.OperationKind, phase failover.Phase) operation.Action {
+		return operation.Next(assess.Of(x), failover.Operation{ID: id, State: failover.OperationRunning, StartedAt: noon,
+			Order: failover.Order{Kind: kind}, Tasks: []failover.Task{{Instance: "c:3306", Phase: phase, Since: noon}}}, noon)
+	}
+	a := next("main-op2", failover.DrainServer, failover.PhaseDraining)
+	if a.Change == nil || a.Change.Drain == nil {
+		t.Fatalf("the drain still belongs to the restart: %+v", a)
+	}
+	x.Downtime[0] = *a.Change.Drain
+	for _, phase := range []failover.Phase{failover.PhaseDraining, failover.PhaseStarting} {
+		if a := next("main-op1", failover.RollingRestart, phase); !a.IsBlocked {
+			t.Errorf("the restart continues in the phase %s: %+v", phase, a)
+		}
+	}
+}
