@@ -28,7 +28,7 @@ type override struct {
 }
 
 const (
-	followsAnyway = "all replicas and all writes move to INSTANCE"
+	followsAnyway = "INSTANCE takes all writes, and the other servers replicate them"
 	rowsMissing   = "clients do not find the rows that INSTANCE lacks, and replicas that have them can stop with an error"
 	newestLost    = "transactions that INSTANCE has not received are lost, and servers that have them cannot follow it"
 	cannotFollow  = "these replicas may stop replicating, and then serve no reads"
@@ -62,6 +62,8 @@ var overrides = map[string]override{
 	"errant": {losesRows, "the errant transactions of INSTANCE can replicate to all other servers, and change or " +
 		"delete acknowledged rows there"},
 
+	"group": {effect: "all writes move to INSTANCE. If it is separated from its group, " +
+		"the group's later transactions are lost"},
 	"divergent":          {effect: newestLost},
 	"known_loss":         {effect: newestLost},
 	"alive":              {effect: "Remora fences the old primary, and its open transactions are lost"},

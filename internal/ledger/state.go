@@ -145,7 +145,7 @@ func (c Cluster) Last() *failover.Recovery {
 	return nil
 }
 
-// Stopped returns the newest automatic recovery after Last that was stopped before its start; nil
+// Stopped returns the newest failover after Last that was stopped before its start; nil
 // without one.
 func (c Cluster) Stopped() *failover.Recovery {
 	for i := len(c.Recoveries) - 1; i >= 0 && c.Recoveries[i].Outcome == failover.Aborted; i-- {

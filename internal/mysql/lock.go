@@ -30,7 +30,7 @@ const (
 
 // heldActs are the acts for which clients can be waiting. They share one session for each server.
 var heldActs = []failover.Act{failover.SetReadOnly, failover.StopReceiving, failover.Drain, failover.CatchUp,
-	failover.Detach, failover.Promote, failover.Repoint, failover.SetWritable}
+	failover.Detach, failover.Promote, failover.Repoint, failover.SetWritable, failover.StartReplica}
 
 // Hold opens the session that the next steps on a server use, unless one was opened after
 // notBefore. It ends the session that has the leader's lock, and takes the lock. After a success,
