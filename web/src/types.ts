@@ -100,6 +100,57 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/clusters/{cluster}/cancel": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Cancel the running recovery */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["CancelRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["CancelReply"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/clusters/{cluster}/downtime": {
         parameters: {
             query?: never;
@@ -3104,6 +3155,26 @@ export interface components {
             /** @description InFlight is how many further commits may have had a part of their acknowledgements. */
             in_flight?: number;
         };
+        /** @description CancelReply is the result of a CancelRequest. */
+        CancelReply: {
+            /** @description Recovery is the ID of the recovery. */
+            recovery: string;
+            /** @description Effect says what happens to writes. */
+            effect: string;
+            /** @description Ends says that the recovery ends by itself. Otherwise it stays open, and keeps writes blocked. */
+            ends: boolean;
+        };
+        /** @description CancelRequest asks to cancel the running recovery, and to pause the cluster. */
+        CancelRequest: {
+            /** @description Recovery is the ID of the recovery. If it is omitted, any running recovery is cancelled. */
+            recovery?: string;
+            /** @description Reason is the operator's explanation. */
+            reason?: string;
+            /** @description DryRun checks the request and changes nothing. */
+            dry_run?: boolean;
+            /** @description By names the person or program that made the request. */
+            by?: string;
+        };
         /** @description Candidate says whether an instance can become the primary. */
         Candidate: {
             /** @description Addr is the address of the server, as host:port. */
@@ -3179,6 +3250,8 @@ export interface components {
             blocking_hooks?: components["schemas"]["BlockingHook"][];
             /** @description Consumers have registered as replicas, but never answered as servers. They are not in Snapshot. */
             consumers?: string[];
+            /** @description HasAllowList says that discovery.allow is not empty, so that Remora may contact no stranger. */
+            has_allow_list?: boolean;
             /** @description Losses are the recoveries that may have lost transactions and that nobody has acknowledged. */
             losses?: components["schemas"]["Recovery"][];
             /**
@@ -3392,9 +3465,11 @@ export interface components {
             candidates?: components["schemas"]["Candidate"][];
             /** @description Refusals are the reasons why there is no intent. */
             refusals?: components["schemas"]["Refusal"][];
+            /** @description Overridden are the refusals that the request overrides, each with its effect. */
+            overridden?: components["schemas"]["Refusal"][];
             /** @description Checks are the preconditions of a switchover, for a dry run. */
             checks?: components["schemas"]["Check"][];
-            /** @description Loss describes what a forced failover would probably lose. */
+            /** @description Loss describes what a failover would probably lose. */
             loss?: string[];
             /**
              * @description Wait says that the decision may change without an operator, for example when a replica has
@@ -3934,6 +4009,8 @@ export interface components {
             is_fenced?: boolean;
             /** @description OutsideSources are the sources of From that are not part of the cluster. To does not get them. */
             outside_sources?: string[];
+            /** @description Strangers are the replicas of From that are not members of the cluster. They keep their source. */
+            strangers?: components["schemas"]["Strangers"];
             /**
              * @description LackingErrant are the instances that may never receive the errant transactions of To. They
              *     count as incomplete once the route is committed.
@@ -3979,6 +4056,12 @@ export interface components {
              * @description Deadline is when a switchover is rolled back.
              */
             deadline?: string;
+            /** @description WasDead says that From was dead at the start. Otherwise it is replaced although it answers. */
+            was_dead?: boolean;
+            /** @description Reopening says whether a failover returns to From. It is omitted if that was never tried. */
+            reopening?: string;
+            /** @description CancelledBy is the operator who has cancelled the recovery. While it is set, nothing is promoted. */
+            cancelled_by?: string;
         };
         /** @description Interruption is how long writes were impossible because of a recovery: from the first proxy that held writes, or the last successful probe of a dead primary, until the last proxy opened. */
         Interruption: {
@@ -4110,6 +4193,8 @@ export interface components {
             delay?: string;
             /** @description SemiSync says that commits wait for a replica, although the policy does not require it. */
             semi_sync?: boolean;
+            /** @description AllowsAdminWrites says that a MySQL replica has read_only without super_read_only. */
+            allows_admin_writes?: boolean;
         };
         /** @description ManualState is the result of a move that repairs must keep. */
         ManualState: {
@@ -4320,6 +4405,8 @@ export interface components {
             reason?: string;
             /** @description By names the person or program that made the request. */
             by?: string;
+            /** @description MayDeleteData says that the operator of an addition has allowed a copy over existing data. */
+            may_delete_data?: boolean;
             /** @description IsAutomatic says that the policy has asked for it. */
             is_automatic?: boolean;
             /** @description State is scheduled, running, paused, failed, succeeded, cancelled or expired. */
@@ -5004,6 +5091,11 @@ export interface components {
             by?: string;
             /** @description Reason is the operator's explanation. */
             reason?: string;
+            /**
+             * @description Confirmed limits Force to the rules with these codes, which a person has seen in a dry run. If
+             *     it is omitted, there is no limit.
+             */
+            confirmed?: string[];
             /** @description Timeout is the time limit. With zero, that of the policy applies. */
             timeout?: string;
             /** @description DryRun checks the request and changes nothing. */
@@ -5025,6 +5117,8 @@ export interface components {
             command?: string;
             /** @description Overridable says that a forced request overrides this refusal. */
             overridable?: boolean;
+            /** @description Effect says what happens because the refusal is overridden. Other refusals do not have it. */
+            effect?: string;
         };
         /** @description Rehearsed is what a rehearsal has found on one server. */
         Rehearsed: {
@@ -5210,6 +5304,11 @@ export interface components {
             by?: string;
             /** @description Reason is the operator's explanation. */
             reason?: string;
+            /**
+             * @description Confirmed limits Force to the rules with these codes, which a person has seen in a dry run. If
+             *     it is omitted, there is no limit.
+             */
+            confirmed?: string[];
             /** @description Timeout is the time limit. With zero, that of the policy applies. */
             timeout?: string;
         };
@@ -5357,6 +5456,14 @@ export interface components {
             source?: string;
             /** @description StoppedBy is the recovery that may have left replication stopped. */
             stopped_by?: string;
+            /** @description Interrupted is a stop of replication that a step has announced, and has not ended yet. */
+            interrupted?: components["schemas"]["TemporaryStop"];
+            /** @description Suspended are settings that the next change of the server's source or role turns on again. */
+            suspended?: components["schemas"]["Suspended"];
+            /** @description NeedsSuperReadOnly says that an abandoned promotion may have left super_read_only off. */
+            needs_super_read_only?: boolean;
+            /** @description IsSeparated says that a member has formed its own group beside that of the writer. */
+            is_separated?: boolean;
             /**
              * @description Held are the replication threads that a person has stopped. An applier with an UNTIL condition
              *     counts as stopped.
@@ -5501,6 +5608,8 @@ export interface components {
             events?: components["schemas"]["TopologyEvents"];
             /** @description IsTakeover says that a person has begun this generation without a seal. */
             is_takeover?: boolean;
+            /** @description DiscardsRelayLog says that this person has given up what the top server has not applied. */
+            discards_relay_log?: boolean;
             /** @description WasReplaced says that the other site has taken over, and that this one does not follow it yet. */
             was_replaced?: boolean;
             /**
@@ -5711,6 +5820,20 @@ export interface components {
              */
             unknown?: string;
         };
+        /** @description Strangers are connected to a server as replicas, but are not members of its cluster. */
+        Strangers: {
+            /** @description Addrs are the addresses that they report. */
+            addrs?: string[];
+            /** @description Unnamed counts those that report no address, or that of another replica. */
+            unnamed?: number;
+        };
+        /** @description Suspended are the settings that Remora has turned off until a server has applied its relay log. */
+        Suspended: {
+            /** @description Workers is the number of parallel appliers. */
+            workers?: number;
+            /** @description AckWait says that the server was a semi-sync source. */
+            ack_wait?: boolean;
+        };
         /** @description Task is the part of an operation that concerns one server. */
         Task: {
             /** @description Instance is the address of the server, as host:port. */
@@ -5736,6 +5859,18 @@ export interface components {
              *     when its reads had ended.
              */
             goal?: string;
+        };
+        /** @description TemporaryStop is a stop of replication that Remora has to end. */
+        TemporaryStop: {
+            /** @description Channel is the name of the channel. */
+            channel?: string;
+            /** @description Threads are those that were running. */
+            threads: components["schemas"]["Threads"];
+            /**
+             * Format: date-time
+             * @description At is when the step has announced the stop.
+             */
+            at: string;
         };
         /** @description Threads selects replication threads. */
         Threads: {
@@ -6120,6 +6255,11 @@ export interface components {
              *     It is false after an operator has confirmed that the proxy is fenced.
              */
             can_confirm?: boolean;
+            /**
+             * @description SidecarProblem says why a sidecar that still reports cannot store routes. It gets no lease
+             *     during a recovery, and then counts as silent.
+             */
+            sidecar_problem?: string;
             /** @description StoredEpoch is the epoch of the route on the sidecar's disk. It never confirms an older one. */
             stored_epoch?: number;
             /** @description NewestEpoch is the highest epoch that the proxy or its sidecar has, even if it is not applied. */
@@ -6587,6 +6727,8 @@ export interface components {
             upstream?: components["schemas"]["TopologySource"];
             /** @description Replicas are the connected replicas, by their report_host. */
             replicas?: string[];
+            /** @description UnnamedReplicas counts the further replicas, which report no address, or that of another one. */
+            unnamed_replicas?: number;
             /** @description See the description of TopologySemiSync. */
             semi_sync: components["schemas"]["TopologySemiSync"];
             /** @description Uptime is the time since the server started. */
@@ -6796,6 +6938,8 @@ export type Availability = components['schemas']['Availability'];
 export type Blockage = components['schemas']['Blockage'];
 export type BlockingHook = components['schemas']['BlockingHook'];
 export type Bound = components['schemas']['Bound'];
+export type CancelReply = components['schemas']['CancelReply'];
+export type CancelRequest = components['schemas']['CancelRequest'];
 export type Candidate = components['schemas']['Candidate'];
 export type Case = components['schemas']['Case'];
 export type Check = components['schemas']['Check'];
@@ -6931,7 +7075,10 @@ export type Status = components['schemas']['Status'];
 export type Step = components['schemas']['Step'];
 export type StepResult = components['schemas']['StepResult'];
 export type Stopped = components['schemas']['Stopped'];
+export type Strangers = components['schemas']['Strangers'];
+export type Suspended = components['schemas']['Suspended'];
 export type Task = components['schemas']['Task'];
+export type TemporaryStop = components['schemas']['TemporaryStop'];
 export type Threads = components['schemas']['Threads'];
 export type TokenReply = components['schemas']['TokenReply'];
 export type TokenRequest = components['schemas']['TokenRequest'];
