@@ -185,30 +185,6 @@ func whyReplace(c *assess.Cluster) (failover.Kind, string) {
 
 // Decide says which change of the writer starts now, or why none starts.
 func Decide(c *assess.Cluster) failover.Decision {
-	d := decide(c)
-	if d.Intent == nil || c.Request == nil || !c.Request.Force {
-		return d
-	}
-	d.Overridden = overridden(c, d.Intent)
-	// In Group Replication, force also makes Remora ask for an election.
-	if len(d.Overridden) == 0 && c.Intent == nil && !elects(c) {
-		d.Intent.Forced, d.Intent.Reason = false, decision.RequestReason(c, false)
-	}
-	return decision.CheckOverrides(c, d)
-}
-
-// overridden returns the refusals that a request for the target of an intent gets without force.
-func overridden(c *assess.Cluster, in *failover.Intent) []failover.Refusal {
-	req := *c.Request
-	req.Force, req.To = false, in.To
-	unforced := c.With(func(x *failover.Case) { x.Request = &req })
-	if c.Intent != nil {
-		return refuseMember(unforced, unforced.Server(in.To), in.Kind)
-	}
-	return decide(unforced).Refusals
-}
-
-func decide(c *assess.Cluster) failover.Decision {
 	name, req := c.Snapshot.Cluster, c.Request
 	kind, why := whyReplace(c)
 	switch {
