@@ -9,7 +9,6 @@ package group
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
@@ -55,10 +54,7 @@ func elected(c *assess.Cluster) *assess.Server {
 	return s
 }
 
-// costs orders the refusals that force overrides, the most expensive one first.
-var costs = []string{"downtime", "must_not", "users", "group", "lag", "region", "data_center"}
-
-// refuseMember returns all reasons why a member cannot become the writer, in the order of [costs].
+// refuseMember returns all reasons why a member cannot become the writer.
 func refuseMember(c *assess.Cluster, s *assess.Server, kind failover.Kind) (list []failover.Refusal) {
 	why := c.WhyNoWriter(s)
 	if elects(c) {
@@ -105,17 +101,6 @@ func groupChooses(c *assess.Cluster) bool {
 	return elects(c) && (!isRequested || !keepsPrimary)
 }
 
-// costOf compares the refusals of members. One refusal costs more than all cheaper ones together.
-func costOf(refusals []failover.Refusal) (cost int) {
-	for _, no := range refusals {
-		if !no.Overridable {
-			return math.MaxInt
-		}
-		cost += 1 << (len(costs) - slices.Index(costs, no.Rule))
-	}
-	return cost
-}
-
 // candidates ranks the members except the writer, the best one first. Of equal members, Group
 // Replication elects the one with the lowest server_uuid.
 func candidates(c *assess.Cluster, kind failover.Kind, isForced bool) []failover.Candidate {
@@ -123,13 +108,14 @@ func candidates(c *assess.Cluster, kind failover.Kind, isForced bool) []failover
 	old, chosen := c.Policy.Server(c.PrimaryAddr), elected(c)
 	rank := func(s *assess.Server) []int {
 		own, bit := c.Policy.Server(s.Addr), map[bool]int{true: 1}
-		return []int{costOf(refuseMember(c, s, kind)), bit[s != chosen], bit[c.WhyNotSynced(s) != ""],
+		return []int{bit[s != chosen], bit[c.WhyNotSynced(s) != ""],
 			bit[promotion.Crosses(old.Region, own.Region)], bit[promotion.Crosses(old.DataCenter, own.DataCenter)],
 			slices.Index(preference, cmp.Or(own.Promotion, policy.Neutral))}
 	}
 	members := xslices.Filter(c.Members(), func(s *assess.Server) bool { return s != c.Primary })
 	slices.SortStableFunc(members, func(a, b *assess.Server) int {
-		return cmp.Or(slices.Compare(rank(a), rank(b)), cmp.Compare(a.ServerUUID, b.ServerUUID))
+		return cmp.Or(promotion.CompareRefusals(refuseMember(c, a, kind), refuseMember(c, b, kind)),
+			slices.Compare(rank(a), rank(b)), cmp.Compare(a.ServerUUID, b.ServerUUID))
 	})
 	return xslices.Map(members, func(s *assess.Server) failover.Candidate {
 		if list := refuseMember(c, s, kind); len(list) > 0 && !(isForced && list[0].Overridable) {
@@ -202,7 +188,7 @@ func Decide(c *assess.Cluster) failover.Decision {
 	d := failover.Decision{Refusals: refuseAutomatic(c, kind)}
 	if req != nil {
 		in.Kind, in.To, in.Request, in.Forced, in.Chosen = req.Kind, req.To, req.ID, req.Force, req.To != ""
-		in.By, in.Reason = cmp.Or(req.By, "an operator"), decision.RequestReason(c, req.Force)
+		in.By, in.Reason = cmp.Or(req.By, "an operator"), decision.RequestReason(c, false)
 		d = checkRequest(c, kind)
 	} else if kind == failover.KindFailover {
 		in.Code, in.Evidence = codeWriterUnusable, c.ObserverEvidence(c.Primary)
@@ -219,8 +205,39 @@ func Decide(c *assess.Cluster) failover.Decision {
 		d.Message = fmt.Sprintf("%s: %s; no %s: %s", name, in.Reason, in.Kind, diagnosis.MainReason(d.Refusals))
 		return d
 	}
+	if req != nil {
+		d.Overridden = append(d.Overridden, overriddenBy(c, in)...)
+		in.Forced = len(d.Overridden) > 0
+		in.Reason = decision.RequestReason(c, in.Forced)
+		d.Overridden = append(d.Overridden, postponements(c, in.Kind)...)
+	}
 	d.Intent, d.Message = in, fmt.Sprintf("%s: %s; the %s to %s starts", name, in.Reason, in.Kind, in.To)
-	return d
+	return decision.CheckOverrides(c, d)
+}
+
+// overriddenBy returns the refusals that the request lifts for the target of its intent.
+func overriddenBy(c *assess.Cluster, in *failover.Intent) []failover.Refusal {
+	if !c.Request.Force {
+		return nil
+	}
+	to := c.Server(in.To)
+	list := refuseMember(c, to, in.Kind)
+	unforced := c.With(func(x *failover.Case) { x.Request = nil })
+	if why := unforced.WhyNotInMajority(unforced.Server(in.To)); why != "" {
+		list = append(list, *overridable(refuse("divergent", in.To, seeStatus, "%s %s", in.To, why)))
+	}
+	awaitsElection := in.Kind == failover.KindFailover && elects(c) && elected(c) != to
+	if awaitsElection && (in.Chosen || !groupChooses(c)) {
+		list = append(list, *overridable(refuse("group", in.To, seeStatus, "the group has not elected %s", in.To)))
+	}
+	return list
+}
+
+// postponements are the rules that only postpone an automatic failover. Any request overrides them.
+func postponements(c *assess.Cluster, kind failover.Kind) []failover.Refusal {
+	return xslices.Filter(guards(c), func(r failover.Refusal) bool {
+		return kind == failover.KindFailover && r.Rule != "manual"
+	})
 }
 
 // refuseAutomatic says why Remora does not replace the writer on its own.
@@ -258,7 +275,12 @@ func checkRequest(c *assess.Cluster, needed failover.Kind) (d failover.Decision)
 	}
 	d.Refusals = decision.RefuseRepeated(c)
 	for _, x := range checks {
-		if d.Checks = append(d.Checks, x.Check); !x.OK && !(req.Force && x.Refusal.Overridable) {
+		d.Checks = append(d.Checks, x.Check)
+		switch {
+		case x.OK:
+		case req.Force && x.Refusal.Overridable:
+			d.Overridden = append(d.Overridden, x.Refusal)
+		default:
 			d.Refusals = append(d.Refusals, x.Refusal)
 		}
 	}
@@ -277,11 +299,12 @@ func decideOpen(c *assess.Cluster) failover.Decision {
 		d.Refusals = append(d.Refusals, *refuse("open_intent", in.To, "wait for its end", "%s %s is running", in.Kind, in.ID))
 	default:
 		if in.To, d.Refusals = choose(c, candidates(c, in.Kind, true), req.To); in.To != "" {
-			in.Forced, in.Chosen, in.By = true, req.To != "", cmp.Or(req.By, "an operator")
-			d.Intent = &in
+			in.Chosen, in.By = req.To != "", cmp.Or(req.By, "an operator")
+			d.Intent, d.Overridden = &in, overriddenBy(c, &in)
+			in.Forced = in.Forced || len(d.Overridden) > 0
 		}
 	}
-	return d
+	return decision.CheckOverrides(c, d)
 }
 
 // inUse returns the usable member to which most proxies send writes; nil if there is none.

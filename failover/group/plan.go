@@ -99,7 +99,7 @@ func (p *planner) target() (_ topology.Addr, why string) {
 	} else if why = refusals[0].Message; isSwitchover {
 		return "", why
 	}
-	next, _ := choose(p.Cluster, candidates(p.Cluster, failover.KindFailover, p.in.Forced), "")
+	next, _ := choose(p.Cluster, candidates(p.Cluster, failover.KindFailover, false), "")
 	return next, why
 }
 
@@ -119,7 +119,7 @@ func (p *planner) keepsFailing(a topology.Addr) bool {
 
 // nextTarget replaces a target that keeps failing. It is empty if only the old writer is better.
 func (p *planner) nextTarget() topology.Addr {
-	for _, x := range candidates(p.Cluster, failover.KindFailover, p.in.Forced) {
+	for _, x := range candidates(p.Cluster, failover.KindFailover, false) {
 		if x.Eligible && !p.keepsFailing(x.Addr) && p.in.Kind == failover.KindFailover {
 			return x.Addr
 		}

@@ -37,6 +37,7 @@ const (
 // overrides has an entry for each overridable promotion rule, and for other rules with an effect.
 var overrides = map[string]override{
 	"lag":                 {costsTime, "writes wait until INSTANCE has caught up"},
+	"group":               {costsTime, "writes wait until INSTANCE can commit them in its group"},
 	"must_not":            {breaksPolicy, followsAnyway},
 	"downtime":            {breaksPolicy, followsAnyway + ", and the downtime continues"},
 	"data_center":         {breaksPolicy, followsAnyway},
@@ -105,6 +106,23 @@ func (s *selection) CompareCosts(a, b *Candidate) int {
 		return 0
 	}
 	return slices.Compare(a.costs(), b.costs())
+}
+
+// CompareRefusals is negative if force costs less for the refusals a than for b. A refusal that it
+// cannot lift costs most.
+func CompareRefusals(a, b []failover.Refusal) int {
+	costs := func(refusals []failover.Refusal) (list []cost) {
+		for _, r := range refusals {
+			if !r.Overridable {
+				return []cost{losesRows + 1}
+			}
+			list = append(list, overrides[r.Rule].cost)
+		}
+		slices.Sort(list)
+		slices.Reverse(list)
+		return list
+	}
+	return slices.Compare(costs(a), costs(b))
 }
 
 // isNamed says that an operator has named the candidate as the new primary.
