@@ -54,6 +54,8 @@ const (
 	Clone Act = "clone"
 	// DisableEvents disables the scheduled events on Target, an old primary.
 	DisableEvents Act = "disable_events"
+	// EnableEvents enables the scheduled events that the promotion of Target has left disabled.
+	EnableEvents Act = "enable_events"
 	// Inject commits empty transactions with the GTIDs in Until on Target, the primary.
 	Inject Act = "inject"
 	// Detach removes the source of Target: a primary, or a replica that is about to become one.
@@ -95,6 +97,8 @@ type ActInfo struct {
 	// LongRunning acts are repairs that take long and change nothing that a recovery needs. They
 	// continue during a recovery, and nothing waits for them.
 	LongRunning bool
+	// InParts acts are repairs that do a part of their work in each run. Only failed runs count.
+	InParts bool
 }
 
 // Executor says which part of Remora executes an act.
@@ -187,7 +191,9 @@ var actTable = map[Act]ActInfo{
 		Starts: StartsNoReplication, LongRunning: true,
 		Effects: []EffectKind{DeletesData, DeletesBinaryLog, DeletesRelayLog, DeletesUpstreamLog, ClosesProxies}},
 	DisableEvents: {Name: "disable events on TARGET", Executor: ByServers, Limit: usual,
-		Starts: StartsNoReplication},
+		Starts: StartsNoReplication, InParts: true},
+	EnableEvents: {Name: "enable events on TARGET", Executor: ByServers, Limit: 3 * usual,
+		Starts: StartsNoReplication, InParts: true},
 	Inject: {Name: "inject empty transactions on TARGET", Executor: ByServers, Limit: usual,
 		Starts: StartsNoReplication},
 	Detach: {Name: "detach TARGET", Executor: ByServers, Limit: usual,

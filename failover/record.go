@@ -57,6 +57,8 @@ type Record struct {
 	Manual ManualState `json:"manual,omitzero"`
 	// HasOldPassword says that the server may still use an earlier replication password.
 	HasOldPassword bool `json:"has_old_password,omitempty"`
+	// EventsDue is set from a change of the primary until the scheduled events fit the server's role.
+	EventsDue *EventsDue `json:"events_due,omitempty"`
 
 	// Cloning is a clone to the server that has not ended.
 	Cloning *Cloning `json:"cloning,omitempty"`
@@ -66,6 +68,13 @@ type Record struct {
 	Errant gtid.Set `json:"errant,omitzero"`
 	// WasUnsynced says that the server failed as a primary that did not sync its commits to disk.
 	WasUnsynced bool `json:"was_unsynced,omitempty"`
+}
+
+// EventsDue says that scheduled events may remain to be enabled on a new primary, or to be disabled
+// on an old one.
+type EventsDue struct {
+	// From is the last server on which all events ran. It is empty after a switch of sites.
+	From topology.Addr `json:"from,omitempty"`
 }
 
 // Acks records the semi-sync acknowledgements of one server.
@@ -202,6 +211,7 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 			r.Source = rec.To
 		}
 	})
+	l = l.withEventsDue(rec)
 	var drained []topology.Addr
 	for _, s := range rec.Steps {
 		if s.Step.Act == Drain {
@@ -236,4 +246,19 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 			r.ClosedBy = in.ID
 		}
 	})
+}
+
+// withEventsDue marks the servers whose scheduled events a recovery has begun to change.
+func (l Records) withEventsDue(rec *Recovery) Records {
+	in := &rec.Intent
+	if in.IsInGroup || in.IsInStandby || rec.To == "" {
+		return l
+	}
+	wasReopened := slices.ContainsFunc(rec.Steps, func(s StepResult) bool { return s.Step.Act == SetWritable })
+	if rec.To == in.From && !wasReopened {
+		return l
+	}
+	due := cmp.Or(l.Of(in.From).EventsDue, &EventsDue{From: in.From})
+	mark := func(r *Record) { r.EventsDue = due }
+	return l.With(in.From, mark).With(rec.To, mark)
 }

@@ -57,6 +57,8 @@ type Step struct {
 	// unknown. With SetWritable, the events are enabled again that were enabled before. The history
 	// does not contain this field.
 	Events *topology.Events `json:"-"`
+	// EventsOf is the server to which Events belong (Promote, EnableEvents); empty for another site.
+	EventsOf topology.Addr `json:"-"`
 	// Model is a replica whose security options the new channel of Target gets (Repoint). The history
 	// does not contain this field.
 	Model topology.Addr `json:"-"`

@@ -163,9 +163,7 @@ func (d *Direct) probeAll(ctx context.Context, cluster string, next []topology.A
 			reading.Go(func() {
 				ctx, cancel := context.WithTimeout(ctx, directTimeout)
 				defer cancel()
-				prober := mysql.NewProber(a, d.servers[d.specs.Clusters[cluster].Account], d.cfg.Node, nil)
-				defer prober.Close()
-				found[n] = prober.Probe(ctx)
+				found[n] = mysql.ReadOnce(ctx, a, d.servers[d.specs.Clusters[cluster].Account], d.cfg.Node)
 			})
 		}
 		reading.Wait()

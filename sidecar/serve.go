@@ -211,7 +211,7 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 		ports.Disk = diskFile{dir: cfg.DataDir, hasRaft: !cfg.IsAgent()}
 	}
 	ports.Prober = func(cluster string, addr topology.Addr, onBreak func()) monitor.Prober {
-		return mysql.NewProber(addr, passwords.adapter(cluster), cfg.Node, onBreak)
+		return mysql.NewProber(addr, passwords.adapter(cluster), cfg.Node, onBreak).WatchEvents()
 	}
 	if cfg.Self().Witness {
 		return nil

@@ -27,6 +27,7 @@ func (c *Cluster) updateRecords() {
 		r := s.Record
 		c.updateTemporary(s, r)
 		c.updateSeparated(s, r)
+		c.updateEvents(s)
 		if s == c.Primary {
 			c.updatePrimary(r)
 			c.updateRestore(s, r)

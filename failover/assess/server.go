@@ -63,6 +63,8 @@ type Settings struct {
 	Obstacle string
 	// Unread says which optional parts of the reading have failed.
 	Unread string
+	// EventsError says which limit the last listing of the events has exceeded.
+	EventsError string
 }
 
 // Channel is one replication channel of a server.
@@ -107,7 +109,7 @@ func (c *Cluster) newServer(i *topology.Instance) *Server {
 		LogBin: st.LogBin, GTIDStrict: st.GTIDStrict, SuperReadOnly: s.read.SuperReadOnly, ReportedAs: st.ReportedAs,
 		LogsReplicated: st.LogBin && st.LogReplicaUpdates, LogClosed: st.LogClosed, MayLoseCommits: st.MayLoseCommits,
 		PersistedWritable: st.PersistedWritable, Events: st.Events, Connections: st.Connections,
-		MaxConnections: st.MaxConnections, Obstacle: st.Obstacle(), Unread: st.Unread}
+		MaxConnections: st.MaxConnections, Obstacle: st.Obstacle(), Unread: st.Unread, EventsError: st.EventsError}
 	if major, minor := st.MajorVersion(); major != 0 {
 		s.Series = strconv.Itoa(major) + "." + strconv.Itoa(minor)
 	}

@@ -135,6 +135,38 @@ var structureProblems = []Problem{
 		},
 	},
 	{
+		Code: "EventsNotListed", Priority: Advice, Title: "Remora cannot list the scheduled events of SUBJECT",
+		Meaning: "The list takes too long or is too large. Failovers still work, but they may leave events disabled.",
+		Remedy:  "Check the load of the server. Drop unused events, and move large bodies into stored procedures.",
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				if !i.Fresh() || i.EventsError == "" {
+					return "", false
+				}
+				return fmt.Sprintf("the last listing of the scheduled events of %s failed: %s", i.Addr, i.EventsError), true
+			})
+		},
+	},
+	{
+		Code: "EventsLeft", Priority: Advice, Title: "Scheduled events on SUBJECT do not fit the new role yet",
+		Meaning: "Writes do not wait for scheduled events. After a change of the primary, repairs enable the remaining " +
+			"events on the new primary, and disable those on the old one.",
+		Remedy: "Wait while Remora repairs this. If the repair fails, run `ALTER DEFINER=… EVENT … ENABLE` or `DISABLE` " +
+			"on the primary for each remaining event; information_schema.EVENTS shows its status and its definer.",
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				switch left := c.EventsLeft(i); {
+				case left.ToDisable:
+					return fmt.Sprintf("at the last listing, former primary %s still had enabled events", i.Addr), true
+				case left.ToEnable > 0:
+					return fmt.Sprintf("at the last listing, primary %s had %s that may have run before", i.Addr,
+						phrase.Count(left.ToEnable, "disabled event")), true
+				}
+				return "", false
+			})
+		},
+	},
+	{
 		Code: "BinlogFiltered", Priority: weak, Title: "SUBJECT {has|have} binary log filters",
 		Meaning: "The replica's binary log excludes databases that the primary logs, so Remora does not promote this " +
 			"replica.",

@@ -146,7 +146,7 @@ func (p *Planner) promote(proxyWait ...failover.Step) {
 			"writes, because %s", p.In.From, p.WhyMayCommit())
 	}
 	step := failover.Step{Act: failover.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
-		Reason: why}
+		EventsOf: p.In.From, Reason: why}
 	step.BlocksWrites = p.takeOver && p.FailedPromotion(p.target) != nil // no other instance is fit
 	p.add(slices.Concat(proxyWait, []failover.Step{step}, p.followBeside(to))...)
 }
@@ -396,8 +396,11 @@ func (p *Planner) fromOpen() bool {
 
 // eventsOf lists the scheduled events of an instance by its last reading; nil: unknown.
 func eventsOf(p *Planner, a topology.Addr) *topology.Events {
-	if s := p.Server(a); s != nil {
+	if s := p.Server(a); s != nil && s.Events != nil {
 		return s.Events
+	}
+	if due := p.Record(a).EventsDue; due != nil { // it has only just become the primary
+		return p.EventsBefore(due)
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func Due(c *assess.Cluster, step failover.Step) bool {
 	case step.Reconnect: // a slow attempt to connect must get the time to succeed
 		wait <<= min(t.Count-1, 3)
 	case !step.RetriesForever():
-		wait <<= min(t.Count-1, 16)
+		wait <<= min(max(0, t.Count-1), 16)
 	}
 	return c.Snapshot.TakenAt.Sub(t.Last) >= wait
 }

@@ -52,6 +52,7 @@ func WantedRepairs(c *assess.Cluster) []failover.Step {
 		case i.Addr == c.PrimaryAddr:
 			add(openPrimary(c))
 			add(breakRing(c))
+			add(primaryEvents(c))
 		case i.Writable():
 			add(fenceRogueWriter(c, i))
 		// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
@@ -195,14 +196,6 @@ func setSuperReadOnly(c *assess.Cluster, i *assess.Server) (failover.Step, bool)
 	step.Reason = fmt.Sprintf("%s must be fully read-only before it can rejoin, but super_read_only "+
 		"is off", i.Addr)
 	return step, wanted
-}
-
-// disableEvents is for an old primary that became read-only by its restart and not by Remora. The
-// account of an event may write in spite of read_only.
-func disableEvents(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
-	return failover.Step{Act: failover.DisableEvents, Target: i.Addr,
-			Reason: fmt.Sprintf("scheduled events are enabled on %s, but %s is the primary", i.Addr, c.PrimaryAddr)},
-		i.IsFullyReadOnly() && !i.IsReplica() && i.Events != nil && i.Events.Enabled && c.Downtime(i.Addr) == nil
 }
 
 func repointByGTID(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {

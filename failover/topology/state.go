@@ -2,6 +2,7 @@ package topology
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -137,6 +138,8 @@ type State struct {
 
 	// Events describes the scheduled events. Nil: not read.
 	Events *Events `json:"events,omitempty"`
+	// EventsError says which limit the last listing of the events has exceeded.
+	EventsError string `json:"events_error,omitempty"`
 
 	// Unread says which optional parts of this reading are missing, with the errors of the server.
 	Unread string `json:"unread,omitempty"`
@@ -153,9 +156,25 @@ type Events struct {
 	Idle []string `json:"idle,omitempty"`
 	// Enabled says that the server has enabled events.
 	Enabled bool `json:"enabled,omitempty"`
-	// AlteredAt is the Unix time of the last change of any event; 0 if none is enabled.
+	// AlteredAt is the Unix time of the last change of any event; 0 if there is none.
 	AlteredAt int64 `json:"altered_at,omitempty"`
+	// ReadOnly says that the server was read-only when the events were listed.
+	ReadOnly bool `json:"read_only,omitempty"`
+	// Waiting are the idle events of a writable server that are still disabled as on a replica.
+	Waiting []string `json:"waiting,omitempty"`
+	// WaitingCount is the number of the waiting events.
+	WaitingCount int `json:"waiting_count,omitempty"`
+	// OwnWaitingCount is how many of them were disabled on this server, and not by replication.
+	OwnWaitingCount int `json:"own_waiting_count,omitempty"`
+	// LacksNames says that the lists are empty because too many events are idle.
+	LacksNames bool `json:"lacks_names,omitempty"`
 }
+
+// HasNames says that the idle events are known; x may be nil.
+func (x *Events) HasNames() bool { return x != nil && !x.LacksNames }
+
+// Equal compares two listings, which may be nil.
+func (x *Events) Equal(y *Events) bool { return x == y || reflect.DeepEqual(x, y) }
 
 // UpstreamChannel is the name of the channel on which a primary replicates from its upstream.
 const UpstreamChannel = "remora_upstream"

@@ -54,11 +54,19 @@ func (s *State) setSite(c *Cluster, e entry, site failover.Site) Result {
 		return Result{}
 	}
 	site.Since = e.at
+	if movesEvents(old.State, site.State) && c.Route.Writer != "" {
+		c.Records = c.Records.With(c.Route.Writer, func(r *failover.Record) { r.EventsDue = &failover.EventsDue{} })
+	}
 	x := changed(event.SiteChanged, c.Name, "", e.by, "The site is %s in generation %d%s.", site.State, site.Generation,
 		phrase.Colon(site.Message))
 	x.Details = map[string]string{"state": string(site.State), "generation": strconv.FormatUint(site.Generation, 10)}
 	s.note(e, x)
 	return Result{}
+}
+
+// movesEvents says that the scheduled events of a site must stop or start with its next state.
+func movesEvents(old, next failover.SiteState) bool {
+	return next == failover.SiteStandby || (next == failover.SiteOpening && old != failover.SiteAsking)
 }
 
 // beginAsStandby records the configured role with the first route, so that no proxy ever sends

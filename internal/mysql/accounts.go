@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -28,6 +29,7 @@ func (a *actor) databases(ctx context.Context) []string {
 
 // names returns the column `name` of a query, sorted; nil after an error, or above the limit.
 func (a *actor) names(ctx context.Context, query string, limit int) (names []string) {
+	query = a.session.dialect.Limited(query+" LIMIT "+strconv.Itoa(limit+1), timeLeft(ctx)/3)
 	rows, err := a.session.QueryOne(ctx, query)
 	if err != nil || len(rows) > limit {
 		return nil

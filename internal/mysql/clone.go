@@ -239,7 +239,7 @@ func (a *actor) tablesWithoutInnoDB(ctx context.Context) []string {
 	if g := parseGrants(grants); err != nil || !g.has("SELECT") && !g.has("INSERT") {
 		return nil
 	}
-	rows, err := a.session.QueryOne(ctx, query)
+	rows, err := a.session.QueryOne(ctx, a.session.limited(ctx, query))
 	if err != nil {
 		return nil
 	}

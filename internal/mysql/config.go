@@ -57,6 +57,9 @@ type Config struct {
 	// ran on the old primary.
 	EnableEvents bool `yaml:"enable_events" json:"enable_events"`
 
+	// EventsWait is how long scheduled events may delay a promotion; 0 for a second.
+	EventsWait topology.Duration `yaml:"-" json:"-"`
+
 	// KeepSessionsOf names users whose sessions are never ended, besides User and ReplicationUser,
 	// for example of a monitor or a backup.
 	KeepSessionsOf []string `yaml:"keep_sessions_of" json:"keep_sessions_of"`

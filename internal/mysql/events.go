@@ -1,167 +1,293 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Scheduled events run only on the primary. A server disables the events that it receives by
 // replication. Remora does the same on a server that is no longer the primary, and enables them on
-// the next one.
+// the next one. These changes are not logged: each server has its own state, and a commit would
+// wait for an acknowledgement that no replica can send yet.
 //
-// These changes are not logged: each server has its own state, and a commit would wait for an
-// acknowledgement that no replica can send yet. Problems with events do not fail an act.
+// A step for which clients wait changes only a few events, or those that cannot wait. It uses
+// another session with its own time limit, so events never fail it. Repairs do the rest.
 //
-// Events are changed only while read_only blocks the applications. ALTER EVENT contains the
-// definer, which was read before: if somebody replaced the event meanwhile, it would run as that
-// account.
+// ALTER EVENT contains the definer, which was read before. If somebody replaced the event
+// meanwhile, it would run as that account. So on a writable server, Remora changes only the events
+// that nobody but their definer can replace.
 
-// runningEvents lists the events that the scheduler of the server executes.
-const runningEvents = "SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name, DEFINER AS definer" +
-	" FROM information_schema.EVENTS WHERE STATUS = 'ENABLED'"
+const (
+	// fewEvents are changed at once, without a look at their accounts.
+	fewEvents = 10
+	// eventsWait is the default of [Config.EventsWait].
+	eventsWait = time.Second
+	// eventsPart is how long one run of a repair changes events. Other repairs can run in between.
+	eventsPart = 3 * time.Second
+)
 
-// disableEvents disables the events of a read-only server that was the primary. It does not change
-// those of a replica, which somebody may have enabled intentionally.
-func (a *actor) disableEvents(ctx context.Context) {
-	events, err := a.session.QueryOne(ctx, runningEvents)
-	if err != nil || len(events) == 0 {
-		return // without the privilege to read events there is none to change them
-	}
-	r, err := a.read(ctx)
-	if err != nil || r.State.IsReplica() {
-		return
-	}
-	d := a.session.dialect
-	a.alterEvents(ctx, r, runningEvents, "event disabled", func(e sqltext.Row) (sqltext.Statement, bool) {
-		return alterEvent(e, d.Texts().DisableEvent), true
-	})
-	if !r.State.SuperReadOnly {
-		return
-	}
-	if err := a.do(ctx, d.SetReadOnly(true)); err != nil {
-		a.log.Warn("super_read_only not restored", "error", err)
-	}
+// closedEvents are the events of a primary at the moment at which it became read-only.
+type closedEvents struct {
+	events *topology.Events
+	at     time.Time
 }
 
-// endEvents is disableEvents as a step: it fails if events remain enabled.
-func (a *actor) endEvents(ctx context.Context, _ failover.Step) error {
-	a.disableEvents(ctx)
-	left, err := a.session.QueryOne(ctx, runningEvents)
+// mayHaveEvents is false if the server certainly has none.
+func (a *actor) mayHaveEvents(ctx context.Context) bool {
+	found, err := a.session.QueryOne(ctx, a.session.dialect.Texts().AnyEvent)
+	return err != nil || len(found) > 0
+}
+
+// eventWork changes events through an actor that has a session of its own.
+type eventWork func(ctx context.Context, side *actor, events []scheduledEvent) error
+
+// withEvents lists the events, and passes them to work.
+func (a *actor) withEvents(ctx context.Context, limit time.Duration, work eventWork) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	// No later step waits for a lost statement of this session.
+	side := &actor{op: a.op, addr: a.addr, cfg: a.cfg, confirm: a.confirm, lost: &lostStatements{}, limits: a.limits,
+		log: a.log, isStep: true}
+	if err := side.connect(ctx); err != nil {
+		return a.fail(sqltext.Statement{}, err)
+	}
+	defer side.session.Close()
+	defer side.cleanUp(ctx)
+	if side.session.serverID != a.session.serverID {
+		return a.failed("another server now answers at this address")
+	}
+	events, err := side.session.listEvents(ctx)
 	if err != nil {
-		return a.fail(sqltext.Plain(runningEvents), err)
+		return a.fail(sqltext.Plain("list the scheduled events"), err)
 	}
-	if len(left) > 0 {
-		return a.failed("scheduled events are still enabled (%d in total, such as %s); grant the privileges that `remora "+
-			"doctor` lists, or disable the events manually", len(left), dialect.EventName(left[0]))
-	}
-	return nil
+	return work(ctx, side, events)
 }
 
-// resumeEvents enables the events that disableEvents has disabled on this server, which becomes
-// writable next.
-func (a *actor) resumeEvents(ctx context.Context, r *dialect.Reading) {
-	query := disabledEvents + " AND ORIGINATOR = @@GLOBAL.server_id"
-	a.alterEvents(ctx, r, query, "event enabled", func(e sqltext.Row) (sqltext.Statement, bool) {
-		return alterEvent(e, "ENABLE"), true
-	})
+// eventsTime is how long a step may work on events while clients wait.
+func (a *actor) eventsTime(ctx context.Context) time.Duration {
+	return min(a.allow(cmp.Or(a.cfg.EventsWait.D(), eventsWait)), timeLeft(ctx)/3)
 }
 
-// startEvents enables the events that ran on the old primary, before the new primary becomes
-// writable. If they are not known, the configuration defines whether it enables all: an operator
-// may have disabled some.
-func (a *actor) startEvents(ctx context.Context, r *dialect.Reading, old *topology.Events) {
-	query := disabledEvents
-	if old == nil && !a.cfg.EnableEvents {
-		events, err := a.session.QueryOne(ctx, query)
-		if err != nil || len(events) > 0 {
-			a.log.Warn("scheduled events left disabled", "events", dialect.EventNames(events), "error", err,
-				"reason", "Remora cannot tell which scheduled events were enabled on the old primary; enable the required "+
-					"events manually")
-		}
-		return
+// alterEvents gives events a new state, until `length` has passed. It continues after a refusal,
+// and returns the first one.
+func (a *actor) alterEvents(ctx context.Context, events []scheduledEvent, state string,
+	length time.Duration) (refused error) {
+	if len(events) == 0 {
+		return nil
 	}
-	a.alterEvents(ctx, r, query, "event enabled", func(e sqltext.Row) (sqltext.Statement, bool) {
-		if old != nil && old.AlteredAt > 0 && int64(e.Integer("altered")) > old.AlteredAt {
-			a.log.Warn("scheduled event left disabled", "event", dialect.EventName(e), "reason", "it was changed after "+
-				"Remora last read the events of the old primary; enable it manually if it must run")
-			return sqltext.Statement{}, false
-		}
-		return alterEvent(e, "ENABLE"), old == nil || !slices.Contains(old.Idle, dialect.EventName(e))
-	})
-}
-
-// alterEvents changes the events of a query for which change returns true. It leaves
-// super_read_only disabled.
-func (a *actor) alterEvents(ctx context.Context, r *dialect.Reading, query, done string,
-	change func(sqltext.Row) (st sqltext.Statement, wanted bool)) {
-	events, err := a.session.QueryOne(ctx, query)
-	if err != nil {
-		a.log.Warn("events not readable", "error", err)
-		return
+	if err := a.do(ctx, sqltext.Plain("SET SESSION sql_log_bin=0, lock_wait_timeout=1")); err != nil {
+		return err
 	}
-	var changes []sqltext.Statement
+	began, changed := time.Now(), 0
+	defer func() {
+		a.log.Info("scheduled events changed", "to", state, "count", changed, "left", len(events)-changed)
+	}()
 	for _, e := range events {
-		if st, wanted := change(e); wanted {
-			changes = append(changes, st)
+		switch err := a.do(ctx, sqltext.Plain("ALTER %s %s", e.clause(), state)); {
+		case err == nil:
+			changed++
+		case client.ErrorNumber(err) == 0:
+			return err
+		default:
+			refused = cmp.Or(refused, err)
+		}
+		if changed > 0 && time.Since(began) > length {
+			return nil // the next part reports a refusal that remains
 		}
 	}
+	return refused
+}
+
+// allowEventChanges turns super_read_only off, which also applies to Remora. It uses the session of
+// the step, because this statement must not run late.
+func (a *actor) allowEventChanges(ctx context.Context, r *dialect.Reading) error {
+	if !r.State.SuperReadOnly {
+		return nil
+	}
+	return a.do(ctx, sqltext.Plain(dialect.SuperReadOnlyOff))
+}
+
+// disableEvents disables events on a read-only server that was the primary, as a part of another
+// step. It does not change those of a replica, which somebody may have enabled intentionally.
+func (a *actor) disableEvents(ctx context.Context, r *dialect.Reading) {
+	if r.State.IsReplica() {
+		return
+	}
+	if !a.mayHaveEvents(ctx) {
+		a.noteClosed(nil)
+		return
+	}
+	limit := a.eventsTime(ctx)
+	if !r.State.SuperReadOnly { // an event may be a second writer
+		limit = timeLeft(ctx) / 3
+	}
+	err := a.disable(ctx, r, limit, limit, func(ctx context.Context, side *actor, all []scheduledEvent) []scheduledEvent {
+		a.noteClosed(all)
+		enabled := enabledEvents(all)
+		if len(enabled) <= fewEvents {
+			return enabled
+		}
+		return xslices.Filter(enabled, side.ignoresReadOnly(ctx))
+	})
+	if err != nil {
+		a.log.Warn("scheduled events not disabled", "error", err)
+	}
+}
+
+func enabledEvents(all []scheduledEvent) []scheduledEvent {
+	return xslices.Filter(all, func(e scheduledEvent) bool { return e.isEnabled })
+}
+
+// endEvents is the repair that disables a part of the remaining events.
+func (a *actor) endEvents(ctx context.Context, _ failover.Step) error {
+	r, err := a.read(ctx)
+	if err != nil {
+		return err
+	}
+	if !r.State.ReadOnly {
+		return a.failed("the server is not read-only")
+	}
+	if d := a.session.dialect; !d.IsReadOnly(r.State) { // a change of the leader has interrupted the last part
+		a.queue(d.SetReadOnly(true))
+		if r, err = a.read(ctx); err != nil {
+			return err
+		}
+	}
+	all := func(_ context.Context, _ *actor, all []scheduledEvent) []scheduledEvent { return enabledEvents(all) }
+	return a.disable(ctx, r, timeLeft(ctx), eventsPart, all)
+}
+
+// disable disables the chosen events, and then restores super_read_only.
+func (a *actor) disable(ctx context.Context, r *dialect.Reading, limit, length time.Duration,
+	choose func(context.Context, *actor, []scheduledEvent) []scheduledEvent) error {
+	var chosen []scheduledEvent
+	err := a.withEvents(ctx, limit, func(bounded context.Context, side *actor, all []scheduledEvent) error {
+		if chosen = choose(bounded, side, all); len(chosen) == 0 {
+			return nil
+		}
+		if err := a.allowEventChanges(ctx, r); err != nil {
+			return err
+		}
+		return side.alterEvents(bounded, chosen, a.session.dialect.Texts().DisableEvent, length)
+	})
+	if len(chosen) == 0 || !r.State.SuperReadOnly {
+		return err
+	}
+	if ctx.Err() != nil {
+		a.enableSuperReadOnly(ctx, r)
+		return err
+	}
+	return errors.Join(err, a.do(ctx, a.session.dialect.SetReadOnly(true)))
+}
+
+// noteClosed keeps the events for the promotion that follows. The probes learn them only later.
+func (a *actor) noteClosed(events []scheduledEvent) {
+	if a.closed != nil {
+		a.closed.Store(a.addr, closedEvents{summarize(events, true), time.Now()})
+	}
+}
+
+// eventsBefore returns the events of the old primary of a promotion; nil if they are unknown.
+func (a *actor) eventsBefore(step failover.Step) *topology.Events {
+	if known, ok := a.closed.Load(step.EventsOf); ok && time.Since(known.(closedEvents).at) < listEventsLast {
+		return known.(closedEvents).events
+	}
+	return step.Events
+}
+
+// dueEvents returns the waiting events that ran on the old primary, and those for which that is
+// unknown. An operator may have disabled the latter.
+func (a *actor) dueEvents(all []scheduledEvent, step failover.Step) (due, unknown []scheduledEvent) {
+	waiting := xslices.Filter(all, func(e scheduledEvent) bool { return e.isWaiting })
 	switch {
-	case len(changes) == 0:
-		return
-	case !r.State.ReadOnly:
-		a.log.Warn("events not changed", "events", len(changes), "reason", "the server is not read-only")
-		return
+	case step.EventsOf == a.addr:
+		return xslices.Filter(waiting, func(e scheduledEvent) bool { return e.isOwn }), nil
+	case step.Events.HasNames():
+	case a.cfg.EnableEvents:
+		return waiting, nil
+	default:
+		return nil, waiting
 	}
-	if r.State.SuperReadOnly {
-		if err := a.do(ctx, sqltext.Plain(dialect.SuperReadOnlyOff)); err != nil {
-			a.log.Warn("events not changed", "error", err)
-			return
+	idle, readAt := slices.Sorted(slices.Values(step.Events.Idle)), step.Events.AlteredAt
+	for _, e := range waiting {
+		_, wasIdle := slices.BinarySearch(idle, e.String())
+		isNewer := readAt > 0 && e.alteredAt > readAt
+		switch {
+		case wasIdle:
+		case isNewer && e.wasAltered && !e.isOwn:
+			unknown = append(unknown, e)
+		default:
+			due = append(due, e)
 		}
 	}
-	if err := a.session.Exec(ctx, "SET SESSION sql_log_bin=0"); err != nil {
-		a.log.Warn("events not changed", "error", err)
+	return due, unknown
+}
+
+// startEvents enables events on a read-only server that becomes writable next. It leaves
+// super_read_only off.
+func (a *actor) startEvents(ctx context.Context, r *dialect.Reading, step failover.Step) {
+	if !r.State.ReadOnly {
 		return
 	}
-	for _, st := range changes {
-		if err := a.do(ctx, st); err != nil {
-			a.log.Warn("event not changed", "statement", st.Redacted, "error", err)
-			continue
+	limit := a.eventsTime(ctx)
+	err := a.withEvents(ctx, limit, func(bounded context.Context, side *actor, all []scheduledEvent) error {
+		due, unknown := a.dueEvents(all, step)
+		if len(due) > fewEvents {
+			due = xslices.Filter(due, side.eventAuthors(bounded).mayReplace)
 		}
-		a.log.Info(done, "statement", st.Redacted)
-	}
-	if err := a.session.Exec(ctx, "SET SESSION sql_log_bin=1"); err != nil {
-		a.log.Warn("cannot re-enable sql_log_bin", "error", err)
+		if err := a.allowEventChanges(ctx, r); err != nil {
+			return err
+		}
+		return cmp.Or(side.alterEvents(bounded, due, "ENABLE", limit), a.leaveEvents(unknown, unknownEvents))
+	})
+	if err != nil {
+		a.log.Warn("scheduled events left disabled", "error", err)
 	}
 }
 
-// disabledEvents lists the events that are disabled because the server was a replica. `altered` is
-// the Unix time of a replicated ALTER EVENT, which may have disabled the event; otherwise 0.
-const disabledEvents = "SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name, DEFINER AS definer," +
-	" IF(LAST_ALTERED > CREATED AND ORIGINATOR <> @@GLOBAL.server_id, FLOOR(UNIX_TIMESTAMP(LAST_ALTERED)), 0) AS altered" +
-	" FROM information_schema.EVENTS WHERE STATUS IN ('REPLICA_SIDE_DISABLED','SLAVESIDE_DISABLED')"
-
-// alterEvent changes the state of an event.
-func alterEvent(event sqltext.Row, state string) sqltext.Statement {
-	return sqltext.Plain("ALTER %s %s", eventClause(event), state)
+// enableEvents is the repair that enables a part of the remaining events on the primary.
+func (a *actor) enableEvents(ctx context.Context, step failover.Step) error {
+	r, err := a.read(ctx)
+	if err != nil {
+		return err
+	}
+	if !r.State.Writable() {
+		return a.failed("the server is read-only")
+	}
+	return a.withEvents(ctx, timeLeft(ctx), func(ctx context.Context, side *actor, all []scheduledEvent) error {
+		due, unknown := a.dueEvents(all, step)
+		safe := slices.DeleteFunc(slices.Clone(due), side.eventAuthors(ctx).mayReplace)
+		if len(safe) > 0 {
+			return side.alterEvents(ctx, safe, "ENABLE", eventsPart)
+		}
+		return cmp.Or(a.fail(sqltext.Statement{}, ctx.Err()), a.leaveEvents(due, replaceableEvents),
+			a.leaveEvents(unknown, unknownEvents))
+	})
 }
 
-// eventClause returns the name of an event for ALTER, with its definer: otherwise the event would
-// run as the account that changes it.
-func eventClause(event sqltext.Row) string {
-	name, definer := "EVENT "+sqltext.QuoteName(event["db"])+"."+sqltext.QuoteName(event["name"]), event["definer"]
-	at := strings.LastIndex(definer, "@")
-	if at < 0 {
-		return name
+// The reasons for which only a person can enable an event.
+const (
+	unknownEvents     = "it does not know which events were enabled on the old primary"
+	replaceableEvents = "it cannot exclude that another account replaces an event meanwhile and gains the " +
+		"privileges of its definer"
+)
+
+// leaveEvents returns the error for such events; nil if there are none.
+func (a *actor) leaveEvents(events []scheduledEvent, why string) error {
+	if len(events) == 0 {
+		return nil
 	}
-	if at == len(definer)-1 { // a role of MariaDB; with an empty host it would become an account
-		return fmt.Sprintf("DEFINER=%s %s", sqltext.QuoteName(definer[:at]), name)
-	}
-	return fmt.Sprintf("DEFINER=%s@%s %s", sqltext.QuoteName(definer[:at]), sqltext.QuoteName(definer[at+1:]), name)
+	return a.finalError("on the primary, run `ALTER DEFINER=… EVENT … ENABLE` or `DISABLE` for each of them",
+		"Remora has left %s disabled (such as %q), because %s", phrase.Count(len(events), "scheduled event"), events[0], why)
 }

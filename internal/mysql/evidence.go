@@ -64,7 +64,7 @@ func (a *actor) interruptWrites(ctx context.Context, helper *session) error {
 
 // usesOnlyInnoDB says that statements use tables, and that all of them have transactions.
 func usesOnlyInnoDB(ctx context.Context, s *session) bool {
-	used, err := s.QueryOne(ctx, tablesInUse)
+	used, err := s.tablesInUse(ctx)
 	if err != nil || len(used) == 0 || len(used) > tablesTested {
 		return false
 	}

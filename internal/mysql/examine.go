@@ -261,14 +261,15 @@ func (e *examiner) events(ctx context.Context, _ *dialect.Reading) error {
 	if err != nil || !ok || !parseGrants(grants).has("EVENT") {
 		return err
 	}
-	res, ok, err := e.query(ctx, "events", "EVENT ON *.*", runningEvents)
-	if ok {
-		e.found.Events = make([]string, 0, len(res))
-		for _, line := range res {
-			e.found.Events = append(e.found.Events, eventClause(line))
-		}
+	ctx, cancel := context.WithTimeout(ctx, timeLeft(ctx)/2) // the rest is for the other checks
+	defer cancel()
+	events, err := listEventsAt(ctx, e.addr, e.cfg)
+	if err != nil {
+		e.found.ReadErrors = append(e.found.ReadErrors, "cannot read the scheduled events: "+topology.ErrorText(err))
+		return nil
 	}
-	return err
+	e.found.Events = append([]string{}, xslices.Map(enabledEvents(events), scheduledEvent.clause)...)
+	return nil
 }
 
 func (e *examiner) encryption(ctx context.Context, _ *dialect.Reading) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -24,7 +25,7 @@ func (a *actor) setReadOnly(ctx context.Context, step failover.Step) error {
 	}
 	err := a.makeReadOnly(ctx)
 	if err == nil && a.result.Reading == nil {
-		_, _ = a.readWithEvents(ctx, nil) // after an error, a probe reads the server
+		_, _ = a.readAll(ctx, nil) // after an error, a probe reads the server
 	}
 	return err
 }
@@ -39,18 +40,10 @@ func (a *actor) setReadOnly(ctx context.Context, step failover.Step) error {
 //
 // If it fails, nothing remains that could change the server later; see noteUnanswered.
 func (a *actor) makeReadOnly(ctx context.Context) error {
-	if err := a.endWrites(ctx); err != nil {
-		return err
-	}
-	a.disableEvents(ctx)
-	return nil
-}
-
-func (a *actor) endWrites(ctx context.Context) error {
 	set := a.session.dialect.SetReadOnly(true)
 	// In whole seconds, at least one; ctx ends the wait earlier.
 	a.queue(sqltext.Plain("SET SESSION lock_wait_timeout=%d", sqltext.WholeSeconds(timeLeft(ctx))), set)
-	queries := []string{runningEvents}
+	var queries []string
 	if a.limits.KeepsClients && !a.isIdle {
 		queries = append(queries, lockingTransactions)
 	}
@@ -60,7 +53,8 @@ func (a *actor) endWrites(ctx context.Context) error {
 	if len(a.limits.Attached) > 0 {
 		queries = append(queries, processList)
 	}
-	r, err := a.readWithEvents(ctx, func(ctx context.Context, done <-chan error) error {
+	queries = append(queries, a.session.dialect.Texts().AnyEvent) // last, because it may be denied
+	r, err := a.readAll(ctx, func(ctx context.Context, done <-chan error) error {
 		err := a.awaitReadOnly(ctx, done)
 		if err != nil {
 			a.resumeSemiSync(ctx) // before the statement is ended: nobody commits while read_only waits
@@ -74,13 +68,22 @@ func (a *actor) endWrites(ctx context.Context) error {
 			"writable again", set.Redacted)
 	default:
 		if err = a.endAll(ctx); err == nil {
-			return a.closeUpstream(ctx, r)
+			return a.endOwnWrites(ctx, r)
 		}
 	}
 	if r != nil {
 		a.resumeSemiSync(ctx)
 	}
 	return err
+}
+
+// endOwnWrites ends the writes that no client sends: those of an upstream and of scheduled events.
+func (a *actor) endOwnWrites(ctx context.Context, r *dialect.Reading) error {
+	if err := a.closeUpstream(ctx, r); err != nil {
+		return err
+	}
+	a.disableEvents(ctx, r)
+	return nil
 }
 
 // endAll ends the sessions of applications on a server that has just become read-only.

@@ -22,6 +22,10 @@ import (
 const transactionAges = "SELECT trx_mysql_thread_id AS id, trx_state AS state," +
 	" TIMESTAMPDIFF(SECOND, trx_started, NOW()) AS age FROM information_schema.INNODB_TRX"
 
+// statementStarts is the process list with enough of each statement to find its table.
+const statementStarts = "SELECT ID AS Id, USER AS User, HOST AS Host, DB AS db, COMMAND AS Command, TIME AS Time," +
+	" STATE AS State, LEFT(INFO, " + dialect.StatementStart + ") AS Info FROM information_schema.PROCESSLIST ORDER BY 1"
+
 // withOwnSession calls act with a new session that changes nothing. It does not take the session
 // that waits for the next step of a recovery.
 func (s *Servers) withOwnSession(ctx context.Context, op string, addr topology.Addr, act func(*actor) error) error {
@@ -40,7 +44,7 @@ func (s *Servers) withOwnSession(ctx context.Context, op string, addr topology.A
 // nothing, and returns no text of a statement.
 func (s *Servers) Inspect(ctx context.Context, addr topology.Addr, isReplica bool) (b failover.Blockage, err error) {
 	inspect := func(a *actor) error {
-		list, err := a.ask(ctx, "SHOW FULL PROCESSLIST")
+		list, err := a.ask(ctx, a.session.limited(ctx, statementStarts))
 		if err != nil {
 			return err
 		}
@@ -157,7 +161,7 @@ func (x *inspection) tableOf(ctx context.Context, line sqltext.Row) string {
 	if rows, _ := x.session.QueryOne(ctx, fmt.Sprintf(dialect.TableOfSession, line.Integer("Id"))); len(rows) > 0 {
 		return rows.First()["name"]
 	}
-	used, _ := x.session.QueryOne(ctx, tablesInUse) // the names in the process list remain
+	used, _ := x.session.tablesInUse(ctx) // the names in the process list remain
 	for _, text := range []string{line["State"], line["Info"]} {
 		m := namedTable.FindStringSubmatch(text)
 		if m == nil || strings.HasPrefix(text, "Waiting for") {

@@ -56,7 +56,7 @@ const (
 
 func (e *examiner) inventory(ctx context.Context) (failure error) {
 	read := func(query string) sqltext.Result {
-		res, err := e.session.QueryOne(ctx, query)
+		res, err := e.session.QueryOne(ctx, e.session.limited(ctx, query))
 		failure = cmp.Or(failure, e.fail(sqltext.Plain("%s", query), err))
 		return res
 	}

@@ -100,7 +100,7 @@ func testConfig() Config {
 	c := DefaultConfig()
 	c.User, c.Password = lab.RemoraUser.Name, lab.RemoraUser.Password
 	c.ReplicationUser, c.ReplicationPassword = lab.ReplUser.Name, lab.ReplUser.Password
-	c.PublicKeys = publicKeys()
+	c.PublicKeys, c.EventsWait = publicKeys(), topology.Duration(testLimit) // the machine may be busy
 	return c
 }
 
@@ -143,9 +143,7 @@ func probeWithin(t *testing.T, p *Prober, limit time.Duration) topology.View {
 // look reads the state of a server, which must answer.
 func look(t *testing.T, s *lab.Server) *topology.State {
 	t.Helper()
-	p := NewProber(addr(s), testConfig().Complete(), "tester", nil)
-	defer p.Close()
-	v := probeWithin(t, p, testLimit)
+	v := ReadOnce(testContext(t), addr(s), testConfig().Complete(), "tester")
 	if v.Reach != topology.Answered {
 		t.Fatalf("%s: %s: %s", s.Name, v.Reach, v.Error)
 	}

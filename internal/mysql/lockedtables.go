@@ -1,7 +1,9 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
+	"strconv"
 	"strings"
 	"time"
 
@@ -12,8 +14,20 @@ import (
 
 // tablesInUse lists the tables that a session reads or has locked. A lock can outlast its
 // statement: mysqldump locks all tables of a database on a replica until it has written them.
-const tablesInUse = "SHOW OPEN TABLES WHERE In_use > 0 AND `Database` NOT IN ('mysql', 'information_schema'," +
-	" 'performance_schema', 'sys')"
+// SHOW has no LIMIT clause.
+var tablesInUse = "SET SESSION sql_select_limit=" + strconv.Itoa(tablesTested+1) +
+	";SHOW OPEN TABLES WHERE In_use > 0 AND `Database` NOT IN ('mysql', 'information_schema'," +
+	" 'performance_schema', 'sys');" + usualSelectLimit
+
+const usualSelectLimit = "SET SESSION sql_select_limit=DEFAULT"
+
+func (s *session) tablesInUse(ctx context.Context) (sqltext.Result, error) {
+	used, err := s.QueryOne(ctx, tablesInUse)
+	if client.ErrorNumber(err) != 0 { // the server has skipped the last statement
+		return nil, cmp.Or(s.Exec(ctx, usualSelectLimit), err)
+	}
+	return used, err
+}
 
 // tablesTested limits the tables that a promotion tests.
 const tablesTested = 200
@@ -22,9 +36,9 @@ const tablesTested = 200
 // servers do not report who locked a table, so an empty DELETE tests it: it waits for a lock, but
 // not for reads from InnoDB.
 func (a *actor) tableTests(ctx context.Context) ([]string, error) {
-	used, err := a.session.QueryOne(ctx, tablesInUse)
+	used, err := a.session.tablesInUse(ctx)
 	if err != nil && client.ErrorNumber(err) == 0 {
-		return nil, a.fail(sqltext.Plain(tablesInUse), err)
+		return nil, a.fail(sqltext.Plain("SHOW OPEN TABLES"), err)
 	}
 	if err != nil {
 		a.log.Warn("locked tables not readable", "error", err)
@@ -37,7 +51,7 @@ func (a *actor) tableTests(ctx context.Context) ([]string, error) {
 // hasLockedTable says that a lock on a table makes writes wait. It writes nothing, and gives up
 // after a moment.
 func (a *actor) hasLockedTable(ctx context.Context) bool {
-	used, err := a.session.QueryOne(ctx, tablesInUse)
+	used, err := a.session.tablesInUse(ctx)
 	if err != nil || len(used) == 0 {
 		return false
 	}

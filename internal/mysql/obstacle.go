@@ -160,7 +160,7 @@ const insertIDUsers = "SELECT (SELECT COUNT(*) FROM information_schema.TRIGGERS 
 // their session created.
 func (s *Servers) RemembersInsertIDs(ctx context.Context, addr topology.Addr) (uses bool, err error) {
 	err = s.as(ctx, "read triggers and routines", addr, func(ctx context.Context, a *actor) error {
-		found, err := a.ask(ctx, sqltext.Plain("%s", insertIDUsers).SQL)
+		found, err := a.ask(ctx, a.session.limited(ctx, insertIDUsers))
 		uses = len(found) != 1 || found.First()["n"] != "0"
 		return err
 	})

@@ -317,8 +317,9 @@ func (a *actor) logEnd(ctx context.Context) (topology.Coordinates, error) {
 var idleEvents = []string{"Format_desc", "Previous_gtids", "Gtid_list", "Binlog_checkpoint", "Rotate", "Stop",
 	"Heartbeat", "Start_encryption"}
 
-// logPage is how many binary log events are read at once.
-const logPage = 16
+// logPage is how many binary log events are read at once. The first event of a transaction is
+// small, but the next one can have the size of a statement.
+const logPage = 1
 
 // logAfter returns the first event of a transaction after a position in the server's binary log;
 // empty if there is none. It returns an error if the log ends before the position, or no longer

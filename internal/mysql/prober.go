@@ -33,6 +33,7 @@ type Prober struct {
 	state       *topology.State
 	stateAt     time.Time
 	took        time.Duration // of the last probe with a round trip
+	events      *eventWatch   // nil without WatchEvents
 	silences    silences
 	stall       topology.Stall
 	log         logCheck
@@ -129,6 +130,9 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 			p.lastLag.Note(v.At, r.State)
 			p.backlog.Note(v.At, r.State.Member)
 			r.State.Unread = p.session.failures()
+			if p.events != nil {
+				p.events.note(v.At, r.State)
+			}
 			p.state, p.stateAt = r.State, v.At
 		}
 		v.Error = p.session.missing()
@@ -203,6 +207,7 @@ func (p *Prober) Close() {
 	}
 	p.mu.Unlock()
 	<-p.turn
+	p.events.close()
 	p.session.Close()
 	p.session = nil
 	p.done()

@@ -15,13 +15,14 @@ import (
 // removes its source, sets semi-sync, and finally makes it writable. What remains in the relay log
 // is lost, so Drain comes before. If the server cannot commit, it remains a replica.
 func (a *actor) promote(ctx context.Context, step failover.Step) error {
-	r, err := a.read(ctx, tablesInUse, disabledEvents)
+	r, err := a.readForPromotion(ctx)
 	if err != nil {
 		return err
 	}
 	if a.upstream.Standby != "" {
 		return a.becomeTop(ctx, r, step)
 	}
+	hasEvents := a.mayHaveEvents(ctx)
 	semiSync, err := a.semiSync(r, step.SemiSync)
 	if err != nil {
 		return err
@@ -49,7 +50,10 @@ func (a *actor) promote(ctx context.Context, step failover.Step) error {
 			return err
 		}
 	}
-	a.startEvents(ctx, r, step.Events)
+	if hasEvents {
+		step.Events = a.eventsBefore(step)
+		a.startEvents(ctx, r, step)
+	}
 	after, err := a.makeWritable(ctx)
 	if err != nil || r.State.IsReplica() {
 		// If the server is not as planned, the step is repeated without a source, and then says what
@@ -57,6 +61,11 @@ func (a *actor) promote(ctx context.Context, step failover.Step) error {
 		return err
 	}
 	return a.checkWritable(after, step.SemiSync)
+}
+
+// readForPromotion is the first request of a promotion. The rehearsal sends it too.
+func (a *actor) readForPromotion(ctx context.Context) (*dialect.Reading, error) {
+	return a.read(ctx, tablesInUse, a.session.dialect.Texts().AnyEvent)
 }
 
 // continueNumbers makes the next transaction of a server without a source continue after its last
@@ -145,8 +154,8 @@ func (a *actor) setWritable(ctx context.Context, step failover.Step) error {
 	if a.upstream.Standby != "" {
 		return a.becomeTop(ctx, r, step)
 	}
-	if step.Events != nil {
-		a.resumeEvents(ctx, r)
+	if step.Events != nil && a.mayHaveEvents(ctx) {
+		a.startEvents(ctx, r, failover.Step{EventsOf: a.addr})
 	}
 	if err := a.setSemiSync(ctx, r, step.SemiSync); err != nil {
 		return err
@@ -163,8 +172,9 @@ func (a *actor) makeWritable(ctx context.Context) (*dialect.Reading, error) {
 	if err := a.do(ctx); err != nil {
 		return nil, err
 	}
+	a.closed.Delete(a.addr)
 	a.queue(a.session.dialect.SetReadOnly(false))
-	return a.readWithEvents(ctx, nil)
+	return a.readAll(ctx, nil)
 }
 
 // checkWritable verifies the result of makeWritable.

@@ -15,6 +15,8 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/login"
+	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -80,10 +82,15 @@ func (a *actor) rehearse(ctx context.Context, began time.Time, passwords []passw
 		found.Obstacles = append(found.Obstacles, failover.Refusal{Rule: "rehearsal", Subject: a.addr, Remedy: remedy,
 			Message: fmt.Sprintf(format, args...)})
 	}
-	r, err := a.read(ctx)
+	r, err := a.readForPromotion(ctx)
 	if err != nil {
 		obstacle("see `remora doctor`", "a new session cannot read the status of %s: %s", a.addr,
 			topology.ErrorText(cause(err)))
+		return found
+	}
+	if err := a.rehearseQueries(ctx, r); err != nil {
+		obstacle("fix the cause of the error", "a query that a promotion needs fails on %s: %s", a.addr,
+			topology.ErrorText(err))
 		return found
 	}
 	if grants, err := a.session.QueryOne(ctx, "SHOW GRANTS"); err == nil {
@@ -111,6 +118,32 @@ func (a *actor) rehearse(ctx context.Context, began time.Time, passwords []passw
 	return found
 }
 
+// rehearseQueries sends the queries with which the steps find what delays them. It returns the
+// errors that would fail a step: the steps can do without an answer that the server refuses, except
+// for the process list.
+func (a *actor) rehearseQueries(ctx context.Context, r *dialect.Reading) error {
+	if _, err := a.tableTests(ctx); err != nil {
+		return err
+	}
+	if _, err := a.readAll(ctx, nil); err != nil {
+		return err
+	}
+	if _, err := a.processes(ctx, a.session); err != nil {
+		return err
+	}
+	queries := []string{openTransactions, a.session.dialect.Texts().Sessions,
+		fmt.Sprintf(dialect.LockOwners, a.session.ID)}
+	if c := r.DefaultChannel(); c != nil && !c.GTID {
+		queries = append(queries, a.session.dialect.Texts().BinlogEnd, "SHOW BINARY LOGS")
+	}
+	for _, query := range queries {
+		if _, err := a.ask(ctx, query); err != nil && client.ErrorNumber(err) == 0 {
+			return err
+		}
+	}
+	return nil
+}
+
 // rightsOfUsers leaves out salted passwords, which differ if an account was created on each server.
 const rightsOfUsers = "SELECT name, BIT_XOR(sum) & 65535 AS sum FROM (SELECT User AS name, CRC32(CONCAT(HEX(Host)," +
 	" IF(plugin = 'mysql_native_password', HEX(authentication_string), ''), HEX(Insert_priv), HEX(Update_priv)," +
@@ -121,7 +154,7 @@ const rightsOfUsers = "SELECT name, BIT_XOR(sum) & 65535 AS sum FROM (SELECT Use
 
 // rights returns [failover.Rehearsed.Rights]; nil without the privilege, or with too many users.
 func (a *actor) rights(ctx context.Context) map[string]uint16 {
-	rows, err := a.session.QueryOne(ctx, rightsOfUsers)
+	rows, err := a.session.QueryOne(ctx, fmt.Sprintf("%s LIMIT %d", rightsOfUsers, accountLimit+1))
 	if err != nil || len(rows) > accountLimit {
 		return nil
 	}

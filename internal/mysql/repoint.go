@@ -97,8 +97,8 @@ func (a *actor) follow(ctx context.Context, step failover.Step) error {
 		if r, err = a.read(ctx); err != nil {
 			return err
 		}
-	} else if !r.State.IsReplica() {
-		a.disableEvents(ctx)
+	} else {
+		a.disableEvents(ctx, r)
 	}
 	if _, err := a.semiSync(r, step.SemiSync); err != nil {
 		return err

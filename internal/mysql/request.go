@@ -45,9 +45,13 @@ func (a *actor) readAfter(ctx context.Context, first string, queries ...string) 
 	return a.noteReading(r), err
 }
 
-// readWithEvents is read with the scheduled events, which depend on read_only. watch may be nil.
-func (a *actor) readWithEvents(ctx context.Context, watch watchFunc, queries ...string) (*dialect.Reading, error) {
-	return a.flushAndRead(ctx, a.session.newBatch(true), watch, queries)
+// readAll is read with the rare parts, so that it can replace a probe. watch may be nil.
+func (a *actor) readAll(ctx context.Context, watch watchFunc, queries ...string) (*dialect.Reading, error) {
+	r, err := a.flushAndRead(ctx, a.session.newBatch(true), watch, queries)
+	if err == nil {
+		a.result = stepResult{r, time.Now()}
+	}
+	return r, err
 }
 
 func (a *actor) flushAndRead(ctx context.Context, b *batch, watch watchFunc, queries []string) (*dialect.Reading,
@@ -60,9 +64,9 @@ func (a *actor) flushAndRead(ctx context.Context, b *batch, watch watchFunc, que
 	return a.noteReading(r), a.fail(sqltext.Plain("status query"), err)
 }
 
-// noteReading keeps a reading as the result of the act, if it has all that a probe would read.
+// noteReading keeps the reading of a replica as the result of the act.
 func (a *actor) noteReading(r *dialect.Reading) *dialect.Reading {
-	if a.result = (stepResult{}); r != nil && (r.State.IsReplica() || r.State.Events != nil) {
+	if a.result = (stepResult{}); r != nil && r.State.IsReplica() {
 		a.result = stepResult{r, time.Now()}
 	}
 	return r

@@ -92,6 +92,5 @@ func (p *Prober) resultOfStep(ctx context.Context) *dialect.Reading {
 		!r.State.Received().Contains(p.state.Received()):
 		return nil
 	}
-	p.session.rareAt = time.Time{} // the step may have changed the events
 	return r.Reading
 }

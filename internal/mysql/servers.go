@@ -38,6 +38,7 @@ type Servers struct {
 	acts     sync.WaitGroup
 	lost     lostStatements
 	refusals sync.Map     // by address: the last [accountRefusal]
+	closed   sync.Map     // by address: the [closedEvents]
 	kept     keptSessions // for heartbeats
 	held     keptSessions // for steps, see Hold
 	upstream keptSessions // see ReadUpstream
@@ -78,6 +79,7 @@ var acts = map[failover.Act]func(*actor, context.Context, failover.Step) error{
 	failover.StartReplica:   (*actor).startReplica,
 	failover.StopReplica:    (*actor).stopReplica,
 	failover.DisableEvents:  (*actor).endEvents,
+	failover.EnableEvents:   (*actor).enableEvents,
 	failover.Detach:         (*actor).detach,
 	failover.Inject:         (*actor).inject,
 	failover.Clone:          (*actor).clone,
@@ -132,7 +134,7 @@ func (s *Servers) forStep(ctx context.Context, step failover.Step,
 		lost: &s.lost, blocksWrites: step.BlocksWrites, limits: step.Limits,
 		upstream: *cmp.Or(step.Upstream, &failover.UpstreamPlan{}),
 		record:   step.Announce, suspended: step.Suspended,
-		refusals: &s.refusals, log: s.log.With("act", op, "instance", string(addr))}
+		refusals: &s.refusals, closed: &s.closed, log: s.log.With("act", op, "instance", string(addr))}
 	mayLock, end := s.borrow(ctx, a)
 	defer end()
 	if mayLock {
@@ -207,6 +209,7 @@ type actor struct {
 	record       func(failover.Change) error // nil outside of a step
 	suspended    failover.Suspended
 	refusals     *sync.Map
+	closed       *sync.Map
 	blocksWrites bool // writes wait for the server, so it may end sessions
 	planned      bool // the act is part of a planned change, so commits may finish
 	limits       failover.Limits

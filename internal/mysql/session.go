@@ -21,6 +21,7 @@ import (
 type session struct {
 	stateSize int // of the last reading, see [session.measure]
 	*client.Conn
+	user     string
 	dialect  dialect.Dialect
 	batches  [2]*batch        // the statements that read the state, without the rare parts and with them
 	denied   map[string]error // optional parts whose query has failed
@@ -58,7 +59,7 @@ func dial(ctx context.Context, addr topology.Addr, cfg *Config) (*session, error
 		c.Close()
 		return nil, err
 	}
-	return &session{Conn: c, dialect: d, addr: addr, opened: time.Now()}, nil
+	return &session{Conn: c, dialect: d, addr: addr, user: cfg.User, opened: time.Now()}, nil
 }
 
 // Close ends the connection; s may be nil.
@@ -101,12 +102,21 @@ func joined(texts ...string) string {
 }
 
 // QueryOne returns the answer that came with the last reading, once. Otherwise it sends the query.
-func (s *session) QueryOne(ctx context.Context, query string) (sqltext.Result, error) {
+func (s *session) QueryOne(ctx context.Context, query string) (res sqltext.Result, err error) {
 	if res, ok := s.answers[query]; ok {
 		delete(s.answers, query)
 		return res, nil
 	}
-	return s.Conn.QueryOne(ctx, query)
+	err = s.request(ctx, query, abandonedCopies, func() error {
+		res, err = s.Conn.QueryOne(ctx, query)
+		return err
+	})
+	return res, err
+}
+
+// limited returns a SELECT that the server ends soon after Remora has stopped waiting for it.
+func (s *session) limited(ctx context.Context, query string) string {
+	return s.dialect.Limited(query, timeLeft(ctx)+time.Second)
 }
 
 // keepAnswers stores the answers to as many queries as have one. The others are sent again when
@@ -147,13 +157,10 @@ func (s *session) parse(ctx context.Context, b *batch, queries []string, results
 	}
 	changed := s.writable != r.State.Writable()
 	s.writable = r.State.Writable()
-	if changed && s.rare != nil && b != s.batches[1] { // a promotion or a demotion has changed the events
+	if changed && s.rare != nil && b != s.batches[1] { // SET PERSIST may have made this change
 		if r, err = s.readRare(ctx, byName); err != nil {
 			return nil, err
 		}
-	}
-	if events := r.State.Events; events != nil && events.Enabled && !s.writable {
-		s.rareAt = time.Time{} // Remora disables them, and the next state should show that
 	}
 	r.Detach()
 	return r, s.measure(r, byName)

@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/login"
 	"github.com/remora-ha/remora/internal/mysql/client"
+	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
 
@@ -108,7 +109,7 @@ func (a *actor) writesFail(ctx context.Context) (why string, isLocked bool) {
 // lockedWrites counts the writes of applications that have waited for a table for 3 s.
 const lockedWrites = "SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST WHERE " + whileWritable +
 	" AND TIME >= 3 AND STATE LIKE 'Waiting for table%lock' AND INFO NOT LIKE '" + heartbeatMark + "%'" +
-	" AND UPPER(INFO) REGEXP '(INSERT|UPDATE|DELETE|REPLACE) '"
+	" AND UPPER(LEFT(INFO, " + dialect.StatementStart + ")) REGEXP '(INSERT|UPDATE|DELETE|REPLACE) '"
 
 // tableLocksStopWrites says that writes wait for locked tables while only heartbeats commit; empty
 // if not. Heartbeats do not show this, because they have a table of their own.

@@ -59,7 +59,7 @@ func (s *Servers) dialUpstream(ctx context.Context, addr topology.Addr) (*sessio
 	if err != nil {
 		return nil, err
 	}
-	return &session{Conn: c, opened: time.Now()}, nil
+	return &session{Conn: c, addr: addr, user: cfg.User, opened: time.Now()}, nil
 }
 
 // upstreamAt returns the settings for a server of the upstream, if that may get the password.

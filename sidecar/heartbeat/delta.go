@@ -151,7 +151,7 @@ func viewChanged(a, b topology.View) bool {
 }
 
 func sameState(x, y *topology.State) bool {
-	return sameIdentity(x, y) && sameSettings(x, y) && sameEvents(x.Events, y.Events) && x.ManagedBy == y.ManagedBy &&
+	return sameIdentity(x, y) && sameSettings(x, y) && sameEvents(x, y) && x.ManagedBy == y.ManagedBy &&
 		sameMember(x.Member, y.Member) &&
 		x.Lost.Empty() == y.Lost.Empty() && x.LostTail.Empty() == y.LostTail.Empty() &&
 		x.LogGap.Equal(y.LogGap) && x.Unread == y.Unread && sameReplicas(x, y) &&
@@ -193,11 +193,8 @@ func sameIdentity(x, y *topology.State) bool {
 		x.Machine == y.Machine && x.Boot == y.Boot && x.ReportedAs == y.ReportedAs
 }
 
-func sameEvents(x, y *topology.Events) bool {
-	if x == nil || y == nil {
-		return x == y
-	}
-	return x.Enabled == y.Enabled && x.AlteredAt == y.AlteredAt && slices.Equal(x.Idle, y.Idle)
+func sameEvents(x, y *topology.State) bool {
+	return x.Events.Equal(y.Events) && x.EventsError == y.EventsError
 }
 
 func sameSemiSync(x, y topology.SemiSync) bool {

@@ -212,6 +212,9 @@ func (m *memory) countAttempt(res failover.StepResult, err error, policy policy.
 		}
 	}
 	t.Count++
+	if step.Act.Info().InParts && res.Error == "" {
+		t.Count = 0
+	}
 	// The pause before the next attempt starts at the end of this one.
 	t.Last, t.Error, t.Solution, t.Until = res.Started.Add(res.Took.D()), res.Error, "", gtid.Set{}
 	var final *failover.FinalError

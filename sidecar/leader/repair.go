@@ -55,6 +55,8 @@ func (m *runningRepair) conflictsWith(step failover.Step) bool {
 		return true
 	case m.step.Act.Info().LongRunning || step.Act.Info().LongRunning:
 		return false
+	case m.step.Act == failover.EnableEvents: // writes may wait for another repair of the primary
+		return false
 	}
 	return m.step.Target == step.Target || m.step.Undo != "" && step.Undo != "" ||
 		m.step.Act == failover.SetSemiSync && step.Act == failover.SetSemiSync

@@ -26,6 +26,7 @@ func longTests() []Measurement {
 		{Name: "stall", About: "all servers of a large fleet pause", Times: 1, NoServers: true, Run: atScale(scale.StallAll)},
 		{Name: "agents", About: "switchovers with 3, 50 and 500 agents", Times: 10, Run: manyAgents},
 		{Name: "members", About: "the primary or the leader dies while the fleet changes", Run: goTest("^TestNothingIsLostIf")},
+		{Name: "large", About: "servers with 20,000 tables, 20,000 events and 2,000 sessions", Times: 1, Run: large},
 		{Name: "hostile", About: "every port gets hostile traffic while clients write", Times: 1, Run: attack},
 		{Name: "applications", About: "client libraries work through switchovers and failovers", Times: 20, Run: runClients},
 		{Name: "steady", About: "a round trip of 30 ms between all hosts, for 30 minutes", Times: 1, Run: steady},

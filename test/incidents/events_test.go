@@ -17,7 +17,7 @@ var tick = []string{
 	"CREATE EVENT lab.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO lab.ticks (server) VALUES (@@server_id)",
 }
 
-// many is how many other events there are.
+// many is how many other events there are. They follow after the switchover.
 const many = 300
 
 // newest returns which server's event wrote last, and how often.
@@ -37,7 +37,8 @@ func TestAScheduledEventFollowsThePrimary(t *testing.T) {
 	must(t, old.Exec(ctx, tick...))
 	for i := range many {
 		must(t, old.Exec(ctx,
-			fmt.Sprintf("CREATE EVENT lab.daily%d ON SCHEDULE EVERY 1 DAY STARTS NOW() + INTERVAL 1 DAY DO DO 1", i)))
+			fmt.Sprintf("CREATE DEFINER=app EVENT lab.daily%d ON SCHEDULE EVERY 1 DAY STARTS NOW() + INTERVAL 1 DAY DO DO 1",
+				i)))
 	}
 	eventually(t, ctx, "the event to run", func() (bool, string) {
 		_, rows := newest(ctx, next)
@@ -47,11 +48,17 @@ func TestAScheduledEventFollowsThePrimary(t *testing.T) {
 		if out, code := remora(t, ctx, f, "switchover", fleet.Cluster); code != 0 {
 			t.Fatalf("exit code %d: %s", code, out)
 		}
-		row, err := s.Row(ctx,
-			"SELECT @@server_id AS id, (SELECT COUNT(*) FROM information_schema.EVENTS WHERE STATUS = 'ENABLED') AS n")
+		row, err := s.Row(ctx, "SELECT @@server_id AS id")
 		must(t, err)
-		if row["n"] != strconv.Itoa(many+1) {
-			t.Errorf("%s of %d events are enabled on %s", row["n"], many+1, s.Name)
+		for _, server := range f.DB.Servers {
+			want := 0
+			if server == s {
+				want = many + 1
+			}
+			eventually(t, ctx, fmt.Sprintf("%d enabled events on %s", want, server.Name), func() (bool, string) {
+				found, err := server.Row(ctx, "SELECT COUNT(*) AS n FROM information_schema.EVENTS WHERE STATUS = 'ENABLED'")
+				return found["n"] == strconv.Itoa(want), fmt.Sprint(found, err)
+			})
 		}
 		for _, reader := range f.DB.Servers {
 			since := time.Now()
@@ -61,7 +68,8 @@ func TestAScheduledEventFollowsThePrimary(t *testing.T) {
 			})
 		}
 	}
-	if c, err := status(ctx, f); err != nil || len(c.Findings) > 0 {
-		t.Errorf("%v %v", c.Findings, err)
-	}
+	eventually(t, ctx, "a status without findings", func() (bool, string) {
+		c, err := status(ctx, f)
+		return err == nil && len(c.Findings) == 0, fmt.Sprint(c.Findings, err)
+	})
 }

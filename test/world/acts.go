@@ -182,6 +182,7 @@ var serverActs = map[failover.Act]func(*server, context.Context, failover.Step) 
 	failover.StartReplica:   (*server).startReplica,
 	failover.SetSemiSync:    (*server).adjustSemiSync,
 	failover.DisableEvents:  locked(func(s *server) { s.event = false; s.notify() }),
+	failover.EnableEvents:   locked(func(s *server) { s.event = s.event || !s.readOnly; s.notify() }),
 	failover.ReleaseCommits: locked(func(s *server) { s.append(&txn{origin: s.id, seq: s.nextSeq()}) }),
 	failover.StopReplica:    locked(func(s *server) { s.stopIO(); s.sql = false; s.notify() }),
 	failover.Detach:         locked((*server).forget),

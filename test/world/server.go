@@ -357,8 +357,8 @@ func (s *server) mariaDBState() *topology.State {
 	if !s.crowded.IsZero() {
 		st.Connections = st.MaxConnections
 	}
+	st.Events = &topology.Events{Enabled: s.event, ReadOnly: s.readOnly}
 	if s.source == "" {
-		st.Events = &topology.Events{Enabled: s.event}
 		return st
 	}
 	src := topology.Source{

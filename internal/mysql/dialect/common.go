@@ -2,9 +2,7 @@ package dialect
 
 import (
 	"errors"
-	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -25,7 +23,6 @@ const (
 	partHeartbeats  = "replication heartbeats"
 	partPersisted   = "persisted variables"
 	partGroup       = "Group Replication state"
-	partEvents      = "scheduled events"
 )
 
 // selectRun reads values that differ between any two running servers. UUID() ends with a random
@@ -52,45 +49,6 @@ const galeraStatus = "'wsrep_cluster_size','wsrep_provider_name'"
 func inGalera(status sqltext.Row) bool {
 	name := status["wsrep_provider_name"]
 	return status.Integer("wsrep_cluster_size") > 0 || name != "" && name != "none" // Percona's name for no provider
-}
-
-// eventsLimit bounds the events of a reading. If there are more, the reading has none.
-const eventsLimit = 1000
-
-// eventsOff lists the events that do not run although the server may be the primary: those that
-// somebody disabled, and those that are off since the server was a replica. One that Remora
-// disabled when it set the server read-only has the server as its originator, and ran until then.
-// While the server is writable, somebody else disabled such an event. A row without names means
-// that events are enabled.
-const eventsOff = "(SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name, 0 AS altered FROM information_schema.EVENTS" +
-	" WHERE STATUS = 'DISABLED' OR STATUS <> 'ENABLED' AND (ORIGINATOR <> @@GLOBAL.server_id" +
-	" OR @@GLOBAL.read_only IN ('0', 'OFF')) LIMIT 1001)" +
-	" UNION ALL (SELECT '', '', FLOOR(MAX(UNIX_TIMESTAMP(LAST_ALTERED))) FROM information_schema.EVENTS" +
-	" HAVING SUM(STATUS = 'ENABLED') > 0)"
-
-// addEvents adds the scheduled events if they were read.
-func (r *Reading) addEvents(results map[string]sqltext.Result) {
-	events, read := results[partEvents]
-	if !read || r.State.IsReplica() {
-		return
-	}
-	idle := slices.DeleteFunc(slices.Clone(events), func(e sqltext.Row) bool { return e["name"] == "" })
-	if len(idle) <= eventsLimit {
-		r.State.Events = &topology.Events{Idle: EventNames(idle), Enabled: len(idle) < len(events)}
-		for _, e := range events {
-			r.State.Events.AlteredAt = max(r.State.Events.AlteredAt, int64(e.Integer("altered")))
-		}
-	}
-}
-
-// EventName returns the name of an event with its schema.
-func EventName(e sqltext.Row) string { return fmt.Sprintf("%s.%s", e["db"], e["name"]) }
-
-// EventNames returns sorted names.
-func EventNames(events sqltext.Result) []string {
-	names := xslices.Map(events, EventName)
-	slices.Sort(names)
-	return names
 }
 
 // attached reads SHOW SLAVE HOSTS or SHOW REPLICAS. It omits replicas that do not report their

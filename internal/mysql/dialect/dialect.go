@@ -23,6 +23,9 @@ type Dialect interface {
 	// Parse converts the results of the parts, by their names. Parts that were denied are absent.
 	Parse(results map[string]sqltext.Result) (*Reading, error)
 
+	// Limited returns a SELECT that the server ends after a time.
+	Limited(query string, limit time.Duration) string
+
 	IsReadOnly(*topology.State) bool
 	SetReadOnly(on bool) sqltext.Statement
 	Kill(id uint64) sqltext.Statement
@@ -96,11 +99,15 @@ type Texts struct {
 	// the Unix time at which its password "expires" (0: never), the "most" wrong passwords that it
 	// tolerates (0: any number), and a "version" that changes with the account.
 	Passwords    string
+	AnyEvent     string // query: one row if the server has a scheduled event
 	DisableEvent string // the clause of ALTER EVENT for an event that runs on the primary only
 	NoChange     string // a statement that is logged and changes no data; empty if commits that wait prevent it
 	// ChangesRunning says that the source can be changed while the SQL thread runs.
 	ChangesRunning bool
 }
+
+// StatementStart is how many characters Remora reads of the statement of a session.
+const StatementStart = "512"
 
 // hasActivePlugin is the condition for an account whose authentication plugin is loaded.
 const hasActivePlugin = "(plugin = '' OR CAST(plugin AS BINARY) IN (SELECT CAST(PLUGIN_NAME AS BINARY)" +

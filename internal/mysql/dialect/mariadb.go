@@ -17,7 +17,7 @@ var mariadbTexts = Texts{
 	ServerID:  "SELECT @@GLOBAL.server_id AS id",
 	BinlogEnd: "SHOW MASTER STATUS",
 	Sessions: "SELECT ID AS Id, USER AS User, HOST AS Host, COMMAND AS Command, TIME AS Time, STATE AS State," +
-		" INFO AS Info, TIME_MS AS Since FROM information_schema.PROCESSLIST",
+		" LEFT(INFO, " + StatementStart + ") AS Info, TIME_MS AS Since FROM information_schema.PROCESSLIST",
 	UsableAccounts: "SELECT DISTINCT User AS name FROM (SELECT User, JSON_VALUE(Priv, '$.account_locked') AS locked," +
 		" IFNULL(JSON_VALUE(Priv, '$.plugin'), '') AS plugin FROM mysql.global_priv) a" +
 		" WHERE IFNULL(locked, '0') IN ('0', 'false') AND " + hasActivePlugin,
@@ -29,6 +29,7 @@ var mariadbTexts = Texts{
 		" MD5(Priv) AS version, CAST(JSON_VALUE(Priv, '$.password_last_changed') AS SIGNED) AS changed," +
 		" IFNULL(NULLIF(CAST(JSON_VALUE(Priv, '$.password_lifetime') AS SIGNED), -1), @@default_password_lifetime) AS days" +
 		" FROM mysql.global_priv WHERE User IN (%s)) a",
+	AnyEvent:     "SELECT 1 FROM mysql.event LIMIT 1", // information_schema would copy all of them first
 	DisableEvent: "DISABLE ON SLAVE",
 }
 
@@ -43,6 +44,10 @@ const privilegedByRole = "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) FROM (WIT
 const WhileWritable = "CONCAT(@@GLOBAL.read_only) IN ('0', 'OFF')"
 
 func (mariadb) Texts() *Texts { return &mariadbTexts }
+
+func (mariadb) Limited(query string, limit time.Duration) string {
+	return fmt.Sprintf("SET STATEMENT max_statement_time=%d FOR %s", sqltext.WholeSeconds(limit), query)
+}
 
 func (mariadb) IsReadOnly(st *topology.State) bool { return st.ReadOnly }
 
@@ -182,10 +187,12 @@ func (mariadb) KillReceiver(r *Reading, limit time.Duration) sqltext.Statement {
 		return sqltext.Statement{}
 	}
 	return sqltext.Plain("BEGIN NOT ATOMIC DECLARE io BIGINT UNSIGNED; DECLARE waits INT DEFAULT %d;"+
+		" DECLARE deadline DATETIME(6) DEFAULT SYSDATE(6) + INTERVAL waits * 1000 MICROSECOND;"+
 		" DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN END;"+
 		" SELECT IF(COUNT(*) = 1, MAX(ID), NULL) INTO io FROM information_schema.PROCESSLIST WHERE COMMAND = 'Slave_IO';"+
 		" IF io IS NOT NULL THEN KILL HARD CONNECTION io; END IF;"+
-		" WHILE waits > 0 AND EXISTS (SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = io) DO"+
+		" WHILE waits > 0 AND SYSDATE(6) < deadline"+ // with many sessions, each look takes long
+		" AND EXISTS (SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = io) DO"+
 		" DO SLEEP(0.001); SET waits = waits - 1; END WHILE; END", limit.Milliseconds())
 }
 

@@ -28,7 +28,6 @@ var mariadbParts = append([]Part{
 		"'Uptime','Threads_connected','Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients'," +
 		"'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_slave_status'," + galeraStatus + ")"},
 	{Name: partReplicas, Privilege: "REPLICATION MASTER ADMIN ON *.*", SQL: "SHOW SLAVE HOSTS"},
-	{Name: partEvents, Rare: true, Privilege: "EVENT ON *.*", SQL: eventsOff},
 }, groupParts[:2]...)
 
 // selectGlobals returns the columns for variables that every version has.

@@ -44,7 +44,8 @@ func mysqlTexts(binlogEnd, disableEvent string) Texts {
 		// The clock of performance_schema counts picoseconds.
 		Sessions: "SELECT t.PROCESSLIST_ID AS Id, t.PROCESSLIST_USER AS User, t.PROCESSLIST_HOST AS Host," +
 			" t.PROCESSLIST_COMMAND AS Command, t.PROCESSLIST_TIME AS Time, t.PROCESSLIST_STATE AS State," +
-			" t.PROCESSLIST_INFO AS Info, (CAST(now.TIMER_START AS SIGNED) - CAST(IF(e.END_EVENT_ID IS NULL, e.TIMER_START," +
+			" LEFT(t.PROCESSLIST_INFO, " + StatementStart + ") AS Info," +
+			" (CAST(now.TIMER_START AS SIGNED) - CAST(IF(e.END_EVENT_ID IS NULL, e.TIMER_START," +
 			" e.TIMER_END) AS SIGNED)) DIV 1000000000 AS Since FROM performance_schema.threads t" +
 			" LEFT JOIN performance_schema.events_statements_current e ON e.THREAD_ID = t.THREAD_ID" +
 			" AND e.NESTING_EVENT_LEVEL = 0 JOIN (SELECT c.TIMER_START FROM performance_schema.events_statements_current c" +
@@ -57,6 +58,7 @@ func mysqlTexts(binlogEnd, disableEvent string) Texts {
 			" UNIX_TIMESTAMP(password_last_changed) AS changed, IFNULL(password_lifetime, @@default_password_lifetime) AS days," +
 			" IFNULL(User_attributes->>'$.Password_locking.failed_login_attempts', 0) AS most" +
 			" FROM mysql.user WHERE User IN (%s)) a",
+		AnyEvent:     "SELECT 1 FROM information_schema.EVENTS LIMIT 1",
 		DisableEvent: disableEvent, NoChange: "FLUSH OPTIMIZER_COSTS",
 		// With the receiver stopped, all options can be changed except SOURCE_AUTO_POSITION,
 		// SOURCE_DELAY, the position in the relay log and SOURCE_CONNECTION_AUTO_FAILOVER. The
@@ -68,6 +70,11 @@ func mysqlTexts(binlogEnd, disableEvent string) Texts {
 func (m *mysql) Texts() *Texts { return &m.withoutContext }
 
 func (m *mysql) Parts() []Part { return m.statements }
+
+func (*mysql) Limited(query string, limit time.Duration) string {
+	hint := fmt.Sprintf("SELECT /*+ MAX_EXECUTION_TIME(%d) */ ", 1000*sqltext.WholeSeconds(limit))
+	return strings.Replace(query, "SELECT ", hint, 1)
+}
 
 func (*mysql) IsReadOnly(st *topology.State) bool { return st.SuperReadOnly }
 

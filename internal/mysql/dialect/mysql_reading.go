@@ -69,7 +69,6 @@ func mysqlParts(replication, replicas string) []Part {
 		{Name: partGroup, Privilege: "SELECT ON performance_schema.replication_group_members", SQL: mysqlGroup},
 		{Name: partPersisted, Rare: true, Privilege: "SELECT ON performance_schema.persisted_variables",
 			SQL: mysqlPersisted},
-		{Name: partEvents, Rare: true, Privilege: "EVENT ON *.*", SQL: eventsOff},
 	}, groupParts...)
 }
 

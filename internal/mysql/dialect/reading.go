@@ -71,7 +71,6 @@ func (r *Reading) Release() int {
 
 // addCommon adds what all servers report in the same way.
 func (r *Reading) addCommon(results map[string]sqltext.Result, vars sqltext.Row) {
-	r.addEvents(results)
 	if n := slices.IndexFunc(r.Channels, func(c Channel) bool { return c.Channel == topology.UpstreamChannel }); n >= 0 {
 		r.Upstream, r.State.Upstream = new(r.Channels[n]), new(r.Channels[n].Source)
 		r.Channels, r.State.Sources = slices.Delete(r.Channels, n, n+1), slices.Delete(r.State.Sources, n, n+1)

@@ -163,7 +163,7 @@ func statementsOf(t *testing.T, d Dialect, semi semiSyncWords, channelName strin
 	}
 	words := d.Texts()
 	from("Texts", text(words.ReadOnly), text(words.ServerID), text(words.BinlogEnd), text(words.Sessions),
-		text(words.UsableAccounts), text(words.PrivilegedUsers),
+		text(words.UsableAccounts), text(words.PrivilegedUsers), text(words.AnyEvent),
 		text(fmt.Sprintf(words.Passwords, "'root'")), text(words.NoChange), text("ALTER EVENT lab.none "+words.DisableEvent))
 	if n := reflect.TypeFor[Texts]().NumField(); n != 10 {
 		t.Errorf("texts has %d fields: add the new one here", n)

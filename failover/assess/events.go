@@ -1,0 +1,75 @@
+package assess
+
+import (
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// EventsLeft is what a change of the primary has left to do for the scheduled events of a server.
+type EventsLeft struct {
+	// IsKnown says that the events were listed since the server has its present role.
+	IsKnown bool
+	// ToDisable says that events are enabled on a server that no longer takes the writes.
+	ToDisable bool
+	// ToEnable is the least number of disabled events on the primary that may have run before.
+	ToEnable int
+}
+
+// EventsLeft compares the events of a server with its role.
+func (c *Cluster) EventsLeft(i *Server) EventsLeft {
+	due, isWriter := i.Record.EventsDue, i == c.Primary && c.Site.State.MayWrite()
+	if due == nil || !i.Fresh() || i.Events == nil {
+		return EventsLeft{}
+	}
+	if i.Writable() != isWriter || i.Events.ReadOnly == isWriter {
+		return EventsLeft{}
+	}
+	if !isWriter {
+		return EventsLeft{IsKnown: true, ToDisable: i.Events.Enabled}
+	}
+	left := i.Events.WaitingCount
+	switch before := c.EventsBefore(due); {
+	case due.From == i.Addr:
+		left = i.Events.OwnWaitingCount
+	case before == nil:
+	case i.Events.LacksNames:
+		left -= len(before.Idle)
+	default:
+		for _, name := range before.Idle {
+			if _, isWaiting := slices.BinarySearch(i.Events.Waiting, name); isWaiting {
+				left--
+			}
+		}
+	}
+	return EventsLeft{IsKnown: true, ToEnable: max(0, left)}
+}
+
+// EventsBefore returns the last listing of the server on which events ran before; nil: unknown.
+func (c *Cluster) EventsBefore(due *failover.EventsDue) *topology.Events {
+	if due.From == "" {
+		return c.Site.Events
+	}
+	if from := c.Server(due.From); from != nil {
+		return from.Events
+	}
+	return nil
+}
+
+// AwaitsEventsOf says that a server has become read-only, and that its events are being listed.
+func (c *Cluster) AwaitsEventsOf(a topology.Addr) bool {
+	i := c.Server(a)
+	if !i.Fresh() || i.Writable() || i.EventsError+i.Unread != "" {
+		return false
+	}
+	return i.Events == nil || !i.Events.ReadOnly
+}
+
+// updateEvents ends the work on the events of a server when nothing is left. From then on, they
+// stay as a person sets them.
+func (c *Cluster) updateEvents(i *Server) {
+	if c.EventsLeft(i) == (EventsLeft{IsKnown: true}) {
+		i.Record.EventsDue = nil
+	}
+}
