@@ -103,6 +103,7 @@ func mergeOne(taken time.Time, addr Addr, observers []string, of map[string]View
 		inst.State = inst.State.withLost(v.State).withRunHistory(v.State, inst.ReadAt.Sub(v.StateAt))
 	}
 	inst.State = withLastLag(inst.State, inst.ReadAt, of)
+	inst.State = withEvents(inst.State, inst.ReadAt, names, of)
 	switch {
 	case answered > 0:
 		inst.Reach = Up

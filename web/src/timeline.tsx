@@ -24,6 +24,7 @@ const acts: Record<string, string> = {
   discard: 'Revert transactions of TARGET',
   clone: 'Clone TARGET from SOURCE',
   disable_events: 'Disable events on TARGET',
+  enable_events: 'Enable events on TARGET',
   inject: 'Commit empty transactions on TARGET',
   detach: 'Remove the source of TARGET',
   await_transactions: 'Wait for the transactions on TARGET',
