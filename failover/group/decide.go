@@ -236,7 +236,7 @@ func overriddenBy(c *assess.Cluster, in *failover.Intent) []failover.Refusal {
 // postponements are the rules that only postpone an automatic failover. Any request overrides them.
 func postponements(c *assess.Cluster, kind failover.Kind) []failover.Refusal {
 	return xslices.Filter(guards(c), func(r failover.Refusal) bool {
-		return kind == failover.KindFailover && r.Rule != "manual"
+		return kind == failover.KindFailover && r.Rule != "manual" && r.Rule != "hook" // see CheckOverrides
 	})
 }
 

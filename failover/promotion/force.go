@@ -63,8 +63,6 @@ var overrides = map[string]override{
 	"errant": {losesRows, "the errant transactions of INSTANCE can replicate to all other servers, and change or " +
 		"delete acknowledged rows there"},
 
-	"group": {effect: "all writes move to INSTANCE. If it is separated from its group, " +
-		"the group's later transactions are lost"},
 	"divergent":          {effect: newestLost},
 	"known_loss":         {effect: newestLost},
 	"alive":              {effect: "Remora fences the old primary, and its open transactions are lost"},
