@@ -3202,7 +3202,7 @@ export interface components {
             intent?: components["schemas"]["Intent"];
             /** @description Last is the last ended recovery that had started. */
             last?: components["schemas"]["Recovery"];
-            /** @description Stopped is an automatic recovery after Last that a hook stopped before it started. */
+            /** @description Stopped is a failover after Last that a hook stopped before it started. */
             stopped?: components["schemas"]["Recovery"];
             /** @description NextID is the ID of the next recovery. */
             next_id?: string;
@@ -3658,6 +3658,11 @@ export interface components {
             /** @description Checks are the results of the preconditions. */
             checks?: components["schemas"]["Check"][];
         };
+        /** @description EventsDue says that scheduled events may remain to be enabled on a new primary, or to be disabled on an old one. */
+        EventsDue: {
+            /** @description From is the last server on which all events ran. It is empty after a switch of sites. */
+            from?: string;
+        };
         /** @description EventsReply is the answer to GET /v1/events. */
         EventsReply: {
             events: components["schemas"]["RemoraEvent"][] | null;
@@ -3985,6 +3990,8 @@ export interface components {
             forced?: boolean;
             /** @description By names the person or program that made the request. */
             by?: string;
+            /** @description Overridden are the codes of the rules that an operator has overridden. */
+            overridden?: string[];
             /**
              * @description Chosen says that an operator named To. No other instance replaces it; one with more
              *     transactions becomes its donor.
@@ -4060,7 +4067,7 @@ export interface components {
             was_dead?: boolean;
             /** @description Reopening says whether a failover returns to From. It is omitted if that was never tried. */
             reopening?: string;
-            /** @description CancelledBy is the operator who has cancelled the recovery. While it is set, nothing is promoted. */
+            /** @description CancelledBy is the operator who has cancelled the recovery. Nothing is promoted after that. */
             cancelled_by?: string;
         };
         /** @description Interruption is how long writes were impossible because of a recovery: from the first proxy that held writes, or the last successful probe of a dead primary, until the last proxy opened. */
@@ -5479,6 +5486,8 @@ export interface components {
             manual?: components["schemas"]["ManualState"];
             /** @description HasOldPassword says that the server may still use an earlier replication password. */
             has_old_password?: boolean;
+            /** @description EventsDue is set from a change of the primary until the scheduled events fit the server's role. */
+            events_due?: components["schemas"]["EventsDue"];
             /** @description Cloning is a clone to the server that has not ended. */
             cloning?: components["schemas"]["Cloning"];
             /** @description Doubts are the reasons why its rows may differ from what its GTID set claims. */
@@ -6002,8 +6011,18 @@ export interface components {
             idle?: string[];
             /** @description Enabled says that the server has enabled events. */
             enabled?: boolean;
-            /** @description AlteredAt is the Unix time of the last change of any event; 0 if none is enabled. */
+            /** @description AlteredAt is the Unix time of the last change of any event; 0 if there is none. */
             altered_at?: number;
+            /** @description ReadOnly says that the server was read-only when the events were listed. */
+            read_only?: boolean;
+            /** @description Waiting are the idle events of a writable server that are still disabled as on a replica. */
+            waiting?: string[];
+            /** @description WaitingCount is the number of the waiting events. */
+            waiting_count?: number;
+            /** @description OwnWaitingCount is how many of them were disabled on this server, and not by replication. */
+            own_waiting_count?: number;
+            /** @description LacksNames says that the lists are empty because too many events are idle. */
+            lacks_names?: boolean;
         };
         /** @description File is a file that a sidecar renders from a store, such as the configuration of HAProxy. */
         TopologyFile: {
@@ -6744,6 +6763,8 @@ export interface components {
             persisted_writable?: string[];
             /** @description Events describes the scheduled events. Nil: not read. */
             events?: components["schemas"]["TopologyEvents"];
+            /** @description EventsError says which limit the last listing of the events has exceeded. */
+            events_error?: string;
             /** @description Unread says which optional parts of this reading are missing, with the errors of the server. */
             unread?: string;
             /**
@@ -6965,6 +6986,7 @@ export type DowntimeRequest = components['schemas']['DowntimeRequest'];
 export type DrainRequest = components['schemas']['DrainRequest'];
 export type Effect = components['schemas']['Effect'];
 export type ErrorReply = components['schemas']['ErrorReply'];
+export type EventsDue = components['schemas']['EventsDue'];
 export type EventsReply = components['schemas']['EventsReply'];
 export type Expiry = components['schemas']['Expiry'];
 export type FailedQuery = components['schemas']['FailedQuery'];
