@@ -3179,6 +3179,8 @@ export interface components {
             blocking_hooks?: components["schemas"]["BlockingHook"][];
             /** @description Consumers have registered as replicas, but never answered as servers. They are not in Snapshot. */
             consumers?: string[];
+            /** @description HasAllowList says that discovery.allow is not empty, so that Remora may contact no stranger. */
+            has_allow_list?: boolean;
             /** @description Losses are the recoveries that may have lost transactions and that nobody has acknowledged. */
             losses?: components["schemas"]["Recovery"][];
             /**
@@ -3583,6 +3585,11 @@ export interface components {
             /** @description Checks are the results of the preconditions. */
             checks?: components["schemas"]["Check"][];
         };
+        /** @description EventsDue says that scheduled events may remain to be enabled on a new primary, or to be disabled on an old one. */
+        EventsDue: {
+            /** @description From is the last server on which all events ran. It is empty after a switch of sites. */
+            from?: string;
+        };
         /** @description EventsReply is the answer to GET /v1/events. */
         EventsReply: {
             events: components["schemas"]["RemoraEvent"][] | null;
@@ -3934,6 +3941,8 @@ export interface components {
             is_fenced?: boolean;
             /** @description OutsideSources are the sources of From that are not part of the cluster. To does not get them. */
             outside_sources?: string[];
+            /** @description Strangers are the replicas of From that are not members of the cluster. They keep their source. */
+            strangers?: components["schemas"]["Strangers"];
             /**
              * @description LackingErrant are the instances that may never receive the errant transactions of To. They
              *     count as incomplete once the route is committed.
@@ -4110,6 +4119,8 @@ export interface components {
             delay?: string;
             /** @description SemiSync says that commits wait for a replica, although the policy does not require it. */
             semi_sync?: boolean;
+            /** @description AllowsAdminWrites says that a MySQL replica has read_only without super_read_only. */
+            allows_admin_writes?: boolean;
         };
         /** @description ManualState is the result of a move that repairs must keep. */
         ManualState: {
@@ -4320,6 +4331,8 @@ export interface components {
             reason?: string;
             /** @description By names the person or program that made the request. */
             by?: string;
+            /** @description MayDeleteData says that the operator of an addition has allowed a copy over existing data. */
+            may_delete_data?: boolean;
             /** @description IsAutomatic says that the policy has asked for it. */
             is_automatic?: boolean;
             /** @description State is scheduled, running, paused, failed, succeeded, cancelled or expired. */
@@ -5357,6 +5370,14 @@ export interface components {
             source?: string;
             /** @description StoppedBy is the recovery that may have left replication stopped. */
             stopped_by?: string;
+            /** @description Interrupted is a stop of replication that a step has announced, and has not ended yet. */
+            interrupted?: components["schemas"]["TemporaryStop"];
+            /** @description Suspended are settings that the next change of the server's source or role turns on again. */
+            suspended?: components["schemas"]["Suspended"];
+            /** @description NeedsSuperReadOnly says that an abandoned promotion may have left super_read_only off. */
+            needs_super_read_only?: boolean;
+            /** @description IsSeparated says that a member has formed its own group beside that of the writer. */
+            is_separated?: boolean;
             /**
              * @description Held are the replication threads that a person has stopped. An applier with an UNTIL condition
              *     counts as stopped.
@@ -5372,6 +5393,8 @@ export interface components {
             manual?: components["schemas"]["ManualState"];
             /** @description HasOldPassword says that the server may still use an earlier replication password. */
             has_old_password?: boolean;
+            /** @description EventsDue is set from a change of the primary until the scheduled events fit the server's role. */
+            events_due?: components["schemas"]["EventsDue"];
             /** @description Cloning is a clone to the server that has not ended. */
             cloning?: components["schemas"]["Cloning"];
             /** @description Doubts are the reasons why its rows may differ from what its GTID set claims. */
@@ -5501,6 +5524,8 @@ export interface components {
             events?: components["schemas"]["TopologyEvents"];
             /** @description IsTakeover says that a person has begun this generation without a seal. */
             is_takeover?: boolean;
+            /** @description DiscardsRelayLog says that this person has given up what the top server has not applied. */
+            discards_relay_log?: boolean;
             /** @description WasReplaced says that the other site has taken over, and that this one does not follow it yet. */
             was_replaced?: boolean;
             /**
@@ -5711,6 +5736,20 @@ export interface components {
              */
             unknown?: string;
         };
+        /** @description Strangers are connected to a server as replicas, but are not members of its cluster. */
+        Strangers: {
+            /** @description Addrs are the addresses that they report. */
+            addrs?: string[];
+            /** @description Unnamed counts those that report no address, or that of another replica. */
+            unnamed?: number;
+        };
+        /** @description Suspended are the settings that Remora has turned off until a server has applied its relay log. */
+        Suspended: {
+            /** @description Workers is the number of parallel appliers. */
+            workers?: number;
+            /** @description AckWait says that the server was a semi-sync source. */
+            ack_wait?: boolean;
+        };
         /** @description Task is the part of an operation that concerns one server. */
         Task: {
             /** @description Instance is the address of the server, as host:port. */
@@ -5736,6 +5775,18 @@ export interface components {
              *     when its reads had ended.
              */
             goal?: string;
+        };
+        /** @description TemporaryStop is a stop of replication that Remora has to end. */
+        TemporaryStop: {
+            /** @description Channel is the name of the channel. */
+            channel?: string;
+            /** @description Threads are those that were running. */
+            threads: components["schemas"]["Threads"];
+            /**
+             * Format: date-time
+             * @description At is when the step has announced the stop.
+             */
+            at: string;
         };
         /** @description Threads selects replication threads. */
         Threads: {
@@ -5867,8 +5918,18 @@ export interface components {
             idle?: string[];
             /** @description Enabled says that the server has enabled events. */
             enabled?: boolean;
-            /** @description AlteredAt is the Unix time of the last change of any event; 0 if none is enabled. */
+            /** @description AlteredAt is the Unix time of the last change of any event; 0 if there is none. */
             altered_at?: number;
+            /** @description ReadOnly says that the server was read-only when the events were listed. */
+            read_only?: boolean;
+            /** @description Waiting are the idle events of a writable server that are still disabled as on a replica. */
+            waiting?: string[];
+            /** @description WaitingCount is the number of the waiting events. */
+            waiting_count?: number;
+            /** @description OwnWaitingCount is how many of them were disabled on this server, and not by replication. */
+            own_waiting_count?: number;
+            /** @description LacksNames says that the lists are empty because too many events are idle. */
+            lacks_names?: boolean;
         };
         /** @description File is a file that a sidecar renders from a store, such as the configuration of HAProxy. */
         TopologyFile: {
@@ -6120,6 +6181,11 @@ export interface components {
              *     It is false after an operator has confirmed that the proxy is fenced.
              */
             can_confirm?: boolean;
+            /**
+             * @description SidecarProblem says why a sidecar that still reports cannot store routes. It gets no lease
+             *     during a recovery, and then counts as silent.
+             */
+            sidecar_problem?: string;
             /** @description StoredEpoch is the epoch of the route on the sidecar's disk. It never confirms an older one. */
             stored_epoch?: number;
             /** @description NewestEpoch is the highest epoch that the proxy or its sidecar has, even if it is not applied. */
@@ -6587,6 +6653,8 @@ export interface components {
             upstream?: components["schemas"]["TopologySource"];
             /** @description Replicas are the connected replicas, by their report_host. */
             replicas?: string[];
+            /** @description UnnamedReplicas counts the further replicas, which report no address, or that of another one. */
+            unnamed_replicas?: number;
             /** @description See the description of TopologySemiSync. */
             semi_sync: components["schemas"]["TopologySemiSync"];
             /** @description Uptime is the time since the server started. */
@@ -6602,6 +6670,8 @@ export interface components {
             persisted_writable?: string[];
             /** @description Events describes the scheduled events. Nil: not read. */
             events?: components["schemas"]["TopologyEvents"];
+            /** @description EventsError says which limit the last listing of the events has exceeded. */
+            events_error?: string;
             /** @description Unread says which optional parts of this reading are missing, with the errors of the server. */
             unread?: string;
             /**
@@ -6821,6 +6891,7 @@ export type DowntimeRequest = components['schemas']['DowntimeRequest'];
 export type DrainRequest = components['schemas']['DrainRequest'];
 export type Effect = components['schemas']['Effect'];
 export type ErrorReply = components['schemas']['ErrorReply'];
+export type EventsDue = components['schemas']['EventsDue'];
 export type EventsReply = components['schemas']['EventsReply'];
 export type Expiry = components['schemas']['Expiry'];
 export type FailedQuery = components['schemas']['FailedQuery'];
@@ -6931,7 +7002,10 @@ export type Status = components['schemas']['Status'];
 export type Step = components['schemas']['Step'];
 export type StepResult = components['schemas']['StepResult'];
 export type Stopped = components['schemas']['Stopped'];
+export type Strangers = components['schemas']['Strangers'];
+export type Suspended = components['schemas']['Suspended'];
 export type Task = components['schemas']['Task'];
+export type TemporaryStop = components['schemas']['TemporaryStop'];
 export type Threads = components['schemas']['Threads'];
 export type TokenReply = components['schemas']['TokenReply'];
 export type TokenRequest = components['schemas']['TokenRequest'];
