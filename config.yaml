@@ -189,7 +189,8 @@ mysql:
   # Remora never kills the sessions of these users, such as that of a backup.
   keep_sessions_of: []
   # If Remora does not know which scheduled events ran on the old primary, `true` enables all of
-  # them on the new one, and `false` none. Known events always continue.
+  # them on the new one, and `false` none. Known events continue, with the exceptions in
+  # docs/reference/privileges.md.
   enable_events: false
 
 # Remora finds servers through their sources and replicas.
@@ -571,7 +572,7 @@ clusters: # Required
   main:
     # This overrides `mode` for one cluster.
     mode: manage # Example
-    # These are some servers of the cluster. Remora finds the others.
+    # These are some servers of the cluster. Others become members as `discovery.allow` describes.
     seeds: [10.0.1.21:3306, 10.0.1.22:3306, 10.0.1.23:3306] # Required
     # The cluster uses the entry with this name in mysql.accounts. By default it uses the accounts
     # in `mysql`.

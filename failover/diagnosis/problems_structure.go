@@ -151,8 +151,9 @@ var structureProblems = []Problem{
 		Code: "EventsLeft", Priority: Advice, Title: "Scheduled events on SUBJECT do not fit the new role yet",
 		Meaning: "Writes do not wait for scheduled events. After a change of the primary, repairs enable the remaining " +
 			"events on the new primary, and disable those on the old one.",
-		Remedy: "Wait while Remora repairs this. If the repair fails, run `ALTER DEFINER=… EVENT … ENABLE` or `DISABLE` " +
-			"on the primary for each remaining event; information_schema.EVENTS shows its status and its definer.",
+		Remedy: "Wait while Remora repairs this. If the repair fails, find the events whose status ends in " +
+			"SIDE_DISABLED in information_schema.EVENTS on the primary. Run `ALTER DEFINER=… EVENT … ENABLE` with the " +
+			"existing definer, or `DISABLE` for an event that must run nowhere.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				switch left := c.EventsLeft(i); {

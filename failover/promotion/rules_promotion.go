@@ -144,8 +144,8 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "errant", Overridable: true, Title: "SUBJECT has errant transactions",
 			Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
-			Meaning: "The instance has transactions that the primary did not write. Force overrides this rule " +
-				"only if you name the instance with --to.",
+			Meaning: "The instance has transactions that the primary did not write. It is never promoted " +
+				"unless you name it with --to.",
 			Remedy: "run `remora rejoin CLUSTER INSTANCE --discard --dry-run` to see whether the transactions can be " +
 				"reverted. If they cannot, use --clone to replace all data",
 		},

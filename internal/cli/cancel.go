@@ -20,8 +20,8 @@ func (a *app) cancelCommand() *cobra.Command {
 		Long: `Cancels the running failover or switchover, unless the new primary is already writable. It also
 pauses the cluster, so that no automatic failover starts until you run ` + "`remora resume`" + `.
 
-A switchover is rolled back. After a failover, writes return only if the old primary has all
-transactions and commits a test write. While it is down, the proxies keep blocking writes, and
+A switchover is rolled back. If you cancel a failover, writes return only if the old primary has
+all transactions and commits a test write. While it is down, the proxies keep blocking writes, and
 ` + "`remora failover`" + ` continues the recovery. Add --dry-run to see which case applies.`,
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r.By = a.user()

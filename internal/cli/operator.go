@@ -196,7 +196,7 @@ func (a *app) forgetCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "forget CLUSTER HOST:PORT", Short: "Forget an instance that no longer exists",
 		Long: `Removes an instance from Remora's list of instances. The server itself is not changed.
-If the instance is still replicating, Remora discovers it again.
+If it still replicates and discovery.allow lists it, it becomes a member again.
 If it is one of the cluster's seeds, also remove it there with ` + "`remora config apply`" + `.
 To exclude it permanently, add a rule with ` + "`ignore: true`" + ` to policy.servers.`, Args: takes("CLUSTER", "HOST:PORT"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
