@@ -141,7 +141,7 @@ func (a *actor) disableEvents(ctx context.Context, r *dialect.Reading) {
 		return xslices.Filter(enabled, side.ignoresReadOnly(ctx))
 	})
 	if err != nil {
-		a.log.Warn("scheduled events not disabled", "error", err)
+		a.log.Warn("scheduled events not disabled", "error", cause(err))
 	}
 }
 
@@ -252,7 +252,7 @@ func (a *actor) startEvents(ctx context.Context, r *dialect.Reading, step failov
 		return cmp.Or(side.alterEvents(bounded, due, "ENABLE", limit), a.leaveEvents(unknown, unknownEvents))
 	})
 	if err != nil {
-		a.log.Warn("scheduled events left disabled", "error", err)
+		a.log.Warn("scheduled events left disabled", "error", cause(err))
 	}
 }
 
