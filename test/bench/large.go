@@ -104,6 +104,10 @@ func (x serverSize) checkStatus(ctx context.Context, s *stage) error {
 			return err
 		}
 		c := status.Clusters[0]
+		if c.Writes.Possible == "unknown" { // this is not false, but silence must show
+			s.Count(x.name+": statuses that say unknown", 1)
+			continue
+		}
 		isTrue := c.Writes.Possible.IsNormal() && string(c.Primary) == s.f.DB.Primary().Addr
 		for _, i := range c.Instances {
 			isTrue = isTrue && i.Reach == "up"
