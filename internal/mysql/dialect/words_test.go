@@ -165,9 +165,10 @@ func statementsOf(t *testing.T, d Dialect, semi semiSyncWords, channelName strin
 	from("Texts", text(words.ReadOnly), text(words.ServerID), text(words.BinlogEnd), text(words.Sessions),
 		text(words.UsableAccounts), text(words.PrivilegedUsers), text(words.AnyEvent),
 		text(fmt.Sprintf(words.Passwords, "'root'")), text(words.NoChange), text("ALTER EVENT lab.none "+words.DisableEvent))
-	if n := reflect.TypeFor[Texts]().NumField(); n != 10 {
+	if n := reflect.TypeFor[Texts]().NumField(); n != 11 {
 		t.Errorf("texts has %d fields: add the new one here", n)
 	}
+	from("Limited", text(d.Limited("SELECT 1", time.Second)))
 	from("Kill", d.Kill(99999999))
 	from("Start", d.Start(channelName))
 	from("StartApplier", d.StartApplier(channelName))
