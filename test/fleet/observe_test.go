@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -106,6 +107,9 @@ func logStatements(ctx context.Context, db *lab.Topology) error {
 // harmless are the starts of statements that change nothing but their own session.
 var harmless = []string{"select", "(select", "show", "set session", "set names"}
 
+// timeLimit is how MariaDB limits the time of the statement that follows.
+var timeLimit = regexp.MustCompile(`^set statement max_statement_time=\d+ for `)
+
 // wroteNothing fails if a server executed a statement of Remora that changes something.
 func wroteNothing(t *testing.T, ctx context.Context, f *fleet.Fleet) {
 	t.Helper()
@@ -132,7 +136,7 @@ func harmlessStatements(t *testing.T, ctx context.Context, s *lab.Server) (read 
 		must(t, rows.Scan(&text, &n))
 		read += n
 		for statement := range strings.SplitSeq(text, ";") {
-			statement = strings.ToLower(strings.TrimSpace(statement))
+			statement = timeLimit.ReplaceAllString(strings.ToLower(strings.TrimSpace(statement)), "")
 			starts := func(with string) bool { return strings.HasPrefix(statement, with) }
 			if statement != "" && !slices.ContainsFunc(harmless, starts) {
 				t.Errorf("%s executed %d times: %s", s.Name, n, statement)
