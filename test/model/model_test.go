@@ -228,8 +228,9 @@ var (
 // result returns what the search found, and the number of states.
 func (s search) result() (result, states string) {
 	s.spin("-a")
-	s.run("gcc", "-O1", "-w", "-DSAFETY", "-DNOREDUCE", "-DMEMLIM=4000", "-o", "pan", "pan.c")
-	out := s.run("./pan", "-m1000000", "-w26", "-n")
+	// Most searches take less time than the optimizer would.
+	s.run("gcc", "-O0", "-w", "-DSAFETY", "-DNOREDUCE", "-DMEMLIM=4000", "-o", "pan", "pan.c")
+	out := s.run("./pan", "-m1000000", "-w24", "-n")
 	states, _, _ = strings.Cut(stored.FindString(out), " ")
 	switch found := violation.FindString(out); {
 	case strings.Contains(found, "new_confirmed"), strings.Contains(found, "writable[(1-s)]"):
