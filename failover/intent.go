@@ -232,6 +232,11 @@ func (r *Recovery) HasReopened() bool {
 	return r != nil && r.Outcome == RolledBack && r.Intent.Reopening == ReopeningStarted
 }
 
+// IsCancelledWithoutWrites says that a cancelled failover has not made its old primary writable.
+func (r *Recovery) IsCancelledWithoutWrites() bool {
+	return r.Intent.Kind == KindFailover && r.Intent.CancelledBy != "" && !r.HasReopened()
+}
+
 // HookResult is the result of a hook, for the history.
 type HookResult struct {
 	// Hook is the point at which the hook ran, such as "before_failover".

@@ -29,8 +29,7 @@ func (r *Recovery) Interruption() *Interruption {
 	if r.Intent.IsInStandby {
 		return nil
 	}
-	isLeftReadOnly := r.Intent.Kind == KindFailover && r.Intent.CancelledBy != "" && !r.HasReopened()
-	if r.Intent.IsUnconfirmed || isLeftReadOnly {
+	if r.Intent.IsUnconfirmed || r.IsCancelledWithoutWrites() {
 		return nil
 	}
 	if r.Intent.Kind == KindOutage {

@@ -87,7 +87,7 @@ func TestForceTakesTheCheapestRefusalsAndListsThem(t *testing.T) {
 }
 
 func TestAnErrantReplicaIsPromotedOnlyByName(t *testing.T) {
-	const effect = "can replicate to all other servers"
+	const effect = "delete acknowledged rows on all servers"
 	b := primary("a").replica("b", has("0-1-100", "0-1-100,9-2-1")).kill("a")
 	if d := b.forcing(""); d.Intent != nil {
 		t.Error(d.Message)

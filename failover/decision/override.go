@@ -2,7 +2,6 @@ package decision
 
 import (
 	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
@@ -106,6 +105,9 @@ func overrideIntent(c *assess.Cluster, d *failover.Decision) *failover.Refusal {
 	}
 	changed.Forced = in.Forced || len(overridden) > 0
 	d.Intent, d.Overridden, d.Candidates, d.Loss = &changed, overridden, ch.List(), ch.ExpectedLoss()
+	if !changed.Forced && keepsAcknowledged(c) {
+		d.Loss = ch.SuspectedLoss()
+	}
 	d.Message = fmt.Sprintf("%s: %s %s is continuing with target %s, as requested by %s", c.Snapshot.Cluster, in.Kind,
 		in.ID, changed.To, changed.By)
 	return nil
@@ -127,12 +129,13 @@ func refuseOverride(c *assess.Cluster) *failover.Refusal {
 }
 
 // refusalsOfPlan returns what force overrides in the plan of an intent, beyond the choice of its
-// target; nothing if force does not change that plan.
+// target; nothing if force does not change the next stage.
 func refusalsOfPlan(c *assess.Cluster, in failover.Intent) []failover.Refusal {
 	stages := forecast(c, in)
 	in.Forced = true
 	in.AddOverridden([]failover.Refusal{{Rule: "durability"}})
-	if len(stages) == 0 || reflect.DeepEqual(stages, forecast(c, in)) {
+	forced := forecast(c, in)
+	if len(stages) == 0 || len(forced) == 0 || stages[0].String() == forced[0].String() {
 		return nil
 	}
 	message := fmt.Sprintf("the %s to %s waits for servers that may have or acknowledge transactions", in.Kind, in.To)

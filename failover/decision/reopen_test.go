@@ -81,6 +81,27 @@ func TestAReopeningDoesNotBlockTheNextFailover(t *testing.T) {
 	if list := promotion.FailoverGuards(b.assessed()); len(list) > 0 {
 		t.Error(list)
 	}
+	b.c.Last.Intent.Reopening, b.c.Last.Intent.CancelledBy = "", "ann"
+	if list := promotion.FailoverGuards(b.assessed()); len(list) > 0 {
+		t.Errorf("after a cancellation: %v", list)
+	}
+}
+
+func TestAfterACancellationTheAdviceIsToStartTheLastCopy(t *testing.T) {
+	b := slowFailover().replica("c", has("0-1-50", "0-1-50")).kill("b")
+	b.c.Intent.CancelledBy, b.inst("a").State.Executed = "ann", gtid.MustParse("0-1-50")
+	if first := Examine(b.assessed()).Next.Actions[0]; first.String() != "start_server b:3306" {
+		t.Errorf("the first advice is %q", first.Text)
+	}
+}
+
+func TestARequestDoesNotForceAFailoverThatOnlyAppliesItsRelayLog(t *testing.T) {
+	behind := has("0-1-100", "0-1-10")
+	b := primary("a").replica("b", behind).replica("c", behind).semiSync(1).kill("a").begin()
+	b.perform(plan.Remaining(b.assessed())[0])
+	if d := b.forcing(""); d.Intent != nil {
+		t.Errorf("%s; overridden: %v", d.Message, d.Overridden)
+	}
 }
 
 func TestAFailoverDoesNotReturnToATargetThatWasTooSlow(t *testing.T) {

@@ -64,10 +64,17 @@ func reversedActions(c *assess.Cluster) []advice.Action {
 		return []advice.Action{advice.Wait.Now().Saying("Remora is trying to reopen %s", c.PrimaryAddr)}
 	case ends:
 		return append([]advice.Action{advice.Wait.Now().Saying("%s", effect)}, failoverActions(c)...)
-	case c.Primary == nil || c.Primary.Fresh():
-		return append([]advice.Action{advice.Investigate.Now().Saying("%s", effect)}, failoverActions(c)...)
 	}
-	return append(restorePrimary(c), failoverActions(c)...)
+	var list []advice.Action
+	for _, i := range c.Servers {
+		if !i.Fresh() {
+			list = append(list, advice.StartServer.On(i.Addr))
+		}
+	}
+	if len(list) == 0 && c.HasLostData().Answer != assess.Yes {
+		list = append(list, advice.Investigate.Now().Saying("%s", effect))
+	}
+	return append(list, failoverActions(c)...)
 }
 
 // cancelActions proposes to cancel a failover if that would restore writes on the old primary.
@@ -204,7 +211,10 @@ func failoverActions(c *assess.Cluster) []advice.Action {
 	a, cost := advice.Failover.On(to.Addr), "The most recent transactions may be lost"
 	promotion.DescribeOverridden(c.Snapshot.Cluster, to.Addr, to.Refusals)
 	for _, r := range to.Refusals {
-		cost += ". " + r.Title + phrase.When(promotion.LosesRows(r), ": %s", r.Effect)
+		cost += ". " + r.Title
+		if promotion.LosesRows(r) { // the first screen may show only the beginning
+			cost = phrase.Sentence(r.Effect) + " " + cost
+		}
 	}
 	switch lacks := c.DescribeMissingDatabases(to.Addr); {
 	case lacks != "":

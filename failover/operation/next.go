@@ -292,6 +292,14 @@ func (t *turn) interrupted() Action {
 	return t.commit()
 }
 
+// wasStoppedBefore says that a person had stopped replication before the drain, which may be nil.
+func wasStoppedBefore(i *assess.Server, drain *failover.Downtime) bool {
+	if drain != nil {
+		return drain.WasStopped
+	}
+	return i.Record.Held.Any()
+}
+
 func (t *turn) starting() Action {
 	i, d := t.server, t.Downtime(t.server.Addr)
 	switch {
@@ -309,7 +317,7 @@ func (t *turn) starting() Action {
 		t.op.Remedy = fmt.Sprintf("run `remora operation cancel %s`, and start again with --upgrade-to %s", t.op.ID, i.Series)
 	}
 	next := failover.PhaseAttaching
-	if i == t.Primary || !i.Replicates() && (d != nil && d.WasStopped || d == nil && i.Record.Held.Any()) {
+	if i == t.Primary || (!i.Replicates() && wasStoppedBefore(i, d)) {
 		next = failover.PhaseDone
 		t.op.Warnings = append(slices.Clone(t.op.Warnings), phrase.When(i != t.Primary,
 			"Replication on %s stays stopped, because somebody had stopped it before the drain.", i.Addr))

@@ -66,7 +66,7 @@ func DescribeFailure(c *assess.Cluster, stage failover.Stage) string {
 			last = t
 			break
 		}
-		recent := c.Snapshot.TakenAt.Sub(t.Last) < 2*attemptWait.D()
+		recent := c.Snapshot.TakenAt.Sub(t.Last) < 2*attemptWait.D() && !c.Intent.IsReversed()
 		if recent && (last == nil || t.Last.After(last.Last)) {
 			last = t
 		}

@@ -168,15 +168,14 @@ func (p *Planner) cancel() {
 func (p *Planner) whyCancelWaits() string {
 	isAway := p.Dead(p.In.From) || (p.In.Kind == failover.KindFailover && !p.Primary.Fresh())
 	if isAway && !p.In.Regroups() {
-		return fmt.Sprintf("writes stay blocked until %s returns, or until you run `remora failover %s`", p.In.From,
-			p.In.Cluster)
+		return fmt.Sprintf("writes stay blocked until %s returns, or until you continue the failover", p.In.From)
 	}
 	if !isTargetKnown(p) && !p.In.Regroups() {
 		return fmt.Sprintf("writes stay blocked until Remora can read %s, or knows that it is down", p.In.To)
 	}
 	mayBeDetached := p.isTargetDetached() || !p.Server(p.In.To).Fresh()
 	if lost := p.HasLostData(); lost.Answer == assess.Yes && mayBeDetached {
-		return fmt.Sprintf("%s, so writes stay blocked until you run `remora failover %s`", lost.Message, p.In.Cluster)
+		return lost.Message + ", so writes stay blocked"
 	}
 	return ""
 }

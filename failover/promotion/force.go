@@ -60,8 +60,7 @@ var overrides = map[string]override{
 	"incomplete":       {losesRows, rowsMissing},
 	"empty":            {losesRows, rowsMissing},
 	"binlog_filters":   {losesRows, "the other servers receive no more changes of the filtered databases"},
-	"errant": {losesRows, "the errant transactions of INSTANCE can replicate to all other servers, and change or " +
-		"delete acknowledged rows there"},
+	"errant":           {losesRows, "its errant transactions can change or delete acknowledged rows on all servers"},
 
 	"divergent":          {effect: newestLost},
 	"known_loss":         {effect: newestLost},

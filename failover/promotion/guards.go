@@ -59,14 +59,14 @@ func FailoverGuards(c *assess.Cluster) []failover.Refusal {
 // antiFlap refuses a second automatic failover soon after the last one. The period starts at its
 // end, and an acknowledgement ends the period. Switchovers do not count. Neither does the death of
 // the new primary before the failover had ended, a rollback that left the primary read-only, or a
-// failover that has reopened the old primary instead of promoting a replica.
+// failover that was cancelled or has reopened the old primary.
 func antiFlap(c *assess.Cluster) *failover.Refusal {
 	last := c.Last
 	if last == nil || last.Intent.Kind != failover.KindFailover || last.Acknowledged != nil {
 		return nil
 	}
 	isLeftReadOnly := last.Outcome == failover.RolledBack && c.Primary.Fresh() && !c.Primary.Writable()
-	if isLeftReadOnly || last.NewPrimaryDied() || last.HasReopened() {
+	if isLeftReadOnly || last.NewPrimaryDied() || last.Intent.IsReversed() {
 		return nil
 	}
 	ended := c.LastRecoveryEnd()

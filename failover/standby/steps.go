@@ -51,8 +51,13 @@ func NextStep(c *assess.Cluster) (*failover.Step, *failover.Refusal) {
 	}
 	step.Target = cmp.Or(step.Target, c.PrimaryAddr)
 	checked, no := guard.Check(c, *step, guard.Consent{Settings: step.Act == failover.Promote,
-		Loss: c.Site.State == failover.SiteOpening && c.Site.IsTakeover && c.Site.DiscardsRelayLog})
+		Loss: acceptsLoss(c.Site)})
 	return &checked, no
+}
+
+// acceptsLoss says that an operator has forced the running takeover without its relay log.
+func acceptsLoss(site failover.Site) bool {
+	return site.State == failover.SiteOpening && site.IsTakeover && site.DiscardsRelayLog
 }
 
 func closePrimary(c *assess.Cluster) *failover.Step {

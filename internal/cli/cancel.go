@@ -54,7 +54,8 @@ func (a *app) cancelRecovery(ctx context.Context, f *fleet, cluster string, r ap
 	}
 	err = a.give(reply, func(p *page) {
 		p.say(0, plain, "Cancelled recovery %s. %s", reply.Recovery, phrase.Sentence(reply.Effect))
-		p.say(0, warn, "Automatic failover is paused until you run `remora resume %s`.", cluster)
+		p.say(0, warn, "Automatic failover is paused until you run `remora resume %s`.%s", cluster,
+			phrase.When(!reply.Ends, " That does not continue this recovery; see `remora status`."))
 	})
 	if err != nil || !reply.Ends {
 		return err

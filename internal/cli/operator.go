@@ -157,10 +157,7 @@ func (a *app) setDowntime(ctx context.Context, f *fleet, args []string, period t
 	case period == 0:
 		return a.done("%s: ended the downtime for %s", args[0], instance)
 	}
-	reads := "Unless it is the primary, it receives no new reads"
-	if !awaitNoReads(ctx, f, args[0], instance) {
-		reads = "Some proxies may still send reads to it"
-	}
+	reads := awaitNoReads(ctx, f, args[0], instance)
 	return a.done("%s: %s is in downtime until %s. Remora will not promote or repair it. %s", args[0], instance,
 		a.page().instant(time.Now().Add(period.D())), reads)
 }
@@ -168,17 +165,21 @@ func (a *app) setDowntime(ctx context.Context, f *fleet, args []string, period t
 // withdrawTime is how long to wait until the proxies send no new reads to an instance in downtime.
 const withdrawTime = 10 * time.Second
 
-// awaitNoReads waits until no reporting proxy sends new reads to an instance. It returns false if
-// this takes too long.
-func awaitNoReads(ctx context.Context, f *fleet, cluster string, instance topology.Addr) bool {
+// awaitNoReads waits for a while until no reporting proxy sends new reads to an instance. It
+// returns a sentence about these reads.
+func awaitNoReads(ctx context.Context, f *fleet, cluster string, instance topology.Addr) string {
 	ctx, cancel := context.WithTimeout(ctx, withdrawTime)
 	defer cancel()
 	for {
-		if s, err := clusterStatus(ctx, f, cluster); err == nil && !readThrough(&s, instance) {
-			return true
+		switch s, err := clusterStatus(ctx, f, cluster); {
+		case err != nil:
+		case !readThrough(&s, instance):
+			return "Unless it is the primary, it receives no new reads"
+		case s.Clusters[0].State == failover.StateFailingOver:
+			return "A failover is running, so the proxies may send reads to it until that has ended"
 		}
 		if !pause(ctx, retryEvery) {
-			return false
+			return "Some proxies may still send reads to it"
 		}
 	}
 }

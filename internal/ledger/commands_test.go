@@ -22,7 +22,7 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 	at := epochZero.Add(time.Duration(rapid.IntRange(-30, 120).Draw(p.t, "clock")) * time.Second)
 	ops := []func() any{
 		p.setRoute, p.begin, p.begin, p.decline, p.recordHook, p.noteHookRun, p.retarget, p.anchor, p.pause, p.abort,
-		p.commitRoute,
+		p.commitRoute, p.reverse,
 		p.commitRoute, p.conclude, p.conclude, p.acknowledge,
 		func() any { return &Discover{Cluster: p.cluster(), Addrs: []topology.Addr{p.addr(), p.addr()}} },
 		func() any {
@@ -116,7 +116,7 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 		func() any { return &Expire{} },
 	}
 	if p.s.Clusters["main"].Intent != nil && rapid.Bool().Draw(p.t, "continues the recovery") {
-		ops = []func() any{p.abort, p.pause, p.anchor, p.retarget, p.commitRoute, p.conclude}
+		ops = []func() any{p.abort, p.reverse, p.pause, p.anchor, p.retarget, p.commitRoute, p.conclude}
 	}
 	op := rapid.SampledFrom(ops).Draw(p.t, "op")()
 	return command(fmt.Sprintf("c%d", index), at, op), -1
@@ -239,6 +239,14 @@ func (p *randomLog) anchor() any {
 func (p *randomLog) pause() any {
 	cluster := p.cluster()
 	return &HoldWrites{Cluster: cluster, IntentID: p.intentID(cluster)}
+}
+
+func (p *randomLog) reverse() any {
+	cluster := p.cluster()
+	if state := p.pick("", "started", "started", "abandoned"); state != "" {
+		return &Reopen{Cluster: cluster, IntentID: p.intentID(cluster), State: failover.Reopening(state)}
+	}
+	return &Cancel{Cluster: cluster, IntentID: p.intentID(cluster), By: "ann"}
 }
 
 func (p *randomLog) abort() any {

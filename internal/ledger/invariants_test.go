@@ -99,9 +99,23 @@ func (p *randomLog) step() {
 	}
 	for _, cluster := range p.s.ClusterNames() {
 		p.checkCluster(before.Clusters[cluster], p.s.Clusters[cluster], cmd)
+		p.checkReversal(before.Clusters[cluster], p.s.Clusters[cluster])
 	}
 	p.checkEpochs(before)
 	p.checkChanged(before)
+}
+
+// checkReversal checks that a reversed recovery gets no route, and that none is reopened twice.
+func (p *randomLog) checkReversal(was, now Cluster) {
+	if was.Intent == nil || now.Intent == nil {
+		return
+	}
+	if now.Intent.IsReversed() && now.Routed() {
+		p.t.Fatalf("%s %s, and has a route", now.Intent.ID, now.Intent.DescribeState())
+	}
+	if was.Intent.Reopening == failover.ReopeningAbandoned && now.Intent.Reopening != failover.ReopeningAbandoned {
+		p.t.Fatalf("%s can reopen its old primary again", now.Intent.ID)
+	}
 }
 
 // checkChanged checks that [State.Changed] reports all differences.

@@ -95,6 +95,10 @@ func command(id string, at time.Time, op any) Command {
 		cmd.SetRoute = op
 	case *Begin:
 		cmd.Begin = op
+	case *Reopen:
+		cmd.Reopen = op
+	case *Cancel:
+		cmd.Cancel = op
 	case *Abort:
 		cmd.Abort = op
 	case *Retarget:

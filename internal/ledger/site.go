@@ -3,6 +3,7 @@ package ledger
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 
 	"github.com/remora-ha/remora/api/event"
@@ -30,13 +31,14 @@ func (s *State) setSite(c *Cluster, e entry, site failover.Site) Result {
 		old = *c.Site
 	}
 	isNew := site.State != old.State
+	switching := []failover.SiteState{failover.SitePausing, failover.SiteSealing, failover.SiteSealed,
+		failover.SiteOpening}
 	switch {
 	case site.Version != old.Version:
 		return refuse(RuleStale, "the site has just changed; try again")
 	case c.Observed || c.Route.Epoch == 0:
 		return refuse(RuleObserved, "Remora does not route cluster %s", c.Name)
-	case c.Intent != nil && isNew && (site.State == failover.SitePausing || site.State == failover.SiteSealing ||
-		site.State == failover.SiteSealed || site.State == failover.SiteOpening):
+	case c.Intent != nil && isNew && slices.Contains(switching, site.State):
 		return c.refuseRunning()
 	}
 	site.Version++

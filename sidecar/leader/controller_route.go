@@ -67,7 +67,7 @@ func (ctl *Controller) AwaitEndOfReads(ctx context.Context, a topology.Addr) {
 		want := ctl.wantedRoute(c, nil)
 		beginsToLeave := c.Snapshot.Route.Serves(a) && !want.Serves(a)
 		stays := c.Snapshot.Instance(a).Fresh() && want.Reads(a) && !beginsToLeave
-		if stays || !async.Sleep(ctx, IdleCycle) {
+		if stays || c.Intent != nil || !async.Sleep(ctx, IdleCycle) {
 			return
 		}
 		c = ctl.assessed()

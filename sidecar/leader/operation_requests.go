@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -40,11 +41,8 @@ func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationReques
 	if known := ctl.Operations().Find(r.ID); known != nil && !r.DryRun {
 		return *known, nil
 	}
-	if !r.StartAt.IsZero() && r.StartAt.Before(o.now()) {
-		return failover.Operation{}, fmt.Errorf("%w: the start time is in the past", api.ErrBadInput)
-	}
-	if r.StartAt.After(o.now().AddDate(1, 0, 0)) {
-		return failover.Operation{}, fmt.Errorf("%w: the start time is more than a year away", api.ErrBadInput)
+	if err := checkStart(r.StartAt, o.now()); err != nil {
+		return failover.Operation{}, err
 	}
 	ctl.Tests.testNow(ctx, ctl.cluster)
 	c, unread := ctl.readAll(ctx, nil)
@@ -71,8 +69,9 @@ func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationReques
 		refusals[n].Overridable = false // that field is about forced recoveries
 	}
 	if len(refusals) > 0 {
-		return op, &api.RefusedError{Refusals: refusals,
+		var refused error = &api.RefusedError{Refusals: refusals,
 			Message: fmt.Sprintf("%s: %s was refused, and nothing was changed: %s", ctl.cluster, &op, refusals[0].Message)}
+		return op, cmp.Or(ctl.refuseDuringRecovery(), refused) // a recovery explains most other refusals
 	}
 	if r.DryRun {
 		return op, nil
@@ -84,6 +83,17 @@ func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationReques
 	}
 	op.Request = r.ID
 	return o.begin(ctx, op, site)
+}
+
+// checkStart checks the start time of an operation. Zero means now.
+func checkStart(start, now time.Time) error {
+	if !start.IsZero() && start.Before(now) {
+		return fmt.Errorf("%w: the start time is in the past", api.ErrBadInput)
+	}
+	if start.After(now.AddDate(1, 0, 0)) {
+		return fmt.Errorf("%w: the start time is more than a year away", api.ErrBadInput)
+	}
+	return nil
 }
 
 // begin stores a planned operation, and returns it with its ID.

@@ -60,8 +60,7 @@ func (c *checks) agreed(state *ledger.State) {
 	}
 	writer := c.w.firstAddress(c.now.Route.Writer)
 	if r := c.now.Last(); r != nil && (last == nil || last.Intent.ID != r.Intent.ID) && r.Outcome == failover.RolledBack {
-		mayStayClosed := r.Intent.Kind == failover.KindFailover && r.Intent.CancelledBy != "" && !r.HasReopened()
-		if from := c.w.server(r.Intent.From); from.up && from.readOnly && from.closed && !mayStayClosed {
+		if from := c.w.server(r.Intent.From); from.up && from.readOnly && from.closed && !r.IsCancelledWithoutWrites() {
 			c.w.failLocked("invariant 8: the %s to %s was rolled back, and %s was left read-only", r.Intent.Kind,
 				r.Intent.To, from.addr)
 		}

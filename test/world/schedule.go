@@ -96,14 +96,13 @@ func NewSchedule(seed uint64, isMySQL bool) Schedule {
 	}
 	d.operators(first)
 	s.mild()
-	d.directed()
-	d.reconsidered(first)
+	d.directed(first)
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 	return s
 }
 
 // directed sometimes replaces the faults with a sequence that random faults almost never produce.
-func (d *drawer) directed() {
+func (d *drawer) directed(first time.Duration) {
 	if d.r = draws(d.s.Seed, 8); d.r.IntN(10) == 0 {
 		d.s.Faults = pick(d.r, d.hungProxy, d.outdatedLedger, d.slowConfirmation)()
 	}
@@ -119,6 +118,7 @@ func (d *drawer) directed() {
 	if d.r = draws(d.s.Seed, 31); d.r.IntN(20) == 0 && d.s.Faulty == "" {
 		d.s.Faults = d.unstoredRoute()
 	}
+	d.reconsidered(first)
 }
 
 // unstoredRoute is a failover while one sidecar cannot store routes. Sometimes its host then
