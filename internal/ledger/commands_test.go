@@ -115,11 +115,25 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 		p.recordEvents,
 		func() any { return &Expire{} },
 	}
-	if p.s.Clusters["main"].Intent != nil && rapid.Bool().Draw(p.t, "continues the recovery") {
-		ops = []func() any{p.abort, p.reverse, p.pause, p.anchor, p.retarget, p.commitRoute, p.conclude}
+	if rapid.Bool().Draw(p.t, "leads to a recovery") {
+		ops = p.towardsRecovery()
 	}
 	op := rapid.SampledFrom(ops).Draw(p.t, "op")()
 	return command(fmt.Sprintf("c%d", index), at, op), -1
+}
+
+// towardsRecovery returns the commands that start or continue a recovery of the cluster main.
+// Without this preference, few logs would contain one.
+func (p *randomLog) towardsRecovery() []func() any {
+	switch cl := p.s.Clusters["main"]; {
+	case len(cl.Instances) < 3:
+		return []func() any{func() any { return &Discover{Cluster: "main", Addrs: []topology.Addr{a, b, c}} }}
+	case cl.Route.Writer == "":
+		return []func() any{func() any { return &SetRoute{Cluster: "main", Writer: a} }}
+	case cl.Intent == nil:
+		return []func() any{p.begin}
+	}
+	return []func() any{p.abort, p.reverse, p.pause, p.anchor, p.retarget, p.commitRoute, p.conclude}
 }
 
 func (p *randomLog) recordEvents() any {
