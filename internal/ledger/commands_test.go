@@ -56,13 +56,13 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 		func() any { return &ForgetNode{Name: p.pick("n1", "n2")} },
 		func() any {
 			return &SetDowntime{Cluster: p.cluster(),
-				Downtime: failover.Downtime{Instance: p.addr(), Until: epochZero.Add(time.Minute)}}
+				Downtime: failover.Downtime{Instance: mostly(p, a, p.addr), Until: epochZero.Add(time.Minute)}}
 		},
 		func() any {
 			return &Rescue{Cluster: p.cluster(),
 				Rescued: failover.Rescued{Instance: p.addr(), Set: gtid.MustParse("0-1-5"), Node: "n1", File: "/f"}}
 		},
-		func() any { return &EndDowntime{Cluster: p.cluster(), Instance: p.addr()} },
+		func() any { return &EndDowntime{Cluster: p.cluster(), Instance: mostly(p, a, p.addr)} },
 		func() any { return &ExpireRescues{Cluster: p.cluster(), Files: []string{"/f"}} },
 		p.clone,
 		func() any {
