@@ -2,6 +2,7 @@ package assess
 
 import (
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -85,12 +86,12 @@ func (c *Cluster) endOf(h *failover.Handover) time.Time {
 // ChangedRecords returns the records that differ from those in the ledger. A failover needs the
 // records from before the failure. So there are none during a recovery, and only new acknowledgers
 // without a reading of the primary. The readings of the `unsettled` instances may show the middle
-// of a step, and so raise no doubt.
+// of a step, and so raise no doubt. For the primary, such a reading counts as none.
 func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []failover.Record) {
 	if c.Intent != nil {
 		return nil
 	}
-	if !c.Primary.Fresh() {
+	if !c.Primary.Fresh() || slices.Contains(unsettled, c.PrimaryAddr) {
 		for _, i := range c.Acknowledgers(c.PrimaryAddr) {
 			if r := c.Records.Of(i.Addr); !r.Acks.May || r.Acks.Until != nil {
 				r.Acks.May, r.Acks.Until = true, nil

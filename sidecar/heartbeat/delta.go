@@ -151,12 +151,19 @@ func viewChanged(a, b topology.View) bool {
 }
 
 func sameState(x, y *topology.State) bool {
-	return sameIdentity(x, y) && sameSettings(x, y) && sameEvents(x, y) && x.ManagedBy == y.ManagedBy &&
-		sameMember(x.Member, y.Member) &&
-		x.Lost.Empty() == y.Lost.Empty() && x.LostTail.Empty() == y.LostTail.Empty() &&
-		x.LogGap.Equal(y.LogGap) && x.Unread == y.Unread && sameReplicas(x, y) &&
-		sameSemiSync(x.SemiSync, y.SemiSync) && sameUpstream(x.Upstream, y.Upstream) &&
-		slices.EqualFunc(x.Sources, y.Sources, func(a, b topology.Source) bool { return sameSource(&a, &b) })
+	sameServer := sameIdentity(x, y) && sameSettings(x, y) && sameEvents(x, y) && x.Unread == y.Unread
+	sameGroup := x.ManagedBy == y.ManagedBy && sameMember(x.Member, y.Member)
+	return sameServer && sameGroup && sameLosses(x, y) && sameReplication(x, y)
+}
+
+func sameLosses(x, y *topology.State) bool {
+	return x.Lost.Empty() == y.Lost.Empty() && x.LostTail.Empty() == y.LostTail.Empty() && x.LogGap.Equal(y.LogGap)
+}
+
+func sameReplication(x, y *topology.State) bool {
+	sameSources := slices.EqualFunc(x.Sources, y.Sources, func(a, b topology.Source) bool { return sameSource(&a, &b) })
+	return sameSources && sameUpstream(x.Upstream, y.Upstream) && sameReplicas(x, y) &&
+		sameSemiSync(x.SemiSync, y.SemiSync)
 }
 
 func sameMember(x, y *topology.Member) bool {

@@ -131,7 +131,13 @@ func (c *checks) applied(x *proxyServer, route topology.Route, isConfirmed bool)
 // started records what is committed when a sidecar starts. Without a lease, the sidecar must know
 // all of that before it routes. A proxy that restarts during a lease needs only what the lease
 // requires.
-func (c *checks) started(x *proxyServer) { c.must[x] = c.now.Desired().Epoch }
+//
+// The sidecar cannot remember a route that its disk has refused. It has not acknowledged that one.
+func (c *checks) started(x *proxyServer) {
+	c.must[x] = c.now.Desired().Epoch
+	stored := c.w.node(x.name).disk.routes()[Cluster].Epoch
+	x.newest = max(x.durable, min(x.newest, stored))
+}
 
 func (c *checks) restarted(x *proxyServer) {
 	if p := c.w.node(x.name).running; p != nil && p.raft != nil {

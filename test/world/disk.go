@@ -36,6 +36,10 @@ func raise(faults *atomic.Int32) (end func()) {
 	return func() { faults.Add(-1) }
 }
 
+func (d *disk) canReplaceFiles() bool {
+	return d.faults.inodes.Load() == 0 && d.faults.locks.Load() == 0
+}
+
 func newDisk() *disk {
 	d := &disk{InmemStore: raft.NewInmemStore(), stores: *consensus.MemoryStores(), files: map[string][]byte{}}
 	d.stores.Logs, d.stores.Stable, d.faults = d, d, &diskFaults{}

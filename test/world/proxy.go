@@ -26,7 +26,8 @@ type proxyServer struct {
 	foreign bool                        // an operator opened a row
 	epoch   uint64                      // remora_epoch, in memory
 	applied uint64                      // 0: voided by a fence
-	newest  uint64                      // highest epoch ever held, for the checks
+	newest  uint64                      // highest epoch that its host must remember, for the checks
+	durable uint64                      // the same after a restart of its sidecar
 	saved   bool                        // the disk holds the fenced form
 	disk    map[topology.Addr]rowStatus
 	using   map[*statement]bool
@@ -269,6 +270,9 @@ func (x *proxyServer) set(route topology.Route, isConfirmed bool) {
 	x.rows, x.epoch, x.applied, x.foreign = rows, route.Epoch, route.Epoch, false
 	x.w.checks.applied(x, route, isConfirmed)
 	x.newest = max(x.newest, route.Epoch)
+	if x.w.node(x.name).disk.canReplaceFiles() {
+		x.durable = x.newest
+	}
 	x.abandon()
 	x.notify()
 }
