@@ -25,6 +25,7 @@ import (
 	"github.com/remora-ha/remora/sidecar/proxy"
 	"github.com/remora-ha/remora/test/fake"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // daemon is a ProxySQL as its packages run it: a parent process ("angel") starts ProxySQL and
@@ -39,7 +40,7 @@ func startDaemon(t *testing.T, l *lab.Lab) daemon {
 	path, _, err := lab.ProxySQL(t.Context())
 	lab.Must(t, err)
 	if path == "" {
-		t.Skip("needs a ProxySQL: the stand-in has no angel")
+		suite.Unavailable(t, "the real ProxySQL")
 	}
 	admin, err1 := l.Addr()
 	clients, err2 := l.Addr()

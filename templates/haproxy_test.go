@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/templates"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -63,12 +64,8 @@ func haproxyPath(t *testing.T) string {
 		return path
 	}
 	path, err := exec.LookPath("haproxy")
-	switch {
-	case err == nil:
-	case os.Getenv("REMORA_LAB") == "required":
-		t.Fatal("NOT RUN: it needs the Debian package haproxy")
-	default:
-		t.Skip("NOT RUN: it needs the Debian package haproxy")
+	if err != nil {
+		suite.Missing(t, "the Debian package haproxy")
 	}
 	return path
 }

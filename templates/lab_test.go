@@ -17,6 +17,7 @@ import (
 
 	"github.com/remora-ha/remora/templates"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // server starts a server that answers each connection with its address and keeps it open.
@@ -206,9 +207,8 @@ func TestHAProxyFollows(t *testing.T) {
 	w.contains("writer none")
 	began := time.Now()
 	w.publish(w.a)
-	if w.leads(w.a); time.Since(began) > 8*time.Second {
-		t.Error("the next writer waited for the postponed reload")
-	}
+	w.leads(w.a)
+	suite.Within(t, "the change of the writer beside a postponed reload", time.Since(began), 8*time.Second)
 	w.publish("")
 	w.leads("")
 }
@@ -337,12 +337,8 @@ func TestStockConsulTemplate(t *testing.T) {
 	cmd := exec.Command("../scripts/consul-template")
 	cmd.Stderr = os.Stderr
 	path, err := cmd.Output()
-	switch {
-	case err == nil:
-	case os.Getenv("REMORA_LAB") == "required":
-		t.Fatalf("NOT RUN: no consul-template: %v", err)
-	default:
-		t.Skipf("NOT RUN: no consul-template: %v", err)
+	if err != nil {
+		suite.Missing(t, "consul-template: "+err.Error())
 	}
 	for _, source := range []string{"haproxy.cfg.ctmpl", "proxysql.cnf.ctmpl"} {
 		b := newBench(t)

@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/remora-ha/remora/templates"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 const one, two = "writer 10.0.0.1:3306", "writer 10.0.0.2:3306"
@@ -373,7 +374,7 @@ func TestSentencesAreBoundAndRedacted(t *testing.T) {
 
 func TestFilesOfOthersStay(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("NOT RUN: it needs root")
+		suite.Unavailable(t, "root")
 	}
 	b := newBench(t)
 	must(t, os.WriteFile(b.cfg.Destination, []byte("old"), 0o600))

@@ -12,11 +12,8 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
-	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
-
-// required says that a missing program is an error.
-func required() bool { return os.Getenv("REMORA_LAB") == "required" }
 
 // needs skips a test if a program is missing.
 func needs(t *testing.T, program, debianPackage string) {
@@ -24,13 +21,9 @@ func needs(t *testing.T, program, debianPackage string) {
 	if testing.Short() {
 		t.Skip("browser tests take longer than -short permits")
 	}
-	if _, err := exec.LookPath(program); err == nil {
-		return
+	if _, err := exec.LookPath(program); err != nil {
+		suite.Missing(t, "the Debian package "+debianPackage)
 	}
-	if required() {
-		t.Fatalf("NOT RUN: it needs the Debian package %s", debianPackage)
-	}
-	t.Skipf("NOT RUN: it needs the Debian package %s", debianPackage)
 }
 
 // chromium is one browser for all tests. Each page is a new tab.
@@ -153,9 +146,9 @@ func (p *tab) text() string {
 // until waits until a JavaScript expression is true.
 func (p *tab) until(expression string) {
 	p.t.Helper()
-	for end := time.Now().Add(15 * time.Second); !eval[bool](p, "!!("+expression+")"); {
+	for end := time.Now().Add(time.Minute); !eval[bool](p, "!!("+expression+")"); {
 		if time.Now().After(end) {
-			lab.TooSlow(p.t, "not true after 15 s: %s\nthe page shows:\n%s", expression, p.text())
+			p.t.Fatalf("not true after a minute: %s\nthe page shows:\n%s", expression, p.text())
 		}
 		<-time.After(10 * time.Millisecond)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // The limits are CPU time of the page, so that they also hold on a busy machine.
@@ -45,9 +46,9 @@ func TestAThousandClusters(t *testing.T) {
 	<-time.After(3 * time.Second)
 	idle := spent()
 	t.Logf("CPU time: first rows %s, update %s (visible after %s), 3 s without changes %s", first, update, waited, idle)
-	if first > time.Second || update > time.Second || idle > 30*time.Millisecond {
-		t.Error("want at most 1 s, 1 s and 30 ms")
-	}
+	suite.Within(t, "showing the first rows", first, time.Second)
+	suite.Within(t, "an update", update, time.Second)
+	suite.Within(t, "the work of an idle page", idle, 30*time.Millisecond)
 }
 
 // measure returns a function that tells how much CPU time the page has used since.

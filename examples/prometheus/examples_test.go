@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remora-ha/remora/test/suite"
 )
 
 const (
@@ -65,10 +67,7 @@ func TestEachAlertHasARunbookAndAUnitTest(t *testing.T) {
 func TestPromtoolAcceptsTheExamples(t *testing.T) {
 	promtool, err := exec.LookPath("promtool")
 	if err != nil {
-		if os.Getenv("REMORA_LAB") == "required" {
-			t.Fatal("NOT RUN: it needs the Debian package prometheus")
-		}
-		t.Skip("NOT RUN: it needs the Debian package prometheus")
+		suite.Missing(t, "the Debian package prometheus")
 	}
 	for _, args := range []string{"check rules alerts.yml", "test rules alerts_test.yml",
 		"check config --syntax-only prometheus.yml"} {
@@ -82,7 +81,7 @@ func TestPromtoolAcceptsTheExamples(t *testing.T) {
 func TestTheQueriesOfTheDashboardAreValid(t *testing.T) {
 	promtool, err := exec.LookPath("promtool")
 	if err != nil {
-		t.Skip("NOT RUN: it needs the Debian package prometheus")
+		suite.Missing(t, "the Debian package prometheus")
 	}
 	var dashboard struct {
 		Panels []struct {

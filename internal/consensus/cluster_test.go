@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 
 // patience is how long a test waits for an event. It is much longer than necessary, for slow
 // machines.
-const patience = 20 * time.Second
+const patience = time.Minute
 
 // cluster contains several nodes in this process, which use the loopback interface.
 type cluster struct {
@@ -79,6 +79,7 @@ func freeAddr(t *testing.T) string {
 
 func (c *cluster) config(name string) Config {
 	cfg := Config{Name: name, ID: name, Dir: c.dirs[name], Log: testLog(c.t, name)}
+	cfg.Heartbeat, cfg.Election, cfg.Lease = time.Second, time.Second, time.Second // the machine may be busy
 	for _, p := range c.peers {
 		if p.ID == name {
 			cfg.Advertise = p.Addr

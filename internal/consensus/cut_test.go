@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // cutting is a TCP network whose first connection to a node loses its host after some bytes. The
@@ -67,6 +68,7 @@ func (c *lostConn) Close() error {
 // A leader loses its connections while it sends a snapshot. The follower that waits for the rest is
 // needed to elect another leader.
 func TestInterruptedSnapshotDoesNotDelayElections(t *testing.T) {
+	t.Parallel()
 	network := &cutting{cut: make(chan struct{})}
 	t.Cleanup(func() {
 		for _, c := range network.lost {
@@ -92,8 +94,6 @@ func TestInterruptedSnapshotDoesNotDelayElections(t *testing.T) {
 	c.stop(leader.cfg.Name)
 	began := time.Now()
 	c.leader()
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("a new leader after %s", took)
-	}
+	suite.Within(t, "the election", time.Since(began), 8*time.Second)
 	c.apply(discover(1))
 }

@@ -13,13 +13,14 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // smallDisk creates a small file system that only this process sees.
 func smallDisk(t *testing.T, size int) string {
 	t.Helper()
 	if os.Geteuid() != 0 {
-		t.Skip("a file system can only be mounted by root")
+		suite.Unavailable(t, "root")
 	}
 	at := t.TempDir()
 	type mounted struct {
@@ -39,7 +40,7 @@ func smallDisk(t *testing.T, size int) string {
 	}()
 	m := <-done
 	if m.err != nil {
-		t.Skip("no file system can be mounted here: ", m.err)
+		suite.Unavailable(t, "the right to mount a file system: "+m.err.Error())
 	}
 	t.Cleanup(func() { _ = m.dir.Close() })
 	return fmt.Sprintf("/proc/self/fd/%d", m.dir.Fd())
@@ -68,6 +69,7 @@ func fill(t *testing.T, dir string) (free func()) {
 // A node with a full disk neither ends nor votes. The other nodes continue, and so does the node
 // when there is space again.
 func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	for _, who := range []string{"leader", "follower"} {
 		t.Run(who, func(t *testing.T) {
 			c := newCluster(t, 3, nil).onDisk()
@@ -102,6 +104,7 @@ func TestFullDisk(t *testing.T) {
 
 // If a file is damaged while the node runs, the node ends, but not the process.
 func TestDamageWhileRunning(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, func(c *Config) { c.SnapshotThreshold = 1 << 20 }).onDisk().start()
 	leader, _ := c.leader()
 	for i := range cachedLogs + 100 {
@@ -126,6 +129,7 @@ func TestDamageWhileRunning(t *testing.T) {
 // If files were damaged while the node was stopped, the error names the file, or the node starts
 // without it.
 func TestDamagedFiles(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		file   string
 		damage func(data []byte) []byte
@@ -185,6 +189,7 @@ func TestDamagedFiles(t *testing.T) {
 
 // Other users cannot read the files of a node.
 func TestFilesArePrivate(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, small).onDisk()
 	c.dirs["n1"] = filepath.Join(c.dirs["n1"], "new", "data")
 	c.start()

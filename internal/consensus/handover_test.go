@@ -113,6 +113,7 @@ func TestLeaderWithAHungRaftCanBeClosed(t *testing.T) {
 }
 
 func TestTransfersToADeadVoterLeaveALeaderThatCommits(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, nil).start()
 	leader, _ := c.leader()
 	dead := c.followers(leader)[0]

@@ -44,6 +44,7 @@ func (s *stuck) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{l
 // A leader whose disk hangs keeps its followers. Every call ends with its context, and closing the
 // node lets another node lead.
 func TestHungDisk(t *testing.T) {
+	t.Parallel()
 	disks := map[string]*stuck{}
 	c := newCluster(t, 3, func(c *Config) {
 		c.Stores = MemoryStores()
@@ -86,6 +87,7 @@ func TestHungDisk(t *testing.T) {
 // One entry announces many commits. If no request to Raft is possible, the next announcement must
 // work nevertheless.
 func TestOneEntryAnnouncesManyCommits(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil).start()
 	leader, _ := c.leader()
 	for range maxAsking {

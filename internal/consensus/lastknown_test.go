@@ -6,6 +6,7 @@ import (
 )
 
 func TestANodeShowsItsWholeLedgerAfterARestartWithoutAQuorum(t *testing.T) {
+	t.Parallel()
 	for _, hasSnapshot := range []bool{false, true} {
 		c := newCluster(t, 3, nil).onDisk().start()
 		leader, _ := c.leader()
@@ -37,6 +38,7 @@ func TestANodeShowsItsWholeLedgerAfterARestartWithoutAQuorum(t *testing.T) {
 }
 
 func TestTheLastKnownStateNeverGoesBackWhileTheLogIsApplied(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil).onDisk().start()
 	leader, _ := c.leader()
 	for n := range 200 {

@@ -15,6 +15,7 @@ import (
 // A node halts before an entry of a newer version. It keeps the log, so that a newer version can
 // continue from there.
 func TestUnknownEntryHalts(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, small).onDisk().start()
 	n, _ := c.leader()
 	c.apply(discover(1))
@@ -110,6 +111,7 @@ func TestABatchIsOneState(t *testing.T) {
 
 // A leader that has halted gets no term, because its state is outdated.
 func TestHaltedLeaderIsNotUsable(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil).onDisk().start()
 	n, _ := c.leader()
 	_ = n.raft.Apply([]byte("{}"), patience).Error()

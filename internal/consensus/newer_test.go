@@ -29,6 +29,7 @@ func learn(t *testing.T, leader *Node, i int) error {
 // An older node among newer ones stops following and reports the reason. After an upgrade it
 // continues with its log.
 func TestOlderNodeAmongNewerNodes(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, small).onDisk()
 	c.start("n3")
 	c.conf = func(c *Config) { newer(c); small(c) }
@@ -61,6 +62,7 @@ func TestOlderNodeAmongNewerNodes(t *testing.T) {
 // A node that cannot apply its log can be elected, because its log is complete. It transfers the
 // leadership to another node.
 func TestHaltedLeaderLetsAnotherLead(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 5, nil).start()
 	leader, _ := c.leader()
 	var halted []*Node

@@ -12,6 +12,7 @@ import (
 
 // Commands of the leader reach every node, including nodes without a vote.
 func TestReplication(t *testing.T) {
+	t.Parallel()
 	for name, disk := range map[string]bool{"memory": false, "disk": true} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, 4, nil)
@@ -46,6 +47,7 @@ func median(d []time.Duration) time.Duration {
 }
 
 func TestOnlyTheLeaderApplies(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, nil).start()
 	leader, term := c.leader()
 	follower := c.followers(leader)[0]
@@ -76,6 +78,7 @@ func TestOnlyTheLeaderApplies(t *testing.T) {
 
 // A command that is repeated after an unknown result is applied once.
 func TestRepeatedCommand(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, nil).start()
 	c.leader()
 	c.apply(discover(1))
@@ -88,6 +91,7 @@ func TestRepeatedCommand(t *testing.T) {
 
 // A refusal is a result, not an error.
 func TestRefusal(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil).start()
 	leader, _ := c.leader()
 	r, err := leader.Apply(bounded(t), ledger.Command{ID: "r", SetRoute: &ledger.SetRoute{Cluster: "none"}})
@@ -107,6 +111,7 @@ func TestRefusal(t *testing.T) {
 // An isolated leader cannot verify its leadership, and its term ends. The next leader applies the
 // repeated command once.
 func TestIsolatedLeader(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, nil).start()
 	old, term := c.leader()
 	c.apply(discover(1))
@@ -133,6 +138,7 @@ func TestIsolatedLeader(t *testing.T) {
 // If the leader is isolated during Apply, the result is unknown, because other nodes may have the
 // command already.
 func TestAmbiguousApply(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, nil).start()
 	leader, _ := c.leader()
 	c.net.isolate(leader.cfg.Name)
@@ -146,6 +152,7 @@ func TestAmbiguousApply(t *testing.T) {
 
 // After the leader was killed, another node leads and has all applied commands.
 func TestLeaderKilled(t *testing.T) {
+	t.Parallel()
 	var took []time.Duration
 	for range 3 {
 		c := newCluster(t, 3, nil).start()
@@ -165,6 +172,7 @@ func TestLeaderKilled(t *testing.T) {
 }
 
 func TestTransferLeadership(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, nil).start()
 	old, term := c.leader()
 	to := c.followers(old)[0]
@@ -192,6 +200,7 @@ func TestTransferLeadership(t *testing.T) {
 
 // A term that was not received does not prevent the node from closing, and the channel is closed.
 func TestClose(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil).start()
 	n := c.nodes["n1"]
 	eventually(t, "it leads", n.IsLeader)
@@ -211,6 +220,7 @@ func TestClose(t *testing.T) {
 
 // Every watcher is notified of the next state.
 func TestWatch(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil).start()
 	n, _ := c.leader()
 	before, first := n.Watch()

@@ -33,6 +33,7 @@ func TestRepeatedCommitsHaveAPause(t *testing.T) {
 }
 
 func TestACommandNeedsTheFormatOfItsFields(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil).start()
 	leader, _ := c.leader()
 	cmd := discover(1)

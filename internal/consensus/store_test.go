@@ -15,6 +15,7 @@ import (
 
 // After all nodes were restarted, no data is lost.
 func TestRestartFromDisk(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, nil).onDisk().start()
 	_, before := c.leader()
 	c.apply(discover(1))
@@ -38,6 +39,7 @@ func small(c *Config) { c.SnapshotThreshold, c.TrailingLogs = 1, 1 }
 // A node that has lost its memory or disk gets the state from the others: from their log, or from
 // their snapshot if the log is too short.
 func TestLostNodeComesBack(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct{ disk, snapshot bool }{
 		"memory, by log": {false, false}, "memory, by snapshot": {false, true},
 		"disk, by log": {true, false}, "disk, by snapshot": {true, true},
@@ -74,6 +76,7 @@ func TestLostNodeComesBack(t *testing.T) {
 
 // A restarted node reads its own snapshot and applies the later entries.
 func TestSnapshotAndLog(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, small).onDisk().start()
 	c.leader()
 	c.apply(discover(1))
@@ -92,6 +95,7 @@ func TestSnapshotAndLog(t *testing.T) {
 
 // A node keeps its identity and its log when its address changes.
 func TestMovedNode(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, nil).onDisk().start()
 	c.leader()
 	c.apply(discover(1))
@@ -123,6 +127,7 @@ func TestMovedNode(t *testing.T) {
 
 // A node refuses a snapshot of a newer version and does not change it.
 func TestNewerSnapshot(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil).onDisk()
 	cfg := c.config("n1").Defaults()
 	s, err := openStores(&cfg)
@@ -152,6 +157,7 @@ func TestNewerSnapshot(t *testing.T) {
 }
 
 func TestDirectoryIsLocked(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil).onDisk().start()
 	cfg := c.config("n1")
 	cfg.Bind = freeAddr(t)
@@ -164,6 +170,7 @@ func TestDirectoryIsLocked(t *testing.T) {
 // A node refuses a directory that belongs to another node, or whose log is damaged, and does not
 // change it.
 func TestUnusableDirectory(t *testing.T) {
+	t.Parallel()
 	mine := `{"version":1,"node":"n1","id":"n1"}`
 	for name, tc := range map[string]struct {
 		files map[string]string
@@ -201,6 +208,7 @@ func TestUnusableDirectory(t *testing.T) {
 
 // After a failed start nothing is running or locked.
 func TestStartRollsBack(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, nil).onDisk()
 	other := c.config("n2")
 	taken, err := Start(other)

@@ -13,6 +13,7 @@ import (
 
 // Incomplete messages do not delay elections or commits, and their connections are closed.
 func TestIncompleteMessagesAreAborted(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, nil).start()
 	leader, _ := c.leader()
 	c.apply(discover(1))

@@ -10,6 +10,7 @@ import (
 // Entries for an unreachable peer wait for its next heartbeat, but not after this node has lost its
 // leadership.
 func TestEntriesWaitForAHeartbeat(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, nil)
 	cfg := c.config("n1").Defaults()
 	s, err := listen(cfg)
@@ -67,6 +68,7 @@ func entriesWait(tr *transport, peer string) bool {
 
 // A returning follower gets the log immediately, and an old leader waits for nobody.
 func TestReturnAfterAnAbsence(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, nil).start()
 	leader, term := c.leader()
 	c.apply(discover(0))

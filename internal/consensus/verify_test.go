@@ -13,6 +13,7 @@ import (
 // A process that was stopped finds old answers in its sockets when it continues. They must not
 // count.
 func TestVerifyTakesNoOldAnswer(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, func(c *Config) {
 		c.Heartbeat, c.Election, c.Lease = time.Second, time.Second, time.Second
 	}).start()
@@ -39,6 +40,7 @@ func TestVerifyTakesNoOldAnswer(t *testing.T) {
 
 // TestMajority tests which answers count as a majority.
 func TestMajority(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, nil)
 	c.peers[3].NonVoter = true
 	c.start()
@@ -71,6 +73,7 @@ func TestMajority(t *testing.T) {
 
 // Confirm shares the heartbeats, but not for as long as the followers wait for an election.
 func TestConfirmTakesOnlyRecentAnswers(t *testing.T) {
+	t.Parallel()
 	var now atomic.Int64
 	c := newCluster(t, 3, func(c *Config) {
 		c.Heartbeat, c.Election, c.Lease = time.Second, time.Second, time.Second

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // exposure fails the test where systemd rates a unit above a limit, in tenths.
@@ -21,7 +23,7 @@ func exposure(t *testing.T, unit, limit string) {
 func needAnalyze(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("systemd-analyze"); err != nil {
-		t.Skip("systemd-analyze is missing: install Debian's package systemd to check the units")
+		suite.Unavailable(t, "the Debian package systemd")
 	}
 }
 

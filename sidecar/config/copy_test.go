@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 func TestTheLastValidConfiguration(t *testing.T) {
@@ -57,7 +58,7 @@ func TestTheCopyOfAnotherUserIsNotUsed(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := os.Chown(copyPaths(file)[0], 65534, 65534); err != nil {
-		t.Skip("only root can give a file away")
+		suite.Unavailable(t, "root")
 	}
 	if raw, invalid, _ := ReadForClients(file); raw != nil || !errors.Is(invalid, ErrForeignCopy) {
 		t.Errorf("%s, %v", raw, invalid)

@@ -19,6 +19,7 @@ import (
 	"github.com/remora-ha/remora/internal/process"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/test/fake"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // startParent starts a process that restarts a child of the same name whenever it ends, as the
@@ -218,10 +219,10 @@ echo connected; while read -r line; do echo "$line" >&3 && read -r -t 10 back <&
 
 func TestAPacketFilterCutsOneUserOff(t *testing.T) {
 	if os.Getuid() != 0 || exec.Command("nft", "list", "tables").Run() != nil {
-		t.Skip("needs root, CAP_NET_ADMIN and nft")
+		suite.Unavailable(t, "root with CAP_NET_ADMIN, and nft")
 	}
 	if _, err := lookUpUser("nobody"); err != nil {
-		t.Skip(err)
+		suite.Unavailable(t, "network namespaces: "+err.Error())
 	}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -78,6 +78,7 @@ func (c *checker) imported(spec *ast.ImportSpec) {
 	own, ours := strings.CutPrefix(p, module+"/")
 	switch {
 	case ours && c.test && own == c.pkg:
+	case ours && own == "test/suite" && (c.test || strings.HasPrefix(c.pkg, "test/")):
 	case ours:
 		if !has(c.imports+" "+everywhere, own) && !(c.test && has(c.tests, own)) {
 			c.breaks(spec, "%s imports %s; it may import %s", c.who(), own, c.may())

@@ -232,7 +232,7 @@ var rules = []rule{
 		"sidecar/config"},
 	{pkg: "test/cmd/agents", imports: "failover/topology sidecar sidecar/config sidecar/monitor test/fake"},
 	{pkg: "test/cmd/bench", imports: "test/bench test/lab"},
-	{pkg: "test/cmd/gotest", imports: "test/lab"},
+	{pkg: "test/cmd/suites", imports: "test/lab"},
 	{pkg: "test/demo", imports: "test/fleet test/lab golang.org/x/term"},
 	{pkg: "test/endpoints", imports: "test/standin/wire"},
 	{
@@ -277,6 +277,7 @@ var rules = []rule{
 	},
 	{pkg: "test/standin/cmd/standin", imports: "test/standin"},
 	{pkg: "test/standin/wire"},
+	{pkg: "test/suite"},
 	{pkg: "test/walker", imports: model + "internal/ledger sidecar sidecar/config sidecar/leader"},
 	{
 		pkg: "test/world",

@@ -2,13 +2,8 @@ package bench
 
 import (
 	"context"
-	"fmt"
 	"maps"
-	"os"
-	"os/exec"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/test/applications"
@@ -25,17 +20,10 @@ func longTests() []Measurement {
 		{Name: "rack", About: "many primaries die at once", Times: 1, NoServers: true, Run: atScale(scale.KillPrimaries)},
 		{Name: "stall", About: "all servers of a large fleet pause", Times: 1, NoServers: true, Run: atScale(scale.StallAll)},
 		{Name: "agents", About: "switchovers with 3, 50 and 500 agents", Times: 10, Run: manyAgents},
-		{Name: "members", About: "the primary or the leader dies while the fleet changes", Run: goTest("^TestNothingIsLostIf")},
 		{Name: "large", About: "servers with 20,000 tables, 20,000 events and 2,000 sessions", Times: 1, Run: large},
 		{Name: "hostile", About: "every port gets hostile traffic while clients write", Times: 1, Run: attack},
 		{Name: "applications", About: "client libraries work through switchovers and failovers", Times: 20, Run: runClients},
 		{Name: "steady", About: "a round trip of 30 ms between all hosts, for 30 minutes", Times: 1, Run: steady},
-		{Name: "quiet", About: "everything but the primary is disturbed", Run: goTest("^TestMeasureQuiet$")},
-		{Name: "haproxy", About: "clients use HAProxy during kills and switchovers", Run: goTest("^TestMeasureHAProxy$")},
-		{Name: "kvchaos", About: "Consul and HAProxy fail", Run: goTest("^TestMeasureKVChaos$")},
-		{Name: "walk", About: "the leader dies at every step of every recovery", Run: goTest("^TestMeasureWalk$")},
-		{Name: "leaderless", About: "the sidecars fail", Run: goTest("^TestWritesSurvive|^TestASilentProxy|^TestThePreviousBinary")},
-		{Name: "observe", About: "another tool controls the cluster", Run: goTest("^TestAnObserved")},
 	}
 }
 
@@ -161,26 +149,4 @@ func playClients(ctx context.Context, r *Run, opts applications.Options) error {
 		}
 		return play(ctx, l, "orchestrator without semi-sync", m)
 	})
-}
-
-// goTest runs the long form of a test in test/fleet. The test prints its own figures.
-func goTest(pattern string) func(context.Context, *Run) error {
-	return func(ctx context.Context, r *Run) error {
-		cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-timeout=3h", "-v", "-run="+pattern,
-			"github.com/remora-ha/remora/test/fleet")
-		name, _, _ := strings.Cut(r.Name, " ")
-		cmd.Env = append(os.Environ(), "REMORA_LAB=required", "REMORA_FLAVOR="+string(r.Flavor), "REMORA_MEASURE="+name,
-			"REMORA_OBSERVE="+r.duration().String())
-		if r.N > 0 {
-			cmd.Env = append(cmd.Env, "REMORA_N="+strconv.Itoa(r.N))
-		}
-		cmd.Stdout, cmd.Stderr = r.opts.Out, r.opts.Out
-		cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
-		began := time.Now()
-		if err := cmd.Run(); err != nil {
-			return fmt.Errorf("go test: %w", err)
-		}
-		r.Add("duration", "s", time.Since(began).Seconds())
-		return nil
-	}
 }

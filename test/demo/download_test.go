@@ -15,6 +15,7 @@ import (
 
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // makeSite creates an apt repository with a small package, and two keys. Both keys are in the file
@@ -90,7 +91,7 @@ var downloads = []struct {
 
 func TestTheDownloadOfProxySQL(t *testing.T) {
 	if _, err := os.Stat("/usr/lib/apt/apt-helper"); err != nil {
-		t.Skip("the download needs apt")
+		suite.Unavailable(t, "apt")
 	}
 	if _, err := os.Stat("/usr/bin/proxysql"); err == nil {
 		t.Skip("ProxySQL is installed, so nothing is downloaded")
@@ -122,8 +123,8 @@ func TestTheDownloadOfProxySQL(t *testing.T) {
 			if (program == "") == (tc.says == "") || !strings.Contains(said, tc.says) || strings.Join(left, " ") != program {
 				t.Errorf("program %q, files %v, output:\n%s", program, left, said)
 			}
-			if took := time.Since(began); tc.says == "not reachable" && took > 5*time.Second {
-				lab.TooSlow(t, "it gave up after %v", took)
+			if tc.says == "not reachable" {
+				suite.Within(t, "giving up", time.Since(began), 5*time.Second)
 			}
 			if again, _ := download(t, "XDG_CACHE_HOME="+cache, "REMORA_DOWNLOAD=off"); again != program {
 				t.Errorf("the cache has %q", again)

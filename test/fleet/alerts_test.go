@@ -18,6 +18,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 const examples = "../../examples/prometheus/"
@@ -33,10 +34,7 @@ func startPrometheus(t *testing.T, ctx context.Context, f *fleet.Fleet) *alerts 
 	t.Helper()
 	binary, err := exec.LookPath("prometheus")
 	if err != nil {
-		if os.Getenv("REMORA_LAB") == "required" {
-			t.Fatal("NOT RUN: it needs the Debian package prometheus")
-		}
-		t.Skip("NOT RUN: it needs the Debian package prometheus")
+		suite.Missing(t, "the Debian package prometheus")
 	}
 	dir := t.TempDir()
 	file := func(name, text string) string {
@@ -125,6 +123,8 @@ func (p *alerts) fires(t *testing.T, ctx context.Context, name string, want bool
 
 // Each alert of the examples fires when its cause is produced, and ends with it.
 func TestEveryAlertFiresForItsCause(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()
 	receiver := &webhook{}

@@ -41,6 +41,7 @@ func diverge(t *testing.T, ctx context.Context, f *fleet.Fleet, writes ...string
 var savedIn = regexp.MustCompile(`saved as SQL in (\S+) on node`)
 
 func TestADivergedPrimaryIsSavedAndTakenBack(t *testing.T) {
+	t.Parallel()
 	ctx, f, load := start(t, fleet.Options{Policy: "anti_flap: 0s"},
 		lab.LoadOptions{Writers: 1, Pace: 10 * time.Millisecond})
 	load.Stop()
@@ -130,6 +131,7 @@ func rejoinByDiscard(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab
 // TestADivergedPrimaryIsClonedAnew kills the leader during the clone. The next leader knows that
 // the server has no data, and it is cloned again.
 func TestADivergedPrimaryIsClonedAnew(t *testing.T) {
+	t.Parallel()
 	if lab.DefaultFlavor() != lab.MySQL {
 		t.Skip("MariaDB has no CLONE")
 	}

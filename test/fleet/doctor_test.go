@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // labSettings are the expected warnings of the doctor for every lab fleet. The servers are small
@@ -21,6 +22,8 @@ var labSettings = []string{"replica_start", "proxy_hold_time"}
 // TestAFleetIsWell runs the doctor on a fleet that is healthy except for the lab's settings. Then
 // it misconfigures a server and a proxy, which --fix repairs.
 func TestAFleetIsWell(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)
 	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{Logf: t.Logf}),
@@ -65,8 +68,9 @@ func TestAFleetIsWell(t *testing.T) {
 	must(t, replica.Freeze())
 	began := time.Now()
 	r, _ = examined(t, ctx, f)
-	if took := time.Since(began); !saysOf(r, "server_unreadable", replica.Addr) || took > 30*time.Second {
-		t.Errorf("with a frozen server, after %s: %+v", took, r.Findings)
+	suite.Within(t, "the doctor", time.Since(began), 30*time.Second)
+	if !saysOf(r, "server_unreadable", replica.Addr) {
+		t.Errorf("with a frozen server: %+v", r.Findings)
 	}
 	must(t, replica.Thaw())
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // promotion is the step that opened the new primary.
@@ -30,15 +31,18 @@ func promotion(t *testing.T, r failover.Recovery) failover.Step {
 // primary dies. With the durability fence, the failover does not wait for the lease. It does wait
 // if the primary's semi-sync timeout can expire.
 func TestASidecarThatIsNotHeardDoesNotHoldUpAFailover(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	for _, c := range []struct {
 		name, policy string
 		left         bool // the proxy was left behind
+		lease        time.Duration
 	}{
-		{"with the durability fence", "anti_flap: 0s", true},
-		{"without it, for the timeout may end", "anti_flap: 0s\nsemi_sync: {timeout: 1h}", false},
+		{"with the durability fence", "anti_flap: 0s", true, 10 * time.Minute},
+		{"without it, for the timeout may end", "anti_flap: 0s\nsemi_sync: {timeout: 1h}", false, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			ctx, f, load := start(t, fleet.Options{Topology: measured.Topology, Policy: c.policy},
+			ctx, f, load := start(t, fleet.Options{Topology: measured.Topology, Policy: c.policy, LeaseTTL: c.lease},
 				lab.LoadOptions{Writers: 6, Pace: 10 * time.Millisecond})
 			node := f.Sidecars[follower(t, ctx, f)]
 			r, err := f.ApplyFault(ctx, load, "kill beside a frozen sidecar", func(p *lab.Server) error {
@@ -56,9 +60,6 @@ func TestASidecarThatIsNotHeardDoesNotHoldUpAFailover(t *testing.T) {
 			}
 			t.Logf("%s; %s", r, why)
 			left := strings.Contains(why, node.Name+" has not confirmed that it stopped sending writes")
-			if c.left && !left && r.WritableAfter > 2*time.Second {
-				lab.TooSlow(t, "the failover took %s, so the lease has ended first", r.WritableAfter)
-			}
 			if left != c.left {
 				t.Errorf("it was left behind: %t, want %t: %s", left, c.left, why)
 			}
@@ -72,6 +73,7 @@ func TestASidecarThatIsNotHeardDoesNotHoldUpAFailover(t *testing.T) {
 // TestAProxyThatWasLeftBehindCommitsNothing: the primary freezes together with a sidecar, and thaws
 // when another one was promoted. The sidecar's proxy sends it writes all the while.
 func TestAProxyThatWasLeftBehindCommitsNothing(t *testing.T) {
+	t.Parallel()
 	ctx, f, all := start(t, measured, lab.LoadOptions{})
 	all.Stop()
 	i := follower(t, ctx, f)
@@ -117,6 +119,8 @@ func TestAProxyThatWasLeftBehindCommitsNothing(t *testing.T) {
 // A proxy hangs, so it is not fenced. A lock delays the move of the last replica, which crashes
 // after the promotion. While the sidecars are frozen, it acknowledges a write of the old primary.
 func TestAPromotionIsUndoneIfAReplicaReturnsToTheOldPrimary(t *testing.T) {
+	t.Parallel()
+	suite.Long(t, "it must freeze the sidecars between two steps")
 	t.Run("it stays up", func(t *testing.T) { returnToTheOldPrimary(t, false) })
 	t.Run("it crashes again", func(t *testing.T) { returnToTheOldPrimary(t, true) })
 }
@@ -185,6 +189,7 @@ func returnToTheOldPrimary(t *testing.T, crashesAgain bool) {
 // TestABlockedPrimaryIsLetGoAndHeldAgain: the replicas stop receiving, so commits block. The policy
 // releases them after a second, and requires acknowledgements again when a replica returns.
 func TestABlockedPrimaryIsLetGoAndHeldAgain(t *testing.T) {
+	t.Parallel()
 	ctx, f, load := start(t, fleet.Options{Topology: measured.Topology,
 		Policy: "semi_sync: {blocked: degrade, degrade_after: 1s}"},
 		lab.LoadOptions{Writers: 4, Pace: 10 * time.Millisecond})
@@ -222,6 +227,7 @@ func TestABlockedPrimaryIsLetGoAndHeldAgain(t *testing.T) {
 // after the other. MariaDB commits in groups, and ends the wait of a whole group with
 // the session that waits for it.
 func TestWhoDisconnectsAcknowledgesNothing(t *testing.T) {
+	t.Parallel()
 	ctx, f, load := start(t, measured, lab.LoadOptions{})
 	load.Stop()
 	primary, err := f.Primary(ctx)

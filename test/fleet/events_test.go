@@ -2,6 +2,7 @@ package fleet_test
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
@@ -27,21 +28,10 @@ func kindsOf(list []event.Event, recovery string) (kinds []event.Kind) {
 	return slices.Compact(kinds)
 }
 
-func TestEveryNodeHasTheEventsOfAFailover(t *testing.T) {
-	ctx, f, load := start(t, fleet.Options{}, lab.LoadOptions{Writers: 1, Pace: 10 * time.Millisecond})
-	primary, err := f.Primary(ctx)
+func eventsOfAFailover(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) {
+	r, err := f.ApplyFault(ctx, load, "kill", (*lab.Server).Kill, nil)
 	must(t, err)
-	must(t, primary.Kill())
-	_, err = load.First(ctx, time.Now())
-	must(t, err)
-	var id string
-	eventually(t, ctx, "the end of the failover", func() (bool, string) {
-		list, err := f.Recoveries(ctx)
-		if err == nil && len(list) > 0 && !list[0].EndedAt.IsZero() {
-			id = list[0].Intent.ID
-		}
-		return id != "", ""
-	})
+	id := r.Recovery.Intent.ID
 	var first []event.Event
 	for i := range f.Sidecars {
 		var reply api.EventsReply
@@ -69,7 +59,8 @@ func TestEveryNodeHasTheEventsOfAFailover(t *testing.T) {
 	}
 	out := remora(t, ctx, f, "", "events", "--limit", "200")
 	out.want(t, 0, "recovery_started", "Started the failover of cluster main", "Writes were unavailable for")
-	t.Log("\n" + out.stdout)
+	_, err = f.ReturnServer(ctx, r.From)
+	must(t, err)
 }
 
 // webhook is a receiver that fails for a time.
@@ -107,6 +98,8 @@ func (w *webhook) received() []event.Event {
 
 // The receiver fails during the failover, and the leader dies before it works again.
 func TestAWebhookGetsEveryEventOfAFailoverInOrder(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	w := &webhook{}
 	s := httptest.NewServer(w)
 	defer s.Close()

@@ -41,6 +41,7 @@ var fiveServers = fleet.Options{
 // that only the delayed replica received. That replica has the most transactions, but is not a
 // candidate.
 func TestFiveServers(t *testing.T) {
+	t.Parallel()
 	ctx, f, load := start(t, fiveServers, lab.LoadOptions{Writers: 3, Pace: 10 * time.Millisecond})
 	nothingLost(t, ctx, f, load)
 	before := snapshot(t, ctx, f)

@@ -66,6 +66,8 @@ type Options struct {
 	Hosts bool
 	// RoundTrip is the least time that a round trip between two of these hosts takes.
 	RoundTrip time.Duration
+	// DefaultTimeouts keeps Remora's default timeouts also in a test that is not a long test.
+	DefaultTimeouts bool
 	// LeaseTTL is lease.ttl; 0 for the default.
 	LeaseTTL time.Duration
 	// ServerTLS encrypts replication, and the connections from the sidecars to the servers.
@@ -333,12 +335,12 @@ func (f *Fleet) config(i int, nodes, dataDir string, opts Options) string {
 	if policy == "" {
 		policy = "{}"
 	}
-	mode, tls, ttl, upstream := "", "", "", ""
+	mode, tls, upstream := "", "", ""
 	if opts.Upstream != "" {
 		upstream = "\n    upstream: " + opts.Upstream
 	}
-	if opts.LeaseTTL > 0 {
-		ttl = fmt.Sprint(", ttl: ", opts.LeaseTTL)
+	if f.hasLongTimeouts() {
+		members += longTimeouts
 	}
 	if opts.ServerTLS {
 		tls = "\n  tls: {mode: required}\n  replication_tls: \"on\""
@@ -364,7 +366,8 @@ proxysql:
   admin: %q
   user: %s
   password: {env: REMORA_PROXYSQL_PASSWORD}
-lease: {file: %q%s}
+  timeout: %s
+%s
 log: {level: %s}
 %s%s%sclusters:
   %s:
@@ -372,7 +375,8 @@ log: {level: %s}
     hostgroups: {writer: %d, reader: %d%s}%s
     policy:
       %s
-%s`, i+1, dataDir, members, lab.RemoraUser.Name, lab.ReplUser.Name, f.keys, tls, f.Proxies[i].AdminAddr, lab.AdminUser.Name, f.LeaseFile(i), ttl, logLevel(), f.outside(i),
+%s`, i+1, dataDir, members, lab.RemoraUser.Name, lab.ReplUser.Name, f.keys, tls, f.Proxies[i].AdminAddr, lab.AdminUser.Name,
+		f.proxyTimeout(), f.leaseConfig(f.LeaseFile(i)), logLevel(), f.outside(i),
 		f.access(), opts.Config+mode, Cluster, f.DB.Servers[0].Addr, WriterHostgroup, ReaderHostgroup,
 		map[bool]string{true: ", remove_conflicts: true"}[opts.RemovesConflicts], upstream, policy,
 		f.second())
@@ -418,7 +422,7 @@ func (f *Fleet) Status(ctx context.Context) (api.Status, error) {
 		if i >= len(f.Sidecars) || !f.Sidecars[i].Running() || f.Sidecars[i].Frozen() {
 			continue
 		}
-		bounded, cancel := context.WithTimeout(ctx, time.Second)
+		bounded, cancel := context.WithTimeout(ctx, f.LeaseTTL()/2)
 		var s api.Status
 		s, err = c.Status(bounded)
 		cancel()
@@ -434,7 +438,7 @@ func (f *Fleet) Status(ctx context.Context) (api.Status, error) {
 
 // statusAfterElection is Status, but waits for the end of an election.
 func (f *Fleet) statusAfterElection(ctx context.Context) (s api.Status, err error) {
-	const election = 3 * time.Second
+	const election = 30 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, election)
 	defer cancel()
 	err = lab.Eventually(ctx, "a leader", 50*time.Millisecond, func() (bool, string) {

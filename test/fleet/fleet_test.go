@@ -70,9 +70,10 @@ func nothingLost(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Lo
 	}
 }
 
-// TestSwitchoverThenKillThenReturn is the main job on real servers: a switchover without an error,
-// a killed primary without a lost write, and the rejoin of the old primary.
-func TestSwitchoverThenKillThenReturn(t *testing.T) {
+// TestTheMainJob runs on real servers: a switchover without an error, a killed primary without a
+// lost write, the rejoin of the old primary, and a failover after the death of the leader.
+func TestTheMainJob(t *testing.T) {
+	t.Parallel()
 	ctx, f, load := start(t, fleet.Options{
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true}}, Policy: "anti_flap: 0s"},
 		forSwitchover(lab.LoadOptions{Writers: 6, Pace: 5 * time.Millisecond}))
@@ -94,5 +95,17 @@ func TestSwitchoverThenKillThenReturn(t *testing.T) {
 	took, err := f.ReturnServer(ctx, r.From)
 	must(t, err)
 	t.Logf("%s replicates again %s after its start", r.From.Name, took.Round(time.Millisecond))
+
+	awaitUptime(t, ctx, f)
+	leader, err := f.Leader(ctx)
+	must(t, err)
+	must(t, leader.Kill())
+	leads(t, ctx, f, leader)
+	must(t, f.Converged(ctx))
+	r, err = f.ApplyFault(ctx, load, "kill after the leader", (*lab.Server).Kill,
+		func() error { return leader.Start(ctx) })
+	must(t, err)
+	t.Log(r)
+	routed(t, ctx, f, r.To.Addr)
 	nothingLost(t, ctx, f, load)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // attempt is one write. server is the number of the member that has acknowledged an insert, from 1.
@@ -253,7 +254,8 @@ func (c *comparison) rows() string {
 // TestAGroupComparedWithProxySQLsMonitor needs the real ProxySQL. It also goes from observe mode to
 // `remora manage`, and back with `remora release`.
 func TestAGroupComparedWithProxySQLsMonitor(t *testing.T) {
-	needsLongRun(t)
+	t.Parallel()
+	suite.Long(t, "it depends on the timeouts of the group")
 	kind := map[bool]lab.Group{true: lab.GroupReplication, false: lab.Galera}[lab.DefaultGroup() == lab.GroupReplication]
 	c := &comparison{isNative: true, group: startGroup(t, fleet.Options{Hosts: true, Observe: true, RemovesConflicts: true,
 		PrepareProxies: nativeRows(kind), Topology: lab.Spec{Adjust: func(i int, o *lab.ServerOptions) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // group is a fleet in front of Galera, or of what REMORA_FLAVOR names.
@@ -99,14 +99,10 @@ func (g *group) verify() {
 	}
 }
 
-func needsLongRun(t *testing.T) {
-	if os.Getenv("REMORA_LONG") == "" {
-		t.Skip("runs with REMORA_LONG=1")
-	}
-}
-
 // REMORA_FLAVOR=group_replication runs the tests of this file on Group Replication.
 func TestAGaleraCluster(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	g := startGroup(t, fleet.Options{Topology: lab.Spec{Servers: 4, Replicas: 1, Chain: map[int]int{3: 1}}})
 	g.startLoad()
 	g.healthy()
@@ -147,7 +143,8 @@ func TestAGaleraCluster(t *testing.T) {
 }
 
 func TestPlannedWorkInAGroup(t *testing.T) {
-	needsLongRun(t)
+	t.Parallel()
+	suite.Long(t, "it depends on the timeouts of the group")
 	g := startGroup(t, fleet.Options{Topology: lab.Spec{Adjust: func(_ int, o *lab.ServerOptions) {
 		if lab.DefaultGroup() != lab.GroupReplication {
 			o.ServerID = 1 // as many Galera clusters have it
@@ -189,7 +186,8 @@ func TestPlannedWorkInAGroup(t *testing.T) {
 
 // A proxy stays open without its leader, until the leader revokes its route.
 func TestAGroupConfirmsRoutes(t *testing.T) {
-	needsLongRun(t)
+	t.Parallel()
+	suite.Long(t, "it depends on the timeouts of the group")
 	g := startGroup(t, fleet.Options{Hosts: true})
 	g.startLoad()
 	g.healthy()

@@ -15,6 +15,8 @@ import (
 // TestADeposedLeaderCannotOverwrite freezes the leader just after it has begun a failover, and
 // resumes it after its successor has published the result. Its pending writes must have no effect.
 func TestADeposedLeaderCannotOverwrite(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	lab.ConsulForTest(t)
 	opts := measured
 	opts.HAProxy = true

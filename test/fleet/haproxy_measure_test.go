@@ -12,7 +12,8 @@ import (
 // TestMeasureHAProxy fails over and switches over under clients that write through HAProxy, and
 // takes the time from the commit of a route until Consul holds it.
 func TestMeasureHAProxy(t *testing.T) {
-	n := wanted(t, "haproxy", 10)
+	t.Parallel()
+	n := repetitions(t, 10)
 	lab.ConsulForTest(t)
 	opts := measured
 	opts.HAProxy = true

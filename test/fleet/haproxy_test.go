@@ -6,11 +6,14 @@ import (
 
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // TestHAProxyFollowsAFailover switches over and kills the primary, under clients that write through
 // HAProxy.
 func TestHAProxyFollowsAFailover(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	lab.ConsulForTest(t)
 	ctx, f, _ := start(t, fleet.Options{
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, DropUnacked: true, Appliers: 4}},
@@ -21,8 +24,8 @@ func TestHAProxyFollowsAFailover(t *testing.T) {
 	must(t, err)
 	r, err := f.Switchover(ctx, load, 1, "")
 	must(t, err)
-	if lab.MostOfOneWriter(r.Failures) > 1 { // HAProxy accepts no command during a slow reload
-		lab.TooSlow(t, "a client got several errors in the switchover: %v", r.Failures)
+	if suite.IsLong() && lab.MostOfOneWriter(r.Failures) > 1 { // HAProxy accepts no command during a slow reload
+		t.Errorf("a client got several errors in the switchover: %v", r.Failures)
 	}
 	r, err = f.ApplyFault(ctx, load, "kill", func(p *lab.Server) error { return p.Kill() }, nil)
 	must(t, err)

@@ -17,11 +17,26 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 func must(t *testing.T, err error) {
 	t.Helper()
 	lab.Must(t, err)
+}
+
+// oneFlavorIsEnough marks a test whose subject does not depend on the kind of server. Only the long
+// tests run it on MySQL too.
+func oneFlavorIsEnough(t *testing.T) {
+	t.Helper()
+	if lab.DefaultFlavor() != lab.MariaDB && !suite.IsLong() {
+		t.Skip("it runs on MariaDB")
+	}
+}
+
+// outlastLease waits until a proxy would be fenced if nothing had renewed its lease.
+func outlastLease(ctx context.Context, f *fleet.Fleet) {
+	hold(ctx, f.LeaseTTL()+f.FenceTime()+time.Second)
 }
 
 // eventually waits for a condition, generously.

@@ -1,8 +1,8 @@
 package fleet_test
 
 import (
+	"context"
 	"testing"
-	"time"
 
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
@@ -10,9 +10,7 @@ import (
 
 // A ProxySQL that hangs cannot pause writes, so a switchover would be rolled back after a while. It
 // is refused before it affects clients, even if it is forced.
-func TestASwitchoverWhileAProxyHangs(t *testing.T) {
-	ctx, f, load := start(t, fleet.Options{Policy: "anti_flap: 0s"},
-		forSwitchover(lab.LoadOptions{Writers: 3, Pace: 10 * time.Millisecond}))
+func proxyHangs(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab.Load) {
 	must(t, f.Proxies[2].Freeze())
 	eventually(t, ctx, "the leader to notice it", func() (bool, string) {
 		c, err := state(ctx, f)
@@ -28,5 +26,4 @@ func TestASwitchoverWhileAProxyHangs(t *testing.T) {
 	must(t, f.Proxies[2].Thaw())
 	must(t, f.Converged(ctx))
 	remora(t, ctx, f, "", "switchover", fleet.Cluster).want(t, 0, "writes impossible for")
-	nothingLost(t, ctx, f, load)
 }

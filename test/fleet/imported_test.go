@@ -133,6 +133,8 @@ func startZooKeeper(t *testing.T, ctx context.Context, l *lab.Lab) (*lab.Process
 
 // With REMORA_ZOOKEEPER, this test also checks the znodes. `make test-zookeeper` sets it.
 func TestAClusterWithoutProxySQLFailsOver(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	ctx, f, load := start(t, fleet.Options{Observe: true}, lab.LoadOptions{Writers: 1, Pace: time.Second})
 	load.Stop()
 	settings := map[string]any{"MySQLTopologyUser": lab.RemoraUser.Name, "RecoverMasterClusterFilters": []string{"*"}}
@@ -204,6 +206,7 @@ func aNewerEpochIsKept(t *testing.T, m *imported, conn *zk.Conn, primary *lab.Se
 
 // The steps are those of docs/how-to/from-orchestrator.md.
 func TestAMigrationFromOrchestratorAndBack(t *testing.T) {
+	t.Parallel()
 	needsOrchestrator(t)
 	ctx, f, load := start(t, fleet.Options{Observe: true}, forSwitchover(lab.LoadOptions{Pace: 10 * time.Millisecond}))
 	var hooks []string

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // chaosTime bounds TestMeasureKVChaos where its number of actions does not.
@@ -25,13 +25,10 @@ const chaosTime = 35 * time.Minute
 // reloads HAProxys, and runs switchovers. The order is random, and REMORA_SEED repeats it. Every
 // few actions, it waits until everything is consistent again.
 func TestMeasureKVChaos(t *testing.T) {
-	n := wanted(t, "kvchaos", 1000)
+	t.Parallel()
+	n := repetitions(t, 1000)
 	lab.ConsulForTest(t)
-	seed, err := strconv.ParseUint(os.Getenv("REMORA_SEED"), 10, 64)
-	if err != nil {
-		seed = uint64(time.Now().UnixNano())
-	}
-	fmt.Printf("kvchaos: REMORA_SEED=%d\n", seed)
+	seed := suite.Seed()
 	opts := measured
 	opts.HAProxy = true
 	ctx, f, load := startLong(t, opts, 3)

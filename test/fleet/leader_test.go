@@ -30,10 +30,9 @@ func leads(t *testing.T, ctx context.Context, f *fleet.Fleet, not *lab.Process) 
 	return leader
 }
 
-// TestTheLeadershipMoves: on an operator's request, and automatically if the leader's disk hangs.
+// leadershipMoves: on an operator's request, and automatically if the leader's disk hangs.
 // Clients notice neither.
-func TestTheLeadershipMoves(t *testing.T) {
-	ctx, f, load := start(t, measured, lab.LoadOptions{Writers: 3, Pace: 10 * time.Millisecond})
+func leadershipMoves(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) {
 	began := time.Now()
 	first, err := f.Leader(ctx)
 	must(t, err)
@@ -80,7 +79,6 @@ func TestTheLeadershipMoves(t *testing.T) {
 	}
 	_, err = load.AwaitWrites(ctx, time.Now())
 	must(t, err)
-	nothingLost(t, ctx, f, load)
 	for _, e := range load.Window(began, time.Now()).Failures {
 		t.Errorf("a client saw the leadership move: %s", e)
 	}

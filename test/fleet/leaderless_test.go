@@ -14,9 +14,10 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
-// guarded is a fleet with default settings, hosts, watchdogs and 16 clients.
+// guarded is a fleet with hosts, watchdogs and 16 clients.
 type guarded struct {
 	*fleet.Fleet
 	load *lab.Load
@@ -56,20 +57,18 @@ func editConfig(p *lab.Process, old, now string) error {
 	return os.WriteFile(p.ConfigFile(), bytes.Replace(text, []byte(old), []byte(now), 1), 0o600)
 }
 
-// isLong says that `make bench WHAT=leaderless` is running.
-func isLong() bool { return os.Getenv("REMORA_MEASURE") == "leaderless" }
-
-// Each fault lasts for two leases, or in the long test for up to 10 minutes.
+// Each fault outlasts a lease. In the long tests it lasts for up to 10 minutes.
 func TestWritesSurviveTheFailureOfRemora(t *testing.T) {
+	t.Parallel()
 	for name, semiSync := range map[string]bool{"async": false, "semi_sync": true} {
-		if !semiSync && !isLong() {
+		if !semiSync && !suite.IsLong() {
 			continue // TestASilentProxyNeverGivesTwoWriters covers it
 		}
 		t.Run(name, func(t *testing.T) {
 			ctx, f := startGuarded(t, semiSync, 20*time.Minute)
 			for _, fault := range fleetFaults(t, ctx, f) {
-				if !isLong() {
-					fault.lasts = 4 * time.Second
+				if !suite.IsLong() {
+					fault.lasts = f.LeaseTTL() + f.FenceTime() + time.Second
 				}
 				began := time.Now()
 				must(t, fault.begin())
@@ -81,9 +80,8 @@ func TestWritesSurviveTheFailureOfRemora(t *testing.T) {
 					len(seen.Failures), seen.LongestGap().Round(time.Millisecond))
 				if len(seen.Failures) > 0 {
 					t.Errorf("%s: clients noticed it: %s %v", fault.name, seen, seen.Samples(3))
-				} else if seen.LongestGap() > time.Second {
-					lab.TooSlow(t, "%s: clients had to wait: %s", fault.name, seen)
 				}
+				suite.Within(t, "the longest wait of a client", seen.LongestGap(), time.Second)
 				if fault.name == "all links cut" { // the next fault would end the term before the leader records it
 					eventually(t, ctx, "the time without a leader in the history", func() (bool, string) {
 						out := remora(t, ctx, f.Fleet, "", "events")
@@ -137,6 +135,7 @@ func fleetFaults(t *testing.T, ctx context.Context, f guarded) []fleetFault {
 
 // The proxy of node1 goes on writing to the old primary while the others replace it.
 func TestASilentProxyNeverGivesTwoWriters(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name                        string
 		semiSync, seesAll, onlyLong bool
@@ -146,7 +145,7 @@ func TestASilentProxyNeverGivesTwoWriters(t *testing.T) {
 		{"semi_sync, the node reaches all servers", true, true, true},
 		{"semi_sync, the node is isolated with the primary", true, false, true},
 	} {
-		if c.onlyLong && !isLong() {
+		if c.onlyLong && !suite.IsLong() {
 			continue
 		}
 		t.Run(c.name, func(t *testing.T) {
@@ -159,12 +158,12 @@ func TestASilentProxyNeverGivesTwoWriters(t *testing.T) {
 				cuts = lab.Partition(node, f.Nodes[1:])
 				began := time.Now()
 				must(t, f.Network.Cut(ctx, cuts...))
-				hold(ctx, 4*time.Second)
-				if seen := f.load.Window(began, time.Now()); len(seen.Failures) > 0 {
+				outlastLease(ctx, f.Fleet)
+				seen := f.load.Window(began, time.Now())
+				if len(seen.Failures) > 0 {
 					t.Errorf("clients noticed that a sidecar is cut off: %s", seen)
-				} else if seen.LongestGap() > time.Second {
-					lab.TooSlow(t, "clients had to wait: %s", seen)
 				}
+				suite.Within(t, "the longest wait of a client", seen.LongestGap(), time.Second)
 				cuts = append(cuts, lab.Partition(primary, rest)...)
 			}
 			must(t, f.Network.Cut(ctx, cuts...))
@@ -208,6 +207,7 @@ func (f guarded) checkOneWriter(t *testing.T, ctx context.Context, cut time.Time
 
 // All sidecars are down when the primary dies. An operator follows docs/how-to/emergency.md.
 func TestAnOperatorFailsOverWithoutTheFleet(t *testing.T) {
+	t.Parallel()
 	ctx, f, load := start(t, fleet.Options{}, lab.LoadOptions{Writers: 3, Pace: 50 * time.Millisecond})
 	_, err := f.StartWatchdogs(ctx)
 	must(t, err)
@@ -227,7 +227,7 @@ func TestAnOperatorFailsOverWithoutTheFleet(t *testing.T) {
 	run("", "proxy close main").want(t, 3, "--yes")
 	opens(t, ctx, f.Proxies[0], old.Addr)
 	run("", "proxy close main --yes").want(t, 0, "cannot write")
-	closes(t, ctx, f.Proxies[0], time.Now().Add(time.Second))
+	closes(t, ctx, f.Proxies[0], time.Now(), time.Second)
 	run("", "status --without-leader").want(t, 2, "remora proxy open main --primary "+old.Addr)
 	run("", "proxy open main --yes --primary "+other.Addr).want(t, 3, "is read-only")
 	run("", "proxy open main --yes --primary "+old.Addr).want(t, 0, "Remora will not fence this proxy")
@@ -246,7 +246,7 @@ func TestAnOperatorFailsOverWithoutTheFleet(t *testing.T) {
 	must(t, err)
 	began, err := load.AwaitWrites(ctx, time.Now())
 	must(t, err)
-	hold(ctx, 3*time.Second) // the watchdogs must not fence
+	outlastLease(ctx, f) // the watchdogs must not fence
 	must(t, forAll(f.Sidecars, func(p *lab.Process) error { return p.Start(ctx) }))
 	eventually(t, ctx, "the fleet to record the changes", func() (bool, string) {
 		out := run("", "events")
@@ -255,14 +255,16 @@ func TestAnOperatorFailsOverWithoutTheFleet(t *testing.T) {
 			c.Writes.Possible == failover.WritesPossible, fmt.Sprint(c.Message, out)
 	})
 	hold(ctx, 2*time.Second)
-	if seen := load.Window(began, time.Now()); len(seen.Failures) > 0 {
+	seen := load.Window(began, time.Now())
+	if len(seen.Failures) > 0 {
 		t.Errorf("clients noticed the return of the fleet: %s %v", seen, seen.Samples(3))
-	} else if seen.LongestGap() > time.Second {
-		lab.TooSlow(t, "clients had to wait: %s", seen)
 	}
+	suite.Within(t, "the longest wait of a client", seen.LongestGap(), time.Second)
 }
 
 func TestAFleetWithoutItsDataStartsAboveTheEpochsOfItsProxies(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	ctx, f, load := start(t, fleet.Options{}, forSwitchover(lab.LoadOptions{Writers: 3, Pace: 50 * time.Millisecond}))
 	for range 3 { // a new ledger begins at about epoch 12
 		_, err := f.Switchover(ctx, load, 0, "")
@@ -283,6 +285,8 @@ func TestAFleetWithoutItsDataStartsAboveTheEpochsOfItsProxies(t *testing.T) {
 
 // These typing errors pass the validation.
 func TestASidecarThatCannotStartUsesItsLastConfiguration(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	ctx, f, _ := start(t, fleet.Options{Nodes: 1, Config: "api: {hosts: []}\n"}, lab.LoadOptions{Writers: 1,
 		Pace: time.Second})
 	node := f.Sidecars[0]
@@ -305,6 +309,8 @@ func TestASidecarThatCannotStartUsesItsLastConfiguration(t *testing.T) {
 }
 
 func TestTheFleetReturnsDuringAFailoverByHand(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	ctx, f, load := start(t, fleet.Options{Nodes: 1}, lab.LoadOptions{Writers: 1, Pace: 50 * time.Millisecond})
 	old, chosen, other := f.DB.Servers[0], f.DB.Servers[2], f.DB.Servers[1]
 	load.Stop()

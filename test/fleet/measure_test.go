@@ -7,23 +7,19 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
-// The long tests behind docs/explanation/benchmarks.md. They run only if REMORA_MEASURE names them
-// ("quiet,haproxy,kvchaos,walk" or "all"). REMORA_N sets the repetitions. `make bench` runs them.
-
-func wanted(t *testing.T, name string, times int) int {
+// repetitions marks one of the long tests behind docs/explanation/benchmarks.md, and returns how
+// often it plays its fault. REMORA_N replaces the default.
+func repetitions(t *testing.T, times int) int {
 	t.Helper()
-	list := strings.Split(os.Getenv("REMORA_MEASURE"), ",")
-	if !slices.Contains(list, name) && !slices.Contains(list, "all") {
-		t.Skipf("a measurement: run `make bench WHAT=%s`", name)
-	}
+	suite.Long(t, "it measures many rounds")
 	if n, err := strconv.Atoi(os.Getenv("REMORA_N")); err == nil {
 		return n
 	}

@@ -121,8 +121,8 @@ func (f *Fleet) AddAgent(ctx context.Context, name string) (a Agent, err error) 
 		return a, err
 	}
 	a.leaseFile = filepath.Join(f.Lab.Dir(), name, "lease")
-	text += fmt.Sprintf("proxysql: {admin: %q, password: {env: REMORA_PROXYSQL_PASSWORD}, drain_time: 200ms}\n"+
-		"lease: {file: %q}\napi: {listen: %q}\n", a.Proxy.AdminAddr, a.leaseFile, health)
+	text += fmt.Sprintf("proxysql: {admin: %q, password: {env: REMORA_PROXYSQL_PASSWORD}, drain_time: 200ms, "+
+		"timeout: %s}\n%s\napi: {listen: %q}\n", a.Proxy.AdminAddr, f.proxyTimeout(), f.leaseConfig(a.leaseFile), health)
 	a.Process, err = f.Lab.Sidecar(ctx, lab.SidecarOptions{Name: name, Binary: f.Binary, Config: text, Env: passwords})
 	if err != nil {
 		return a, err

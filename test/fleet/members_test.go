@@ -15,6 +15,7 @@ import (
 
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // changing is a fleet whose members and configuration change under load.
@@ -264,13 +265,14 @@ func (c *changing) verify(began time.Time) {
 }
 
 func TestMembersClustersAndPasswordsChangeUnderLoad(t *testing.T) {
-	changeEverything(t, 2*time.Minute, nil)
+	t.Parallel()
+	oneFlavorIsEnough(t)
+	changeEverything(t, 8*time.Minute, nil)
 }
 
 func TestNothingIsLostIfThePrimaryOrTheLeaderDiesDuringAChange(t *testing.T) {
-	if os.Getenv("REMORA_MEASURE") != "members" {
-		t.Skip("it takes several minutes: make bench WHAT=members")
-	}
+	t.Parallel()
+	suite.Long(t, "its faults come at random moments")
 	t.Run("primary", func(t *testing.T) {
 		changeEverything(t, 4*time.Minute, func(c *changing) func() {
 			primary, err := c.Primary(c.ctx)
@@ -304,7 +306,9 @@ func TestNothingIsLostIfThePrimaryOrTheLeaderDiesDuringAChange(t *testing.T) {
 // The incidents are those of hashicorp/vault #8489, #8854 and #31732, hashicorp/raft #235 and
 // gardener/etcd-druid #368. The copy is hashicorp/consul #3418.
 func TestPublicIncidentsWithMembersAndTheRecoveryOfAFleet(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
+	t.Parallel()
+	oneFlavorIsEnough(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()
 	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), fleet.Options{})
 	must(t, err)
@@ -429,6 +433,8 @@ func TestPublicIncidentsWithMembersAndTheRecoveryOfAFleet(t *testing.T) {
 }
 
 func TestAgents(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	ctx, f, load := start(t, fleet.Options{Policy: "anti_flap: 0s"},
 		forSwitchover(lab.LoadOptions{Writers: 3, Pace: 20 * time.Millisecond}))
 	first, err := f.AddAgent(ctx, "web-1")
@@ -456,12 +462,12 @@ func TestAgents(t *testing.T) {
 	for _, s := range f.Sidecars { // the agent now confirms its route with an account that can only read
 		must(t, s.Stop(ctx))
 	}
-	hold(ctx, 3*time.Second)
-	if seen := clients.Window(began, time.Now()); len(seen.Failures) > 0 {
+	outlastLease(ctx, f)
+	seen := clients.Window(began, time.Now())
+	if len(seen.Failures) > 0 {
 		t.Errorf("the clients of an agent noticed: %s %v\n%s", seen, seen.Samples(3), first.LogTail(10))
-	} else if seen.LongestGap() > time.Second {
-		lab.TooSlow(t, "clients had to wait: %s", seen)
 	}
+	suite.Within(t, "the longest wait of a client", seen.LongestGap(), time.Second)
 	for _, s := range f.Sidecars {
 		must(t, s.Start(ctx))
 	}

@@ -1,7 +1,6 @@
 package fleet_test
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -18,6 +16,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // sourceOf asks a server from which server it replicates; nil: from none.
@@ -44,6 +43,7 @@ func everyServerHasEveryRow(t *testing.T, ctx context.Context, f *fleet.Fleet, l
 }
 
 func TestAnOperatorMovesStopsAndDetachesReplicas(t *testing.T) {
+	t.Parallel()
 	told := filepath.Join(t.TempDir(), "hooks")
 	ctx, f, load := start(t, fleet.Options{
 		Topology: lab.Spec{Servers: 4, Server: lab.ServerOptions{SemiSync: true}},
@@ -151,15 +151,12 @@ func randomMove(t *testing.T, ctx context.Context, f *fleet.Fleet, r *rand.Rand,
 }
 
 func TestRandomMovesLoseNothing(t *testing.T) {
-	if os.Getenv("REMORA_MEASURE") != "moves" {
-		t.Skip("set REMORA_MEASURE=moves")
-	}
-	n, _ := strconv.Atoi(cmp.Or(os.Getenv("REMORA_N"), "500"))
-	seed, _ := strconv.ParseUint(cmp.Or(os.Getenv("REMORA_SEED"), "1"), 10, 64)
+	t.Parallel()
+	n := repetitions(t, 500)
 	_, f, load := start(t, fleet.Options{Policy: "anti_flap: 0s",
 		Topology: lab.Spec{Servers: 7, Server: lab.ServerOptions{SemiSync: true}}},
 		lab.LoadOptions{Writers: 2, Pace: 20 * time.Millisecond})
-	ctx, r, counts := t.Context(), rand.New(rand.NewPCG(seed, 0)), map[string]int{}
+	ctx, r, counts := t.Context(), rand.New(rand.NewPCG(suite.Seed(), 0)), map[string]int{}
 	for i := 1; i <= n; i++ {
 		if i%20 != 0 {
 			counts[randomMove(t, ctx, f, r, nil)]++

@@ -13,6 +13,7 @@ import (
 // beside it, and the clients there: the others elect a leader if they have to, and
 // promote without hearing of them.
 func TestThePrimarysHostIsCut(t *testing.T) {
+	t.Parallel()
 	lab.NetworkForTest(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()

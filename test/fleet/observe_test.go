@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,17 +12,17 @@ import (
 
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // Another tool, which is played by this test, controls the cluster through failures. Remora says
 // what it would do and follows the changes of the primary, but writes to nothing. Then it takes the
-// cluster over without an error of a client. REMORA_OBSERVE is how long the failures last.
+// cluster over without an error of a client.
 func TestAnObservedClusterIsNotChangedUntilItIsTakenOver(t *testing.T) {
-	lasts := 20 * time.Second
-	if text := os.Getenv("REMORA_OBSERVE"); text != "" {
-		var err error
-		lasts, err = time.ParseDuration(text)
-		must(t, err)
+	t.Parallel()
+	var lasts time.Duration // one round
+	if suite.IsLong() {
+		lasts = 10 * time.Minute
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), lasts+8*time.Minute)
 	t.Cleanup(cancel)
@@ -42,7 +41,7 @@ func TestAnObservedClusterIsNotChangedUntilItIsTakenOver(t *testing.T) {
 		for _, s := range f.Sidecars[:2] { // the third has no lease meanwhile, and one sidecar starts without one
 			must(t, s.Kill())
 		}
-		hold(ctx, 4*time.Second)
+		outlastLease(ctx, f)
 		must(t, f.Sidecars[0].Start(ctx))
 		hold(ctx, 3*time.Second)
 		must(t, f.Sidecars[1].Start(ctx))
@@ -79,7 +78,7 @@ func takeOver(t *testing.T, ctx context.Context, f *fleet.Fleet, l *lab.Lab, pri
 	remora(t, ctx, f, "", "manage", fleet.Cluster).want(t, 0, "Remora manages cluster main")
 	must(t, f.Converged(ctx))
 	routed(t, ctx, f, primary.Addr)
-	hold(ctx, 5*time.Second)
+	outlastLease(ctx, f)
 	seen := load.Window(began, time.Now())
 	t.Logf("takeover: %d writes acknowledged, longest pause %s, %d client errors", seen.Acked,
 		seen.Longest.Duration().Round(time.Millisecond), len(seen.Failures))

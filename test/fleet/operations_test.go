@@ -16,6 +16,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // workshop is a fleet under load whose commands can restart, upgrade and copy its servers.
@@ -38,7 +39,7 @@ func newWorkshop(t *testing.T, version, upgrade lab.Version) *workshop {
 	program, err := version.Program()
 	newer, missing := upgrade.Program()
 	if err := errors.Join(err, missing); err != nil {
-		t.Skip("NOT TESTED: ", err)
+		suite.Unavailable(t, "other versions: "+err.Error())
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
 	t.Cleanup(cancel)
@@ -177,6 +178,8 @@ func (w *workshop) replaceLeader() error {
 func defaultVersion() lab.Version { return lab.Version(lab.DefaultFlavor()) }
 
 func TestARollingUpgrade(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	from, to, series := lab.Version("mariadb"), lab.Version("mariadb-11.8"), "11.8"
 	if lab.DefaultFlavor() == lab.MySQL {
 		from, to, series = "mysql-8.0", "mysql-8.4", "8.4"
@@ -199,6 +202,8 @@ func TestARollingUpgrade(t *testing.T) {
 }
 
 func TestARollingRestartThroughItsTroubles(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	w := newWorkshop(t, defaultVersion(), defaultVersion())
 	db := w.DB.Servers
 	defer w.read()()
@@ -285,6 +290,7 @@ func (w *workshop) addCommand(s *lab.Server, more ...string) []string {
 }
 
 func TestAServerIsAdded(t *testing.T) {
+	t.Parallel()
 	w := newWorkshop(t, defaultVersion(), defaultVersion())
 	w.fill()
 	for _, n := range []int{1, 0} { // on MariaDB, the position of a backup names only the last primary
@@ -344,9 +350,8 @@ func TestAServerIsAdded(t *testing.T) {
 
 // TestFaultsDuringAnAddition runs with REMORA_LONG=1.
 func TestFaultsDuringAnAddition(t *testing.T) {
-	if os.Getenv("REMORA_LONG") == "" {
-		t.Skip("it needs REMORA_LONG=1")
-	}
+	t.Parallel()
+	suite.Long(t, "its faults race with the steps")
 	phases := []failover.Phase{failover.PhaseWaiting, failover.PhaseCopying, failover.PhaseAttaching,
 		failover.PhaseCatchingUp}
 	for _, fault := range []string{"leader waiting", "leader copying", "leader attaching", "leader catching_up",

@@ -25,6 +25,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // oldAPI is a client of orchestrator's API on a fleet.
@@ -101,7 +102,7 @@ func (o *oldAPI) script(t *testing.T, line string) output {
 func needsOrchestrator(t *testing.T) {
 	t.Helper()
 	if os.Getenv("ORCHESTRATOR_CLIENT") == "" || os.Getenv("ORCHESTRATOR_BIN") == "" {
-		t.Skip("set ORCHESTRATOR_CLIENT and ORCHESTRATOR_BIN, see docs/testing.md")
+		suite.Unavailable(t, "ORCHESTRATOR_CLIENT and ORCHESTRATOR_BIN")
 	}
 }
 
@@ -260,6 +261,7 @@ func unsorted(text string) string {
 }
 
 func TestAllCommandsOfOrchestratorClient(t *testing.T) {
+	t.Parallel()
 	needsOrchestrator(t)
 	raw, err := os.ReadFile(os.Getenv("ORCHESTRATOR_CLIENT"))
 	must(t, err)

@@ -12,6 +12,7 @@ import (
 // The policy forbids the failover, and the primary returns by itself. The history must show that
 // outage.
 func TestAnOutageWithoutAFailoverIsInTheHistory(t *testing.T) {
+	t.Parallel()
 	ctx, f, load := start(t, fleet.Options{Topology: lab.Spec{Servers: 2}, Policy: "failover: manual"},
 		lab.LoadOptions{Writers: 1, Pace: 10 * time.Millisecond})
 	primary, err := f.Primary(ctx)

@@ -15,6 +15,7 @@ import (
 // semi-sync: a planned change, a killed primary that comes back as a replica, and a
 // failover that is refused as nobody could follow.
 func TestWithoutGTID(t *testing.T) {
+	t.Parallel()
 	ctx, f, load := start(t, fleet.Options{
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, NoGTID: true}},
 		// all happens within the second that servers tell their uptime by

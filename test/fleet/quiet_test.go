@@ -120,7 +120,8 @@ var disturbances = []disturbance{
 // TestMeasureQuiet disturbs everything but the primary for as many minutes as REMORA_N says, under
 // load, and expects that nothing is done: every failover would be a false alarm.
 func TestMeasureQuiet(t *testing.T) {
-	minutes := wanted(t, "quiet", 10)
+	t.Parallel()
+	minutes := repetitions(t, 10)
 	ctx, f, load := startLong(t, measured, 16)
 	before, err := f.Status(ctx)
 	must(t, err)

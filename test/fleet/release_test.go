@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // dnsAddr is the name of server i in the proxies. The server itself reports its IP address.
@@ -42,11 +43,12 @@ func column(t *testing.T, ctx context.Context, p *lab.Proxy, query string) strin
 }
 
 func TestAUsualSetupIsManagedAndReleased(t *testing.T) {
+	t.Parallel()
 	lab.NetworkForTest(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	if path, _, _ := lab.ProxySQL(ctx); path == "" {
-		t.Skip("only the real ProxySQL has a monitor: set PROXYSQL_BIN")
+		suite.Unavailable(t, "the real ProxySQL")
 	}
 	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), fleet.Options{Hosts: true, Observe: true,
 		PrepareProxies: usualSetup, Variables: map[string]string{"mysql-monitor_enabled": "true"}})
@@ -65,12 +67,12 @@ func TestAUsualSetupIsManagedAndReleased(t *testing.T) {
 		must(t, err)
 		began := time.Now()
 		do()
-		hold(ctx, 3*time.Second)
-		if seen := load.Window(began, time.Now()); len(seen.Failures) > 0 {
+		outlastLease(ctx, f)
+		seen := load.Window(began, time.Now())
+		if len(seen.Failures) > 0 {
 			t.Errorf("clients noticed %s: %s %v", what, seen, seen.Samples(3))
-		} else if seen.LongestGap() > time.Second {
-			lab.TooSlow(t, "clients had to wait for %s: %s", what, seen)
 		}
+		suite.Within(t, "the longest wait of a client", seen.LongestGap(), time.Second)
 	}
 	unnoticed("observe mode and manage", func() {
 		run("status", 0, "Observed")
@@ -133,6 +135,8 @@ func withoutRemora(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.
 }
 
 func TestAProxyIsReleasedWithoutTheFleet(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	ctx, f, load := start(t, fleet.Options{Nodes: 1}, lab.LoadOptions{Writers: 2, Pace: 50 * time.Millisecond})
 	_, err := f.StartWatchdogs(ctx)
 	must(t, err)
@@ -147,7 +151,7 @@ func TestAProxyIsReleasedWithoutTheFleet(t *testing.T) {
 	}
 	must(t, f.DB.Servers[1].Kill()) // the watchdog could not confirm the route
 	must(t, f.Proxies[0].Restart(ctx))
-	hold(ctx, 3*time.Second)
+	outlastLease(ctx, f)
 	_, err = load.AwaitWrites(ctx, time.Now())
 	must(t, err)
 }

@@ -27,6 +27,8 @@ import (
 // A fleet without encryption gets a secret, another secret, and certificates, as
 // docs/how-to/incidents.md says, while clients write. No client notices, and no lease ends.
 func TestTheFleetChangesItsSecretUnderLoad(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	t.Cleanup(cancel)
 	l := lab.ForTest(t, lab.Options{Logf: t.Logf})

@@ -21,6 +21,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // sites are two fleets, each on one host, 30 ms apart. East begins as the active site.
@@ -55,8 +56,7 @@ func standbyServers(o lab.ServerOptions) lab.Spec {
 // startSites follows docs/how-to/standby.md.
 func startSites(t *testing.T) *sites {
 	lab.NetworkForTest(t)
-	ctx, cancel := context.WithTimeout(t.Context(), map[bool]time.Duration{true: 5,
-		false: 20}[os.Getenv("REMORA_LONG") == ""]*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 	t.Cleanup(cancel)
 	s, l := &sites{t: t, ctx: ctx}, lab.ForTest(t, lab.Options{Logf: t.Logf})
 	var err error
@@ -249,13 +249,19 @@ func (s *sites) replace(f *fleet.Fleet) time.Duration {
 
 // With REMORA_LONG=1 the test switches ten times.
 func TestTwoSites(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	s := startSites(t)
 	s.run(s.west, "status").want(t, 0, "main: standby", "forwards writes; site other is active")
 	s.run(s.west, "site", "switch", fleet.Cluster).want(t, 3, "at the active site")
 	s.run(s.west, "site", "takeover", fleet.Cluster, "--yes").want(t, 3, "still accepts writes")
 	s.run(s.west, "set-writable", fleet.Cluster).want(t, 3, "standby")
 	var pauses []time.Duration
-	for range map[bool]int{true: 2, false: 10}[os.Getenv("REMORA_LONG") == ""] {
+	switches := 2
+	if suite.IsLong() {
+		switches = 10
+	}
+	for range switches {
 		pauses = append(pauses, s.switchSites())
 	}
 	slices.Sort(pauses)
@@ -400,9 +406,8 @@ func countState(f *fleet.Fleet, state string) (n int) {
 
 // TestFaultsDuringASiteSwitch runs with REMORA_LONG=1.
 func TestFaultsDuringASiteSwitch(t *testing.T) {
-	if os.Getenv("REMORA_LONG") == "" {
-		t.Skip("it needs REMORA_LONG=1")
-	}
+	t.Parallel()
+	suite.Long(t, "its faults race with the steps")
 	s := startSites(t)
 	defer s.watchWriters()()
 	for _, moment := range []string{"old pausing", "old sealing", "old sealed", "new opening", "new active"} {
@@ -447,6 +452,7 @@ func TestFaultsDuringASiteSwitch(t *testing.T) {
 
 // A primary that accepts writes also follows an outside source.
 func TestAnOutsideSourceSurvives(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	l := lab.ForTest(t, lab.Options{Logf: t.Logf})
@@ -521,13 +527,14 @@ func start57(t *testing.T, ctx context.Context, l *lab.Lab, program string) (add
 // TestAMigrationIntoAStandby follows docs/how-to/migrate.md. With REMORA_LONG=1 on MySQL, the
 // upstream is 5.7.
 func TestAMigrationIntoAStandby(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	l := lab.ForTest(t, lab.Options{Logf: t.Logf})
 	spec := standbyServers(lab.ServerOptions{SemiSync: true})
 	var addr string
 	var old *sql.DB
-	if os.Getenv("REMORA_LONG") != "" && lab.DefaultFlavor() == lab.MySQL {
+	if suite.IsLong() && lab.DefaultFlavor() == lab.MySQL {
 		program := func(series string) string {
 			path, err := exec.CommandContext(ctx, "../../scripts/mysql", series).Output()
 			must(t, err)

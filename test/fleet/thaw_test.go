@@ -21,6 +21,7 @@ import (
 // fenced before a proxy can send it anything. It rejoins only if the new primary has all its
 // transactions.
 func TestAThawedPrimaryIsKeptOut(t *testing.T) {
+	t.Parallel()
 	clients := lab.LoadOptions{Writers: 6, Pace: 10 * time.Millisecond}
 	ctx, f, load := start(t, measured, clients)
 
@@ -65,6 +66,7 @@ func TestAThawedPrimaryIsKeptOut(t *testing.T) {
 
 // Remora reverts its own heartbeats that no replica has received.
 func TestAThawedPrimaryWithAnUnsentHeartbeatRejoins(t *testing.T) {
+	t.Parallel()
 	ctx, f, load := start(t, fleet.Options{}, lab.LoadOptions{Writers: 1, Pace: 10 * time.Millisecond})
 	load.Stop()
 	old, err := f.Primary(ctx)

@@ -14,12 +14,7 @@ import (
 )
 
 // A token created on one node works on all nodes. After its revocation, no node accepts it.
-func TestTokensCountOnEveryNode(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
-	t.Cleanup(cancel)
-	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{Logf: t.Logf}),
-		fleet.Options{Topology: lab.Spec{Servers: 2}, Policy: "switchover: {max_lag: 1m}"})
-	must(t, err)
+func tokensOnEveryNode(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab.Load) {
 	user := func(i int, token string) *api.Client {
 		c, err := f.User(i, token)
 		must(t, err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // buildRemora builds a program that supports the format versions up to a given one.
@@ -35,9 +36,8 @@ func buildRemora(t *testing.T, ctx context.Context, version string) string {
 }
 
 func TestThePreviousBinaryWorksUntilTheFleetIsUpgraded(t *testing.T) {
-	if !isLong() {
-		t.Skip("it builds two programs: run make bench WHAT=leaderless")
-	}
+	t.Parallel()
+	suite.Long(t, "it builds two more programs")
 	previous, next := buildRemora(t, t.Context(), "1"), buildRemora(t, t.Context(), "2")
 	installed := filepath.Join(t.TempDir(), "remora")
 	must(t, os.Symlink(previous, installed))

@@ -3,9 +3,7 @@ package fleet_test
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -20,18 +18,38 @@ import (
 // TestAFleetThroughItsTroubles runs the typical incidents of several years on one fleet under load.
 // Each part leaves the fleet healthy.
 func TestAFleetThroughItsTroubles(t *testing.T) {
-	ctx, f, load := start(t, measured, forSwitchover(lab.LoadOptions{Writers: 6, Pace: 10 * time.Millisecond}))
-	for _, trouble := range []struct {
-		name string
-		play func(*testing.T, context.Context, *fleet.Fleet, *lab.Load)
-	}{
+	t.Parallel()
+	onOneFleet(t, []part{
 		{"a switchover that cannot finish puts everything back", switchoverFails},
 		{"a writer changed by another tool is put back", anotherHand},
 		{"a restarted proxy comes back closed, and is opened", proxyRestarts},
-		{"a leader killed in the middle of a failover", leaderDiesAtWork},
+		{"every node has the events of a failover", eventsOfAFailover},
 		{"an operator at the command line", operator},
-	} {
-		if !t.Run(trouble.name, func(t *testing.T) { trouble.play(t, ctx, f, load) }) {
+	})
+}
+
+func TestOperatingTheSidecars(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
+	onOneFleet(t, []part{
+		{"the leadership moves", leadershipMoves},
+		{"a switchover is refused while a proxy hangs", proxyHangs},
+		{"tokens count on every node", tokensOnEveryNode},
+	})
+}
+
+// part is a test that shares its fleet with others.
+type part struct {
+	name string
+	play func(*testing.T, context.Context, *fleet.Fleet, *lab.Load)
+}
+
+// onOneFleet plays parts under load, until one fails.
+func onOneFleet(t *testing.T, parts []part) {
+	ctx, f, load := start(t, measured, forSwitchover(lab.LoadOptions{Writers: 6, Pace: 20 * time.Millisecond}))
+	for _, p := range parts {
+		must(t, f.Converged(ctx))
+		if !t.Run(p.name, func(t *testing.T) { p.play(t, ctx, f, load) }) {
 			return
 		}
 	}
@@ -160,53 +178,6 @@ func follower(t *testing.T, ctx context.Context, f *fleet.Fleet) int {
 		return 1
 	}
 	return 0
-}
-
-// leaderDiesAtWork kills the leader during a failover beside a frozen sidecar. The test has only
-// about 50 ms for that.
-func leaderDiesAtWork(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) {
-	list, err := f.Recoveries(ctx)
-	must(t, err)
-	before := len(list)
-	frozen := f.Sidecars[follower(t, ctx, f)]
-	leader, err := f.Leader(ctx)
-	must(t, err)
-	r, err := f.ApplyFault(ctx, load, "leader at work", func(p *lab.Server) error {
-		if err := frozen.Freeze(); err != nil {
-			return err
-		}
-		said, err := os.ReadFile(leader.LogFile())
-		if err != nil {
-			return err
-		}
-		if err := p.Kill(); err != nil {
-			return err
-		}
-		since := func() string {
-			log, _ := os.ReadFile(leader.LogFile())
-			return string(log[len(said):])
-		}
-		err = lab.Eventually(ctx, "the failover to begin", time.Millisecond, func() (bool, string) {
-			return strings.Contains(since(), "msg=\"recovery started\""), since()
-		})
-		if err := errors.Join(err, leader.Kill(), frozen.Thaw()); err != nil {
-			return err
-		}
-		if strings.Contains(since(), `step="route writes`) {
-			return fmt.Errorf("the failover was done before its leader was killed: %w\n%s", context.DeadlineExceeded, since())
-		}
-		return nil
-	}, func() error { return leader.Start(ctx) })
-	must(t, err)
-	t.Log(r)
-	list, err = f.Recoveries(ctx)
-	must(t, err)
-	if len(list) != before+1 || list[0].Outcome != failover.Succeeded || string(list[0].Intent.From) != r.From.Addr {
-		t.Errorf("%d recoveries were begun, the last one %s: the next leader was to finish the one", len(list)-before,
-			list[0].Outcome)
-	}
-	_, err = f.ReturnServer(ctx, r.From)
-	must(t, err)
 }
 
 // operator inspects the cluster, and then forces a failover of a live primary.

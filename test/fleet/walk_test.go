@@ -16,6 +16,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // The interruption walk covers every step of a failover, a switchover and a rollback. The leader is
@@ -35,9 +36,10 @@ const (
 // behind for a moment.
 const walked = "anti_flap: 0s\nswitchover: {max_lag: 1m}"
 
-// TestMeasureWalk walks every step; `make walk` calls it.
+// TestMeasureWalk walks every step.
 func TestMeasureWalk(t *testing.T) {
-	wanted(t, "walk", 1)
+	t.Parallel()
+	suite.Long(t, "it interrupts more than 150 recoveries")
 	all := []string{switchover, failing, dying}
 	withoutGTID := durable("semi_sync")
 	withoutGTID.NoGTID = true
@@ -69,6 +71,8 @@ func TestMeasureWalk(t *testing.T) {
 
 // TestTheLeaderDiesBetweenSteps is the short form: some steps under semi_sync.
 func TestTheLeaderDiesBetweenSteps(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	ctx, w := startWalk(t, fleet.Options{Topology: lab.Spec{Server: durable("semi_sync")}, Policy: walked})
 	for _, step := range []struct{ kind, order string }{
 		{switchover, "after 2"},
@@ -88,6 +92,8 @@ func TestTheLeaderDiesBetweenSteps(t *testing.T) {
 // it has committed the new route, and then the new primary. The recovery is open, so
 // this is no flap, though the policy would hold a second failover back for an hour.
 func TestTheNewPrimaryDiesWithTheLeader(t *testing.T) {
+	t.Parallel()
+	oneFlavorIsEnough(t)
 	ctx, w := startWalk(t, fleet.Options{Topology: lab.Spec{Servers: 4, Server: durable("semi_sync")}})
 	w.orders(t, "after commit route")
 	load, err := w.Lab.Load(ctx, lab.LoadOptions{Addrs: w.ClientAddrs(), Writers: 3, Pace: 10 * time.Millisecond})

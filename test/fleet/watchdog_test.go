@@ -16,13 +16,17 @@ import (
 
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // TestAWatchdogClosesTheProxyOfADeadSidecar kills, and then freezes, a sidecar beside a living
 // proxy. The watchdog has an empty environment, as ProxySQL's scheduler gives it.
 func TestAWatchdogClosesTheProxyOfADeadSidecar(t *testing.T) {
-	told := systemd(t)
-	ctx, f, _ := start(t, fleet.Options{}, lab.LoadOptions{Writers: 2, Pace: 20 * time.Millisecond})
+	t.Parallel()
+	oneFlavorIsEnough(t)
+	told, socket := systemd(t)
+	ctx, f, _ := start(t, fleet.Options{Env: []string{"NOTIFY_SOCKET=" + socket}},
+		lab.LoadOptions{Writers: 2, Pace: 20 * time.Millisecond})
 	primary, err := f.Primary(ctx)
 	must(t, err)
 	eventually(t, ctx, "systemd to be told", func() (bool, string) {
@@ -33,8 +37,8 @@ func TestAWatchdogClosesTheProxyOfADeadSidecar(t *testing.T) {
 	args, dog := watchdog(t, ctx, f, 0)
 	proxy, node := f.Proxies[0], f.Sidecars[0]
 
-	// Nothing is fenced while the sidecar runs. Wait longer than a lease, its grace and a second.
-	hold(ctx, 5*time.Second)
+	// Nothing is fenced while the sidecar runs.
+	outlastLease(ctx, f)
 	opens(t, ctx, proxy, primary.Addr)
 	if log := grep(t, dog, "no lease"); len(log) > 0 {
 		t.Fatalf("the watchdog closed the writer of a living sidecar: %v", log)
@@ -50,7 +54,7 @@ func TestAWatchdogClosesTheProxyOfADeadSidecar(t *testing.T) {
 		said := says(t, dog, "writer hostgroups fenced")
 		began := time.Now()
 		must(t, fault.hurt())
-		closes(t, ctx, proxy, began.Add(2*time.Second+500*time.Millisecond+time.Second))
+		closes(t, ctx, proxy, began, f.LeaseTTL()+f.FenceTime()+time.Second)
 		t.Logf("%s: closed after %s", fault.name, time.Since(began).Round(time.Millisecond))
 		eventually(t, ctx, "the watchdog to say so", said)
 		if out := bare(t, ctx, f, append(args, "--once")...); out.code != 0 {
@@ -84,13 +88,12 @@ func watchdog(t *testing.T, ctx context.Context, f *fleet.Fleet, node int) (args
 }
 
 // systemd receives the notifications of started sidecars.
-func systemd(t *testing.T) *sync.Map {
+func systemd(t *testing.T) (messages *sync.Map, socket string) {
 	t.Helper()
 	var told sync.Map
 	path := filepath.Join(t.TempDir(), "notify")
 	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
 	must(t, err)
-	t.Setenv("NOTIFY_SOCKET", path)
 	var reading sync.WaitGroup
 	reading.Go(func() {
 		text := make([]byte, 256)
@@ -106,7 +109,7 @@ func systemd(t *testing.T) *sync.Map {
 		_ = conn.Close()
 		reading.Wait()
 	})
-	return &told
+	return &told, path
 }
 
 // bare runs a command line in an empty environment.
@@ -122,16 +125,12 @@ func bare(t *testing.T, ctx context.Context, f *fleet.Fleet, args ...string) out
 	return output{code: cmd.ProcessState.ExitCode(), stderr: stderr.String()}
 }
 
-// closes waits until a proxy routes no writes, which must happen before a deadline.
-func closes(t *testing.T, ctx context.Context, p *lab.Proxy, by time.Time) {
+// closes waits until a proxy routes no writes. The long tests also check the time since the cause.
+func closes(t *testing.T, ctx context.Context, p *lab.Proxy, cause time.Time, limit time.Duration) {
 	t.Helper()
-	ctx, cancel := context.WithDeadline(ctx, by)
-	defer cancel()
-	err := lab.Eventually(ctx, p.Name+" to send writes nowhere", 10*time.Millisecond, func() (bool, string) {
+	eventually(t, ctx, p.Name+" to send writes nowhere", func() (bool, string) {
 		got, err := writers(ctx, p)
 		return err == nil && len(got) == 0, fmt.Sprint(got, err)
 	})
-	if err != nil { // a late fence violates safety, so the test is not repeated
-		t.Fatal(err)
-	}
+	suite.Within(t, "closing "+p.Name, time.Since(cause), limit)
 }

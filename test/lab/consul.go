@@ -17,6 +17,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // ConsulOptions describe a Consul agent. With only a name it is like `consul agent -dev`: server
@@ -91,15 +93,10 @@ func moduleRoot() (string, error) {
 func ConsulForTest(t TB) string {
 	t.Helper()
 	path, err := ConsulBinary(context.Background(), os.Stderr)
-	switch {
-	case err == nil:
-		return path
-	case os.Getenv("REMORA_LAB") == "required":
-		t.Fatalf("NOT RUN: %v", err)
-	default:
-		t.Skipf("NOT RUN: %v", err)
+	if err != nil {
+		suite.Missing(t, "Consul: "+err.Error())
 	}
-	return ""
+	return path
 }
 
 // Consul starts an agent and waits until its store can be written.

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // options are the switches of the three models.
@@ -163,14 +165,18 @@ var configurations = []configuration{
 }
 
 func TestModel(t *testing.T) {
-	if _, err := exec.LookPath("spin"); testing.Short() || err != nil && os.Getenv("REMORA_LAB") != "required" {
-		t.Skip("needs spin and gcc; `make model` installs them")
+	if testing.Short() {
+		t.Skip("the searches take longer than -short permits")
+	}
+	if _, err := exec.LookPath("spin"); err != nil {
+		suite.Missing(t, "the Debian packages spin and gcc")
 	}
 	for _, c := range configurations {
-		if c.isLarge && os.Getenv("REMORA_MODEL") != "all" {
+		if c.isLarge && !suite.IsLong() {
 			continue
 		}
 		t.Run(strconv.Itoa(c.servers)+" "+c.options, func(t *testing.T) {
+			t.Parallel()
 			s := search{t, t.TempDir(), c}
 			file := map[string]string{"SITES": "sites.pml", "GROUPS": "groups.pml"}[strings.Fields(c.options)[0]]
 			model, err := os.ReadFile(cmp.Or(file, "protocol.pml"))

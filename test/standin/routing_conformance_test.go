@@ -8,6 +8,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 var adminUser = lab.AdminUser
@@ -138,9 +139,7 @@ var routingCases = []spec{
 		start := time.Now()
 		f.serve(online(f.b))
 		check(f.T, <-done)
-		if took := time.Since(start); took > 5*time.Second {
-			f.Fatalf("held for %s more", took)
-		}
+		suite.Within(f.T, "the held statement", time.Since(start), 5*time.Second)
 		want(f.T, "rows", f.count(f.b, "SELECT COUNT(*) FROM lab.plain"), 1)
 	}},
 	{"a statement that is held too long gets 9001, and the session lives", func(f *fixture) {

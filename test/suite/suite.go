@@ -4,6 +4,7 @@ package suite
 
 import (
 	"os"
+	"strconv"
 	"time"
 )
 
@@ -66,4 +67,13 @@ func Root(t TB) {
 	if os.Geteuid() != 0 {
 		Unavailable(t, "root")
 	}
+}
+
+// Seed returns the seed for random choices: REMORA_SEED, which `make test-long` sets, or else 1.
+func Seed() uint64 {
+	seed, err := strconv.ParseUint(os.Getenv("REMORA_SEED"), 10, 64)
+	if err != nil {
+		return 1
+	}
+	return seed
 }

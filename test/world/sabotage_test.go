@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // sabotage is a mistake that the simulation must find. The product has no switch for it. One
@@ -189,18 +191,16 @@ var sabotages = []sabotage{
 const envMistake = "SIM_MISTAKE"
 
 // TestSabotages proves that the simulation can fail: it finds each mistake within 10,000 schedules,
-// or within SIM_N. SIM_SABOTAGE selects mistakes by a part of their name, or "all".
+// or within SIM_N. SIM_SABOTAGE selects mistakes by a part of their name.
 func TestSabotages(t *testing.T) {
 	edits, pick := sabotageEdits(t), os.Getenv("SIM_SABOTAGE")
 	if _, err := replacements(t.TempDir(), moduleDir, edits); err != nil { // whether they are played or not
 		t.Fatal(err)
 	}
-	if pick == "" {
-		t.Skip("make sabotage plays them")
-	}
+	suite.Long(t, "it searches thousands of schedules")
 	bin := newSimulator(t, edits...)
 	for _, s := range sabotages {
-		if pick != "all" && !strings.Contains(s.name, pick) {
+		if !strings.Contains(s.name, pick) {
 			continue
 		}
 		t.Run(s.name, func(t *testing.T) {

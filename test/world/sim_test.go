@@ -17,7 +17,7 @@ import (
 
 // The environment of `make sim`.
 const (
-	envN      = "SIM_N"      // how many schedules; empty: the 180 of `make test`
+	envN      = "SIM_N"      // how many schedules; empty: the 120 of `make test-all`
 	envSeed   = "SIM_SEED"   // the first one's seed
 	envFlavor = "SIM_FLAVOR" // mariadb or mysql; empty: even seeds use MySQL
 	envKeep   = "SIM_KEEP"   // numbers of the faults to be kept, as a shrunk schedule prints them

@@ -18,6 +18,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/kv"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 func TestPublish(t *testing.T) {
@@ -153,7 +154,7 @@ func TestTheHighestEpochWins(t *testing.T) {
 	t.Parallel()
 	c := agents(t, lab.ConsulOptions{})[0]
 	writer := func(epoch uint64) topology.Addr { return topology.Addr(fmt.Sprintf("db%d:3306", epoch)) }
-	seed := rand.Uint64()
+	seed := suite.Seed()
 	t.Logf("seed %d", seed)
 
 	done, checked := make(chan struct{}), make(chan int)

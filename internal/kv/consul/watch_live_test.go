@@ -14,6 +14,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // follow runs a Watch that reverts changes, and returns the reported drift.
@@ -162,8 +163,9 @@ func TestFrozenConsulDelaysNoCaller(t *testing.T) {
 	must(t, list[0].Freeze())
 	begin := time.Now()
 	_, err = frozen.Publish(within(t), open(7, "db2:3306"))
-	if took := time.Since(begin); !errors.Is(err, ErrUnreachable) || took > 5*time.Second {
-		t.Errorf("after %v: %v", took, err)
+	suite.Within(t, "a request to a frozen Consul", time.Since(begin), 5*time.Second)
+	if !errors.Is(err, ErrUnreachable) {
+		t.Errorf("got %v", err)
 	}
 	want := fmt.Sprintf("consul east (%s): cannot publish the topology of cluster main (epoch 7): "+
 		"consul did not respond: ", list[0].Addr)

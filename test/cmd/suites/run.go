@@ -1,0 +1,146 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/remora-ha/remora/test/lab"
+)
+
+// logDir gets the events of `go test -json` of each stage.
+const logDir = "bin/test-logs"
+
+// leanMySQL are options that make the start of MySQL a third faster. They leave out statistics that
+// no test reads, and protection against a power failure, which only scenario files simulate.
+func leanMySQL() string {
+	options := "--innodb-doublewrite=OFF --innodb-log-writer-threads=OFF --performance-schema-max-file-instances=100"
+	for _, name := range []string{"error-size", "digests-size", "accounts-size", "hosts-size", "users-size",
+		"max-memory-classes", "max-stage-classes", "max-statement-classes", "events-statements-history-size",
+		"events-statements-history-long-size", "events-stages-history-long-size", "events-waits-history-long-size",
+		"events-transactions-history-long-size"} {
+		options += " --performance-schema-" + name + "=0"
+	}
+	return options
+}
+
+func (o *options) runStage(ctx context.Context, s *stage) *result {
+	r := newResult(s.name, os.Stdout)
+	defer func() { r.took = time.Since(r.began) }()
+	env := o.environment()
+	if s.server != "" {
+		program, err := s.server.Program()
+		if err != nil {
+			r.unavailable = err.Error()
+			fmt.Println("  not run:", err)
+			return r
+		}
+		if r.programs, r.err = programsOf(ctx, s.server.Flavor(), program); r.err != nil {
+			return r
+		}
+		env = append(env, o.serverEnvironment(s.server.Flavor(), program)...)
+	}
+	env = append(env, s.env...)
+	if s.command == "" {
+		r.err = o.goTest(ctx, s, env, r)
+		return r
+	}
+	if o.filter != "" {
+		r.unavailable = "RUN selects only Go tests"
+		return r
+	}
+	cmd := command(ctx, env, "bash", "-c", s.command)
+	cmd.Stdout = os.Stdout
+	r.isCommand, r.err = true, cmd.Run()
+	return r
+}
+
+func (o *options) environment() []string {
+	long := ""
+	if o.suite == longSuite {
+		long = "1"
+	}
+	// A stored failure of rapid would make the next run differ from this one.
+	return append(os.Environ(), "REMORA_LAB=required", "REMORA_LONG="+long, "RAPID_NOFAILFILE=true",
+		fmt.Sprint("RAPID_SEED=", o.seed), fmt.Sprint("REMORA_SEED=", o.seed))
+}
+
+func (o *options) serverEnvironment(flavor lab.Flavor, program string) []string {
+	var env []string
+	if o.packages == "" { // otherwise the caller has chosen the flavor, which can be a kind of group
+		env = append(env, "REMORA_FLAVOR="+string(flavor))
+	}
+	if flavor == lab.MariaDB {
+		return append(env, "MARIADBD="+program)
+	}
+	if o.suite != longSuite {
+		env = append(env, "REMORA_MYSQLD_OPTIONS="+leanMySQL()+" "+os.Getenv("REMORA_MYSQLD_OPTIONS"))
+	}
+	return append(env, "MYSQLD="+program)
+}
+
+var serverVersion = regexp.MustCompile(`Ver (\d+\.\d+\.\d+)`)
+
+// programsOf names the versions of the server and the proxy that the labs of a stage start.
+func programsOf(ctx context.Context, flavor lab.Flavor, server string) (string, error) {
+	out, err := exec.CommandContext(ctx, server, "--no-defaults", "--version").Output()
+	if err != nil {
+		return "", fmt.Errorf("ask %s for its version: %w", server, err)
+	}
+	version := serverVersion.FindSubmatch(out)
+	if version == nil {
+		return "", fmt.Errorf("ask %s for its version: it says %q", server, out)
+	}
+	path, proxy, err := lab.ProxySQL(ctx)
+	if path == "" {
+		proxy = "simulator"
+	}
+	return fmt.Sprintf("%s %s, ProxySQL %s", flavor, version[1], proxy), err
+}
+
+func (o *options) goTest(ctx context.Context, s *stage, env []string, r *result) error {
+	// Go's cache of results does not know the programs that tests start. The linters include vet.
+	args := slices.Concat([]string{"test", "-json", "-count=1", "-vet=off", "-timeout=40m"}, strings.Fields(s.flags))
+	if o.suite == longSuite {
+		args = append(args, "-timeout=5h")
+	}
+	if o.filter != "" {
+		args = append(args, "-run", o.filter)
+	}
+	if err := os.MkdirAll(logDir, 0o755); err != nil {
+		return err
+	}
+	log, err := os.Create(filepath.Join(logDir, o.suite+"."+s.name+".json"))
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	cmd := command(ctx, env, "go", slices.Concat(args, s.packages)...)
+	events, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	readErr := r.read(io.TeeReader(events, log))
+	return errors.Join(readErr, cmd.Wait())
+}
+
+// command returns a command whose processes all get SIGINT when ctx ends, so that labs can clean up.
+func command(ctx context.Context, env []string, program string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Env, cmd.Stderr = env, os.Stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
+	return cmd
+}

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/test/lab"
+)
+
+// The suites have the names of their make targets.
+const (
+	quickSuite = "test"
+	allSuite   = "test-all"
+	longSuite  = "test-long"
+)
+
+// stage is one run of `go test` or of another command.
+type stage struct {
+	name, about string
+	// server is the series of its database servers; empty if it starts none.
+	server lab.Version
+	env    []string
+	// packages and flags are the arguments of `go test`. No flag contains a space.
+	packages []string
+	flags    string
+	// command is a shell command that runs instead of `go test`.
+	command string
+}
+
+const (
+	mainJob = "^TestTheMainJob$"
+	// The measurements of test/fleet take 10 minutes or more each, and so have their own stages.
+	walk   = "^TestMeasureWalk$"
+	rounds = "^Test(MeasureQuiet|MeasureHAProxy|MeasureKVChaos|RandomMovesLoseNothing)$"
+
+	explore = "go build -o bin/ ./cmd/remora ./test/explore/cmd/explore && bin/explore -remora bin/remora " +
+		"-known test/explore/scenarios/known-failures.txt "
+)
+
+// All packages that are not listed here belong to the stage "unit".
+var (
+	adapters = []string{"./internal/mysql", "./proxysql", "./internal/mysql/binlog", "./internal/mysql/client",
+		"./internal/mysql/dialect", "./failover/gtid"}
+	fleets     = []string{"./test/fleet"}
+	simulation = []string{"./test/world"}
+	model      = []string{"./test/model"}
+	// integrations need other programs, such as Consul, HAProxy, Prometheus and a browser.
+	integrations = []string{"./web", "./templates", "./internal/kv/consul", "./examples/prometheus",
+		"./test/incidents", "./test/hostile", "./test/applications", "./test/standin", "./test/demo"}
+	// labs are the tools that start and measure servers.
+	labs = []string{"./test/lab", "./test/bench"}
+)
+
+// stagesOf returns the stages of a suite for the packages of the module; nil for an unknown suite.
+func stagesOf(suite string, packages []string, seed uint64) []stage {
+	listed := slices.Concat(adapters, fleets, simulation, model, integrations, labs)
+	unit := slices.DeleteFunc(slices.Clone(packages), func(p string) bool { return slices.Contains(listed, p) })
+	switch suite {
+	case quickSuite:
+		return []stage{
+			{name: "unit", about: "decisions, Raft, the sidecar in virtual time, the API and the CLI",
+				packages: unit, flags: "-p 3 -parallel 8"},
+			adapterStage("adapters", "mariadb"),
+			mainJobStage("main-job", "mariadb"),
+		}
+	case allSuite:
+		return repeatableStages(unit)
+	case longSuite:
+		return slices.Concat(longStages(unit, seed), longStagesOn("mariadb", seed), longStagesOn("mysql", seed))
+	}
+	return nil
+}
+
+func adapterStage(name string, server lab.Version) stage {
+	return stage{name: name, about: "each statement that Remora sends to a server or a proxy", server: server,
+		packages: adapters, flags: "-p 2 -parallel 4"}
+}
+
+func mainJobStage(name string, server lab.Version) stage {
+	return stage{name: name, about: "one fleet: switchover, kill, rejoin, and the death of the leader", server: server,
+		packages: fleets, flags: "-run " + mainJob}
+}
+
+func chosenPackages(suite string, packages []string) stage {
+	s := stage{name: "packages", about: strings.Join(packages, " "), server: lab.Version(lab.DefaultFlavor()),
+		packages: packages}
+	if suite == longSuite {
+		s.flags = "-p 1 -parallel 1"
+	}
+	return s
+}
+
+func repeatableStages(unit []string) []stage {
+	return []stage{
+		{name: "simulation", about: "whole fleets in virtual time with fixed seeds, and the small models",
+			packages: slices.Concat(simulation, model)},
+		{name: "race", about: "the concurrent packages under the race detector", env: []string{"CGO_ENABLED=1"},
+			packages: slices.DeleteFunc(slices.Clone(unit), isSequential), flags: "-race -short -p 2 -parallel 8"},
+		{name: "integrations", about: "the web UI, Consul, HAProxy, Prometheus, and the test tools", server: "mariadb",
+			packages: slices.Concat(integrations, labs), flags: "-p 2"},
+		{name: "fleets-mariadb", about: "the other tests of whole fleets", server: "mariadb",
+			packages: fleets, flags: "-parallel 3 -skip " + mainJob},
+		{name: "scenarios", about: "the scenario files of ci.txt", server: "mariadb",
+			command: explore + "-reduce=false -repeatable -jobs 3 test/explore/scenarios/ci.txt"},
+		adapterStage("adapters-mysql", "mysql"),
+		{name: "fleets-mysql", about: "the tests of whole fleets that depend on the flavor", server: "mysql",
+			packages: slices.Concat(fleets, labs), flags: "-p 1 -parallel 2"},
+		adapterStage("adapters-8.4", "mysql-8.4"),
+		mainJobStage("main-job-8.4", "mysql-8.4"),
+		adapterStage("adapters-11.8", "mariadb-11.8"),
+		mainJobStage("main-job-11.8", "mariadb-11.8"),
+	}
+}
+
+// isSequential reports whether a package of the stage "unit" starts no goroutines in the product.
+func isSequential(pkg string) bool {
+	return slices.ContainsFunc([]string{"./failover", "./internal/ledger", "./internal/doctor", "./test/", "./packaging/"},
+		func(prefix string) bool { return strings.HasPrefix(pkg, prefix) })
+}
+
+func longStages(unit []string, seed uint64) []stage {
+	return []stage{
+		{name: "properties", about: "the unit tests with a random seed and ten times as many cases",
+			env: []string{"RAPID_CHECKS=1000"}, packages: unit},
+		{name: "simulation", about: "2,000 random schedules of faults",
+			env: []string{"SIM_N=2000", fmt.Sprint("SIM_SEED=", seed)}, packages: simulation, flags: "-run ^TestSchedules$"},
+		{name: "sabotage", about: "the simulation must find each deliberate mistake",
+			packages: simulation, flags: "-run ^TestSabotages$"},
+		{name: "model", about: "all configurations of the models", packages: model},
+		{name: "fuzz", about: "each parser for 30 s", command: "scripts/fuzz 30s"},
+		{name: "group-replication", about: "the tests of groups on Group Replication", server: "mysql",
+			env: []string{"REMORA_FLAVOR=group_replication"}, packages: fleets, flags: "-parallel 1 -run Group|Galera"},
+		{name: "rounds", about: "many disturbances, moves of replicas, and faults of Consul and HAProxy",
+			server: "mariadb", packages: fleets, flags: "-parallel 1 -run " + rounds},
+		{name: "hostile", about: "invalid traffic on all ports for 10 minutes", server: "mariadb",
+			command: "go run ./test/cmd/bench -what hostile -out bin/hostile"},
+		{name: "zookeeper", about: "failovers that are published in ZooKeeper", server: "mariadb",
+			command: "scripts/deps zookeeper && REMORA_ZOOKEEPER=/usr/share/java/zookeeper.jar " +
+				"go test -count 1 -run WithoutProxySQL ./test/fleet"},
+		{name: "current-consul", about: "the adapter on a current release of Consul, which it builds",
+			command: "consul=$(scripts/consul current) && CONSUL_BIN=$consul go test -count 1 ./internal/kv/consul"},
+		adapterStage("adapters-8.0", "mysql-8.0"),
+		mainJobStage("main-job-8.0", "mysql-8.0"),
+	}
+}
+
+// longStagesOn returns the long tests that run on both flavors. They check durations, so they run
+// one lab at a time.
+func longStagesOn(server lab.Version, seed uint64) []stage {
+	stages := []stage{
+		{name: "integrations", about: "adapters, integrations and incidents, with limits on time",
+			packages: slices.Concat(adapters, integrations), flags: "-p 1 -parallel 1"},
+		{name: "fleets", about: "whole fleets with the default timeouts, and limits on time",
+			packages: fleets, flags: "-parallel 1 -skip " + walk + "|" + rounds},
+		{name: "walk", about: "the leader dies at each step of each recovery", packages: fleets, flags: "-run " + walk},
+		{name: "scenarios", about: "all scenario files", command: explore + "-reduce=false -jobs 1 test/explore/scenarios"},
+		{name: "explore", about: "40 generated scenarios", command: explore + fmt.Sprint("-jobs 1 -n 40 -seed ", seed)},
+		{name: "large", about: "servers with 20,000 tables, 20,000 events and 2,000 sessions",
+			command: "go run ./test/cmd/bench -what large -out bin/large -flavor " + string(server)},
+	}
+	for i := range stages {
+		stages[i].name += "-" + string(server)
+		stages[i].server = server
+	}
+	return stages
+}
