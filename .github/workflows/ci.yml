@@ -31,7 +31,7 @@ jobs:
 
   # The other jobs use a simulator of ProxySQL. This job has not run yet.
   proxysql:
-    name: make test with ProxySQL ${{ matrix.series }}
+    name: tests with ProxySQL ${{ matrix.series }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     strategy:
@@ -55,6 +55,7 @@ jobs:
           test -n "$program"
           echo "PROXYSQL_BIN=$program" >>"$GITHUB_ENV"
       - run: make test
+      - run: make test-all ONLY=integrations,fleets-mariadb
 
   release:
     if: github.ref_type == 'tag'

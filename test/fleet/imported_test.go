@@ -131,7 +131,7 @@ func startZooKeeper(t *testing.T, ctx context.Context, l *lab.Lab) (*lab.Process
 	return p, conn, addr
 }
 
-// With REMORA_ZOOKEEPER, this test also checks the znodes. `make test-zookeeper` sets it.
+// With REMORA_ZOOKEEPER, this test also checks the znodes. The long tests set it.
 func TestAClusterWithoutProxySQLFailsOver(t *testing.T) {
 	t.Parallel()
 	oneFlavorIsEnough(t)

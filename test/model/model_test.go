@@ -79,7 +79,7 @@ const (
 	finishes   = "finishes"
 )
 
-// configuration is one search. `make test` skips the large ones.
+// configuration is one search. Only the long tests run the large ones.
 type configuration struct {
 	servers int
 	options string

@@ -191,18 +191,15 @@ var sabotages = []sabotage{
 const envMistake = "SIM_MISTAKE"
 
 // TestSabotages proves that the simulation can fail: it finds each mistake within 10,000 schedules,
-// or within SIM_N. SIM_SABOTAGE selects mistakes by a part of their name.
+// or within SIM_N.
 func TestSabotages(t *testing.T) {
-	edits, pick := sabotageEdits(t), os.Getenv("SIM_SABOTAGE")
+	edits := sabotageEdits(t)
 	if _, err := replacements(t.TempDir(), moduleDir, edits); err != nil { // whether they are played or not
 		t.Fatal(err)
 	}
 	suite.Long(t, "it searches thousands of schedules")
 	bin := newSimulator(t, edits...)
 	for _, s := range sabotages {
-		if !strings.Contains(s.name, pick) {
-			continue
-		}
 		t.Run(s.name, func(t *testing.T) {
 			r := run{bin: simulator{bin.path, s.name}, n: number(t, envN, 10000), from: number(t, envSeed, s.seed),
 				until: strings.Split(s.breaks, "|")}
