@@ -1,4 +1,4 @@
-package decision
+package decision_test
 
 import (
 	"slices"
@@ -10,29 +10,14 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/test/scene"
 )
-
-// todo returns the kinds and the subjects of actions: "start_server a:3306, failover b:3306".
-func todo(list []advice.Action) string { return xslices.Join(list, ", ", advice.Action.String) }
-
-// commands returns the commands of all actions.
-func commands(list []advice.Action) string {
-	return xslices.Join(xslices.Filter(list, func(a advice.Action) bool { return a.Command != "" }), "; ",
-		func(a advice.Action) string { return a.Command })
-}
-
-func inWords(list []advice.Action) string { return xslices.Join(list, " ", advice.Action.Line) }
-
-func restartedWithout(executed string) func(*topology.State) {
-	return func(st *topology.State) {
-		st.Boot, st.ReadOnly, st.Uptime, st.Executed = "2", true, topology.Duration(time.Minute), gtid.MustParse(executed)
-	}
-}
 
 func blockedBy(b failover.Blockage) func(*failover.Case) {
 	return func(c *failover.Case) {
@@ -43,99 +28,80 @@ func blockedBy(b failover.Blockage) func(*failover.Case) {
 
 func TestTheNextStep(t *testing.T) {
 	holder, alter := &failover.ServerSession{ID: 7}, &failover.ServerSession{ID: 9}
-	diverged := has("0-1-100", "0-1-100,0-2-101")
+	diverged := scene.Has("0-1-100", "0-1-100,0-2-101")
 	full := func(st *topology.State) { st.Connections, st.MaxConnections = 9, 9 }
 	for name, tt := range map[string]struct {
-		b     *build
+		b     *scene.Builder
 		state failover.State
 		want  string
 	}{
-		"all is well": {three(), failover.StateHealthy, ""},
+		"all is well": {scene.Three(), failover.StateHealthy, ""},
 		"a dead replica may have what the primary lost": {
-			primary("a").replica("b").kill("b").change("a", restartedWithout("0-1-95")),
+			scene.Primary("a").Replica("b").Kill("b").Change("a", scene.RestartedWithout("0-1-95")),
 			failover.StateWritesBlocked, "start_server b:3306, force_writable a:3306"},
-		"a person has set read_only": {three().change("a", func(st *topology.State) { st.ReadOnly = true }),
+		"a person has set read_only": {scene.Three().Change("a", func(st *topology.State) { st.ReadOnly = true }),
 			failover.StateWritesBlocked, "set_writable a:3306"},
-		"an ALTER waits for a transaction": {three().with(blockedBy(failover.Blockage{Instance: at("a"), IsLocked: true,
-			Holder: holder, SchemaChange: alter})), failover.StateUnknown, "kill_session a:3306, kill_statement a:3306"},
-		"nobody knows who has the lock": {three().with(blockedBy(failover.Blockage{Instance: at("a"), IsLocked: true})),
+		"an ALTER waits for a transaction": {scene.Three().
+			With(blockedBy(failover.Blockage{Instance: scene.At("a"), IsLocked: true,
+				Holder: holder, SchemaChange: alter})), failover.StateUnknown, "kill_session a:3306, kill_statement a:3306"},
+		"nobody knows who has the lock": {scene.Three().
+			With(blockedBy(failover.Blockage{Instance: scene.At("a"), IsLocked: true})),
 			failover.StateUnknown, "investigate a:3306"},
-		"a lock stops an applier": {primary("a").replica("b", lag(time.Hour)).replica("c").with(blockedBy(failover.Blockage{
-			Instance: at("b"), IsLocked: true, Holder: holder})), failover.StateDegraded, "kill_session b:3306"},
-		"all connections are in use": {three().change("a", full), failover.StateUnknown, "fix a:3306"},
-		"an admin interface is slow": {three().proxy("s2", func(p *topology.Proxy) { p.Hung = true }),
+		"a lock stops an applier": {scene.Primary("a").Replica("b", scene.Lag(time.Hour)).Replica("c").
+			With(blockedBy(failover.Blockage{
+				Instance: scene.At("b"), IsLocked: true, Holder: holder})), failover.StateDegraded, "kill_session b:3306"},
+		"all connections are in use": {scene.Three().Change("a", full), failover.StateUnknown, "fix a:3306"},
+		"an admin interface is slow": {scene.Three().Proxy("s2", func(p *topology.Proxy) { p.Hung = true }),
 			failover.StateUnknown, "test_proxy s2, restart_proxy s2"},
-		"a failover has just ended": {three().after(time.Minute), failover.StateNotReady, "acknowledge"},
+		"a failover has just ended": {scene.Three().After(time.Minute), failover.StateNotReady, "acknowledge"},
 		"a replica of a diverged server has diverged": {
-			primary("a").replica("b", diverged).replica("c", under("b"), diverged).replica("d"),
+			scene.Primary("a").Replica("b", diverged).Replica("c", scene.Under("b"), diverged).Replica("d"),
 			failover.StateDegraded, "discard c:3306"},
 		"a delayed replica has another heartbeat period": {
-			three().replica("d", beats(time.Hour), with(func(st *topology.State) {
+			scene.Three().Replica("d", scene.Beats(time.Hour), scene.With(func(st *topology.State) {
 				st.Sources[0].Delay = topology.Duration(time.Hour)
 			})), failover.StateHealthy, ""},
 	} {
-		if v := Examine(tt.b.assessed()); v.State != tt.state || todo(v.Next.Actions) != tt.want {
-			t.Errorf("%s: %s, %q: %s", name, v.State, todo(v.Next.Actions), v.Next.Cause)
+		if v := decision.Examine(tt.b.Assessed()); v.State != tt.state || scene.Actions(v.Next.Actions) != tt.want {
+			t.Errorf("%s: %s, %q: %s", name, v.State, scene.Actions(v.Next.Actions), v.Next.Cause)
 		}
 	}
 }
 
 func TestAWaitForTheApplierIsNoFailure(t *testing.T) {
-	b := primary("a").replica("b", has("0-1-150", "0-1-120")).kill("a").begin().pass(10 * time.Second)
-	for n := range b.c.Snapshot.Proxies {
-		b.c.Snapshot.Proxies[n].Epoch, b.c.Snapshot.Proxies[n].Mode = b.c.Intent.Epoch, topology.Fenced
+	b := scene.Primary("a").Replica("b", scene.Has("0-1-150", "0-1-120")).Kill("a").Begin().Pass(10 * time.Second)
+	for n := range b.Case.Snapshot.Proxies {
+		b.Case.Snapshot.Proxies[n].Epoch, b.Case.Snapshot.Proxies[n].Mode = b.Case.Intent.Epoch, topology.Fenced
 	}
-	b.change("b", func(st *topology.State) {
+	b.Change("b", func(st *topology.State) {
 		st.Sources[0].IO, st.Sources[0].IOErrno, st.Sources[0].IOError = topology.ThreadNo, 2003, "no connection"
 	})
-	b.c.FirstSeen.Backlog = map[topology.Addr]uint64{at("b"): 50}
-	v := Examine(b.assessed())
-	if todo(v.Next.Actions) != "wait b:3306" || hasFinding(&v, "ReplicationBroken") {
+	b.Case.FirstSeen.Backlog = map[topology.Addr]uint64{scene.At("b"): 50}
+	v := decision.Examine(b.Assessed())
+	if scene.Actions(v.Next.Actions) != "wait b:3306" || scene.HasFinding(&v, "ReplicationBroken") {
 		t.Fatalf("%+v\n%+v", v.Next, v.Findings)
 	}
 	if p := v.Next.Actions[0].Progress; p.Done != 20 || p.Total != 50 || p.Left.D() != 16*time.Second {
 		t.Errorf("%+v", p)
 	}
-	b.with(blockedBy(failover.Blockage{Instance: at("b"), For: topology.Duration(9 * time.Second)}))
-	if p := Examine(b.assessed()).Next.Actions[0].Progress; p.Left != 0 {
+	b.With(blockedBy(failover.Blockage{Instance: scene.At("b"), For: topology.Duration(9 * time.Second)}))
+	if p := decision.Examine(b.Assessed()).Next.Actions[0].Progress; p.Left != 0 {
 		t.Errorf("the end of one long transaction cannot be estimated: %+v", p)
 	}
 }
 
 func TestNoFindingAdvisesToReplaceTheOnlyCopy(t *testing.T) {
-	b := three().change("a", restartedWithout("0-1-95")).policy(func(p *policy.Policy) {
+	b := scene.Three().Change("a", scene.RestartedWithout("0-1-95")).Policy(func(p *policy.Policy) {
 		p.Failover, p.Clone.Command = policy.Manual, "copy"
 	})
 	for _, name := range []string{"b", "c"} {
-		src := source(b.inst(name))
+		src := scene.Source(b.Inst(name))
 		src.IO, src.IOErrno, src.IOError = topology.ThreadNo, 1236, "the position is not in the log"
 	}
-	for _, x := range Examine(b.assessed()).Findings {
-		if got := todo(x.Actions); strings.Contains(got, "clone") || strings.Contains(inWords(x.Actions), "clon") {
-			t.Errorf("%s: %s", x.Code, inWords(x.Actions))
-		}
-	}
-}
-
-func TestSetWritableRefusesASecondWriterEvenWithConsent(t *testing.T) {
-	readOnly := func() *build { return three().change("a", func(st *topology.State) { st.ReadOnly = true }) }
-	for name, tt := range map[string]struct {
-		b             *build
-		plain, forced string
-	}{
-		"it is safe":            {readOnly().paused(0), "", ""},
-		"it is writable":        {three(), "target", "target"},
-		"a replica is writable": {readOnly().change("b", func(st *topology.State) { st.ReadOnly = false }), "writable", "writable"},
-		"a writable one is overloaded": {readOnly().change("b", func(st *topology.State) { st.ReadOnly = false }).stuck("b", "too many connections"),
-			"writable", "writable"},
-		"a replica has more":    {three().change("a", restartedWithout("0-1-95")), "last_copy", ""},
-		"a failover is running": {three().kill("a").begin(), "open_intent", "open_intent"},
-	} {
-		for allowsLoss, want := range map[bool]string{false: tt.plain, true: tt.forced} {
-			if _, no := repair.PlanWritable(tt.b.assessed(), allowsLoss); (no == nil) != (want == "") || no != nil &&
-				no.Rule != want {
-				t.Errorf("%s, loss allowed %t: %v", name, allowsLoss, no)
-			}
+	for _, x := range decision.Examine(b.Assessed()).Findings {
+		if got := scene.Actions(x.Actions); strings.Contains(got, "clone") ||
+			strings.Contains(scene.ActionText(x.Actions), "clon") {
+			t.Errorf("%s: %s", x.Code, scene.ActionText(x.Actions))
 		}
 	}
 }
@@ -143,19 +109,63 @@ func TestSetWritableRefusesASecondWriterEvenWithConsent(t *testing.T) {
 // Every advised command is accepted, and no action that can lose data precedes a safe one.
 func TestAllAdviceCanBeFollowed(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		b := drawCase(t)
-		b.c.Request, b.inst("a").State.ReadOnly = nil, drawn(t, "read-only", false, false, true)
-		c := b.assessed()
-		v := Examine(c)
+		b := scene.DrawCase(t)
+		b.Case.Request, b.Inst("a").State.ReadOnly = nil, scene.OneOf(t, "read-only", false, false, true)
+		c := b.Assessed()
+		v := decision.Examine(c)
 		lists := append(xslices.Map(v.Findings, func(x failover.Finding) []advice.Action { return x.Actions }),
 			v.Next.Actions)
 		for _, list := range lists {
 			lossy := slices.IndexFunc(list, func(a advice.Action) bool { return a.Cost == advice.CanLoseData })
 			for n, a := range list {
-				if no := dryRun(c, a); no != nil || a.Text == "" || lossy >= 0 && n > lossy && a.Cost != advice.CanLoseData {
-					t.Fatalf("%s of %q: %v", a, todo(list), no)
+				if no := decision.DryRun(c, a); no != nil || a.Text == "" || lossy >= 0 && n > lossy &&
+					a.Cost != advice.CanLoseData {
+					t.Fatalf("%s of %q: %v", a, scene.Actions(list), no)
 				}
 			}
 		}
 	})
+}
+
+func TestAReadOnlyPrimaryIsNamedOnlyIfItHasEverything(t *testing.T) {
+	readOnly := scene.With(func(st *topology.State) { st.ReadOnly = true })
+	for name, c := range map[string]struct {
+		b       *scene.Builder
+		command string
+	}{
+		"all replicate from it": {scene.Primary("a", readOnly).Replica("b"),
+			"mariadb -h a -P 3306 -e 'SET GLOBAL read_only=0'"},
+		"a replica has more": {scene.Primary("a", readOnly).Replica("b", scene.Has("0-1-999", "0-1-999")), ""},
+		"it has no replicas": {scene.Primary("a", readOnly), ""},
+		"two have no source": {scene.Primary("a", readOnly).Replica("b").Orphan("c"), ""},
+		"a replica is down":  {scene.Primary("a", readOnly).Replica("b").Replica("c").Kill("c"), ""},
+	} {
+		c.b.Case.Snapshot.Route = topology.Route{}
+		if w := decision.Examine(assess.Of(&c.b.Case)).Writes; scene.Commands(w.Actions) != c.command {
+			t.Errorf("%s: %q", name, scene.Commands(w.Actions))
+		}
+	}
+}
+
+func TestADeadOldPrimaryHasItsOwnRemedy(t *testing.T) {
+	b := scene.Primary("b").Replica("a").Replica("c").Replica("d").Kill("a", "d").
+		Last(&failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: scene.At("a")}})
+	remedies := map[topology.Addr]string{}
+	for _, x := range decision.Examine(b.Assessed()).Findings {
+		if x.Code == "ReplicaDead" {
+			remedies[x.Instance] = scene.ActionText(x.Actions)
+		}
+	}
+	if !strings.Contains(remedies[scene.At("a")], "read_only=ON") ||
+		!strings.Contains(remedies[scene.At("d")], "remora forget") {
+		t.Errorf("remedies: %q", remedies)
+	}
+}
+
+func TestAfterACancellationTheAdviceIsToStartTheLastCopy(t *testing.T) {
+	b := scene.SlowFailover().Replica("c", scene.Has("0-1-50", "0-1-50")).Kill("b")
+	b.Case.Intent.CancelledBy, b.Inst("a").State.Executed = "ann", gtid.MustParse("0-1-50")
+	if first := decision.Examine(b.Assessed()).Next.Actions[0]; first.String() != "start_server b:3306" {
+		t.Errorf("the first advice is %q", first.Text)
+	}
 }

@@ -1,10 +1,12 @@
-package decision
+package decision_test
 
 import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/test/scene"
 )
 
 // benchmarkExamine calls Examine for 3,000 clusters, as a leader does after a change of all
@@ -14,7 +16,7 @@ func benchmarkExamine(b *testing.B, c *failover.Case, wanted bool) {
 	b.ReportAllocs()
 	for b.Loop() {
 		for range clusters {
-			if v := Examine(assess.Of(c)); (v.Decision.Intent != nil) != wanted {
+			if v := decision.Examine(assess.Of(c)); (v.Decision.Intent != nil) != wanted {
 				b.Fatalf("%+v", v.Decision)
 			}
 		}
@@ -24,10 +26,10 @@ func benchmarkExamine(b *testing.B, c *failover.Case, wanted bool) {
 
 // BenchmarkExamineHealthy examines 3,000 healthy clusters.
 func BenchmarkExamineHealthy(b *testing.B) {
-	benchmarkExamine(b, &primary("a").replica("b").replica("c").c, false)
+	benchmarkExamine(b, &scene.Primary("a").Replica("b").Replica("c").Case, false)
 }
 
 // BenchmarkExamineDead examines 3,000 clusters with dead primaries.
 func BenchmarkExamineDead(b *testing.B) {
-	benchmarkExamine(b, &primary("a").replica("b").replica("c").kill("a").c, true)
+	benchmarkExamine(b, &scene.Primary("a").Replica("b").Replica("c").Kill("a").Case, true)
 }

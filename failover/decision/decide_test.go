@@ -1,4 +1,4 @@
-package decision
+package decision_test
 
 import (
 	"slices"
@@ -7,27 +7,21 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/scene"
 )
-
-func decide(b *build) failover.Decision {
-	return Decide(b.assessed(), diagnosis.Analyze(b.assessed()))
-}
-
-func refused(d failover.Decision) []string {
-	var list []string
-	for _, r := range d.Refusals {
-		list = append(list, r.Rule)
-	}
-	return slices.Compact(list)
-}
 
 func ended(ago time.Duration, kind failover.Kind, ack bool) *failover.Recovery {
 	r := &failover.Recovery{Intent: failover.Intent{ID: "main-5", Kind: kind}, Outcome: failover.Succeeded,
-		EndedAt: noon.Add(-ago)}
+		EndedAt: scene.Noon.Add(-ago)}
 	if ack {
 		r.Acknowledged = &failover.Acknowledgement{By: "ann"}
 	}
@@ -35,85 +29,90 @@ func ended(ago time.Duration, kind failover.Kind, ack bool) *failover.Recovery {
 }
 
 // neverRead adds a server that is in the ledger, but that no reporting sidecar has read.
-func (b *build) neverRead(name string) *build {
-	i := b.c.Snapshot.Instance(at(name))
+func neverRead(b *scene.Builder, name string) *scene.Builder {
+	i := b.Case.Snapshot.Instance(scene.At(name))
 	i.State, i.ReadAt = nil, time.Time{}
 	return b
 }
 
-// attached sets the connected replicas in the last reading of the primary, and how many of them
-// acknowledge.
-func (b *build) attached(clients int, names ...string) *build {
-	return b.change("a", func(st *topology.State) {
-		st.SemiSync.Clients, st.Replicas = clients, nil
-		for _, n := range names {
-			if n == "" {
-				st.UnnamedReplicas++
-			} else {
-				st.Replicas = append(st.Replicas, at(n))
-			}
-		}
-	})
-}
-
-func (b *build) last(r *failover.Recovery) *build { endRecovery(&b.c, r); return b }
-
 func TestAutomaticFailover(t *testing.T) {
-	dead := func() *build { return primary("a").replica("b").replica("c").kill("a") }
-	diverged := func() *build {
-		return primary("a").replica("b", has("0-1-101,1-1-5", "0-1-101,1-1-5")).
-			replica("c", has("0-1-100,1-1-6", "0-1-100,1-1-6")).kill("a")
+	dead := func() *scene.Builder { return scene.Primary("a").Replica("b").Replica("c").Kill("a") }
+	diverged := func() *scene.Builder {
+		return scene.Primary("a").Replica("b", scene.Has("0-1-101,1-1-5", "0-1-101,1-1-5")).
+			Replica("c", scene.Has("0-1-100,1-1-6", "0-1-100,1-1-6")).Kill("a")
 	}
 	tests := []struct {
 		name    string
-		b       *build
+		b       *scene.Builder
 		to      topology.Addr
 		refused []string
 	}{
-		{"a dead primary", dead(), at("b"), nil},
-		{"a dead primary and a dead replica", primary("a").replica("b").replica("c").kill("a", "b"), at("c"), nil},
-		{"a dead co-primary", ring().kill("a"), at("b"), nil},
-		{"a healthy primary", primary("a").replica("b"), "", nil},
-		{"an unreachable primary", primary("a").replica("b").freeze("a", 0), "", nil},
-		{"a primary without free connections", primary("a").replica("b").stuck("a", "Too many connections"), "", nil},
-		{"all connections refused to one sidecar", primary("a").replica("b").unreachable("a", "s1"), "", nil},
-		{"a read-only primary", primary("a", with(func(st *topology.State) { st.ReadOnly = true })).replica("b"), "", nil},
-		{"nobody to promote", primary("a").replica("b").kill("a", "b"), "", []string{"no_candidate", "stale"}},
-		{"the policy is manual", dead().policy(func(p *policy.Policy) { p.Failover = policy.Manual }), "", []string{"manual"}},
-		{"the primary is in downtime", dead().downtime("a"), "", []string{"downtime"}},
-		{"soon after a failover", dead().last(ended(time.Minute, failover.KindFailover, false)), "", []string{"anti_flap"}},
-		{"soon after a failover that was acknowledged", dead().last(ended(time.Minute, failover.KindFailover, true)), at("b"), nil},
-		{"long after a failover", dead().last(ended(time.Hour, failover.KindFailover, false)), at("b"), nil},
-		{"soon after a switchover", dead().last(ended(time.Minute, failover.KindSwitchover, false)), at("b"), nil},
+		{"a dead primary", dead(), scene.At("b"), nil},
+		{"a dead primary and a dead replica", scene.Primary("a").Replica("b").Replica("c").Kill("a", "b"), scene.At("c"),
+			nil},
+		{"a dead co-primary", scene.Ring().Kill("a"), scene.At("b"), nil},
+		{"a healthy primary", scene.Primary("a").Replica("b"), "", nil},
+		{"an unreachable primary", scene.Primary("a").Replica("b").Freeze("a", 0), "", nil},
+		{"a primary without free connections", scene.Primary("a").Replica("b").Stuck("a", "Too many connections"), "", nil},
+		{"all connections refused to one sidecar", scene.Primary("a").Replica("b").Unreachable("a", "s1"), "", nil},
+		{"a read-only primary", scene.Primary("a", scene.With(func(st *topology.State) { st.ReadOnly = true })).Replica("b"),
+			"", nil},
+		{"nobody to promote", scene.Primary("a").Replica("b").Kill("a", "b"), "", []string{"no_candidate", "stale"}},
+		{"the policy is manual", dead().Policy(func(p *policy.Policy) { p.Failover = policy.Manual }), "",
+			[]string{"manual"}},
+		{"the primary is in downtime", dead().Downtime("a"), "", []string{"downtime"}},
+		{"soon after a failover", dead().Last(ended(time.Minute, failover.KindFailover, false)), "", []string{"anti_flap"}},
+		{"soon after a failover that was acknowledged", dead().Last(ended(time.Minute, failover.KindFailover, true)),
+			scene.At("b"), nil},
+		{"long after a failover", dead().Last(ended(time.Hour, failover.KindFailover, false)), scene.At("b"), nil},
+		{"soon after a switchover", dead().Last(ended(time.Minute, failover.KindSwitchover, false)), scene.At("b"), nil},
 		{"diverged replicas", diverged(), "", []string{"divergent"}},
-		{"all lag and the policy fails", primary("a").replica("b", lag(time.Minute)).kill("a").change("b", func(st *topology.State) { st.Sources[0].Lag = ptr(topology.Duration(time.Minute)) }).policy(func(p *policy.Policy) { p.Lag.IfAllLagging = policy.WhenAllFail }), "", []string{"no_candidate", "lag"}},
-		{"Group Replication", primary("a", with(func(st *topology.State) { st.ManagedBy = "group_replication" })).replica("b").kill("a"), "", []string{"member"}},
-		{"semi-sync, all replicas readable", primary("a").replica("b").replica("c").semiSync(1).kill("a"), at("b"), nil},
-		{"semi-sync, the one that died may have acknowledged", primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a", "d"), "", []string{"durability"}},
-		{"semi-sync, the one that died was gone before", primary("a").replica("b").replica("c").replica("d").semiSync(1).
-			lists("b", "c").kill("a", "d").readBefore("d"), at("b"), nil},
-		{"semi-sync, one that nobody in this term has read may have acknowledged", primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a", "d").neverRead("d"), "", []string{"durability"}},
-		{"semi-sync, one was never read, and all that acknowledged are", primary("a").replica("b").replica("c").replica("d").semiSync(1).
-			lists("b", "c").kill("a", "d").neverRead("d"), at("b"), nil},
-		{"semi-sync, one of another cluster may have acknowledged", primary("a").replica("b").replica("c").semiSync(1).attached(3, "b", "c", "x").kill("a"), "", []string{"durability"}},
-		{"semi-sync, one without an address", primary("a").replica("b").replica("c").semiSync(1).attached(3, "b", "c", "").kill("a"), "", []string{"durability"}},
-		{"semi-sync, two acknowledge each commit, and all known are read", primary("a").replica("b").replica("c").replica("d").onMySQL().semiSync(2).attached(4, "b", "c", "d", "x").kill("a"), at("b"), nil},
-		{"semi-sync, it reads the log and acknowledges nothing", primary("a").replica("b").replica("c").semiSync(1).attached(2, "b", "c", "x").kill("a"), at("b"), nil},
-		{"semi-sync, what it holds is given up", primary("a").replica("b").replica("c").semiSync(1).attached(3, "b", "c", "x").rule("x", policy.ServerRule{Ignore: true}).kill("a"), at("b"), nil},
-		{"an empty server", primary("a").replica("b", has("", "")).kill("a"), "", []string{"no_candidate", "empty"}},
-		{"a server without data", primary("a").replica("b").emptied("b").kill("a"), "", []string{"no_candidate", "clone"}},
-		{"an empty cluster", primary("a", has("", "")).replica("b", has("", "")).kill("a"), at("b"), nil},
-		{"semi-sync, an errant one received more", primary("a").replica("b", has("0-1-100,0-2-101", "0-1-100,0-2-101")).replica("c", has("0-1-99", "0-1-99")).replica("d", has("0-1-99", "0-1-99")).semiSync(1).kill("a"), "", []string{"durability"}},
+		{"all lag and the policy fails", scene.Primary("a").Replica("b", scene.Lag(time.Minute)).Kill("a").
+			Change("b", func(st *topology.State) { st.Sources[0].Lag = new(topology.Duration(time.Minute)) }).
+			Policy(func(p *policy.Policy) { p.Lag.IfAllLagging = policy.WhenAllFail }), "", []string{"no_candidate", "lag"}},
+		{"Group Replication", scene.Primary("a", scene.With(func(st *topology.State) { st.ManagedBy = "group_replication" })).
+			Replica("b").Kill("a"), "", []string{"member"}},
+		{"semi-sync, all replicas readable", scene.Primary("a").Replica("b").Replica("c").SemiSync(1).Kill("a"),
+			scene.At("b"), nil},
+		{"semi-sync, the one that died may have acknowledged", scene.Primary("a").Replica("b").Replica("c").Replica("d").
+			SemiSync(1).Kill("a", "d"), "", []string{"durability"}},
+		{"semi-sync, the one that died was gone before", readBefore(scene.Primary("a").Replica("b").Replica("c").
+			Replica("d").SemiSync(1).
+			Lists("b", "c").Kill("a", "d"), "d"), scene.At("b"), nil},
+		{"semi-sync, one that nobody in this term has read may have acknowledged", neverRead(scene.Primary("a").
+			Replica("b").Replica("c").Replica("d").SemiSync(1).Kill("a", "d"), "d"), "", []string{"durability"}},
+		{"semi-sync, one was never read, and all that acknowledged are",
+			neverRead(scene.Primary("a").Replica("b").Replica("c").Replica("d").SemiSync(1).
+				Lists("b", "c").Kill("a", "d"), "d"), scene.At("b"), nil},
+		{"semi-sync, one of another cluster may have acknowledged", scene.Primary("a").Replica("b").Replica("c").
+			SemiSync(1).Attached(3, "b", "c", "x").Kill("a"), "", []string{"durability"}},
+		{"semi-sync, one without an address", scene.Primary("a").Replica("b").Replica("c").SemiSync(1).
+			Attached(3, "b", "c", "").Kill("a"), "", []string{"durability"}},
+		{"semi-sync, two acknowledge each commit, and all known are read", scene.Primary("a").Replica("b").Replica("c").
+			Replica("d").OnMySQL().SemiSync(2).Attached(4, "b", "c", "d", "x").Kill("a"), scene.At("b"), nil},
+		{"semi-sync, it reads the log and acknowledges nothing", scene.Primary("a").Replica("b").Replica("c").SemiSync(1).
+			Attached(2, "b", "c", "x").Kill("a"), scene.At("b"), nil},
+		{"semi-sync, what it holds is given up", scene.Primary("a").Replica("b").Replica("c").SemiSync(1).
+			Attached(3, "b", "c", "x").Rule("x", policy.ServerRule{Ignore: true}).Kill("a"), scene.At("b"), nil},
+		{"an empty server", scene.Primary("a").Replica("b", scene.Has("", "")).Kill("a"), "",
+			[]string{"no_candidate", "empty"}},
+		{"a server without data", scene.Primary("a").Replica("b").Emptied("b").Kill("a"), "",
+			[]string{"no_candidate", "clone"}},
+		{"an empty cluster", scene.Primary("a", scene.Has("", "")).Replica("b", scene.Has("", "")).Kill("a"), scene.At("b"),
+			nil},
+		{"semi-sync, an errant one received more", scene.Primary("a").
+			Replica("b", scene.Has("0-1-100,0-2-101", "0-1-100,0-2-101")).Replica("c", scene.Has("0-1-99", "0-1-99")).
+			Replica("d", scene.Has("0-1-99", "0-1-99")).SemiSync(1).Kill("a"), "", []string{"durability"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			d := decide(tt.b)
+			d := scene.Decide(tt.b)
 			to := topology.Addr("")
 			if d.Intent != nil {
 				to = d.Intent.To
 			}
-			if to != tt.to || !slices.Equal(refused(d), tt.refused) {
-				t.Errorf("%s\nto %q, refused by %q; want to %q, refused by %q", d.Message, to, refused(d), tt.to, tt.refused)
+			if to != tt.to || !slices.Equal(scene.Refused(d), tt.refused) {
+				t.Errorf("%s\nto %q, refused by %q; want to %q, refused by %q", d.Message, to, scene.Refused(d), tt.to, tt.refused)
 			}
 			for _, r := range d.Refusals {
 				if r.Message == "" || r.Remedy == "" {
@@ -124,123 +123,149 @@ func TestAutomaticFailover(t *testing.T) {
 	}
 }
 
-func (b *build) readBefore(name string) *build {
-	b.inst(name).ReadAt = noon.Add(-time.Minute)
+func readBefore(b *scene.Builder, name string) *scene.Builder {
+	b.Inst(name).ReadAt = scene.Noon.Add(-time.Minute)
 	return b
 }
 
 func TestTheAutomaticIntentIsDeterministic(t *testing.T) {
-	in := decide(primary("a").replica("b").replica("c").kill("a")).Intent
-	if in.ID != "main-12" || in.At != noon || !in.Deadline.IsZero() || in.Code != "DeadMaster" || in.From != at("a") ||
+	in := scene.Decide(scene.Primary("a").Replica("b").Replica("c").Kill("a")).Intent
+	if in.ID != "main-12" || in.At != scene.Noon || !in.Deadline.IsZero() || in.Code != "DeadMaster" ||
+		in.From != scene.At("a") ||
 		len(in.Evidence) == 0 {
 		t.Errorf("%+v", in)
 	}
 }
 
 func TestOnlyOneRecoveryIsOpen(t *testing.T) {
-	b := primary("a").replica("b").replica("c").orphan("d", writable()).kill("a").begin()
+	b := scene.Primary("a").Replica("b").Replica("c").Orphan("d", scene.Writable()).Kill("a").Begin()
 	for _, r := range []*failover.Request{nil, {ID: "r2", Kind: failover.KindFailover},
 		{ID: "r2", Kind: failover.KindSwitchover}} {
-		b.c.Request = r
-		d := decide(b)
-		if d.Intent != nil || r != nil && !slices.Equal(refused(d), []string{"open_intent"}) {
-			t.Errorf("%+v begins %+v, refused by %q", r, d.Intent, refused(d))
+		b.Case.Request = r
+		d := scene.Decide(b)
+		if d.Intent != nil || r != nil && !slices.Equal(scene.Refused(d), []string{"open_intent"}) {
+			t.Errorf("%+v begins %+v, refused by %q", r, d.Intent, scene.Refused(d))
 		}
 	}
-	if repair.Repairs(b.assessed()) != nil {
+	if repair.Repairs(b.Assessed()) != nil {
 		t.Error("repairs while an intent is open")
 	}
 }
 
 func TestRequestedFailover(t *testing.T) {
 	force := failover.Request{ID: "r1", Kind: failover.KindFailover, Force: true, By: "ann"}
-	to := func(name string) failover.Request { r := force; r.To = at(name); return r }
+	to := func(name string) failover.Request { r := force; r.To = scene.At(name); return r }
 	tests := []struct {
 		name    string
-		b       *build
+		b       *scene.Builder
 		to      topology.Addr
 		refused []string
 	}{
-		{"the failover of a healthy primary needs force", primary("a").replica("b").ask(failover.Request{ID: "r1", Kind: failover.KindFailover}), "", []string{"alive"}},
-		{"forced", primary("a").replica("b").ask(force), at("b"), nil},
-		{"it ignores the anti-flap period, a manual policy and a downtime", primary("a").replica("b").kill("a").downtime("a").last(ended(time.Minute, failover.KindFailover, false)).policy(func(p *policy.Policy) { p.Failover = policy.Manual }).ask(failover.Request{ID: "r1", Kind: failover.KindFailover}), at("b"), nil},
-		{"force overrides must_not", primary("a").replica("b").rule("b", policy.ServerRule{Promotion: policy.MustNot}).ask(force), at("b"), nil},
-		{"force does not promote a server without a binary log", primary("a").replica("b", with(func(st *topology.State) { st.LogBin = false })).ask(force), "", []string{"no_candidate", "log_bin"}},
-		{"diverged replicas, and the request has no target", primary("a").replica("b", has("0-1-101,1-1-5", "0-1-101,1-1-5")).replica("c", has("0-1-100,1-1-6", "0-1-100,1-1-6")).kill("a").ask(force), "", []string{"divergent"}},
-		{"diverged replicas, and the request has a target", primary("a").replica("b", has("0-1-101,1-1-5", "0-1-101,1-1-5")).replica("c", has("0-1-100,1-1-6", "0-1-100,1-1-6")).kill("a").ask(to("c")), at("c"), nil},
-		{"the target fetches what it is missing from another replica", primary("a").replica("b").replica("c", has("0-1-90", "0-1-90")).kill("a").ask(to("c")), at("c"), nil},
-		{"the target is the primary", primary("a").replica("b").ask(to("a")), "", []string{"target"}},
-		{"the target is unknown", primary("a").replica("b").ask(to("z")), "", []string{"target"}},
-		{"the request is repeated", primary("a").replica("b").last(&failover.Recovery{Intent: failover.Intent{ID: "r1"}, Outcome: failover.Succeeded}).ask(force), "", []string{"repeated"}},
+		{"the failover of a healthy primary needs force", scene.Primary("a").Replica("b").
+			Ask(failover.Request{ID: "r1", Kind: failover.KindFailover}), "", []string{"alive"}},
+		{"forced", scene.Primary("a").Replica("b").Ask(force), scene.At("b"), nil},
+		{"it ignores the anti-flap period, a manual policy and a downtime", scene.Primary("a").Replica("b").Kill("a").
+			Downtime("a").Last(ended(time.Minute, failover.KindFailover, false)).Policy(func(p *policy.Policy) {
+			p.Failover = policy.Manual
+		}).Ask(failover.Request{ID: "r1", Kind: failover.KindFailover}), scene.At("b"), nil},
+		{"force overrides must_not", scene.Primary("a").Replica("b").Rule("b", policy.ServerRule{Promotion: policy.MustNot}).
+			Ask(force), scene.At("b"), nil},
+		{"force does not promote a server without a binary log", scene.Primary("a").Replica("b",
+			scene.With(func(st *topology.State) { st.LogBin = false })).Ask(force), "", []string{"no_candidate", "log_bin"}},
+		{"diverged replicas, and the request has no target", scene.Primary("a").
+			Replica("b", scene.Has("0-1-101,1-1-5", "0-1-101,1-1-5")).Replica("c", scene.Has("0-1-100,1-1-6", "0-1-100,1-1-6")).
+			Kill("a").Ask(force), "", []string{"divergent"}},
+		{"diverged replicas, and the request has a target", scene.Primary("a").
+			Replica("b", scene.Has("0-1-101,1-1-5", "0-1-101,1-1-5")).Replica("c", scene.Has("0-1-100,1-1-6", "0-1-100,1-1-6")).
+			Kill("a").Ask(to("c")), scene.At("c"), nil},
+		{"the target fetches what it is missing from another replica", scene.Primary("a").Replica("b").
+			Replica("c", scene.Has("0-1-90", "0-1-90")).Kill("a").Ask(to("c")), scene.At("c"), nil},
+		{"the target is the primary", scene.Primary("a").Replica("b").Ask(to("a")), "", []string{"target"}},
+		{"the target is unknown", scene.Primary("a").Replica("b").Ask(to("z")), "", []string{"target"}},
+		{"the request is repeated", scene.Primary("a").Replica("b").
+			Last(&failover.Recovery{Intent: failover.Intent{ID: "r1"}, Outcome: failover.Succeeded}).Ask(force), "",
+			[]string{"repeated"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			d := decide(tt.b)
+			d := scene.Decide(tt.b)
 			got := topology.Addr("")
 			if d.Intent != nil {
 				got = d.Intent.To
 			}
-			if got != tt.to || !slices.Equal(refused(d), tt.refused) {
-				t.Errorf("%s\nto %q, refused by %q; want to %q, refused by %q", d.Message, got, refused(d), tt.to, tt.refused)
+			if got != tt.to || !slices.Equal(scene.Refused(d), tt.refused) {
+				t.Errorf("%s\nto %q, refused by %q; want to %q, refused by %q", d.Message, got, scene.Refused(d), tt.to, tt.refused)
 			}
 		})
 	}
 }
 
 func TestAForcedFailoverReportsTheExpectedLoss(t *testing.T) {
-	b := primary("a").replica("b", has("0-1-90", "0-1-90")).kill("a").
-		ask(failover.Request{ID: "r1", Kind: failover.KindFailover, Force: true})
-	b.inst("a").ReadAt = noon.Add(-3 * time.Second)
+	b := scene.Primary("a").Replica("b", scene.Has("0-1-90", "0-1-90")).Kill("a").
+		Ask(failover.Request{ID: "r1", Kind: failover.KindFailover, Force: true})
+	b.Inst("a").ReadAt = scene.Noon.Add(-3 * time.Second)
 	want := []string{
 		"b:3306 has not received 10 transactions that primary a:3306 (last seen 3.0 s ago) executed: 0-1-(91..100)",
 		"primary a:3306 may have committed more writes since Remora last read its status 3.0 s ago",
 	}
-	if got := decide(b).Loss; !slices.Equal(got, want) {
+	if got := scene.Decide(b).Loss; !slices.Equal(got, want) {
 		t.Errorf("loss %q\nwant %q", got, want)
 	}
 }
 
 func TestSwitchoverChecks(t *testing.T) {
-	ask := failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: at("b")}
+	ask := failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: scene.At("b")}
 	force := ask
 	force.Force = true
-	fine := func() *build { return primary("a").replica("b").replica("c") }
+	fine := func() *scene.Builder { return scene.Primary("a").Replica("b").Replica("c") }
 	tests := []struct {
 		name  string
-		b     *build
+		b     *scene.Builder
 		unmet []string
 		begun bool
 	}{
-		{"all is well", fine().ask(ask), nil, true},
-		{"the anti-flap period does not matter", fine().last(ended(time.Minute, failover.KindFailover, false)).ask(ask), nil, true},
-		{"the primary is dead", fine().kill("a").ask(ask), []string{"primary reachable", "candidate replicates directly"}, false},
-		{"the primary is read-only", fine().change("a", func(st *topology.State) { st.ReadOnly = true }).ask(ask), []string{"primary writable"}, false},
-		{"the candidate is dead", fine().kill("b").ask(ask), []string{"candidate reachable"}, false},
-		{"the candidate lags", primary("a").replica("b", lag(5*time.Second)).ask(ask), []string{"lag"}, false},
-		{"the candidate lags, and the request has force", primary("a").replica("b", lag(5*time.Second)).ask(force), []string{"lag"}, true},
-		{"the SQL thread of the candidate is stopped", primary("a").replica("b", threads(topology.ThreadYes, topology.ThreadNo)).ask(ask), []string{"candidate replicates directly"}, false},
-		{"the candidate does not replicate directly", primary("a").replica("b", under("c")).replica("c").ask(ask), []string{"candidate replicates directly"}, false},
-		{"the candidate has errant transactions", primary("a").replica("b", has("0-1-100", "0-1-100,0-2-101")).ask(ask), []string{"no errant transactions"}, false},
-		{"must_not", fine().rule("b", policy.ServerRule{Promotion: policy.MustNot}).ask(ask), []string{"promotion rule"}, false},
-		{"a forbidden region", fine().rule("a", policy.ServerRule{Region: "x"}).rule("b", policy.ServerRule{Region: "y"}).ask(ask), []string{"data center"}, false},
-		{"a proxy behind", fine().proxy("s1", func(p *topology.Proxy) { p.Epoch = 3 }).ask(ask), []string{"proxies"}, false},
-		{"a proxy hangs", fine().proxy("s1", func(p *topology.Proxy) { p.Hung = true }).ask(ask), []string{"proxies"}, false},
-		{"a lease over", fine().proxy("s1", func(p *topology.Proxy) { p.LeaseExpired = true }).ask(ask), []string{"proxies"}, false},
-		{"too few to acknowledge", primary("a").replica("b").semiSync(1).change("b", func(st *topology.State) {}).ask(ask), []string{"wait count"}, false},
+		{"all is well", fine().Ask(ask), nil, true},
+		{"the anti-flap period does not matter", fine().Last(ended(time.Minute, failover.KindFailover, false)).Ask(ask),
+			nil, true},
+		{"the primary is dead", fine().Kill("a").Ask(ask), []string{"primary reachable", "candidate replicates directly"},
+			false},
+		{"the primary is read-only", fine().Change("a", func(st *topology.State) { st.ReadOnly = true }).Ask(ask),
+			[]string{"primary writable"}, false},
+		{"the candidate is dead", fine().Kill("b").Ask(ask), []string{"candidate reachable"}, false},
+		{"the candidate lags", scene.Primary("a").Replica("b", scene.Lag(5*time.Second)).Ask(ask), []string{"lag"}, false},
+		{"the candidate lags, and the request has force", scene.Primary("a").Replica("b", scene.Lag(5*time.Second)).
+			Ask(force), []string{"lag"}, true},
+		{"the SQL thread of the candidate is stopped", scene.Primary("a").Replica("b",
+			scene.Threads(topology.ThreadYes, topology.ThreadNo)).Ask(ask), []string{"candidate replicates directly"}, false},
+		{"the candidate does not replicate directly", scene.Primary("a").Replica("b", scene.Under("c")).Replica("c").
+			Ask(ask), []string{"candidate replicates directly"}, false},
+		{"the candidate has errant transactions", scene.Primary("a").Replica("b", scene.Has("0-1-100", "0-1-100,0-2-101")).
+			Ask(ask), []string{"no errant transactions"}, false},
+		{"must_not", fine().Rule("b", policy.ServerRule{Promotion: policy.MustNot}).Ask(ask), []string{"promotion rule"},
+			false},
+		{"a forbidden region", fine().Rule("a", policy.ServerRule{Region: "x"}).Rule("b", policy.ServerRule{Region: "y"}).
+			Ask(ask), []string{"data center"}, false},
+		{"a proxy behind", fine().Proxy("s1", func(p *topology.Proxy) { p.Epoch = 3 }).Ask(ask), []string{"proxies"}, false},
+		{"a proxy hangs", fine().Proxy("s1", func(p *topology.Proxy) { p.Hung = true }).Ask(ask), []string{"proxies"}, false},
+		{"a lease over", fine().Proxy("s1", func(p *topology.Proxy) { p.LeaseExpired = true }).Ask(ask), []string{"proxies"},
+			false},
+		{"too few to acknowledge", scene.Primary("a").Replica("b").SemiSync(1).Change("b", func(st *topology.State) {}).
+			Ask(ask), []string{"wait count"}, false},
 	}
-	lost := decide(fine().proxy("s1", func(p *topology.Proxy) { p.LeaseExpired = true }).ask(ask)).Message
+	lost := scene.Decide(fine().Proxy("s1", func(p *topology.Proxy) { p.LeaseExpired = true }).Ask(ask)).Message
 	if !strings.Contains(lost, "start the sidecar on s1") || !strings.Contains(lost, "remora node remove s1 --force") {
 		t.Errorf("what to do about a lost node is not said: %s", lost)
 	}
 	// A ProxySQL that was never reached may serve clients. A restart would disconnect them.
-	wrong := decide(fine().proxy("s1", func(p *topology.Proxy) { p.Hung, p.NeverReached = true, true }).ask(ask)).Message
+	wrong := scene.Decide(fine().Proxy("s1", func(p *topology.Proxy) { p.Hung, p.NeverReached = true, true }).
+		Ask(ask)).Message
 	if !strings.Contains(wrong, "on s1. If it is running, correct proxysql.admin") ||
 		strings.Contains(wrong, "restart") {
 		t.Errorf("what to do about a wrong address: %s", wrong)
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			d := decide(tt.b)
+			d := scene.Decide(tt.b)
 			var unmet []string
 			for _, c := range d.Checks {
 				if c.Message == "" {
@@ -258,50 +283,59 @@ func TestSwitchoverChecks(t *testing.T) {
 }
 
 func TestARefusedSwitchoverOfADeadPrimaryNamesTheNextCommand(t *testing.T) {
-	dead := func() *build {
-		return primary("a").replica("b").kill("a").ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: at("b")})
+	dead := func() *scene.Builder {
+		return scene.Primary("a").Replica("b").Kill("a").
+			Ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: scene.At("b")})
 	}
 	for name, tt := range map[string]struct {
-		b    *build
+		b    *scene.Builder
 		want string
 	}{
-		"the failover will start":    {dead(), "`remora status main`"},
-		"soon after a failover":      {dead().last(ended(time.Minute, failover.KindFailover, false)), "`remora ack main`"},
-		"the policy is manual":       {dead().policy(func(p *policy.Policy) { p.Failover = policy.Manual }), "`remora failover main`"},
-		"the primary is in downtime": {dead().downtime("a"), "`remora downtime end main a:3306`"},
-		"perhaps it is not dead": {primary("a").replica("b").freeze("a", 0).ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover}),
+		"the failover will start": {dead(), "`remora status main`"},
+		"soon after a failover":   {dead().Last(ended(time.Minute, failover.KindFailover, false)), "`remora ack main`"},
+		"the policy is manual": {dead().Policy(func(p *policy.Policy) { p.Failover = policy.Manual }),
+			"`remora failover main`"},
+		"the primary is in downtime": {dead().Downtime("a"), "`remora downtime end main a:3306`"},
+		"perhaps it is not dead": {scene.Primary("a").Replica("b").Freeze("a", 0).
+			Ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover}),
 			"`remora failover main`"},
 	} {
-		if d := decide(tt.b); d.Intent != nil || !strings.Contains(d.Refusals[0].Remedy, tt.want) {
+		if d := scene.Decide(tt.b); d.Intent != nil || !strings.Contains(d.Refusals[0].Remedy, tt.want) {
 			t.Errorf("%s: %s\nwant %s", name, d.Message, tt.want)
 		}
 	}
 }
 
 func TestASwitchoverSelectsItsTargetByRulesNotByPosition(t *testing.T) {
-	b := primary("a").replica("b").replica("c", has("0-1-98", "0-1-98")).
-		rule("c", policy.ServerRule{Promotion: policy.Prefer}).
-		ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, Timeout: topology.Duration(time.Second)})
-	in := decide(b).Intent
-	if in.To != at("c") || in.Deadline != noon.Add(time.Second) || in.Request != "r1" || in.Chosen {
+	b := scene.Primary("a").Replica("b").Replica("c", scene.Has("0-1-98", "0-1-98")).
+		Rule("c", policy.ServerRule{Promotion: policy.Prefer}).
+		Ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, Timeout: topology.Duration(time.Second)})
+	in := scene.Decide(b).Intent
+	if in.To != scene.At("c") || in.Deadline != scene.Noon.Add(time.Second) || in.Request != "r1" || in.Chosen {
 		t.Errorf("%+v", in)
 	}
 }
 
 func TestEveryCycleYieldsOneSentence(t *testing.T) {
 	tests := []struct {
-		b    *build
+		b    *scene.Builder
 		want string
 	}{
-		{primary("a").replica("b").replica("c"), "main: a:3306 is the primary (epoch 12); 2 of 2 replicas are replicating; nothing to do"},
-		{primary("a").replica("b").replica("c").kill("c"), "main: a:3306 is the primary (epoch 12); 1 of 2 replicas is replicating; c:3306 is down: 3 of 3 sidecars cannot reach it; last seen 300 ms ago; nothing to do"},
-		{primary("a").replica("b").orphan("c"), "main: a:3306 is the primary (epoch 12); 1 of 1 replica is replicating; repairing: repoint c:3306 to a:3306"},
-		{primary("a").replica("b").kill("a"), "main: primary a:3306 is dead: 3 of 3 sidecars cannot reach it, and no replica is receiving events from it, although all replicas are reachable; failing over to b:3306"},
-		{primary("a").replica("b").kill("a").begin(), "main: failover main-12 from a:3306 to b:3306 is in progress; next: proxies: writer fenced"},
-		{primary("a").replica("b").ask(failover.Request{ID: "r", Kind: failover.KindSwitchover, By: "ann"}), "main: switching over from a:3306 to b:3306, requested by ann, with a timeout of 10s"},
+		{scene.Primary("a").Replica("b").Replica("c"),
+			"main: a:3306 is the primary (epoch 12); 2 of 2 replicas are replicating; nothing to do"},
+		{scene.Primary("a").Replica("b").Replica("c").Kill("c"),
+			"main: a:3306 is the primary (epoch 12); 1 of 2 replicas is replicating; c:3306 is down: 3 of 3 sidecars cannot reach it; last seen 300 ms ago; nothing to do"},
+		{scene.Primary("a").Replica("b").Orphan("c"),
+			"main: a:3306 is the primary (epoch 12); 1 of 1 replica is replicating; repairing: repoint c:3306 to a:3306"},
+		{scene.Primary("a").Replica("b").Kill("a"),
+			"main: primary a:3306 is dead: 3 of 3 sidecars cannot reach it, and no replica is receiving events from it, although all replicas are reachable; failing over to b:3306"},
+		{scene.Primary("a").Replica("b").Kill("a").Begin(),
+			"main: failover main-12 from a:3306 to b:3306 is in progress; next: proxies: writer fenced"},
+		{scene.Primary("a").Replica("b").Ask(failover.Request{ID: "r", Kind: failover.KindSwitchover, By: "ann"}),
+			"main: switching over from a:3306 to b:3306, requested by ann, with a timeout of 10s"},
 	}
 	for _, tt := range tests {
-		if got := decide(tt.b).Message; got != tt.want {
+		if got := scene.Decide(tt.b).Message; got != tt.want {
 			t.Errorf("%q\nwant %q", got, tt.want)
 		}
 		if strings.Contains(tt.want, "\n") {
@@ -311,11 +345,174 @@ func TestEveryCycleYieldsOneSentence(t *testing.T) {
 }
 
 func TestAReplicaOfADeadReplicaIsPromoted(t *testing.T) {
-	chain := func() *build { return primary("a").replica("b").replica("c", under("b")) }
-	if d := decide(chain().kill("a", "b")); d.Intent == nil || d.Intent.To != at("c") {
+	chain := func() *scene.Builder { return scene.Primary("a").Replica("b").Replica("c", scene.Under("b")) }
+	if d := scene.Decide(chain().Kill("a", "b")); d.Intent == nil || d.Intent.To != scene.At("c") {
 		t.Errorf("no failover to c: %s", d.Message)
 	}
-	if d := decide(chain().semiSync(1).kill("a", "b")); d.Intent != nil {
+	if d := scene.Decide(chain().SemiSync(1).Kill("a", "b")); d.Intent != nil {
 		t.Errorf("b alone may have the last transactions, and %s is promoted", d.Intent.To)
+	}
+}
+
+func stopped(ago time.Duration, id string) *failover.Recovery {
+	return &failover.Recovery{Intent: failover.Intent{ID: id, Kind: failover.KindFailover, From: scene.At("a")},
+		Outcome: failover.Aborted, EndedAt: scene.Noon.Add(-ago),
+		Error: "hook before_failover 1 failed on s1: it exited with code 3"}
+}
+
+// After a hook has stopped a failover, Remora tries again later, with another ID.
+func TestAStoppedFailoverWaits(t *testing.T) {
+	dead := func(r *failover.Recovery) *scene.Builder {
+		b := scene.Primary("a").Replica("b").Kill("a")
+		b.Case.Stopped = r
+		return b
+	}
+	d := scene.Decide(dead(stopped(3*time.Second, "main-12")))
+	want := "failover main-12 was stopped 3.0 s ago: hook before_failover 1 failed on s1: it exited with code 3; Remora " +
+		"will retry in 7.0 s. To see the hook's output, run `remora recoveries main-12`. A forced failover ignores the hook's result"
+	if d.Intent != nil || !slices.Equal(scene.Refused(d), []string{"hook"}) || d.Refusals[0].String() != want {
+		t.Errorf("%s\nrefused by %v", d.Message, d.Refusals)
+	}
+	again := dead(stopped(10*time.Second, "main-12"))
+	again.Case.NextID = "main-12.2"
+	if d := scene.Decide(again); d.Intent == nil || d.Intent.ID != "main-12.2" {
+		t.Errorf("after a while: %s, %+v", d.Message, d.Intent)
+	}
+	b := dead(stopped(time.Second, "main-12")).Ask(failover.Request{ID: "r1", Kind: failover.KindFailover, Force: true,
+		By: "ann"})
+	if d := scene.Decide(b); d.Intent == nil || d.Intent.ID != "main-12" || d.Intent.Request != "r1" {
+		t.Errorf("forced: %s", d.Message)
+	}
+	other := stopped(time.Second, "main-12")
+	other.Intent.From = scene.At("c")
+	if d := scene.Decide(dead(other)); d.Intent == nil {
+		t.Errorf("of another primary: %s", d.Message)
+	}
+}
+
+func TestAnotherServerIsNeitherChangedNorUsed(t *testing.T) {
+	b := scene.Primary("a").Replica("b").Replica("c").Replaced("c")
+	if steps := repair.Repairs(b.Assessed()); len(steps) > 0 {
+		t.Errorf("repairs: %v", steps)
+	}
+	if readers := routing.ReadersOf(b.Assessed()); !slices.Equal(readers, []topology.Reader{{Addr: scene.At("b")}}) {
+		t.Errorf("readers: %v", readers)
+	}
+	if _, no := repair.PlanRejoin(b.Assessed(), failover.RejoinRequest{Instance: scene.At("c"), Clone: true}); no == nil ||
+		no.Rule != "replaced" {
+		t.Errorf("a rejoin is refused with %v", no)
+	}
+	b = scene.Primary("a").Replica("b").Replica("c").Kill("a").Replaced("a").Begin()
+	for _, stage := range plan.Remaining(b.Assessed()) {
+		for _, step := range stage {
+			if step.Target == scene.At("a") && step.Act != failover.CommitRoute {
+				t.Errorf("the failover includes %s", step)
+			}
+		}
+	}
+}
+
+func TestAForcedFailoverRecordsTheOutageBeforeIt(t *testing.T) {
+	b := scene.Three().Change("a", func(st *topology.State) { st.ReadOnly = true }).
+		Ask(failover.Request{Kind: failover.KindFailover, Force: true})
+	since := scene.Noon.Add(-time.Minute)
+	b.Case.ObservedWriter.Writes = failover.Stopped{Last: failover.WritesImpossible, Some: since, All: since}
+	if in := decision.Examine(b.Assessed()).Decision.Intent; !in.LastWritable.Equal(since) {
+		t.Errorf("the outage began at %s", in.LastWritable)
+	}
+}
+
+func TestAPrimaryThatLostDataIsReplacedByAFailover(t *testing.T) {
+	lost := func() *scene.Builder {
+		return scene.Primary("a").Replica("b").Replica("c").Pass(time.Minute).ReturnsWith("0-1-90")
+	}
+	afterRollback := func(kind failover.Kind) *scene.Builder {
+		b := lost().Watched(0, 0) // by a new leader
+		return b.Last(&failover.Recovery{Intent: failover.Intent{Kind: kind, From: scene.At("a"), To: scene.At("b"),
+			At: scene.Noon},
+			Outcome: failover.RolledBack, To: scene.At("a"), EndedAt: b.Case.Snapshot.TakenAt.Add(-time.Second)})
+	}
+	quick := lost().Change("a", func(st *topology.State) { st.Boot, st.Uptime = "clock-2", topology.Duration(time.Hour) })
+	for name, b := range map[string]*scene.Builder{
+		"a switchover left it read-only": afterRollback(failover.KindSwitchover),
+		"a failover left it read-only":   afterRollback(failover.KindFailover),
+		"its uptime shows no restart":    quick,
+	} {
+		if d := decision.Examine(b.Assessed()).Decision; d.Intent == nil {
+			t.Errorf("%s: %s", name, d.Message)
+		}
+	}
+	quick.Inst("a").State.Boot = "clock-1" // only its clock was set back
+	if d := decision.Examine(assess.Of(&quick.Case)).Decision; d.Intent != nil {
+		t.Errorf("without a restart: %s", d.Message)
+	}
+	b := lost().Ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: scene.At("b"), Force: true})
+	if d := decision.Examine(b.Assessed()).Decision; d.Intent != nil {
+		t.Errorf("a forced switchover starts: %s", d.Message)
+	}
+	b = lost().Repair(func(r *policy.Repair) { r.ReadOnlyPrimary = policy.ReadOnlyNever }).
+		Change("a", func(st *topology.State) { st.Sources = []topology.Source{{Addr: scene.At("b"), GTID: true}} })
+	if w := decision.Examine(b.Assessed()).Writes; w.Actions[0].Kind != advice.Failover {
+		t.Errorf("after a restore from a replica's backup, the advice is %#v", w)
+	}
+}
+
+func TestADryRunShowsWhyACandidateIsRefused(t *testing.T) {
+	two := func(opts ...scene.Option) *scene.Builder {
+		return scene.Primary("a").Replica("b", opts...).Replica("c")
+	}
+	tests := map[string]*scene.Builder{
+		"busy": two(),
+		"channels": two(scene.With(func(st *topology.State) {
+			st.Sources = append(st.Sources,
+				topology.Source{Addr: "x:3306", Channel: "x"})
+		})),
+		"clone":  two(),
+		"empty":  two(scene.Has("", "")),
+		"flavor": two(scene.With(func(st *topology.State) { st.Flavor = "mysql" })),
+		"purged": two(scene.Has("0-1-10", "0-1-10")).Change("a",
+			func(st *topology.State) { st.Purged = gtid.MustParse("0-1-50") }),
+		"semi_sync_plugin": two(scene.With(func(st *topology.State) { st.SemiSync.NoSource = true })),
+	}
+	tests["busy"].Rejoins("b", "")
+	tests["clone"].Ledger(scene.At("b"), func(r *failover.Record) {
+		r.Cloning = &failover.Cloning{Donor: scene.At("a"), Since: scene.Noon.Add(-time.Minute)}
+	})
+	tests["semi_sync_plugin"].SemiSync(1).Inst("b").State.SemiSync.NoSource = true
+	for rule, b := range tests {
+		d := decision.Decide(assess.Of(&b.Ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover,
+			To: scene.At("b")}).Case), nil)
+		i := slices.IndexFunc(d.Refusals, func(r failover.Refusal) bool { return r.Rule == rule })
+		if i < 0 {
+			t.Errorf("%s: %s", rule, d.Message)
+			continue
+		}
+		shown := func(c failover.Check) bool { return !c.OK && c.Message == d.Refusals[i].Message }
+		if !slices.ContainsFunc(d.Checks, shown) {
+			t.Errorf("%s: no check shows %q", rule, d.Refusals[i].Message)
+		}
+	}
+}
+
+func TestAFailoverSaysThatItLeavesAStrangerBehind(t *testing.T) {
+	in := scene.WithReplicaList(0, "b", "c", "x").Kill("a").Begin().Case.Intent
+	last := failover.Recovery{Intent: *in, To: scene.At("b"), Outcome: failover.Succeeded, EndedAt: scene.Noon}
+	if !strings.Contains(last.DescribeStrangers(), "x:3306") {
+		t.Errorf("the record says %q", last.DescribeStrangers())
+	}
+	for name, tt := range map[string]struct {
+		b    *scene.Builder
+		want bool
+	}{
+		"the old primary is dead":       {scene.Primary("b").Orphan("a", scene.Listing(0, "x")).Kill("a"), true},
+		"the old primary has no source": {scene.Primary("b").Orphan("a", scene.Listing(0, "x")), true},
+		"the old primary has rejoined":  {scene.Primary("b").Replica("a", scene.Listing(0, "x")), false},
+		"a person has moved it":         {scene.Primary("b", scene.Listing(0, "x")), false},
+		"it has become a member":        {scene.Primary("b").Replica("x"), false},
+	} {
+		scene.EndRecovery(&tt.b.Case, &last)
+		if v := decision.Examine(tt.b.Assessed()); scene.HasFinding(&v, "UnlistedReplicaLeftBehind") != tt.want {
+			t.Errorf("%s: the findings are %v", name, v.Findings)
+		}
 	}
 }

@@ -1,4 +1,4 @@
-package decision
+package decision_test
 
 import (
 	"flag"
@@ -13,39 +13,50 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/scene"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden transcripts")
 
 // The golden files show the results of Examine for typical situations.
 func TestTranscripts(t *testing.T) {
-	drill := func() *build {
-		return primary("a").replica("b", has("0-1-100", "0-1-97")).replica("c", has("0-1-98", "0-1-98")).
-			replica("d", delay(time.Hour))
+	drill := func() *scene.Builder {
+		return scene.Primary("a").Replica("b", scene.Has("0-1-100", "0-1-97")).Replica("c", scene.Has("0-1-98", "0-1-98")).
+			Replica("d", scene.Delay(time.Hour))
 	}
-	cases := map[string]*build{
-		"healthy":               primary("a").replica("b").replica("c"),
-		"killed-primary":        drill().kill("a"),
-		"killed-primary-fenced": fenced(drill().kill("a").begin()),
-		"unreachable-primary":   primary("a").replica("b", silent(0)).replica("c", threads("yes", "no")).freeze("a", 300*time.Millisecond),
-		"donor":                 primary("a").replica("b", has("0-1-90", "0-1-90")).replica("c").rule("c", policy.ServerRule{Promotion: policy.MustNot}).kill("a"),
-		"diverged":              primary("a").replica("b", has("0-1-101,1-1-5", "0-1-101,1-1-5")).replica("c", has("0-1-100,1-1-6", "0-1-100,1-1-6")).kill("a"),
-		"semi-sync":             primary("a").replica("b").replica("c").replica("d").semiSync(1).kill("a"),
-		"switchover":            primary("a").replica("b").replica("c").ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: at("b"), By: "ann", Reason: "kernel update"}),
-		"switchover-refused":    primary("a").replica("b", lag(time.Minute)).replica("c").ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: at("b"), By: "ann"}),
-		"switchover-late":       rollback(2),
-		"forced":                primary("a").replica("b", has("0-1-90", "0-1-90")).kill("a").last(ended(time.Minute, failover.KindFailover, false)).ask(failover.Request{ID: "r1", Kind: failover.KindFailover, Force: true, By: "ann"}),
-		"anti-flap":             primary("a").replica("b").kill("a").last(ended(time.Minute, failover.KindFailover, false)),
-		"old-primary-returns":   primary("b").replica("c").orphan("a"),
-		"old-primary-diverged":  primary("b").replica("c").orphan("a", has("", "0-1-105")),
-		"data-center-lost":      primary("a").replica("b").replica("c").kill("a", "b", "c"),
+	cases := map[string]*scene.Builder{
+		"healthy":               scene.Primary("a").Replica("b").Replica("c"),
+		"killed-primary":        drill().Kill("a"),
+		"killed-primary-fenced": fenced(drill().Kill("a").Begin()),
+		"unreachable-primary": scene.Primary("a").Replica("b", scene.Silent(0)).Replica("c", scene.Threads("yes", "no")).
+			Freeze("a", 300*time.Millisecond),
+		"donor": scene.Primary("a").Replica("b", scene.Has("0-1-90", "0-1-90")).Replica("c").
+			Rule("c", policy.ServerRule{Promotion: policy.MustNot}).Kill("a"),
+		"diverged": scene.Primary("a").Replica("b", scene.Has("0-1-101,1-1-5", "0-1-101,1-1-5")).
+			Replica("c", scene.Has("0-1-100,1-1-6", "0-1-100,1-1-6")).Kill("a"),
+		"semi-sync": scene.Primary("a").Replica("b").Replica("c").Replica("d").SemiSync(1).Kill("a"),
+		"switchover": scene.Primary("a").Replica("b").Replica("c").
+			Ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: scene.At("b"), By: "ann",
+				Reason: "kernel update"}),
+		"switchover-refused": scene.Primary("a").Replica("b", scene.Lag(time.Minute)).Replica("c").
+			Ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover, To: scene.At("b"), By: "ann"}),
+		"switchover-late": scene.LateSwitchover(2),
+		"forced": scene.Primary("a").Replica("b", scene.Has("0-1-90", "0-1-90")).Kill("a").
+			Last(ended(time.Minute, failover.KindFailover, false)).
+			Ask(failover.Request{ID: "r1", Kind: failover.KindFailover, Force: true, By: "ann"}),
+		"anti-flap": scene.Primary("a").Replica("b").Kill("a").
+			Last(ended(time.Minute, failover.KindFailover, false)),
+		"old-primary-returns":  scene.Primary("b").Replica("c").Orphan("a"),
+		"old-primary-diverged": scene.Primary("b").Replica("c").Orphan("a", scene.Has("", "0-1-105")),
+		"data-center-lost":     scene.Primary("a").Replica("b").Replica("c").Kill("a", "b", "c"),
 	}
 	for name, b := range cases {
 		t.Run(name, func(t *testing.T) {
-			got := transcript(&b.c)
+			got := transcript(&b.Case)
 			file := filepath.Join("testdata", name+".golden")
 			if *update {
 				if err := os.MkdirAll("testdata", 0o755); err != nil {
@@ -66,11 +77,11 @@ func TestTranscripts(t *testing.T) {
 	}
 }
 
-func fenced(b *build) *build { b.perform(plan.Remaining(b.assessed())[0]); return b }
+func fenced(b *scene.Builder) *scene.Builder { b.Perform(plan.Remaining(b.Assessed())[0]); return b }
 
 func transcript(c *failover.Case) string {
 	var w strings.Builder
-	v := Examine(assess.Of(c))
+	v := decision.Examine(assess.Of(c))
 	for _, l := range topology.Lines(&c.Snapshot) {
 		fmt.Fprintln(&w, l)
 	}

@@ -1,29 +1,33 @@
-package decision
+package decision_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/plan"
+	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/scene"
 )
 
 func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
 	force := failover.Request{ID: "r2", Kind: failover.KindFailover, Force: true, By: "ann"}
 	named := force
-	named.To = at("c")
-	open := func() *build { return primary("a").replica("b").replica("c").kill("a").begin() }
+	named.To = scene.At("c")
+	open := func() *scene.Builder { return scene.Primary("a").Replica("b").Replica("c").Kill("a").Begin() }
 	opened := open()
-	for plan.Remaining(assess.Of(&opened.c))[0][0].Act != failover.CommitRoute {
-		opened.effect(plan.Remaining(assess.Of(&opened.c))[0][0])
+	for plan.Remaining(assess.Of(&opened.Case))[0][0].Act != failover.CommitRoute {
+		opened.Effect(plan.Remaining(assess.Of(&opened.Case))[0][0])
 	}
-	waits := primary("a").replica("b", has("0-1-99", "0-1-99")).replica("c").semiSync(1).kill("a").begin()
-	waits.kill("c") // only c has transactions that may be acknowledged
+	waits := scene.Primary("a").Replica("b", scene.Has("0-1-99", "0-1-99")).Replica("c").SemiSync(1).Kill("a").Begin()
+	waits.Kill("c") // only c has transactions that may be acknowledged
 	for _, c := range []struct {
 		name    string
-		b       *build
+		b       *scene.Builder
 		ask     failover.Request
 		to, why string
 	}{
@@ -31,10 +35,11 @@ func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
 		{"another one is named", open(), named, "c", ""},
 		{"a loss is accepted", waits, force, "b", ""},
 		{"not once the target accepts writes", opened, named, "", "b:3306 already accepts writes"},
-		{"not a planned change", primary("a").replica("b").replica("c").ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover}).begin(), force, "", "is still running"},
+		{"not a planned change", scene.Primary("a").Replica("b").Replica("c").
+			Ask(failover.Request{ID: "r1", Kind: failover.KindSwitchover}).Begin(), force, "", "is still running"},
 	} {
-		old := *c.b.c.Intent
-		d := decide(c.b.ask(c.ask))
+		old := *c.b.Case.Intent
+		d := scene.Decide(c.b.Ask(c.ask))
 		if d.Intent == nil {
 			if c.to != "" || len(d.Refusals) != 1 || !strings.Contains(d.Refusals[0].Message, c.why) {
 				t.Errorf("%s: refused by %v", c.name, d.Refusals)
@@ -42,32 +47,67 @@ func TestAForcedFailoverChangesTheOpenOne(t *testing.T) {
 			continue
 		}
 		in := d.Intent
-		if in.ID != old.ID || in.Epoch != old.Epoch || in.To != at(c.to) || in.Forced != (c.b == waits) || in.By != "ann" ||
+		if in.ID != old.ID || in.Epoch != old.Epoch || in.To != scene.At(c.to) || in.Forced != (c.b == waits) ||
+			in.By != "ann" ||
 			in.Chosen != (c.ask.To != "") {
 			t.Errorf("%s: it is %+v", c.name, in)
 			continue
 		}
-		c.b.c.Intent, c.b.c.Request = d.Intent, nil
-		c.b.ends(t, at(c.to), c.name)
+		c.b.Case.Intent, c.b.Case.Request = d.Intent, nil
+		c.b.Ends(t, scene.At(c.to), c.name)
 	}
 }
 
 func TestNoProxyDelaysTheEndOfAnotherProxysOverride(t *testing.T) {
-	b := primary("a").replica("b")
-	for i := range b.c.Snapshot.Proxies {
-		p := &b.c.Snapshot.Proxies[i]
+	b := scene.Primary("a").Replica("b")
+	for i := range b.Case.Snapshot.Proxies {
+		p := &b.Case.Snapshot.Proxies[i]
 		p.Override = &topology.Override{Node: p.Node, Mode: topology.Fenced}
 	}
-	first, second := b.c.Snapshot.Proxies[0].Node, b.c.Snapshot.Proxies[1].Node
+	first, second := b.Case.Snapshot.Proxies[0].Node, b.Case.Snapshot.Proxies[1].Node
 	none := func(*topology.Override) bool { return false }
-	if o := OverrideToRecord(b.assessed(), "",
+	if o := decision.OverrideToRecord(b.Assessed(), "",
 		func(o *topology.Override) bool { return o.Node == first }); o.Node != second {
 		t.Errorf("a recorded override hides the next one: %+v", o)
 	}
-	if o := OverrideToRecord(b.assessed(), first, none); o.Node != second {
+	if o := decision.OverrideToRecord(b.Assessed(), first, none); o.Node != second {
 		t.Errorf("a node with ever new overrides hides the next one: %+v", o)
 	}
-	if o := OverrideToRecord(b.assessed(), "z", none); o.Node != first {
+	if o := decision.OverrideToRecord(b.Assessed(), "z", none); o.Node != first {
 		t.Errorf("after the last node: %+v", o)
+	}
+}
+
+func TestOverridingOneRuleAcceptsNoLaterLoss(t *testing.T) {
+	behind := scene.Has("0-1-99", "0-1-99")
+	b := scene.Primary("a").Replica("b", scene.DrainedByOperator()).Replica("c", behind).Replica("d", behind).
+		SemiSync(1).Kill("a")
+	b.Ask(failover.Request{ID: "r0", Kind: failover.KindFailover, Force: true, To: scene.At("b")}).Begin().Kill("b")
+	for _, step := range slices.Concat(decision.Examine(b.Assessed()).Plan...) {
+		if step.Act == failover.Promote {
+			t.Errorf("%s, although only b has an acknowledged transaction", step)
+		}
+	}
+	if d := b.Forcing(""); d.Intent == nil || !d.Intent.Overrides("durability") {
+		t.Errorf("a second request does not accept the loss: %s", d.Message)
+	}
+}
+
+func TestAManualFailoverOverridesOnlyAHookThatHasFailed(t *testing.T) {
+	b := scene.Primary("a").Replica("b").Kill("a")
+	b.Case.Policy.Hooks.BeforeFailover = []policy.Hook{{Command: "fence"}}
+	first := b.Forcing("").Intent
+	b.Case.Stopped = &failover.Recovery{Intent: *first, Outcome: failover.Aborted, Error: "hook failed"}
+	if second := b.Forcing("").Intent; first.IgnoresHooks() || !second.IgnoresHooks() || second.Forced {
+		t.Errorf("the first request overrides %v, and the second %v", first.Overridden, second.Overridden)
+	}
+}
+
+func TestARequestDoesNotForceAFailoverThatOnlyAppliesItsRelayLog(t *testing.T) {
+	behind := scene.Has("0-1-100", "0-1-10")
+	b := scene.Primary("a").Replica("b", behind).Replica("c", behind).SemiSync(1).Kill("a").Begin()
+	b.Perform(plan.Remaining(b.Assessed())[0])
+	if d := b.Forcing(""); d.Intent != nil {
+		t.Errorf("%s; overridden: %v", d.Message, d.Overridden)
 	}
 }

@@ -1,4 +1,4 @@
-package decision
+package decision_test
 
 import (
 	"slices"
@@ -8,61 +8,56 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/scene"
 )
 
-func (b *build) paused(until time.Duration) *build {
-	b.c.Paused = &failover.Paused{By: "ann", Reason: "disks", At: noon.Add(-time.Hour)}
-	if until != 0 {
-		b.c.Paused.Until = noon.Add(until)
-	}
-	return b
-}
-
 func TestAPausePreventsAnAutomaticFailoverAndSaysWhatWouldHappen(t *testing.T) {
-	dead := func() *build { return primary("a").replica("b").replica("c").kill("a") }
+	dead := func() *scene.Builder { return scene.Primary("a").Replica("b").Replica("c").Kill("a") }
 	for name, x := range map[string]struct {
-		b      *build
+		b      *scene.Builder
 		paused bool
 	}{
-		"until resumed":    {dead().paused(0), true},
-		"for an hour":      {dead().paused(time.Hour), true},
-		"ended":            {dead().paused(-time.Second), false},
-		"ends this moment": {dead().paused(0).endsNow(), false},
+		"until resumed":    {dead().Paused(0), true},
+		"for an hour":      {dead().Paused(time.Hour), true},
+		"ended":            {dead().Paused(-time.Second), false},
+		"ends this moment": {endsNow(dead().Paused(0)), false},
 	} {
-		v := Examine(assess.Of(&x.b.c))
+		v := decision.Examine(assess.Of(&x.b.Case))
 		if !x.paused {
 			if v.Decision.Intent == nil || v.Suppressed != nil {
 				t.Errorf("%s: %+v", name, v.Decision)
 			}
 			continue
 		}
-		if v.Decision.Intent != nil || !slices.Equal(refused(v.Decision), []string{"paused"}) {
+		if v.Decision.Intent != nil || !slices.Equal(scene.Refused(v.Decision), []string{"paused"}) {
 			t.Errorf("%s: %+v", name, v.Decision)
 		}
 		if got := v.Suppressed.Actions(); !slices.Equal(got, []string{"failover from a:3306 to b:3306"}) {
 			t.Errorf("%s: suppressed %q", name, got)
 		}
-		in, why := SuppressedIn(assess.Of(&x.b.c), &v)
-		if in.Kind != failover.KindSuppressed || in.To != at("b") ||
+		in, why := decision.SuppressedIn(assess.Of(&x.b.Case), &v)
+		if in.Kind != failover.KindSuppressed || in.To != scene.At("b") ||
 			!strings.Contains(why, "cluster main was paused by ann from ") ||
 			!strings.Contains(why, "disks") {
 			t.Errorf("%s: %+v, %s", name, in, why)
 		}
-		if w := Examine(assess.Of(&x.b.c)).Writes; !strings.Contains(inWords(w.Actions), "remora resume main") {
+		if w := decision.Examine(assess.Of(&x.b.Case)).Writes; !strings.Contains(scene.ActionText(w.Actions),
+			"remora resume main") {
 			t.Errorf("%s: the next command is missing: %s", name, w)
 		}
 	}
 }
 
 func TestAPauseOfTheClusterAndOfTheFleetAreBothNamed(t *testing.T) {
-	b := primary("a").replica("b").kill("a").paused(0)
-	b.c.Paused.Other = &failover.Paused{By: "bob", Reason: "storage", Fleet: true, Until: noon.Add(time.Hour)}
-	v := Examine(b.assessed())
-	if want := "remora resume main && remora resume --all"; !strings.Contains(commands(v.Writes.Actions), want) {
+	b := scene.Primary("a").Replica("b").Kill("a").Paused(0)
+	b.Case.Paused.Other = &failover.Paused{By: "bob", Reason: "storage", Fleet: true, Until: scene.Noon.Add(time.Hour)}
+	v := decision.Examine(b.Assessed())
+	if want := "remora resume main && remora resume --all"; !strings.Contains(scene.Commands(v.Writes.Actions), want) {
 		t.Errorf("the action does not end both pauses: %s", v.Writes)
 	}
 	for _, want := range []string{"paused by ann: disks", "the fleet is also paused by bob until"} {
@@ -70,80 +65,82 @@ func TestAPauseOfTheClusterAndOfTheFleetAreBothNamed(t *testing.T) {
 			t.Errorf("%q is missing: %s", want, v.Decision.Refusals[0])
 		}
 	}
-	_, why := SuppressedIn(b.assessed(), &v)
+	_, why := decision.SuppressedIn(b.Assessed(), &v)
 	if !strings.Contains(why, "; the fleet was paused by bob from") {
 		t.Errorf("the history names only one pause: %s", why)
 	}
-	if p := b.c.Paused.Current(noon.Add(time.Hour)); p == nil || p.Other != nil {
+	if p := b.Case.Paused.Current(scene.Noon.Add(time.Hour)); p == nil || p.Other != nil {
 		t.Errorf("the pause of the fleet has ended: %v", p)
 	}
 }
 
 func TestAPauseAdvisesNoFailoverOfAPrimaryThatWorks(t *testing.T) {
-	b := primary("a").replica("b").paused(0)
-	b.c.Paused.Fleet = true
-	if got, want := Examine(b.assessed()).Blockers[0].Remedy,
+	b := scene.Primary("a").Replica("b").Paused(0)
+	b.Case.Paused.Fleet = true
+	if got, want := decision.Examine(b.Assessed()).Blockers[0].Remedy,
 		"when the maintenance is finished, run `remora resume --all`"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
 func TestAReadOnlyPrimaryNamesThePauseOnlyIfNothingElseKeepsItClosed(t *testing.T) {
-	restarted := with(func(st *topology.State) {
+	restarted := scene.With(func(st *topology.State) {
 		st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute)
 	})
 	for name, x := range map[string]struct {
-		b             *build
+		b             *scene.Builder
 		cause, action string
 	}{
-		"only the pause": {primary("a", restarted).replica("b").paused(0), "paused by ann", "remora resume main"},
-		"a foreign source": {primary("a", restarted, feeds("x")).replica("b"), "it replicates from x:3306",
+		"only the pause": {scene.Primary("a", restarted).Replica("b").Paused(0), "paused by ann", "remora resume main"},
+		"a foreign source": {scene.Primary("a", restarted, scene.Feeds("x")).Replica("b"), "it replicates from x:3306",
 			"STOP REPLICA; RESET REPLICA ALL"},
-		"a foreign source on MySQL": {primary("a", restarted, feeds("x")).replica("b").onMySQL(), "it replicates from x:3306",
+		"a foreign source on MySQL": {scene.Primary("a", restarted, scene.Feeds("x")).Replica("b").OnMySQL(),
+			"it replicates from x:3306",
 			"STOP REPLICA; RESET REPLICA ALL"},
-		"a foreign source and a pause": {primary("a", restarted, feeds("x")).replica("b").paused(0),
+		"a foreign source and a pause": {scene.Primary("a", restarted, scene.Feeds("x")).Replica("b").Paused(0),
 			"it replicates from x:3306", "STOP REPLICA; RESET REPLICA ALL"},
 	} {
-		w := Examine(assess.Of(&x.b.c)).Writes
-		if !strings.Contains(w.Cause, x.cause) || !strings.Contains(inWords(w.Actions), x.action) {
+		w := decision.Examine(assess.Of(&x.b.Case)).Writes
+		if !strings.Contains(w.Cause, x.cause) || !strings.Contains(scene.ActionText(w.Actions), x.action) {
 			t.Errorf("%s: %s", name, w)
 		}
 	}
 }
 
-func (b *build) endsNow() *build { b.c.Paused.Until = noon; return b }
+func endsNow(b *scene.Builder) *scene.Builder { b.Case.Paused.Until = scene.Noon; return b }
 
 func TestADeadPrimaryWithAnotherObstacleSuppressesNothing(t *testing.T) {
-	b := primary("a").replica("b").kill("a").paused(0).last(ended(time.Minute, failover.KindFailover, false))
-	if v := Examine(b.assessed()); v.Suppressed != nil || !slices.Contains(refused(v.Decision), "anti_flap") {
+	b := scene.Primary("a").Replica("b").Kill("a").Paused(0).Last(ended(time.Minute, failover.KindFailover, false))
+	if v := decision.Examine(b.Assessed()); v.Suppressed != nil || !slices.Contains(scene.Refused(v.Decision),
+		"anti_flap") {
 		t.Errorf("%+v, %+v", v.Suppressed, v.Decision)
 	}
 }
 
 func TestAPauseDoesNotPreventRequestsAndOpenRecoveries(t *testing.T) {
-	b := primary("a").replica("b").paused(0)
-	b.c.Request = &failover.Request{ID: "r", Kind: failover.KindSwitchover, By: "ann"}
-	if d := decide(b); d.Intent == nil {
+	b := scene.Primary("a").Replica("b").Paused(0)
+	b.Case.Request = &failover.Request{ID: "r", Kind: failover.KindSwitchover, By: "ann"}
+	if d := scene.Decide(b); d.Intent == nil {
 		t.Errorf("a switchover was refused: %+v", d)
 	}
-	b = primary("a").replica("b").kill("a").paused(0)
-	b.c.Request = &failover.Request{ID: "r", Kind: failover.KindFailover, By: "ann"}
-	if d := decide(b); d.Intent == nil {
+	b = scene.Primary("a").Replica("b").Kill("a").Paused(0)
+	b.Case.Request = &failover.Request{ID: "r", Kind: failover.KindFailover, By: "ann"}
+	if d := scene.Decide(b); d.Intent == nil {
 		t.Errorf("a failover on request was refused: %+v", d)
 	}
-	in := decide(b).Intent
-	in.Epoch = routeEpoch + 1
-	b.c.Request, b.c.Intent = nil, in
-	if stages := plan.Remaining(b.assessed()); len(stages) == 0 || len(diagnosis.Analyze(b.assessed())) == 0 {
+	in := scene.Decide(b).Intent
+	in.Epoch = scene.RouteEpoch + 1
+	b.Case.Request, b.Case.Intent = nil, in
+	if stages := plan.Remaining(b.Assessed()); len(stages) == 0 || len(diagnosis.Analyze(b.Assessed())) == 0 {
 		t.Errorf("the open failover does not continue: %v", stages)
 	}
 }
 
 func TestAPausePreventsRepairsExceptFencing(t *testing.T) {
-	b := primary("a").replica("b").orphan("c").orphan("d").paused(0)
-	b.inst("d").State.ReadOnly = false
-	v := Examine(b.assessed())
-	if len(v.Repairs) != 1 || v.Repairs[0].Act != failover.SetReadOnly || v.Repairs[0].Target != at("d") {
+	b := scene.Primary("a").Replica("b").Orphan("c").Orphan("d").Paused(0)
+	b.Inst("d").State.ReadOnly = false
+	v := decision.Examine(b.Assessed())
+	if len(v.Repairs) != 1 || v.Repairs[0].Act != failover.SetReadOnly || v.Repairs[0].Target != scene.At("d") {
 		t.Errorf("repairs: %v", v.Repairs)
 	}
 	if got := v.Suppressed.Actions(); len(got) == 0 || !strings.Contains(strings.Join(got, "; "), "c:3306") {
@@ -158,19 +155,19 @@ func TestAPausePreventsRepairsExceptFencing(t *testing.T) {
 	}
 }
 
-func observedCluster() *build {
-	b := primary("a").replica("b").replica("c")
-	b.c.Observed = true
-	for i := range b.c.Snapshot.Proxies {
-		b.c.Snapshot.Proxies[i].Epoch = 0
+func observedCluster() *scene.Builder {
+	b := scene.Primary("a").Replica("b").Replica("c")
+	b.Case.Observed = true
+	for i := range b.Case.Snapshot.Proxies {
+		b.Case.Snapshot.Proxies[i].Epoch = 0
 	}
 	return b
 }
 
 func TestAnObservedClusterHasNoRepairsAndNoFindingsAboutItsProxies(t *testing.T) {
-	b := observedCluster().orphan("d")
-	b.inst("d").State.ReadOnly = false
-	v := Examine(b.assessed())
+	b := observedCluster().Orphan("d")
+	b.Inst("d").State.ReadOnly = false
+	v := decision.Examine(b.Assessed())
 	if len(v.Repairs) > 0 || len(v.Suppressed.Actions()) == 0 {
 		t.Errorf("repairs %v, suppressed %v", v.Repairs, v.Suppressed)
 	}
@@ -179,33 +176,33 @@ func TestAnObservedClusterHasNoRepairsAndNoFindingsAboutItsProxies(t *testing.T)
 			t.Errorf("%+v", f)
 		}
 	}
-	if _, no := repair.PlanRejoin(b.assessed(), failover.RejoinRequest{Instance: at("d")}); no == nil ||
+	if _, no := repair.PlanRejoin(b.Assessed(), failover.RejoinRequest{Instance: scene.At("d")}); no == nil ||
 		no.Rule != "observed" {
 		t.Errorf("a rejoin: %v", no)
 	}
 }
 
 func TestTheNewPrimaryOfAnObservedClusterMustBeUnambiguous(t *testing.T) {
-	promote := func(b *build, name string) *build {
-		st := b.inst(name).State
+	promote := func(b *scene.Builder, name string) *scene.Builder {
+		st := b.Inst(name).State
 		st.Sources, st.ReadOnly = nil, false
 		return b
 	}
 	for name, x := range map[string]struct {
-		b    *build
+		b    *scene.Builder
 		want string
 	}{
 		"unchanged":                          {observedCluster(), ""},
-		"the old primary is dead":            {promote(observedCluster().kill("a"), "b"), "b"},
+		"the old primary is dead":            {promote(observedCluster().Kill("a"), "b"), "b"},
 		"the old primary accepts writes":     {promote(observedCluster(), "b"), ""},
-		"nobody was promoted":                {observedCluster().kill("a"), ""},
-		"a sidecar has not read the primary": {promote(observedCluster().unreachable("a", "s1"), "b"), ""},
+		"nobody was promoted":                {observedCluster().Kill("a"), ""},
+		"a sidecar has not read the primary": {promote(observedCluster().Unreachable("a", "s1"), "b"), ""},
 	} {
 		want := x.want
 		if want != "" {
 			want += ":3306"
 		}
-		if got := NewPrimary(assess.Of(&x.b.c)); string(got) != want {
+		if got := decision.NewPrimary(assess.Of(&x.b.Case)); string(got) != want {
 			t.Errorf("%s: %q, want %q", name, got, want)
 		}
 	}
@@ -213,21 +210,21 @@ func TestTheNewPrimaryOfAnObservedClusterMustBeUnambiguous(t *testing.T) {
 
 func TestATakeoverNeedsProxiesThatSendWritesToThePrimary(t *testing.T) {
 	for name, x := range map[string]struct {
-		change func(*build)
+		change func(*scene.Builder)
 		rules  []string
 	}{
-		"possible":         {func(*build) {}, nil},
-		"dead":             {func(b *build) { b.kill("a") }, nil}, // a failover follows
-		"read-only":        {func(b *build) { b.inst("a").State.ReadOnly = true }, []string{"primary"}},
-		"another writer":   {func(b *build) { b.c.Snapshot.Proxies[1].Writer = at("b") }, []string{"proxy"}},
-		"another tool":     {func(b *build) { b.c.Snapshot.Proxies[1].Conflict = "a monitor" }, []string{"proxy"}},
-		"a silent sidecar": {func(b *build) { b.c.Snapshot.Proxies[1].Silent = true }, []string{"proxy"}},
-		"managed":          {func(b *build) { b.c.Observed = false }, []string{"mode"}},
+		"possible":         {func(*scene.Builder) {}, nil},
+		"dead":             {func(b *scene.Builder) { b.Kill("a") }, nil}, // a failover follows
+		"read-only":        {func(b *scene.Builder) { b.Inst("a").State.ReadOnly = true }, []string{"primary"}},
+		"another writer":   {func(b *scene.Builder) { b.Case.Snapshot.Proxies[1].Writer = scene.At("b") }, []string{"proxy"}},
+		"another tool":     {func(b *scene.Builder) { b.Case.Snapshot.Proxies[1].Conflict = "a monitor" }, []string{"proxy"}},
+		"a silent sidecar": {func(b *scene.Builder) { b.Case.Snapshot.Proxies[1].Silent = true }, []string{"proxy"}},
+		"managed":          {func(b *scene.Builder) { b.Case.Observed = false }, []string{"mode"}},
 	} {
 		b := observedCluster()
 		x.change(b)
 		var rules []string
-		for _, r := range PlanManage(b.assessed()).Refusals {
+		for _, r := range decision.PlanManage(b.Assessed()).Refusals {
 			rules = append(rules, r.Rule)
 		}
 		if !slices.Equal(rules, x.rules) {

@@ -1,4 +1,4 @@
-package decision
+package decision_test
 
 import (
 	"strings"
@@ -6,82 +6,91 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/scene"
 )
 
 func TestReadiness(t *testing.T) {
-	tested := func(name string, found failover.ServerTest) func(*build) {
-		return func(b *build) {
-			found.Instance, found.At, found.Rehearsed.At = at(name), noon, noon
-			b.c.ServerTests[strings.Index("abc", name)] = found
+	tested := func(name string, found failover.ServerTest) func(*scene.Builder) {
+		return func(b *scene.Builder) {
+			found.Instance, found.At, found.Rehearsed.At = scene.At(name), scene.Noon, scene.Noon
+			b.Case.ServerTests[strings.Index("abc", name)] = found
 		}
 	}
 	expired := failover.ServerTest{Failure: "x509: certificate has expired"}
-	both := func(found failover.ServerTest) func(*build) {
-		return func(b *build) { tested("b", found)(b); tested("c", found)(b) }
+	both := func(found failover.ServerTest) func(*scene.Builder) {
+		return func(b *scene.Builder) { tested("b", found)(b); tested("c", found)(b) }
 	}
-	expires := func(in time.Duration) func(*build) {
+	expires := func(in time.Duration) func(*scene.Builder) {
 		return tested("b", failover.ServerTest{Rehearsed: failover.Rehearsed{
-			Expiries: []failover.Expiry{{Subject: "the password of repl", At: noon.Add(in)}}}})
+			Expiries: []failover.Expiry{{Subject: "the password of repl", At: scene.Noon.Add(in)}}}})
 	}
-	unfenced := func(b *build) {
-		p := &b.c.Snapshot.Proxies[0]
+	unfenced := func(b *scene.Builder) {
+		p := &b.Case.Snapshot.Proxies[0]
 		p.Silent, p.Hung, p.OutlastsLease, p.Agent = true, true, true, true
 	}
-	async := func(b *build) { b.c.Policy.Durability = policy.Async }
-	hook := func(h failover.BlockingHook) func(*build) {
+	async := func(b *scene.Builder) { b.Case.Policy.Durability = policy.Async }
+	hook := func(h failover.BlockingHook) func(*scene.Builder) {
 		h.Name = "hook before_failover 1"
-		return func(b *build) { b.c.BlockingHooks = []failover.BlockingHook{h} }
+		return func(b *scene.Builder) { b.Case.BlockingHooks = []failover.BlockingHook{h} }
 	}
 	for name, tt := range map[string]struct {
-		change   func(*build)
+		change   func(*scene.Builder)
 		want     failover.ReadinessLevel
 		words    string
 		warnings int
 	}{
-		"semi_sync":  {func(*build) {}, failover.ReadyWithoutLoss, "ready, without loss", 0},
-		"async":      {async, failover.ReadyWithLoss, "ready, but can lose transactions", 0},
-		"not tested": {func(b *build) { b.c.ServerTests = b.c.ServerTests[:2] }, failover.ReadinessUnknown, "", 0},
-		"manual":     {func(b *build) { b.c.Policy.Failover = policy.Manual }, failover.ReadinessOff, "manual", 0},
-		"no replica": {func(b *build) { b.kill("b", "c") }, failover.NotReady, "cannot read", 0},
+		"semi_sync": {func(*scene.Builder) {}, failover.ReadyWithoutLoss, "ready, without loss", 0},
+		"async":     {async, failover.ReadyWithLoss, "ready, but can lose transactions", 0},
+		"not tested": {func(b *scene.Builder) { b.Case.ServerTests = b.Case.ServerTests[:2] }, failover.ReadinessUnknown,
+			"", 0},
+		"manual":     {func(b *scene.Builder) { b.Case.Policy.Failover = policy.Manual }, failover.ReadinessOff, "manual", 0},
+		"no replica": {func(b *scene.Builder) { b.Kill("b", "c") }, failover.NotReady, "cannot read", 0},
 
-		"new connections fail":              {both(expired), failover.NotReady, "certificate has expired", 0},
-		"they fail where commits wait":      {tested("c", expired), failover.NotReady, "new connection to c:3306", 0},
-		"they fail only on the primary":     {tested("a", expired), failover.ReadyWithoutLoss, "", 0},
-		"the replication account is locked": {both(failover.ServerTest{Replication: "locked"}), failover.NotReady, "locked", 0},
-		"a password expires in a week":      {expires(7 * 24 * time.Hour), failover.ReadyWithoutLoss, "", 1},
-		"a password expires in a month":     {expires(30 * 24 * time.Hour), failover.ReadyWithoutLoss, "", 0},
+		"new connections fail":          {both(expired), failover.NotReady, "certificate has expired", 0},
+		"they fail where commits wait":  {tested("c", expired), failover.NotReady, "new connection to c:3306", 0},
+		"they fail only on the primary": {tested("a", expired), failover.ReadyWithoutLoss, "", 0},
+		"the replication account is locked": {both(failover.ServerTest{Replication: "locked"}), failover.NotReady,
+			"locked", 0},
+		"a password expires in a week":  {expires(7 * 24 * time.Hour), failover.ReadyWithoutLoss, "", 1},
+		"a password expires in a month": {expires(30 * 24 * time.Hour), failover.ReadyWithoutLoss, "", 0},
 
-		"an acknowledger does not apply": {func(b *build) {
-			b.replica("d", threads(topology.ThreadYes, topology.ThreadNo)).semiSync(1).
-				test("d", failover.ServerTest{Rehearsed: failover.Rehearsed{At: noon}})
+		"an acknowledger does not apply": {func(b *scene.Builder) {
+			b.Replica("d", scene.Threads(topology.ThreadYes, topology.ThreadNo)).SemiSync(1).
+				Tested("d", failover.ServerTest{Rehearsed: failover.Rehearsed{At: scene.Noon}})
 		},
 			failover.ReadyWithoutLoss, "", 1},
-		"a backup locks both replicas": {both(failover.ServerTest{Write: "a lock", IsLocked: true}), failover.ReadyWithoutLoss, "", 1},
+		"a backup locks both replicas": {both(failover.ServerTest{Write: "a lock", IsLocked: true}),
+			failover.ReadyWithoutLoss, "", 1},
 		"writes fail on both replicas": {both(failover.ServerTest{Write: "disk full"}), failover.NotReady, "disk full", 0},
-		"an application has other rights": {func(b *build) {
-			b.c.Snapshot.Proxies[0].Users = []string{"app"}
-			for n := range b.c.ServerTests {
-				b.c.ServerTests[n].Rehearsed.Rights = map[string]uint16{"app": uint16(min(n, 1)), "other": uint16(n)}
+		"an application has other rights": {func(b *scene.Builder) {
+			b.Case.Snapshot.Proxies[0].Users = []string{"app"}
+			for n := range b.Case.ServerTests {
+				b.Case.ServerTests[n].Rehearsed.Rights = map[string]uint16{"app": uint16(min(n, 1)), "other": uint16(n)}
 			}
 		}, failover.ReadyWithoutLoss, "", 1},
-		"a proxy allows no connection": {func(b *build) {
-			b.c.Snapshot.Proxies[0].Rows = []topology.Row{{Name: at("b"), Writer: true}}
+		"a proxy allows no connection": {func(b *scene.Builder) {
+			b.Case.Snapshot.Proxies[0].Rows = []topology.Row{{Name: scene.At("b"), Writer: true}}
 		}, failover.NotReady, "no connection", 0},
-		"a proxy cannot be fenced":            {func(b *build) { async(b); unfenced(b) }, failover.NotReady, "cannot fence", 0},
-		"the durability fence replaces that":  {unfenced, failover.ReadyWithoutLoss, "", 0},
-		"a hook has never run":                {hook(failover.BlockingHook{}), failover.ReadyWithoutLoss, "", 1},
-		"a hook has failed":                   {hook(failover.BlockingHook{Error: "exit 1"}), failover.NotReady, "exit 1", 0},
-		"a hook has succeeded":                {hook(failover.BlockingHook{HasSucceeded: true}), failover.ReadyWithoutLoss, "", 0},
-		"the disk of a voter does not answer": {func(b *build) { b.leads("n1", "its disk hangs") }, failover.NotReady, "disk", 0},
+		"a proxy cannot be fenced": {func(b *scene.Builder) { async(b); unfenced(b) }, failover.NotReady,
+			"cannot fence", 0},
+		"the durability fence replaces that": {unfenced, failover.ReadyWithoutLoss, "", 0},
+		"a hook has never run":               {hook(failover.BlockingHook{}), failover.ReadyWithoutLoss, "", 1},
+		"a hook has failed":                  {hook(failover.BlockingHook{Error: "exit 1"}), failover.NotReady, "exit 1", 0},
+		"a hook has succeeded": {hook(failover.BlockingHook{HasSucceeded: true}), failover.ReadyWithoutLoss,
+			"", 0},
+		"the disk of a voter does not answer": {func(b *scene.Builder) { b.Leads("n1", "its disk hangs") },
+			failover.NotReady, "disk", 0},
 	} {
-		b := three().semiSync(1)
+		b := scene.Three().SemiSync(1)
 		for _, server := range []string{"a", "b", "c"} {
-			b.test(server, failover.ServerTest{Rehearsed: failover.Rehearsed{At: noon}})
+			b.Tested(server, failover.ServerTest{Rehearsed: failover.Rehearsed{At: scene.Noon}})
 		}
 		tt.change(b)
-		if r := Examine(b.assessed()).Readiness; r.Level != tt.want || !strings.Contains(r.Message, tt.words) ||
+		if r := decision.Examine(b.Assessed()).Readiness; r.Level != tt.want || !strings.Contains(r.Message, tt.words) ||
 			len(r.Warnings) != tt.warnings {
 			t.Errorf("%s: %+v", name, r)
 		}
@@ -89,8 +98,49 @@ func TestReadiness(t *testing.T) {
 }
 
 func TestAFailedRehearsalPreventsNoFailover(t *testing.T) {
-	b := primary("a").replica("b").test("b", failover.ServerTest{Failure: "x509: certificate has expired"}).kill("a")
-	if d := Examine(b.assessed()).Decision; d.Intent == nil {
+	b := scene.Primary("a").Replica("b").Tested("b", failover.ServerTest{Failure: "x509: certificate has expired"}).
+		Kill("a")
+	if d := decision.Examine(b.Assessed()).Decision; d.Intent == nil {
 		t.Error(d.Message)
+	}
+}
+
+// ahead simulates a primary with more transactions than its replicas had received at their last
+// readings.
+func ahead(b *scene.Builder) *scene.Builder {
+	return b.Change("a", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-120") })
+}
+
+func TestWhatPreventsTheNextFailover(t *testing.T) {
+	deaf := scene.Threads(topology.ThreadNo, topology.ThreadYes)
+	for name, tt := range map[string]struct {
+		b    *scene.Builder
+		want string // the rules
+	}{
+		"nothing":   {scene.Primary("a").Replica("b"), ""},
+		"semi-sync": {scene.Primary("a").Replica("b").Replica("c").SemiSync(1), ""},
+		"the primary was read after its replicas": {ahead(scene.Primary("a").Replica("b").Replica("c").SemiSync(1)), ""},
+		"the same on MySQL": {ahead(scene.Primary("a").Replica("b").Replica("c").SemiSync(1).
+			OnMySQL()), ""},
+		"no replica receives that": {ahead(scene.Primary("a").Replica("b", deaf).Replica("c", deaf).
+			SemiSync(1)), "durability"},
+		"the policy": {scene.Primary("a").Replica("b").
+			Policy(func(p *policy.Policy) { p.Failover = policy.Manual }), "manual"},
+		"a downtime":            {scene.Primary("a").Replica("b").Downtime("a"), "downtime"},
+		"soon after a failover": {scene.Primary("a").Replica("b").After(time.Minute), "anti_flap"},
+		"long after a failover": {scene.Primary("a").Replica("b").After(time.Hour), ""},
+		"no replica":            {scene.Primary("a"), "no_candidate"},
+		"all in downtime":       {scene.Primary("a").Replica("b").Downtime("b"), "no_candidate downtime"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var rules []string
+			held := decision.Examine(tt.b.Assessed()).Blockers
+			for _, r := range held {
+				rules = append(rules, r.Rule)
+			}
+			if got := strings.Join(rules, " "); got != tt.want {
+				t.Errorf("%q, want %q: %+v", got, tt.want, held)
+			}
+		})
 	}
 }

@@ -1,0 +1,308 @@
+package diagnosis_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/scene"
+)
+
+// stalls says that the primary has committed nothing for a time.
+func stalls(b *scene.Builder, d time.Duration, cause failover.StallCause) *scene.Builder {
+	b.Case.Heartbeats = failover.Heartbeats{Primary: b.Case.Snapshot.Route.Writer,
+		Stall: &failover.Stall{Since: scene.Noon.Add(-d), Seen: scene.Noon,
+			Cause: cause}}
+	return b
+}
+
+func TestAPrimaryThatDoesNotCommit(t *testing.T) {
+	const force = "remora failover main --to b:3306"
+	hung := func(c *failover.Case) { c.Snapshot.Proxies[0].Hung = true }
+	tests := []struct {
+		name      string
+		b         *scene.Builder
+		possible  failover.Possible
+		failsOver bool
+		command   string
+	}{
+		{"a slow commit", stalls(scene.Three(), 2*time.Second, failover.StalledByStorage), failover.WritesPossible,
+			false, ""},
+		{"a short stall", stalls(scene.Three(), 10*time.Second, failover.StalledByStorage), failover.WritesImpossible,
+			false, ""},
+		{"a long stall", stalls(scene.Three(), 30*time.Second, failover.StalledByStorage), failover.WritesImpossible,
+			true, ""},
+		{"with semi-sync", stalls(scene.Three().SemiSync(1), time.Minute, failover.StalledByStorage),
+			failover.WritesImpossible, true, ""},
+		{"a lock", stalls(scene.Three(), time.Hour, failover.StalledByLock), failover.WritesImpossible, false, ""},
+		{"an acknowledgement", stalls(scene.Three(), time.Hour, failover.StalledByAcknowledgement),
+			failover.WritesImpossible, false, ""},
+		{"a large transaction", stalls(scene.Three(), time.Hour, failover.StalledByTransaction), failover.WritesImpossible,
+			false, force},
+		{"the policy forbids it", stalls(scene.Three(), time.Hour, failover.StalledByStorage).
+			Policy(func(p *policy.Policy) { p.Heartbeat.FailoverAfter = 0 }), failover.WritesImpossible, false, force},
+		{"a proxy cannot be fenced", stalls(scene.Three(), time.Hour, failover.StalledByStorage).With(hung),
+			failover.WritesImpossible, false, "ssh s1 systemctl restart proxysql; " + force},
+		{"the durability fence replaces that", stalls(scene.Three().SemiSync(1), time.Hour, failover.StalledByStorage).
+			With(hung), failover.WritesImpossible, true, ""},
+		{"an old measurement", stalls(scene.Three(), time.Hour, failover.StalledByStorage).Pass(time.Minute),
+			failover.WritesPossible, false, ""},
+		{"that of another primary", stalls(scene.Three(), time.Hour, failover.StalledByStorage).
+			With(func(c *failover.Case) { c.Heartbeats.Primary = scene.At("b") }), failover.WritesPossible, false, ""},
+	}
+	for _, tt := range tests {
+		v := decision.Examine(tt.b.Assessed())
+		if v.Writes.Possible != tt.possible || (v.Decision.Intent != nil) != tt.failsOver ||
+			scene.Commands(v.Writes.Actions) != tt.command || strings.HasPrefix(scene.Actions(v.Writes.Actions), "failover") {
+			t.Errorf("%s: %+v\n%s", tt.name, v.Writes, v.Decision.Message)
+		}
+	}
+}
+
+func TestWhatTheLeaderMeasures(t *testing.T) {
+	filter := scene.With(func(st *topology.State) { st.Sources[0].Filters = "do_db=shop" })
+	tests := []struct {
+		name  string
+		b     *scene.Builder
+		write string
+		read  []topology.Addr
+	}{
+		{"usually", scene.Three(), "row", []topology.Addr{scene.At("b"), scene.At("c")}},
+		{"not behind a filter", scene.Primary("a").Replica("b", filter).Replica("c", scene.Under("b")).Replica("d"),
+			"row", []topology.Addr{scene.At("d")}},
+		{"a read-only primary", scene.Primary("a", scene.With(func(st *topology.State) { st.ReadOnly = true })).Replica("b"),
+			"", nil},
+		{"in a recovery", scene.Three().Kill("a").Begin(), "", nil},
+		{"observed", scene.Three().With(func(c *failover.Case) { c.Observed = true }), "watch", nil},
+		{"observed, with a lag query", scene.Three().With(func(c *failover.Case) {
+			c.Observed, c.Policy.Heartbeat.LagQuery = true, "SELECT 1"
+		}), "watch", []topology.Addr{scene.At("b"), scene.At("c")}},
+		{"turned off", scene.Three().Policy(func(p *policy.Policy) { p.Heartbeat.Interval = 0 }), "", nil},
+		{"paused", scene.Three().With(func(c *failover.Case) { c.Paused = &failover.Paused{By: "ann"} }), "test", nil},
+		{"a replica refuses rows", scene.Primary("a").Replica("b", scene.Logs("STATEMENT")).OnMySQL(), "test", nil},
+	}
+	for _, tt := range tests {
+		plan, write := diagnosis.PlanHeartbeat(tt.b.Assessed()), ""
+		if plan.Primary != "" {
+			write = map[bool]string{true: "row", false: "test"}[plan.Replicated]
+		} else if plan.Watched != nil {
+			write = "watch"
+		}
+		if write != tt.write || !slices.Equal(assess.Addrs(plan.Replicas), tt.read) {
+			t.Errorf("%s: writes %q and reads %v", tt.name, write, assess.Addrs(plan.Replicas))
+		}
+	}
+}
+
+func TestWhatTheProxiesExperience(t *testing.T) {
+	fails := func(x topology.ServerFailure, proxies int) *scene.Builder {
+		b := scene.Three()
+		b.Case.Snapshot.Route.Readers = []topology.Reader{{Addr: scene.At("b")}, {Addr: scene.At("c")}}
+		for n := range proxies {
+			b.Case.Snapshot.Proxies[n].Failures = []topology.ServerFailure{x}
+		}
+		return b
+	}
+	tests := []struct {
+		name     string
+		b        *scene.Builder
+		possible failover.Possible
+		command  string
+		reads    bool
+	}{
+		{"no proxy can log in to the writer", fails(topology.ServerFailure{Server: scene.At("a"), Writer: true, Errno: 1524},
+			3), failover.WritesImpossible, "", true},
+		{"one cannot connect to it", fails(topology.ServerFailure{Server: scene.At("a"), Writer: true}, 1),
+			failover.WritesPartly, "remora switchover main --to b:3306", true},
+		{"one shuns a reader", fails(topology.ServerFailure{Server: scene.At("b"), Shunned: true}, 1),
+			failover.WritesPossible, "", true},
+		{"one shuns a dead reader", fails(topology.ServerFailure{Server: scene.At("b"), Shunned: true}, 1).Kill("b"),
+			failover.WritesPossible, "", false},
+		{"no sidecar can connect either", fails(topology.ServerFailure{Server: scene.At("a"), Writer: true}, 1).
+			Freeze("a", 0), failover.WritesUnknown, "remora failover main --to b:3306", true},
+		{"all shun a reader", fails(topology.ServerFailure{Server: scene.At("b"), Shunned: true}, 3),
+			failover.WritesPossible, "", false},
+	}
+	for _, tt := range tests {
+		v := decision.Examine(tt.b.Assessed())
+		if v.State == failover.StateHealthy || v.Writes.Possible != tt.possible ||
+			scene.Commands(v.Writes.Actions) != tt.command ||
+			diagnosis.GetsReads(tt.b.Assessed(), scene.At("b")) != tt.reads {
+			t.Errorf("%s: %s, %+v", tt.name, v.State, v.Writes)
+		}
+	}
+}
+
+func TestAnOutsideSourceIsReportedUntilItIsSetUpAgain(t *testing.T) {
+	b := scene.Primary("a", scene.Feeds("x")).Replica("b").Replica("c")
+	if v := decision.Examine(b.Assessed()); !scene.HasFinding(&v, "PrimaryHasOutsideSource") {
+		t.Errorf("before: %v", v.Findings)
+	}
+	last := failover.Recovery{Intent: *b.Kill("a").Begin().Case.Intent, Outcome: failover.Succeeded, To: scene.At("b")}
+	for want, after := range map[bool]*scene.Builder{true: scene.Primary("b").Replica("c"),
+		false: scene.Primary("b", scene.Feeds("x")).Replica("c")} {
+		scene.EndRecovery(&after.Case, &last)
+		if v := decision.Examine(assess.Of(&after.Case)); scene.HasFinding(&v, "OutsideSourceStopped") != want {
+			t.Errorf("afterwards: %v", v.Findings)
+		}
+	}
+}
+
+func TestWarnings(t *testing.T) {
+	lost := failover.Recovery{Intent: failover.Intent{ID: "main-3", Kind: failover.KindFailover},
+		Outcome: failover.Succeeded, Lost: []failover.LostPart{{Message: "x", Set: gtid.MustParse("0-1-4"),
+			Certainty: failover.LossEstimated}}}
+	for want, b := range map[string]*scene.Builder{
+		"": scene.Three(),
+		"Cluster main lost an estimated 4": scene.Three().With(func(c *failover.Case) {
+			c.Losses = []failover.Recovery{lost}
+		}),
+		"c:3306 of main is dead":          scene.Three().Kill("c"),
+		"main cannot fail over right now": scene.Primary("a"),
+	} {
+		v := decision.Examine(b.Assessed())
+		for _, loss := range v.Next.Losses {
+			v.Warnings = append(v.Warnings, loss.Message)
+		}
+		if got := strings.Join(v.Warnings, " "); !strings.HasPrefix(got, want) || want == "" &&
+			got != "" {
+			t.Errorf("the warnings are %q, want %q", got, want)
+		}
+	}
+}
+
+// After two failovers, the previous primary may refuse the user too.
+func TestThePrimaryIsComparedWithAllServersForTheAccountsOfClients(t *testing.T) {
+	b := scene.Three().Tested("a", failover.ServerTest{Accounts: []string{"remora"}}).
+		Tested("b", failover.ServerTest{Accounts: []string{"remora"}}).
+		Tested("c", failover.ServerTest{Accounts: []string{"remora", "shop"}}).
+		Proxy("s1", func(p *topology.Proxy) {
+			p.Users, p.Failures = []string{"shop"},
+				[]topology.ServerFailure{{Server: scene.At("a"), Writer: true, Shunned: true}}
+		})
+	if w := decision.Examine(b.Assessed()).Writes; !strings.Contains(w.Cause, "log in as shop") ||
+		!strings.Contains(scene.Actions(w.Actions), "repair_account") {
+		t.Errorf("%+v", w)
+	}
+}
+
+func TestARefusedUserIsNamedAlthoughNoServerAcceptsIt(t *testing.T) {
+	for _, tt := range []struct {
+		accounts []string
+		isNamed  bool
+		remedy   string
+	}{
+		{[]string{"remora"}, true, "repair_account"},
+		{[]string{"remora", "web"}, true, "repair_account"},
+		{[]string{"remora", "web"}, true, "investigate"}, // shop may be obsolete
+		{[]string{"", "remora"}, false, "investigate"},
+		{[]string{"remora", "shop", "web"}, false, "investigate"},
+		{nil, false, "investigate"},
+	} {
+		b := scene.Three().Tested("a", failover.ServerTest{Accounts: tt.accounts}).Proxy("s1", func(p *topology.Proxy) {
+			p.Users = []string{"shop", "web"}
+			p.Failures = []topology.ServerFailure{{Server: scene.At("a"), Writer: true, Shunned: true}}
+		})
+		w := decision.Examine(b.Assessed()).Writes
+		if strings.Contains(w.Cause, "log in as shop") != tt.isNamed || !strings.Contains(scene.Actions(w.Actions),
+			tt.remedy) {
+			t.Errorf("%q: %+v", tt.accounts, w)
+		}
+	}
+}
+
+func TestWritesAreUnknownIfAFailoverMayHaveLockedOutAUser(t *testing.T) {
+	for _, tt := range []struct {
+		old     []string // the accounts of the old primary
+		isStale bool     // those of the new one
+		want    failover.Possible
+	}{
+		{nil, false, failover.WritesUnknown},
+		{nil, true, failover.WritesPossible},
+		{[]string{"remora"}, false, failover.WritesPossible},
+	} {
+		b := scene.Three().Tested("a", failover.ServerTest{Accounts: []string{"remora"}, HasOldAccounts: tt.isStale}).
+			Tested("c", failover.ServerTest{Accounts: tt.old}).
+			Proxy("s1", func(p *topology.Proxy) { p.Users = []string{"shop"} }).
+			Last(&failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: scene.At("c")}, To: scene.At("a"),
+				Outcome: failover.Succeeded, EndedAt: scene.Noon})
+		if w := decision.Examine(b.Assessed()).Writes; w.Possible != tt.want {
+			t.Errorf("%+v: %s", tt, w)
+		}
+	}
+}
+
+func TestANewPrimaryThatRefusesAUserIsReportedBeforeAProxyFails(t *testing.T) {
+	for _, tt := range []struct {
+		ago      time.Duration
+		accounts []string // on the new primary
+		want     failover.Possible
+		isFound  bool
+	}{
+		{time.Second, []string{"remora"}, failover.WritesUnknown, true},
+		{time.Minute, []string{"remora"}, failover.WritesPossible, true}, // no client uses the account
+		{time.Second, []string{"remora", "shop"}, failover.WritesPossible, false},
+	} {
+		b := scene.Three().Tested("a", failover.ServerTest{Accounts: tt.accounts}).
+			Tested("c", failover.ServerTest{Accounts: []string{"remora", "shop"}}).
+			Proxy("s1", func(p *topology.Proxy) { p.Users = []string{"shop"} }).
+			Last(&failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, From: scene.At("c"), To: scene.At("a")},
+				To:      scene.At("a"),
+				Outcome: failover.Succeeded, EndedAt: scene.Noon.Add(-tt.ago)})
+		if v := decision.Examine(b.Assessed()); v.Writes.Possible != tt.want ||
+			scene.HasFinding(&v, "ApplicationCannotLogIn") != tt.isFound {
+			t.Errorf("%+v: %s, %v", tt, v.Writes, scene.Codes(b))
+		}
+	}
+}
+
+func TestAStallIsReportedWhileARecoveryStillMovesReplicas(t *testing.T) {
+	b := stalls(scene.Primary("b").Replica("c"), time.Minute, failover.StalledByStorage)
+	b.Case.Intent = &failover.Intent{Kind: failover.KindFailover, From: scene.At("a"), To: scene.At("b"),
+		Epoch: scene.RouteEpoch - 1}
+	if plan := diagnosis.PlanHeartbeat(b.Assessed()); plan.Primary != scene.At("b") || plan.Replicated {
+		t.Errorf("the leader measures %+v", plan)
+	}
+	if v := decision.Examine(b.Assessed()); v.Writes.Possible != failover.WritesImpossible ||
+		scene.HasFinding(&v, "PrimaryCannotCommit") {
+		t.Errorf("%s", v.Writes)
+	}
+}
+
+func TestTheRemedyIfTheOnlyReplicaReceivesNothing(t *testing.T) {
+	for _, tt := range []struct {
+		name, gap           string
+		waited              time.Duration
+		command, lastResort string
+	}{
+		{"it needs a gap", "0-1-(45..90)", time.Second, "remora rejoin main b:3306 --clone", ""},
+		{"the cause is unknown", "", 10 * time.Second, "", ""},
+		{"the cause stays unknown", "", time.Minute, "",
+			"mariadb -h a -P 3306 -e 'SET GLOBAL rpl_semi_sync_master_enabled=0'"},
+	} {
+		b := scene.Primary("a").Replica("b", scene.Has("0-1-60", "0-1-60")).SemiSync(1).
+			Policy(func(p *policy.Policy) { p.Clone.Command = "clone" }).
+			Change("a", func(st *topology.State) {
+				st.LogGap = gtid.MustParse(tt.gap)
+				st.SemiSync.Clients, st.SemiSync.Waiting, st.SemiSync.Stalled = 0, 1, topology.Duration(tt.waited)
+			})
+		v := decision.Examine(b.Assessed())
+		if w := v.Writes; scene.Commands(w.Actions) != tt.command+tt.lastResort ||
+			scene.HasFinding(&v, "SourceHasPurged") != (tt.gap != "") {
+			t.Errorf("%s: %+v", tt.name, w)
+		}
+		if _, no := repair.PlanRejoin(b.Assessed(), failover.RejoinRequest{Instance: scene.At("b")}); tt.gap != "" &&
+			(no == nil || no.Rule != "purged") {
+			t.Errorf("%s: a rejoin without a clone: %v", tt.name, no)
+		}
+	}
+}

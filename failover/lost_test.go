@@ -1,0 +1,74 @@
+package failover_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/test/scene"
+)
+
+func lostPart(instance, set string, c failover.Certainty) failover.LostPart {
+	return failover.LostPart{Message: "part", Instance: scene.At(instance), Set: gtid.MustParse(set), Certainty: c}
+}
+
+// A loss is the union of its parts, and a comparison with the old primary corrects it.
+func TestALossIsASetWithACertainty(t *testing.T) {
+	const none = "no acknowledged transactions (durability: semi_sync)"
+	var (
+		read      = lostPart("a", "0-1-(101..103)", failover.LossEstimated)
+		unread    = lostPart("a", "", failover.LossPossible)
+		onReplica = lostPart("c", "0-1-(101..102)", failover.LossEstimated)
+		rows      = failover.LostPart{Certainty: failover.LossPossible}
+		unacked   = failover.LostPart{Instance: scene.At("a"), Set: read.Set, IsUnacknowledged: true}
+		saved     = []failover.LostPart{{Set: gtid.MustParse("0-1-(102..106)"), Certainty: failover.LossExact}}
+		extra     = gtid.MustParse("0-1-(101..106)")
+		returned  = &failover.Comparison{Instance: scene.At("a"), Extra: extra, Lost: saved, IsComplete: true}
+		twice     = &failover.Comparison{Instance: scene.At("a"), Extra: extra, Lost: slices.Concat(saved, saved),
+			IsComplete: true}
+		unsynced = &failover.Comparison{Instance: scene.At("a"), Extra: extra, Lost: saved}
+		clean    = &failover.Comparison{Instance: scene.At("a"), IsComplete: true}
+	)
+	type parts = []failover.LostPart
+	for name, tc := range map[string]struct {
+		lost       parts
+		found      *failover.Comparison
+		durability policy.Durability
+		forced     bool
+		summary    string
+		hasLoss    bool
+	}{
+		"from the last readings": {parts{read, unread}, nil, policy.Async, false,
+			"an estimated 3 transactions, possibly more", true},
+		"two servers have the same": {parts{read, onReplica}, nil, policy.Async, false,
+			"an estimated 3 transactions, possibly more", true},
+		"the old primary was not read": {parts{unread}, nil, policy.Async, false, "an unknown number of transactions", true},
+		"it has returned": {parts{read, unread, onReplica}, returned, policy.Async, false, "5 transactions",
+			true},
+		"they were saved twice": {parts{read, unread}, twice, policy.Async, false, "5 transactions", true},
+		"it did not sync its commits": {parts{read, unread}, unsynced, policy.Async, false,
+			"an estimated 5 transactions, possibly more", true},
+		"it has nothing more": {parts{read, unread}, clean, policy.Async, false, "nothing", false},
+		"the new primary lacks rows": {parts{unread, rows}, clean, policy.Async, false,
+			"an unknown number of transactions", true},
+		"semi-sync":                  {parts{unacked}, nil, policy.SemiSync, false, none, false},
+		"semi-sync, it has returned": {parts{unacked}, returned, policy.SemiSync, false, none, false},
+		"semi-sync, forced":          {nil, returned, policy.SemiSync, true, "5 transactions", true},
+		"semi-sync, a replica has more": {parts{unacked, onReplica}, nil, policy.SemiSync, false,
+			"an estimated 2 transactions, possibly more", true},
+		"forced, nothing known": {nil, nil, policy.SemiSync, true,
+			"nothing known, but a forced failover can lose transactions", false},
+	} {
+		r := failover.Recovery{Intent: failover.Intent{Kind: failover.KindFailover, Durability: tc.durability,
+			Forced: tc.forced},
+			Outcome: failover.Succeeded, Lost: tc.lost}
+		if tc.found != nil {
+			r = r.Corrected(*tc.found)
+		}
+		if loss := r.Loss(); loss.Summary != tc.summary || loss.HasLoss != tc.hasLoss || r.MayHaveLost() != tc.hasLoss {
+			t.Errorf("%s: %+v", name, loss)
+		}
+	}
+}

@@ -1,0 +1,147 @@
+package operation_test
+
+import (
+	"cmp"
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/operation"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/routing"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/scene"
+)
+
+// drawIncompleteCase returns a random case in which some servers were never read, as after a change
+// of the leader.
+func drawIncompleteCase(t *rapid.T) *failover.Case {
+	b := scene.DrawCase(t)
+	if b.Case.Request = nil; scene.OneOf(t, "is healthy", false, true) {
+		b = scene.Primary("a").Replica("b").Replica("c").Serving("b").SemiSync(scene.OneOf(t, "acknowledgements", 1, 2))
+	}
+	if scene.OneOf(t, "recovers", false, false, true) {
+		b.Commit()
+	}
+	for n := range b.Case.Snapshot.Instances {
+		if i := &b.Case.Snapshot.Instances[n]; scene.OneOf(t, string(i.Addr)+" is unread", false, false, false, false, true) {
+			i.State, i.Reach = nil, scene.OneOf(t, "its reach", topology.Down, topology.Unclear)
+		} else if i.State.Source() != nil && scene.OneOf(t, string(i.Addr)+" has failed", false, false, false, true) {
+			scene.Source(i).SQL, scene.Source(i).SQLErrno, scene.Source(i).SQLError = topology.ThreadNo, 1062, "Duplicate entry"
+		}
+	}
+	return &b.Case
+}
+
+// withReplicaX returns a healthy case with one more replica, x:3306, after a change of its reading.
+func withReplicaX(change func(*topology.State)) *failover.Case {
+	ownHost := scene.With(func(st *topology.State) { st.Machine = "x" })
+	return &scene.Primary("a").Replica("b").Replica("x", ownHost, scene.With(change)).Case
+}
+
+// drawOperation adds an operation in any state to a case, and may drain its server.
+func drawOperation(t *rapid.T, c *failover.Case) failover.Operation {
+	a := scene.OneOf[topology.Addr](t, "server", "a:3306", "b:3306", "b:3306", "c:3306", "z:3306")
+	now := c.Snapshot.TakenAt
+	op := failover.Operation{ID: "main-op1", StartedAt: now, Order: failover.Order{Timeout: policy.Duration(time.Hour),
+		Kind: scene.OneOf(t, "kind", failover.AddServer, failover.RejoinServer, failover.DrainServer, failover.UndrainServer,
+			failover.RollingRestart, failover.RollingRestart, failover.RollingRestart, failover.ScheduledSwitchover)},
+		State: scene.OneOf(t, "state", failover.OperationRunning, failover.OperationRunning, failover.OperationPaused)}
+	phases := map[failover.OperationKind][]failover.Phase{
+		failover.AddServer:     {failover.PhaseCopying, failover.PhaseAttaching, failover.PhaseCatchingUp},
+		failover.RejoinServer:  {failover.PhaseCopying, failover.PhaseReverting, failover.PhaseAttaching},
+		failover.DrainServer:   {failover.PhaseSwitching, failover.PhaseDraining},
+		failover.UndrainServer: {failover.PhaseStarting, failover.PhaseAttaching, failover.PhaseCatchingUp},
+		failover.RollingRestart: {failover.PhaseSwitching, failover.PhaseDraining, failover.PhaseDraining,
+			failover.PhaseCommand, failover.PhaseStarting, failover.PhaseAttaching, failover.PhaseCatchingUp},
+		failover.ScheduledSwitchover: {failover.PhaseSwitching},
+	}[op.Kind]
+	op.Tasks = []failover.Task{{Instance: a, Since: now,
+		Phase: scene.OneOf(t, "phase", append(phases, failover.PhaseWaiting)...)}}
+	if p := assess.Of(c).Primary; p.WasRead() && scene.OneOf(t, "has a goal", false, true, true) {
+		op.Tasks[0].Goal = p.Executed.Set()
+	}
+	if op.Kind != failover.RollingRestart && op.Kind != failover.ScheduledSwitchover {
+		op.Instance, op.Clone = a, op.IsRejoin() && scene.OneOf(t, "clone", false, true)
+	}
+	if scene.OneOf(t, "is drained", false, true, true) {
+		c.Downtime = []failover.Downtime{{Instance: a, Operation: op.ID}}
+	}
+	if scene.OneOf(t, "has no reads", false, true) {
+		c.Snapshot.Route.Readers = nil
+	}
+	c.Operations = failover.Operations{op}
+	return op
+}
+
+// No decision fails for a server without a reading, and no server is stopped that clients need.
+func TestOperationsInAnyState(t *testing.T) {
+	for restarts, round := 0, 0; restarts < 3 || round < 30; round++ {
+		rapid.Check(t, func(t *rapid.T) {
+			input := drawIncompleteCase(t)
+			now, before := input.Snapshot.TakenAt, assess.Of(input)
+			with := *input
+			op := drawOperation(t, &with)
+			operation.Plan(before, op.Order, now)
+			c := assess.Of(&with)
+			decision.Examine(c)
+			operation.Control(c, op, scene.OneOf(t, "signal", operation.Pause, operation.Resume, operation.Repeat,
+				operation.Cancel),
+				"", now)
+			a := operation.Next(c, op, now)
+			if a.HasWork() && c.Intent != nil || a.Change != nil && a.Change.Drain != nil &&
+				a.Change.Drain.Instance == c.PrimaryAddr {
+				t.Fatalf("%+v during %+v", a, c.Intent)
+			}
+			if a.Restart == "" {
+				return
+			}
+			restarts++
+			others := slices.DeleteFunc(c.Acknowledgers(c.PrimaryAddr), func(s *assess.Server) bool {
+				return s.Addr == a.Restart
+			})
+			if nodes, _ := routing.NodesStillReading(&c.Snapshot, a.Restart); len(nodes) > 0 || a.Restart == c.PrimaryAddr ||
+				op.Tasks[0].Phase != failover.PhaseDraining || op.State != failover.OperationRunning ||
+				c.Downtime(a.Restart) == nil ||
+				c.Policy.Durability == policy.SemiSync && len(others) < c.WaitCount(c.Primary) {
+				t.Fatalf("%s is restarted in %+v", a.Restart, op)
+			}
+		})
+		if round > 300 || t.Failed() {
+			t.Fatalf("stopped after %d restarts", restarts)
+		}
+	}
+}
+
+func TestWhichStrangersCanBeAdded(t *testing.T) {
+	warehouse := func(st *topology.State) { st.ReadOnly, st.Executed = false, gtid.MustParse("0-1-100,5-24-3") }
+	primary := func(st *topology.State) { st.ReadOnly, st.Replicas = false, []topology.Addr{"y:3306"} }
+	for name, tt := range map[string]struct {
+		change   func(*topology.State)
+		rule     string
+		warnings int
+	}{
+		"a replica":                  {func(*topology.State) {}, "", 0},
+		"a replica of a replica":     {func(st *topology.State) { st.Sources[0].Addr = "b:3306" }, "", 0},
+		"a warehouse":                {warehouse, "", 2},
+		"another cluster's primary":  {primary, "writable", 0},
+		"another cluster's replica":  {func(st *topology.State) { st.Sources[0].Addr = "y:3306" }, "target", 0},
+		"a member with another name": {func(st *topology.State) { st.Machine = "" }, "target", 0},
+	} {
+		c := assess.Of(withReplicaX(tt.change))
+		now := c.Snapshot.TakenAt
+		op, no := operation.PlanAdmission(c, failover.Order{Kind: failover.AddServer, Instance: "x:3306"}, now)
+		if cmp.Or(no, &failover.Refusal{}).Rule != tt.rule || len(op.Warnings) != tt.warnings {
+			t.Errorf("%s: the refusal is %v, and the warnings are %q", name, no, op.Warnings)
+		}
+		if next := operation.Next(c, op, now); next.HasWork() {
+			t.Errorf("%s: the operation changes the server: %v", name, next.Steps)
+		}
+	}
+}

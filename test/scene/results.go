@@ -1,0 +1,107 @@
+package scene
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// Assessed returns the assessment of the current case.
+func (b *Builder) Assessed() *assess.Cluster { return assess.Of(&b.Case) }
+
+// PlanLines returns the plan as text, one line for each stage.
+func PlanLines(stages []failover.Stage) []string {
+	var lines []string
+	for _, s := range stages {
+		lines = append(lines, s.String())
+	}
+	return lines
+}
+
+// Indent formats lines for a failure message.
+func Indent(lines []string) string {
+	text := ""
+	for _, l := range lines {
+		text += "  " + l + "\n"
+	}
+	return text
+}
+
+// Actions returns the kinds and the subjects of actions: "start_server a:3306, failover b:3306".
+func Actions(list []advice.Action) string { return xslices.Join(list, ", ", advice.Action.String) }
+
+// Commands returns the commands of all actions.
+func Commands(list []advice.Action) string {
+	return xslices.Join(xslices.Filter(list, func(a advice.Action) bool { return a.Command != "" }), "; ",
+		func(a advice.Action) string { return a.Command })
+}
+
+// ActionText returns the sentences of all actions.
+func ActionText(list []advice.Action) string { return xslices.Join(list, " ", advice.Action.Line) }
+
+// Codes returns the code and the host of each finding.
+func Codes(b *Builder) []string {
+	var list []string
+	for _, x := range diagnosis.Analyze(b.Assessed()) {
+		code := string(x.Code)
+		if x.Instance != "" {
+			code += " " + x.Instance.Host()
+		}
+		list = append(list, code)
+	}
+	return list
+}
+
+// Readers formats the readers of a route: "b*2 c(leaving)".
+func Readers(list []topology.Reader) string {
+	var words []string
+	for _, r := range list {
+		words = append(words, strings.TrimSuffix(fmt.Sprintf("%s*%d", r.Addr.Host(), r.Weight), "*0")+
+			map[bool]string{true: "(leaving)"}[r.Leaving])
+	}
+	return strings.Join(words, " ")
+}
+
+// Decide returns the decision for a case.
+func Decide(b *Builder) failover.Decision {
+	return decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed()))
+}
+
+// Refused returns the rules of the refusals in a decision.
+func Refused(d failover.Decision) []string {
+	var list []string
+	for _, r := range d.Refusals {
+		list = append(list, r.Rule)
+	}
+	return slices.Compact(list)
+}
+
+// Forcing returns the decision for a forced failover. It leaves no request in the case.
+func (b *Builder) Forcing(to topology.Addr) failover.Decision {
+	defer func() { b.Case.Request = nil }()
+	return decision.Examine(b.Ask(failover.Request{ID: "r", Kind: failover.KindFailover, Force: true, To: to}).
+		Assessed()).Decision
+}
+
+// HasFinding says whether a verdict contains a finding with this code.
+func HasFinding(v *failover.Verdict, code failover.Code) bool {
+	return slices.ContainsFunc(v.Findings, func(x failover.Finding) bool { return x.Code == code })
+}
+
+// ToJSON returns a value as indented JSON.
+func ToJSON(v any) string {
+	text, err := json.MarshalIndent(v, "", " ")
+	if err != nil {
+		panic(err)
+	}
+	return string(text)
+}
