@@ -106,6 +106,8 @@ linters:
         text: exported
       - path: _test\.go
         linters: [bodyclose, cyclop, errcheck, funlen, gosec, unparam]
+      - path: ^test/scene/steps\.go # one case for each act
+        linters: [cyclop]
       # They start programs and speak old protocols, and are no part of the product.
       - path: ^test/
         linters: [gosec]

@@ -56,7 +56,8 @@ func TestAMissingTableAfterAFailoverLeadsBackToTheOldPrimary(t *testing.T) {
 	for n := range b.Case.Snapshot.Proxies {
 		b.Case.Snapshot.Proxies[n].Failures = []topology.ServerFailure{{Server: scene.At("a"), Writer: true, Errno: 1146}}
 	}
-	if w := decision.Examine(b.Assessed()).Writes; scene.Actions(w.Actions) != "restore_backup a:3306, force_switchover b:3306" {
+	w := decision.Examine(b.Assessed()).Writes
+	if scene.Actions(w.Actions) != "restore_backup a:3306, force_switchover b:3306" {
 		t.Errorf("%+v", w)
 	}
 }
@@ -68,7 +69,8 @@ func TestTheStatusSaysHowToGetACandidateIfNotEvenForceHelps(t *testing.T) {
 		"a downtime":          scene.Primary("a").Replica("b").Downtime("b"),
 	} {
 		b.Change("b", func(st *topology.State) { st.ServerID = 1 }).Kill("a")
-		if w := decision.Examine(b.Assessed()).Writes; scene.Actions(w.Actions) != "start_server a:3306, change_server_id b:3306" {
+		w := decision.Examine(b.Assessed()).Writes
+		if scene.Actions(w.Actions) != "start_server a:3306, change_server_id b:3306" {
 			t.Errorf("%s: %+v", name, w)
 		}
 	}
@@ -260,7 +262,8 @@ func TestACloneIsTheLastResortIfCommitsWaitAndTheOtherReplicaIsDown(t *testing.T
 		SemiSync(1).Kill("c").Policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).
 		Change("a", func(st *topology.State) { st.SemiSync.Clients, st.SemiSync.WaitsWithoutReplicas = 0, true })
 	scene.Source(b.Inst("b")).SQLErrno = 1146
-	if w := decision.Examine(b.Assessed()).Writes; scene.Actions(w.Actions) != "start_server c:3306, fix b:3306, clone b:3306" {
+	w := decision.Examine(b.Assessed()).Writes
+	if scene.Actions(w.Actions) != "start_server c:3306, fix b:3306, clone b:3306" {
 		t.Errorf("%#v", w)
 	}
 }
