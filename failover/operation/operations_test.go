@@ -80,42 +80,64 @@ func drawOperation(t *rapid.T, c *failover.Case) failover.Operation {
 	return op
 }
 
+// drawDrainedRestart adds a rolling restart that has drained its server. drawOperation alone leads
+// to a restart in only one of about 400 cases.
+func drawDrainedRestart(t *rapid.T, c *failover.Case) failover.Operation {
+	a := scene.At(scene.OneOf(t, "server", "b", "c", "b", "a"))
+	now := c.Snapshot.TakenAt
+	op := failover.Operation{ID: "main-op1", StartedAt: now, State: failover.OperationRunning,
+		Order: failover.Order{Kind: failover.RollingRestart, Timeout: policy.Duration(time.Hour)}}
+	op.Tasks = []failover.Task{{Instance: a, Since: now, Phase: failover.PhaseDraining}}
+	op.Tasks[0].Goal = assess.Of(c).Primary.Executed.Set()
+	c.Downtime = []failover.Downtime{{Instance: a, Operation: op.ID}}
+	c.Snapshot.Route.Readers = nil
+	c.Operations = failover.Operations{op}
+	return op
+}
+
 // No decision fails for a server without a reading, and no server is stopped that clients need.
 func TestOperationsInAnyState(t *testing.T) {
-	for restarts, round := 0, 0; restarts < 3 || round < 30; round++ {
-		rapid.Check(t, func(t *rapid.T) {
-			input := drawIncompleteCase(t)
-			now, before := input.Snapshot.TakenAt, assess.Of(input)
-			with := *input
-			op := drawOperation(t, &with)
-			operation.Plan(before, op.Order, now)
-			c := assess.Of(&with)
-			decision.Examine(c)
-			operation.Control(c, op, scene.OneOf(t, "signal", operation.Pause, operation.Resume, operation.Repeat,
-				operation.Cancel),
-				"", now)
-			a := operation.Next(c, op, now)
-			if a.HasWork() && c.Intent != nil || a.Change != nil && a.Change.Drain != nil &&
-				a.Change.Drain.Instance == c.PrimaryAddr {
-				t.Fatalf("%+v during %+v", a, c.Intent)
-			}
-			if a.Restart == "" {
-				return
-			}
-			restarts++
-			others := slices.DeleteFunc(c.Acknowledgers(c.PrimaryAddr), func(s *assess.Server) bool {
-				return s.Addr == a.Restart
-			})
-			if nodes, _ := routing.NodesStillReading(&c.Snapshot, a.Restart); len(nodes) > 0 || a.Restart == c.PrimaryAddr ||
-				op.Tasks[0].Phase != failover.PhaseDraining || op.State != failover.OperationRunning ||
-				c.Downtime(a.Restart) == nil ||
-				c.Policy.Durability == policy.SemiSync && len(others) < c.WaitCount(c.Primary) {
-				t.Fatalf("%s is restarted in %+v", a.Restart, op)
-			}
-		})
-		if round > 300 || t.Failed() {
-			t.Fatalf("stopped after %d restarts", restarts)
+	restarts := 0
+	check := func(t *rapid.T, input *failover.Case, draw func(*rapid.T, *failover.Case) failover.Operation) {
+		now, before := input.Snapshot.TakenAt, assess.Of(input)
+		with := *input
+		op := draw(t, &with)
+		operation.Plan(before, op.Order, now)
+		c := assess.Of(&with)
+		decision.Examine(c)
+		operation.Control(c, op, scene.OneOf(t, "signal", operation.Pause, operation.Resume, operation.Repeat,
+			operation.Cancel),
+			"", now)
+		a := operation.Next(c, op, now)
+		if a.HasWork() && c.Intent != nil || a.Change != nil && a.Change.Drain != nil &&
+			a.Change.Drain.Instance == c.PrimaryAddr {
+			t.Fatalf("%+v during %+v", a, c.Intent)
 		}
+		if a.Restart == "" {
+			return
+		}
+		restarts++
+		others := slices.DeleteFunc(c.Acknowledgers(c.PrimaryAddr), func(s *assess.Server) bool {
+			return s.Addr == a.Restart
+		})
+		if nodes, _ := routing.NodesStillReading(&c.Snapshot, a.Restart); len(nodes) > 0 || a.Restart == c.PrimaryAddr ||
+			op.Tasks[0].Phase != failover.PhaseDraining || op.State != failover.OperationRunning ||
+			c.Downtime(a.Restart) == nil ||
+			c.Policy.Durability == policy.SemiSync && len(others) < c.WaitCount(c.Primary) {
+			t.Fatalf("%s is restarted in %+v", a.Restart, op)
+		}
+	}
+	scene.CheckMany(t, 30, func(t *rapid.T) { check(t, drawIncompleteCase(t), drawOperation) })
+	scene.CheckMany(t, 5, func(t *rapid.T) {
+		b := scene.Three().SemiSync(scene.OneOf(t, "acknowledgements", 1, 2))
+		if rapid.Bool().Draw(t, "has a random replica") {
+			b.DrawReplica(t, "d")
+		}
+		check(t, &b.Case, drawDrainedRestart)
+	})
+	t.Logf("%d restarts", restarts)
+	if restarts < 3 {
+		t.Error("too few cases have restarted a server")
 	}
 }
 

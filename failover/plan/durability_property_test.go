@@ -20,8 +20,13 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 	left := 0
 	check := func(t *rapid.T) {
 		b := scene.Primary("a")
+		areHealthy := rapid.Bool().Draw(t, "healthy replicas") // random ones rarely allow a failover
 		for k := range rapid.IntRange(1, 4).Draw(t, "replicas") {
-			b.DrawReplica(t, string(rune('b'+k)))
+			if name := string(rune('b' + k)); areHealthy {
+				b.Replica(name)
+			} else {
+				b.DrawReplica(t, name)
+			}
 		}
 		if scene.OneOf(t, "flavor", false, true) {
 			for n := range b.Case.Snapshot.Instances {
@@ -89,18 +94,17 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 			b.ProxyOf("s2").LeaseExpired = round > 12
 		}
 	}
-	for range 50 { // in a short run, often no proxy is left behind
-		if rapid.Check(t, check); left > 0 {
-			return
-		}
+	scene.CheckMany(t, 5, check)
+	t.Logf("%d steps left a proxy behind", left)
+	if left == 0 {
+		t.Error("no plan ever left a proxy behind: nothing was tested")
 	}
-	t.Error("no plan ever left a proxy behind: nothing was tested")
 }
 
 // In this test, servers become unreadable, die or return at random times during the recovery.
 func TestUnderSemiSyncNobodyIsPromotedWithoutAllThatWasReceived(t *testing.T) {
 	promoted, waited := 0, 0
-	rapid.Check(t, func(t *rapid.T) {
+	scene.CheckMany(t, 3, func(t *rapid.T) {
 		b := scene.Primary("a")
 		names := []string{"b", "c", "d", "e"}[:rapid.IntRange(2, 4).Draw(t, "replicas")]
 		all := gtid.Set{}

@@ -57,7 +57,7 @@ func TestPlansByPosition(t *testing.T) {
 // received transaction may be lost.
 func TestPositionsAreNeverGuessed(t *testing.T) {
 	promoted := 0
-	rapid.Check(t, func(t *rapid.T) {
+	scene.CheckMany(t, 3, func(t *rapid.T) {
 		b := scene.Primary("a")
 		most := uint64(0)
 		for k := range rapid.IntRange(1, 4).Draw(t, "replicas") {

@@ -21,6 +21,9 @@ import (
 // restart and one ledger is restored. SIM_N sets the number of schedules.
 func TestRandomSchedules(t *testing.T) {
 	count, _ := strconv.Atoi(os.Getenv("SIM_N"))
+	if count == 0 && testing.Short() {
+		count = 10
+	}
 	switches := 0
 	for seed := range cmp.Or(count, 60) {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {

@@ -1,6 +1,7 @@
 package scene
 
 import (
+	"testing"
 	"time"
 
 	"pgregory.net/rapid"
@@ -17,6 +18,17 @@ var sets = []string{"0-1-100", "0-1-99", "0-1-90", "0-1-100,1-1-5", "0-1-100,1-1
 
 // OneOf draws one of the values.
 func OneOf[T any](t *rapid.T, label string, of ...T) T { return rapid.SampledFrom(of).Draw(t, label) }
+
+// CheckMany is like rapid.Check with n times as many cases. A loop around rapid.Check cannot do
+// that: with a fixed seed, each call draws the same cases.
+func CheckMany(t *testing.T, n int, property func(*rapid.T)) {
+	t.Helper()
+	rapid.Check(t, func(t *rapid.T) {
+		for range n {
+			property(t)
+		}
+	})
+}
 
 // DrawCase returns a random case with two to five instances and a random policy. It may have an
 // open intent.
