@@ -100,7 +100,7 @@ func repeatableStages(unit []string) []stage {
 		{name: "integrations", about: "the web UI, Consul, HAProxy, Prometheus, and the test tools", server: "mariadb",
 			packages: slices.Concat(integrations, labs), flags: "-p 2"},
 		{name: "fleets-mariadb", about: "the other tests of whole fleets", server: "mariadb",
-			packages: fleets, flags: "-parallel 3 -skip " + mainJob},
+			packages: fleets, flags: "-parallel 2 -skip " + mainJob},
 		{name: "scenarios", about: "the scenario files of ci.txt", server: "mariadb",
 			command: explore + "-reduce=false -repeatable -jobs 3 test/explore/scenarios/ci.txt"},
 		adapterStage("adapters-mysql", "mysql"),
