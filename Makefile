@@ -91,9 +91,11 @@ sim: ## Play schedules of faults in the simulated world (N=20000 SEED=1 FLAVOR=m
 	@scripts/deps build
 	SIM_FLAVOR=$(FLAVOR) SIM_N=$(N) SIM_SEED=$(SEED) SIM_KEEP=$(KEEP) go test -count 1 -timeout 6h -run '^TestSchedules$$' $(if $(N),,-v) ./test/world
 
-# Short names of two stages of the long tests. RUN selects some configurations or mistakes.
-model sabotage:
-	@$(MAKE) --no-print-directory test-long ONLY=$@ RUN='$(if $(RUN),^Test(Model|Sabotages)/$(RUN))'
+model: ## Check the protocol of leases and fences with Spin; a stage of test-long (RUN=LATE for some configurations)
+	@$(MAKE) --no-print-directory test-long ONLY=model RUN='TestModel/$(RUN)'
+
+sabotage: ## Prove that the simulation finds deliberate mistakes; a stage of test-long (RUN=lease for some)
+	@$(MAKE) --no-print-directory test-long ONLY=sabotage RUN='TestSabotages/$(RUN)'
 
 generate: ## Update the reference, the OpenAPI document, the schema of the configuration, and the web UI
 	@scripts/deps build

@@ -20,8 +20,10 @@ func TestInvariants(t *testing.T) {
 	executed := map[string]int{}
 	// Each kind of command must be accepted at least once. Some are accepted only after a long series
 	// of valid commands, so this can take many rounds.
-	for range 200 {
+	for round := range 200 {
 		rapid.Check(t, func(t *rapid.T) {
+			// With a fixed seed, each round would otherwise draw the same logs.
+			rapid.SliceOfN(rapid.Uint64(), 7*round, 7*round).Draw(t, "skipped")
 			p := &randomLog{t: t, s: NewState(), executed: executed}
 			for range rapid.IntRange(1, 120).Draw(t, "commands") {
 				p.step()

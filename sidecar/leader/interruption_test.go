@@ -32,7 +32,7 @@ func (s *stage) proxy(ctx context.Context, delay time.Duration) {
 				s.t.Error(err)
 			}
 		}
-		<-time.After(time.Millisecond)
+		<-time.After(10 * time.Millisecond)
 	}
 }
 

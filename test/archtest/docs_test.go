@@ -102,8 +102,13 @@ func TestAllLinksLeadSomewhere(t *testing.T) {
 		}
 	}
 	for _, f := range files(t, ".go", ".md", ".yaml", ".yml", ".tsx") {
-		for _, m := range mention.FindAllStringSubmatch(f.text, -1) {
-			check(f, m[1], m[2])
+		for line := range strings.Lines(f.text) {
+			if !strings.Contains(line, "docs/") { // much faster than the expression
+				continue
+			}
+			for _, m := range mention.FindAllStringSubmatch(line, -1) {
+				check(f, m[1], m[2])
+			}
 		}
 		for _, m := range link.FindAllStringSubmatch(f.text, -1) {
 			if filepath.Ext(f.name) == ".md" {

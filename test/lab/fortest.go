@@ -57,8 +57,8 @@ func needsServers(t TB) {
 
 // ForTest returns a lab that is closed at the end of a test, also after a signal. Its directory is
 // in memory if there is room, so that tests do not depend on the speed of the disk. If the test has
-// failed, it prints the ends of all logs, and keeps the logs in FailureDir. A missing server ends the
-// test as [suite.Missing] says.
+// failed, it prints the ends of all logs, and keeps the logs in FailureDir. A missing server ends
+// the test as [suite.Missing] says.
 func ForTest(t TB, opts Options) *Lab {
 	t.Helper()
 	needsServers(t)

@@ -136,7 +136,7 @@ func (o *options) goTest(ctx context.Context, s *stage, env []string, r *result)
 	return errors.Join(readErr, cmd.Wait())
 }
 
-// command returns a command whose processes all get SIGINT when ctx ends, so that labs can clean up.
+// command returns a command whose processes all get SIGINT when ctx ends, so that labs clean up.
 func command(ctx context.Context, env []string, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env, cmd.Stderr = env, os.Stderr

@@ -34,6 +34,9 @@ const (
 	walk   = "^TestMeasureWalk$"
 	rounds = "^Test(MeasureQuiet|MeasureHAProxy|MeasureKVChaos|RandomMovesLoseNothing)$"
 
+	// rareGC trades memory for time, in the compiler and in tests that only compute.
+	rareGC = "GOGC=400"
+
 	explore = "go build -o bin/ ./cmd/remora ./test/explore/cmd/explore && bin/explore -remora bin/remora " +
 		"-known test/explore/scenarios/known-failures.txt "
 )
@@ -60,7 +63,7 @@ func stagesOf(suite string, packages []string, seed uint64) []stage {
 	case quickSuite:
 		return []stage{
 			{name: "unit", about: "decisions, Raft, the sidecar in virtual time, the API and the CLI",
-				packages: unit, flags: "-p 3 -parallel 8"},
+				env: []string{rareGC}, packages: unit, flags: "-p 3 -parallel 8"},
 			adapterStage("adapters", "mariadb"),
 			mainJobStage("main-job", "mariadb"),
 		}
@@ -94,8 +97,8 @@ func chosenPackages(suite string, packages []string) stage {
 func repeatableStages(unit []string) []stage {
 	return []stage{
 		{name: "simulation", about: "whole fleets in virtual time with fixed seeds, and the small models",
-			packages: slices.Concat(simulation, model)},
-		{name: "race", about: "the concurrent packages under the race detector", env: []string{"CGO_ENABLED=1"},
+			env: []string{rareGC}, packages: slices.Concat(simulation, model)},
+		{name: "race", about: "the concurrent packages under the race detector", env: []string{"CGO_ENABLED=1", rareGC},
 			packages: slices.DeleteFunc(slices.Clone(unit), isSequential), flags: "-race -short -p 2 -parallel 8"},
 		{name: "integrations", about: "the web UI, Consul, HAProxy, Prometheus, and the test tools", server: "mariadb",
 			packages: slices.Concat(integrations, labs), flags: "-p 2"},
