@@ -22,7 +22,7 @@ func TestAPausedClusterFailsOverAfterThePause(t *testing.T) {
 			}
 		}
 		if err := w.ask(func(ctx context.Context, s *sidecar.Sidecar) error {
-			_, err := s.Pause(ctx, Cluster, api.PauseRequest{Reason: "new switch"})
+			_, err := s.Pause(ctx, Cluster, api.PauseRequest{By: "ana"})
 			return err
 		}); err != nil {
 			w.t.Fatal(err)
@@ -34,7 +34,7 @@ func TestAPausedClusterFailsOverAfterThePause(t *testing.T) {
 		restartLeader()
 
 		if err := w.ask(func(ctx context.Context, s *sidecar.Sidecar) error {
-			return s.Resume(ctx, Cluster, api.ResumeRequest{})
+			return s.Resume(ctx, Cluster, api.ResumeRequest{By: "ana"})
 		}); err != nil {
 			w.t.Fatal(err)
 		}
