@@ -157,7 +157,7 @@ func (a *actor) awaitReadOnly(ctx context.Context, done <-chan error) error {
 		}
 		if helper == nil {
 			var err error
-			if helper, err = a.open(ctx); err != nil {
+			if helper, err = a.open(ctx, done); err != nil {
 				a.log.Warn("cannot kill sessions blocking read_only", "error", err)
 				return <-done
 			}

@@ -161,25 +161,29 @@ func TestSetReadOnlyThatFailsLeavesNothingBehind(t *testing.T) {
 	}
 }
 
+// The act takes the connection that is reserved for administrators. If the server is slow, the act
+// wants a second one to end sessions. It must not wait for that after the server has answered.
 func TestAServerWithoutAFreeConnectionIsFenced(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 1, Server: lab.ServerOptions{MaxConnections: 10}})
 	leastPrivileges(t, top)
 	db, err := sql.Open("mysql", top.Primary().DSN(lab.AppUser))
 	must(t, err)
 	defer db.Close()
-	for range 20 {
-		if conn, err := db.Conn(testContext(t)); err == nil {
-			defer conn.Close()
-			continue
+	eventually(t, "all connections to be used", func() (bool, string) {
+		conn, err := db.Conn(testContext(t))
+		if err != nil {
+			return strings.Contains(err.Error(), "Too many connections"), err.Error()
 		}
-		must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.SetReadOnly,
-			Target: addr(top.Primary())}))
-		if look(t, top.Primary()).Writable() {
-			t.Error("it is writable")
-		}
-		return
-	}
-	t.Error("there was always a free connection")
+		t.Cleanup(func() { _ = conn.Close() })
+		return false, "one was free"
+	})
+	cfg := testConfig()
+	cfg.KillAfter = topology.Duration(time.Microsecond) // every answer is slow
+	must(t, servers(t, cfg).Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(top.Primary())}))
+	eventually(t, "a free connection and read_only", func() (bool, string) {
+		isReadOnly, err := top.Primary().Closed(testContext(t))
+		return isReadOnly, fmt.Sprint(err)
+	})
 }
 
 func TestApplicationSessions(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 )
 
 // watchFunc waits for the answer to a request and returns it. Meanwhile it may end what delays the
-// request, through another session.
+// request, through another session. done has a buffer for the answer.
 type watchFunc func(ctx context.Context, done <-chan error) error
 
 // queue adds statements to the next call of do or read. It omits empty ones.

@@ -240,11 +240,13 @@ const crowdedRetry = 20 * time.Millisecond
 // connect logs in. If the server has no free connection, it tries again until ctx ends: that is
 // often the case for a server that has to become read-only.
 func (a *actor) connect(ctx context.Context) (err error) {
-	a.session, err = a.open(ctx)
+	a.session, err = a.open(ctx, nil)
 	return err
 }
 
-func (a *actor) open(ctx context.Context) (*session, error) {
+// open is connect for a new session. A [watchFunc] passes its channel, so that the attempts end
+// when the request has its answer: the act itself may use the last connection of the server.
+func (a *actor) open(ctx context.Context, done <-chan error) (*session, error) {
 	for {
 		s, err := dial(ctx, a.addr, a.cfg)
 		if err == nil {
@@ -256,7 +258,7 @@ func (a *actor) open(ctx context.Context) (*session, error) {
 		if n := client.ErrorNumber(err); n != client.TooManyConnections && n != client.TooManyUserConnections {
 			return nil, err
 		}
-		if !async.Sleep(ctx, crowdedRetry) {
+		if isAnswered := len(done) > 0; isAnswered || !async.Sleep(ctx, crowdedRetry) {
 			return nil, err
 		}
 	}

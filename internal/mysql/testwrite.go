@@ -143,7 +143,7 @@ func (a *actor) awaitCommit(ctx context.Context, done <-chan error) error {
 	if err, over := waited(a.firstLook()); over {
 		return err
 	}
-	helper, err := a.open(ctx)
+	helper, err := a.open(ctx, done)
 	if err != nil {
 		a.log.Warn("cannot kill sessions blocking writes", "error", err)
 		return <-done
