@@ -57,6 +57,8 @@ type run struct {
 	ended  chan struct{} // closed once it is reaped
 	err    error         // how it ended; read after ended
 	frozen bool
+
+	wasFrozen bool // at any time
 }
 
 func (r *run) running() bool {
@@ -291,6 +293,7 @@ func (p *Process) setFrozen(r *run, frozen bool) (was bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	was, r.frozen = r.frozen, frozen
+	r.wasFrozen = r.wasFrozen || frozen
 	return was
 }
 

@@ -93,21 +93,26 @@ func (l *Lab) Topology(ctx context.Context, spec Spec) (*Topology, error) {
 	if err := start.Wait(); err != nil {
 		return nil, err
 	}
+	return t, t.connect(ctx)
+}
+
+// connect turns new servers into the topology of the spec.
+func (t *Topology) connect(ctx context.Context) error {
 	follow, followCtx := errgroup.WithContext(ctx)
 	for i, s := range t.Servers[1:] {
-		source := t.Servers[spec.Chain[i+1]]
-		follow.Go(func() error { return s.Replicate(followCtx, source, spec.Delayed[i+1]) })
+		source := t.Servers[t.spec.Chain[i+1]]
+		follow.Go(func() error { return s.Replicate(followCtx, source, t.spec.Delayed[i+1]) })
 	}
 	if err := follow.Wait(); err != nil {
-		return nil, err
+		return err
 	}
-	if err := t.startSemiSync(ctx); err != nil || spec.IsEmpty {
-		return t, err
+	if err := t.startSemiSync(ctx); err != nil || t.spec.IsEmpty {
+		return err
 	}
 	if err := t.Primary().SetWritable(ctx, true); err != nil {
-		return nil, err
+		return err
 	}
-	return t, t.createTable(ctx)
+	return t.createTable(ctx)
 }
 
 func (t *Topology) createTable(ctx context.Context) error {
