@@ -243,7 +243,7 @@ func TestASwitchoverIsAtomic(t *testing.T) {
 
 func BenchmarkApply(b *testing.B) {
 	for _, standIn := range kinds(b) {
-		p := sharedProxy(b, standIn)
+		p := startProxy(b, standIn)
 		b.Run(p.Kind(), func(b *testing.B) {
 			reset(b, p)
 			x := newBench(b, p)

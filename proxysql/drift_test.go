@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/lab"
 )
 
 func TestDriftIsReportedAndRepaired(t *testing.T) {
@@ -185,4 +186,20 @@ func TestAConflictIsRefusedOrTakenOver(t *testing.T) {
 			})
 		}
 	})
+}
+
+// variables returns the global variables of a proxy by name.
+func variables(t testing.TB, p *lab.Proxy) map[string]string {
+	t.Helper()
+	rows, err := p.Admin().QueryContext(within(t), "SELECT variable_name, variable_value FROM global_variables")
+	must(t, err)
+	defer rows.Close()
+	all := map[string]string{}
+	for rows.Next() {
+		var name, value string
+		must(t, rows.Scan(&name, &value))
+		all[name] = value
+	}
+	must(t, rows.Err())
+	return all
 }

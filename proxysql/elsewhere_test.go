@@ -5,28 +5,19 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/test/lab"
 )
 
 // ProxySQL lists a session under the hostgroup of its last statement. So Remora does not see the
 // connection of a session that has an open transaction on the writer and has just read from another
 // hostgroup. After a fence this transaction must not be committed either.
 func TestFenceStopsTransactionThatReadFromAnotherHostgroup(t *testing.T) {
-	l := lab.ForTest(t, lab.Options{})
-	s, err := l.Server(within(t), lab.ServerOptions{Name: "db", Writable: true})
-	must(t, err)
-	for _, st := range []string{"CREATE DATABASE lab", "CREATE TABLE lab.t (id INT PRIMARY KEY)"} {
-		must(t, s.Exec(within(t), st))
-	}
+	s := database(t)
+	must(t, s.Exec(within(t), "CREATE TABLE lab.t (id INT PRIMARY KEY)"))
 	onProxies(t, func(t *testing.T, b *bench) {
 		sqlExec(t, b.Proxy,
 			"UPDATE mysql_users SET transaction_persistent = 0", "LOAD MYSQL USERS TO RUNTIME",
 			"INSERT INTO mysql_query_rules (rule_id, active, match_digest, destination_hostgroup, apply) VALUES (1, 1, '^SELECT', 11, 1)",
 			"LOAD MYSQL QUERY RULES TO RUNTIME")
-		t.Cleanup(func() {
-			sqlExec(t, b.Proxy, "UPDATE mysql_users SET transaction_persistent = 1", "LOAD MYSQL USERS TO RUNTIME",
-				"DELETE FROM mysql_query_rules", "LOAD MYSQL QUERY RULES TO RUNTIME")
-		})
 		must(t, s.Exec(within(t), "TRUNCATE lab.t"))
 		writer := topology.MustParseAddr(s.Addr)
 		for _, how := range []string{"route", "lease"} {
@@ -64,10 +55,7 @@ func TestFenceStopsTransactionThatReadFromAnotherHostgroup(t *testing.T) {
 // Another tool opens an old writer that is frozen. After Remora has corrected this, clients must
 // not get answers from that server when it continues.
 func TestSessionsOnAnUnexpectedWriterAreEnded(t *testing.T) {
-	l := lab.ForTest(t, lab.Options{})
-	s, err := l.Server(within(t), lab.ServerOptions{Name: "db", Writable: true})
-	must(t, err)
-	must(t, s.Exec(within(t), "CREATE DATABASE lab"))
+	s := database(t)
 	onProxies(t, func(t *testing.T, b *bench) {
 		old := topology.MustParseAddr(s.Addr)
 		r := topology.Route{Cluster: "main", Epoch: 1, Writer: "127.0.0.1:1", Mode: topology.Open,

@@ -15,6 +15,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 func TestAFenceClosesTheWriter(t *testing.T) {
@@ -83,48 +84,42 @@ func TestAFenceIsAlwaysCarriedOut(t *testing.T) {
 }
 
 func TestARestartIsNoticedAtOnceAndComesBackFenced(t *testing.T) {
-	for _, standIn := range kinds(t) {
-		p, err := sharedLab(t).Proxy(within(t), lab.ProxyOptions{Name: "restarted-" +
-			map[bool]string{true: "stand-in", false: "real"}[standIn], StandIn: standIn})
-		must(t, err)
-		t.Run(p.Kind(), func(t *testing.T) {
-			b := newBench(t, p)
-			r := route(5, "db1:3306", topology.Open)
-			b.apply(t, r)
-			sqlExec(t, p, "INSERT INTO mysql_servers (hostgroup_id, hostname, port) VALUES (50, 'other', 3306)",
-				"SAVE MYSQL SERVERS TO DISK") // an operator saves an open writer
-			wantText(t, "an operator's disk", servers(t, p, "disk.mysql_servers"), openDB1+"\n50 other ONLINE")
-			must(t, b.admin.Save(within(t), tens))
-			wantText(t, "disk", servers(t, p, "disk.mysql_servers"), strings.TrimPrefix(openDB1, "10 db1 ONLINE\n")+
-				"\n50 other ONLINE")
+	onProxies(t, func(t *testing.T, b *bench) {
+		p := b.Proxy
+		r := route(5, "db1:3306", topology.Open)
+		b.apply(t, r)
+		sqlExec(t, p, "INSERT INTO mysql_servers (hostgroup_id, hostname, port) VALUES (50, 'other', 3306)",
+			"SAVE MYSQL SERVERS TO DISK") // an operator saves an open writer
+		wantText(t, "an operator's disk", servers(t, p, "disk.mysql_servers"), openDB1+"\n50 other ONLINE")
+		must(t, b.admin.Save(within(t), tens))
+		wantText(t, "disk", servers(t, p, "disk.mysql_servers"), strings.TrimPrefix(openDB1, "10 db1 ONLINE\n")+
+			"\n50 other ONLINE")
 
-			must(t, p.Kill())
-			select {
-			case <-b.breaks:
-			case <-within(t).Done():
-				t.Fatal("the break was not noticed")
-			}
-			if _, err := b.admin.Status(within(t), r, tens); err != nil {
-				wantErr(t, err, ErrUnreachable)
-				wantErr(t, err, syscall.ECONNREFUSED) // distinguishes a ProxySQL that has ended from one that hangs
-			} else {
-				t.Error("the status of a dead proxy")
-			}
-			must(t, p.Start(within(t)))
-			if got := b.status(t, r); got.Epoch != 0 || got.Mode != topology.Fenced || got.Error == "" {
-				t.Errorf("restarted: %+v", got)
-			}
-			wantText(t, "runtime", servers(t, p, "runtime_mysql_servers"), strings.TrimPrefix(openDB1, "10 db1 ONLINE\n")+
-				"\n50 other ONLINE")
-			if got := b.apply(t, r); got.Epoch != 5 || got.Writer != "db1:3306" || len(got.Drift) > 0 {
-				t.Errorf("applied again: %+v", got)
-			}
-			if n := len(b.breaks); n > 0 {
-				t.Errorf("%d more breaks", n)
-			}
-			must(t, p.Kill())
-		})
-	}
+		must(t, p.Kill())
+		select {
+		case <-b.breaks:
+		case <-within(t).Done():
+			t.Fatal("the break was not noticed")
+		}
+		if _, err := b.admin.Status(within(t), r, tens); err != nil {
+			wantErr(t, err, ErrUnreachable)
+			wantErr(t, err, syscall.ECONNREFUSED) // distinguishes a ProxySQL that has ended from one that hangs
+		} else {
+			t.Error("the status of a dead proxy")
+		}
+		must(t, p.Start(within(t)))
+		if got := b.status(t, r); got.Epoch != 0 || got.Mode != topology.Fenced || got.Error == "" {
+			t.Errorf("restarted: %+v", got)
+		}
+		wantText(t, "runtime", servers(t, p, "runtime_mysql_servers"), strings.TrimPrefix(openDB1, "10 db1 ONLINE\n")+
+			"\n50 other ONLINE")
+		if got := b.apply(t, r); got.Epoch != 5 || got.Writer != "db1:3306" || len(got.Drift) > 0 {
+			t.Errorf("applied again: %+v", got)
+		}
+		if n := len(b.breaks); n > 0 {
+			t.Errorf("%d more breaks", n)
+		}
+	})
 }
 
 // A row that is missing in memory must not come back from the disk as a writer.
@@ -156,17 +151,16 @@ func TestAHungAdminIsBounded(t *testing.T) {
 	admin := New(Config{Addr: listener.Addr().String(), User: "admin", Password: "secret", Timeout: 50 * time.Millisecond},
 		nil, nil)
 	defer admin.Close()
+	ctx := t.Context() // without a deadline
 	for name, do := range map[string]func() error{
-		"apply":  func() error { _, err := admin.Apply(within(t), route(1, "db1:3306", topology.Open), tens); return err },
-		"status": func() error { _, err := admin.Status(within(t), route(1, "db1:3306", topology.Open), tens); return err },
-		"fence":  func() error { return admin.Fence(within(t), "main", tens, true) },
+		"apply":  func() error { _, err := admin.Apply(ctx, route(1, "db1:3306", topology.Open), tens); return err },
+		"status": func() error { _, err := admin.Status(ctx, route(1, "db1:3306", topology.Open), tens); return err },
+		"fence":  func() error { return admin.Fence(ctx, "main", tens, true) },
 	} {
 		start := time.Now()
 		err := do()
 		wantErr(t, err, ErrUnreachable)
-		if took := time.Since(start); took > 10*time.Second {
-			lab.TooSlow(t, "%s took %s", name, took)
-		}
+		suite.Within(t, name, time.Since(start), 10*time.Second)
 		if text := err.Error(); strings.Contains(text, "secret") || !strings.Contains(text, "connect") {
 			t.Errorf("%s: %s", name, text)
 		}
@@ -181,10 +175,12 @@ func TestAFrozenProxy(t *testing.T) {
 		b.apply(t, r)
 		admin := New(Config{Addr: b.AdminAddr, User: "admin", Password: "admin", Timeout: 500 * time.Millisecond}, nil, nil)
 		defer admin.Close()
-		_, err := admin.Status(within(t), r, tens)
-		must(t, err)
+		eventually(t, "a connection", func() (bool, string) { // a busy machine can exceed the timeout too
+			_, err := admin.Status(within(t), r, tens)
+			return err == nil, fmt.Sprint(err)
+		})
 		must(t, b.Freeze())
-		_, err = admin.Apply(within(t), route(6, "db2:3306", topology.Open), tens)
+		_, err := admin.Apply(within(t), route(6, "db2:3306", topology.Open), tens)
 		wantErr(t, err, ErrUnreachable)
 		wantErr(t, err, context.DeadlineExceeded)
 		if !strings.Contains(err.Error(), "read servers") {
@@ -203,10 +199,7 @@ func TestAFrozenProxy(t *testing.T) {
 
 // TestSessions tests which sessions EndSessions ends, with real servers and clients.
 func TestSessions(t *testing.T) {
-	l := lab.ForTest(t, lab.Options{})
-	s, err := l.Server(within(t), lab.ServerOptions{Name: "db", Writable: true})
-	must(t, err)
-	must(t, s.Exec(within(t), "CREATE DATABASE lab"))
+	s := database(t)
 	onProxies(t, func(t *testing.T, b *bench) {
 		writer := topology.MustParseAddr(s.Addr)
 		r := topology.Route{Cluster: "main", Epoch: 1, Writer: writer, Mode: topology.Open}
@@ -264,19 +257,19 @@ func TestSessions(t *testing.T) {
 }
 
 func TestAnAdvisoryLockIsListedWhileItsSessionIsBusy(t *testing.T) {
-	s, err := lab.ForTest(t, lab.Options{}).Server(within(t), lab.ServerOptions{Name: "db", Writable: true})
-	must(t, err)
-	must(t, s.Exec(within(t), "CREATE DATABASE lab"))
-	onProxies(t, func(t *testing.T, b *bench) {
-		if b.Kind() == lab.StandIn {
-			t.Skip("the simulator does not report the flags of sessions")
-		}
+	onRealProxy(t, func(t *testing.T, b *bench) { // the simulator does not report the flags of sessions
+		s := database(t)
 		b.apply(t, topology.Route{Cluster: "main", Epoch: 1, Writer: topology.MustParseAddr(s.Addr), Mode: topology.Open})
 		migration := openClient(t, b)
 		migration.exec(t, "SELECT GET_LOCK('migration', 0)")
 		var running sync.WaitGroup
 		defer running.Wait()
-		running.Go(func() { migration.exec(t, "SELECT SLEEP(2)") })
+		holder, err := s.DB().BeginTx(within(t), nil)
+		must(t, err)
+		defer func() { _ = holder.Rollback() }()
+		_, err = holder.ExecContext(within(t), "INSERT INTO lab.writes VALUES (1, 1)")
+		must(t, err)
+		running.Go(func() { migration.exec(t, "DELETE FROM lab.writes") })
 		eventually(t, "the statement runs", func() (bool, string) {
 			commands := table(t, b.Proxy, "SELECT command FROM stats_mysql_processlist")
 			return strings.Contains(commands, "Query"), commands
@@ -288,10 +281,7 @@ func TestAnAdvisoryLockIsListedWhileItsSessionIsBusy(t *testing.T) {
 }
 
 func TestAReadOnlyProxyIsAConflict(t *testing.T) {
-	onProxies(t, func(t *testing.T, b *bench) {
-		if b.Kind() == lab.StandIn {
-			t.Skip("the simulator has no read-only mode")
-		}
+	onRealProxy(t, func(t *testing.T, b *bench) { // the simulator has no read-only mode
 		sqlExec(t, b.Proxy, "PROXYSQL READONLY")
 		defer sqlExec(t, b.Proxy, "PROXYSQL READWRITE")
 		_, err := newBench(t, b.Proxy).admin.Apply(within(t), route(5, "db1:3306", topology.Open), tens)
@@ -300,10 +290,7 @@ func TestAReadOnlyProxyIsAConflict(t *testing.T) {
 }
 
 func TestTheAdminInterfaceWorksOverTLS(t *testing.T) {
-	onProxies(t, func(t *testing.T, b *bench) {
-		if b.Kind() == lab.StandIn {
-			t.Skip("the simulator has no TLS")
-		}
+	onRealProxy(t, func(t *testing.T, b *bench) { // the simulator has no TLS
 		cfg, isEncrypted := b.admin.cfg, false
 		cfg.TLS = &tls.Config{InsecureSkipVerify: true,
 			VerifyConnection: func(tls.ConnectionState) error { isEncrypted = true; return nil }}

@@ -3,6 +3,7 @@ package proxysql
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
 	"os"
@@ -15,38 +16,33 @@ import (
 
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
-// Each test has a subtest for the stand-in and one for the ProxySQL in PROXYSQL_BIN or PATH. All
-// tests share one proxy of each kind.
+// Each test has a subtest for the stand-in and one for the ProxySQL in PROXYSQL_BIN or PATH. Each
+// subtest has its own proxy.
+
+var pool lab.Pool
 
 func TestMain(m *testing.M) {
-	code := m.Run()
-	shared.Lock()
-	if shared.lab != nil {
-		if err := shared.lab.Close(); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			code = 1
-		}
+	if seed := flag.Lookup("rapid.seed").Value; seed.String() == "0" && !suite.IsLong() {
+		_ = seed.Set("1") // 0 stands for a random one
 	}
-	if err := goleak.Find(); err != nil && code == 0 {
+	code := m.Run()
+	if err := errors.Join(pool.Close(), goleak.Find()); err != nil && code == 0 {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
 	}
 	os.Exit(code)
 }
 
-var shared struct {
-	sync.Mutex
-	lab     *lab.Lab
-	proxies map[bool]func() (*lab.Proxy, error) // key: whether it is the stand-in
-}
+// testLimit is long enough for any wait on a busy machine.
+const testLimit = time.Minute
 
-// within returns a context that limits the waiting time of a test. The limit is much longer than
-// necessary.
+// within returns a context that limits the waiting time of a test.
 func within(t testing.TB) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testLimit)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -67,13 +63,38 @@ type bench struct {
 // data of Remora.
 func onProxies(t *testing.T, test func(t *testing.T, b *bench)) {
 	t.Helper()
+	runParallel(t)
 	for _, standIn := range kinds(t) {
-		p := sharedProxy(t, standIn)
-		t.Run(p.Kind(), func(t *testing.T) {
-			reset(t, p)
-			test(t, newBench(t, p))
+		t.Run(map[bool]string{true: lab.StandIn, false: "ProxySQL"}[standIn], func(t *testing.T) {
+			test(t, newBench(t, startProxy(t, standIn)))
 		})
 	}
+}
+
+// onRealProxy runs a test of something that the stand-in does not have.
+func onRealProxy(t *testing.T, test func(t *testing.T, b *bench)) {
+	t.Helper()
+	if hasOnlyStandIn := len(kinds(t)) == 1; hasOnlyStandIn {
+		suite.Unavailable(t, "the real ProxySQL")
+	}
+	runParallel(t)
+	test(t, newBench(t, startProxy(t, false)))
+}
+
+var parallelTests sync.Map
+
+// runParallel is t.Parallel, but several helpers of a test may call it.
+func runParallel(t *testing.T) {
+	if _, again := parallelTests.LoadOrStore(t, true); !again {
+		t.Parallel()
+	}
+}
+
+// database borrows a writable server with the table lab.writes.
+func database(t *testing.T) *lab.Server {
+	t.Helper()
+	runParallel(t)
+	return pool.Topology(t, lab.Spec{Servers: 1}).Primary()
 }
 
 func kinds(t testing.TB) []bool {
@@ -86,73 +107,18 @@ func kinds(t testing.TB) []bool {
 	return []bool{true, false}
 }
 
-func sharedLab(t testing.TB) *lab.Lab {
+func startProxy(t testing.TB, standIn bool) *lab.Proxy {
 	t.Helper()
-	if shared.lab == nil {
-		l, err := lab.New(context.Background(), lab.Options{})
-		must(t, err)
-		shared.lab, shared.proxies = l, map[bool]func() (*lab.Proxy, error){}
-	}
-	return shared.lab
-}
-
-func sharedProxy(t testing.TB, standIn bool) *lab.Proxy {
-	t.Helper()
-	shared.Lock()
-	defer shared.Unlock()
-	l := sharedLab(t)
-	if shared.proxies[standIn] == nil {
-		shared.proxies[standIn] = sync.OnceValues(func() (*lab.Proxy, error) {
-			p, err := l.Proxy(within(t), lab.ProxyOptions{Name: fmt.Sprintf("proxy-%t", standIn), StandIn: standIn})
-			if err == nil {
-				initialVariables.Store(p, variables(t, p))
-			}
-			return p, err
-		})
-	}
-	p, err := shared.proxies[standIn]()
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute) // the first start compiles the stand-in
+	defer cancel()
+	p, err := lab.ForTest(t, lab.Options{}).Proxy(ctx, lab.ProxyOptions{Name: "proxy", StandIn: standIn})
 	must(t, err)
 	return p
 }
 
-// initialVariables contains the result of variables for each shared proxy, from its start.
-var initialVariables sync.Map
-
-// variables returns the global variables of a proxy by name.
-func variables(t testing.TB, p *lab.Proxy) map[string]string {
-	t.Helper()
-	rows, err := p.Admin().QueryContext(within(t), "SELECT variable_name, variable_value FROM global_variables")
-	must(t, err)
-	defer rows.Close()
-	all := map[string]string{}
-	for rows.Next() {
-		var name, value string
-		must(t, rows.Scan(&name, &value))
-		all[name] = value
-	}
-	must(t, rows.Err())
-	return all
-}
-
-// restoreVariables reverts the variables that an earlier test has changed.
-func restoreVariables(t testing.TB, p *lab.Proxy) {
-	t.Helper()
-	initial, isShared := initialVariables.Load(p)
-	if !isShared {
-		return
-	}
-	for name, value := range variables(t, p) {
-		if want, known := initial.(map[string]string)[name]; known && want != value {
-			module, _, _ := strings.Cut(strings.ToUpper(name), "-")
-			sqlExec(t, p, fmt.Sprintf("UPDATE global_variables SET variable_value='%s' WHERE variable_name='%s'", want, name),
-				"LOAD "+module+" VARIABLES TO RUNTIME", "SAVE "+module+" VARIABLES TO DISK")
-		}
-	}
-}
-
+// reset removes the servers and the data of Remora.
 func reset(t testing.TB, p *lab.Proxy) {
 	t.Helper()
-	restoreVariables(t, p)
 	for _, st := range []string{"DROP TABLE IF EXISTS remora_epoch", "DELETE FROM mysql_servers",
 		"DELETE FROM disk.mysql_servers",
 		"DELETE FROM mysql_hostgroup_attributes", "DELETE FROM disk.mysql_hostgroup_attributes",
@@ -161,21 +127,13 @@ func reset(t testing.TB, p *lab.Proxy) {
 		"LOAD MYSQL SERVERS TO RUNTIME", "LOAD PROXYSQL SERVERS TO RUNTIME"} {
 		sqlExec(t, p, st)
 	}
-	// A session of the last test may still wait for a writer, and would use that of the next one.
-	eventually(t, "no sessions", func() (bool, string) {
-		ids := table(t, p, "SELECT SessionID FROM stats_mysql_processlist")
-		for _, id := range strings.Fields(ids) {
-			_, _ = p.Admin().ExecContext(within(t), "KILL CONNECTION "+id) // it may have ended
-		}
-		return ids == "", ids
-	})
 }
 
 func newBench(t testing.TB, p *lab.Proxy) *bench {
 	t.Helper()
 	b := &bench{Proxy: p, breaks: make(chan struct{}, 16)}
-	b.admin = New(Config{Addr: p.AdminAddr, User: lab.AdminUser.Name, Password: lab.AdminUser.Password},
-		slog.New(slog.DiscardHandler), func() { b.breaks <- struct{}{} })
+	b.admin = New(Config{Addr: p.AdminAddr, User: lab.AdminUser.Name, Password: lab.AdminUser.Password,
+		Timeout: testLimit}, slog.New(slog.DiscardHandler), func() { b.breaks <- struct{}{} })
 	t.Cleanup(b.admin.Close)
 	return b
 }

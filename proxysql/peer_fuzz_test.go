@@ -18,8 +18,8 @@ func FuzzProxySQL(f *testing.F) {
 	f.Add(uint8(1), fakeserver.Packet(1, "\xfe\xff\xff\xff\xff\xff\xff\xff\x7f"))
 	f.Add(uint8(1), fakeserver.Packet(1, "\x00"))
 	f.Add(uint8(6), fakeserver.Table(13, "m"))
+	p := startProxy(f, true)
 	f.Fuzz(func(t *testing.T, request uint8, answer []byte) {
-		p := sharedProxy(t, true)
 		reset(t, p)
 		a := New(Config{Addr: string(fakeserver.Relay(t, p.AdminAddr, int(request), answer)), User: lab.AdminUser.Name,
 			Password: lab.AdminUser.Password}, nil, nil)

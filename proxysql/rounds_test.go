@@ -16,7 +16,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/test/lab"
 )
 
 // A statement for several clusters removes conflicts only for those with remove_conflicts.
@@ -262,10 +261,7 @@ func TestOnlyTheRefusedOperationIsExecutedAlone(t *testing.T) {
 
 // Ending a session takes one statement. A fence must not wait until all sessions have ended.
 func TestFenceDoesNotWaitForTheEndOfManySessions(t *testing.T) {
-	l := lab.ForTest(t, lab.Options{})
-	s, err := l.Server(within(t), lab.ServerOptions{Name: "db", Writable: true})
-	must(t, err)
-	must(t, s.Exec(within(t), "CREATE DATABASE lab"))
+	s := database(t)
 	onProxies(t, func(t *testing.T, b *bench) {
 		h := throughHeld(t, b)
 		var log bytes.Buffer
@@ -310,10 +306,7 @@ func TestFenceDoesNotWaitForTheEndOfManySessions(t *testing.T) {
 
 // A session that has ended by itself counts as ended.
 func TestASessionThatIsGoneIsEnded(t *testing.T) {
-	l := lab.ForTest(t, lab.Options{})
-	s, err := l.Server(within(t), lab.ServerOptions{Name: "db", Writable: true})
-	must(t, err)
-	must(t, s.Exec(within(t), "CREATE DATABASE lab"))
+	s := database(t)
 	onProxies(t, func(t *testing.T, b *bench) {
 		h := throughHeld(t, b)
 		writer := topology.MustParseAddr(s.Addr)
@@ -362,6 +355,7 @@ func TestOnlyTheCheckOfAnOpenRouteYieldsToManyChanges(t *testing.T) {
 		b.apply(t, open)
 		b.admin.applying.Store(manyChanges)
 		b.status(t, route(1, "db1:3306", topology.Fenced))
+		b.admin.readAt[open.Cluster] = time.Now().Add(time.Hour) // recent, also on a busy machine
 		_, err := b.admin.Status(within(t), open, ours.hg)
 		wantErr(t, err, ErrBusy)
 		b.admin.readAt[open.Cluster] = time.Now().Add(-maxPostponed)

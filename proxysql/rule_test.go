@@ -5,16 +5,13 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/test/lab"
 )
 
 // ProxySQL crashes if a pattern repeats a group without a limit and the statement is long. These
 // statements have up to 100 KB.
 func TestProxySQLAppliesItsRulesToLongStatements(t *testing.T) {
-	l := lab.ForTest(t, lab.Options{})
-	s, err := l.Server(within(t), lab.ServerOptions{Name: "db", Writable: true})
-	must(t, err)
-	must(t, s.Exec(within(t), "CREATE DATABASE lab", "CREATE TABLE lab.t (id BIGINT)"))
+	s := database(t)
+	must(t, s.Exec(within(t), "CREATE TABLE lab.t (id BIGINT)"))
 	onProxies(t, func(t *testing.T, b *bench) {
 		b.apply(t, topology.Route{Cluster: "main", Epoch: 1, Writer: topology.MustParseAddr(s.Addr), Mode: topology.Open})
 		sqlExec(t, b.Proxy,

@@ -5,20 +5,13 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/test/lab"
 )
 
 // A switchover waits for the sessions that CountPinnedSessions counts. Sessions that always keep
 // their connection would only delay it.
 func TestOnlySessionsThatReturnTheirConnectionsAreAwaited(t *testing.T) {
-	l := lab.ForTest(t, lab.Options{})
-	s, err := l.Server(within(t), lab.ServerOptions{Name: "db", Writable: true})
-	must(t, err)
-	must(t, s.Exec(within(t), "CREATE DATABASE lab"))
-	onProxies(t, func(t *testing.T, b *bench) {
-		if b.Kind() == lab.StandIn {
-			t.Skip("the simulator does not list the connections of idle sessions")
-		}
+	onRealProxy(t, func(t *testing.T, b *bench) { // the simulator does not list the connections of idle sessions
+		s := database(t)
 		b.apply(t, topology.Route{Cluster: "main", Epoch: 1, Writer: topology.MustParseAddr(s.Addr), Mode: topology.Open})
 		client := openClient(t, b)
 		counts := func(what string, want int) {

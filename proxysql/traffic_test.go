@@ -1,7 +1,6 @@
 package proxysql
 
 import (
-	"context"
 	"database/sql"
 	"fmt"
 	"slices"
@@ -16,19 +15,13 @@ import (
 // not prevent a switchover.
 func TestSwitchoversUnderLoad(t *testing.T) {
 	l := lab.ForTest(t, lab.Options{})
-	var sides []topology.Addr
-	for _, name := range []string{"a", "b"} { // this test needs no replication
-		s, err := l.Server(within(t), lab.ServerOptions{Name: name, Writable: true})
-		must(t, err)
-		must(t, s.Exec(within(t), lab.CreateWrites...))
-		sides = append(sides, topology.Addr(s.Addr))
-	}
+	sides := []topology.Addr{topology.Addr(database(t).Addr), topology.Addr(database(t).Addr)} // without replication
 	onProxies(t, func(t *testing.T, b *bench) {
 		r := topology.Route{Cluster: "main", Epoch: 1, Writer: sides[0], Mode: topology.Open,
 			Instances: slices.Sorted(slices.Values(sides))}
 		b.apply(t, r)
 		load, err := l.Load(within(t),
-			lab.LoadOptions{Addrs: []string{b.ClientAddr}, Writers: 16, Pace: 2 * time.Millisecond})
+			lab.LoadOptions{Addrs: []string{b.ClientAddr}, Writers: 16, Pace: 2 * time.Millisecond, Timeout: testLimit})
 		must(t, err)
 		defer load.Stop()
 		const rounds = 20
@@ -64,12 +57,10 @@ func TestSwitchoversUnderLoad(t *testing.T) {
 func TestAHungServerIsFenced(t *testing.T) {
 	l := lab.ForTest(t, lab.Options{})
 	onProxies(t, func(t *testing.T, b *bench) {
-		s, err := l.Server(within(t), lab.ServerOptions{Name: "hung-" + b.Name, Writable: true})
-		must(t, err)
-		must(t, s.Exec(within(t), lab.CreateWrites...))
+		s := database(t)
 		r := topology.Route{Cluster: "main", Epoch: 1, Writer: topology.Addr(s.Addr), Mode: topology.Open}
 		b.apply(t, r)
-		load, err := l.Load(within(t), lab.LoadOptions{Addrs: []string{b.ClientAddr}, Writers: 8, Timeout: 5 * time.Second})
+		load, err := l.Load(within(t), lab.LoadOptions{Addrs: []string{b.ClientAddr}, Writers: 8, Timeout: testLimit})
 		must(t, err)
 		defer load.Stop()
 		must(t, s.Freeze())
@@ -93,9 +84,7 @@ func TestAHungServerIsFenced(t *testing.T) {
 
 // An open transaction keeps its connection, even before its first statement.
 func TestAPausedProxyIsDrainedOnlyWithoutConnections(t *testing.T) {
-	s, err := lab.ForTest(t, lab.Options{}).Server(within(t), lab.ServerOptions{Name: "db", Writable: true})
-	must(t, err)
-	must(t, s.Exec(within(t), lab.CreateWrites...))
+	s := database(t)
 	onProxies(t, func(t *testing.T, b *bench) {
 		r := topology.Route{Cluster: "main", Epoch: 1, Writer: topology.Addr(s.Addr), Mode: topology.Open}
 		if b.apply(t, r).Drained {
@@ -124,12 +113,14 @@ func TestAPausedProxyIsDrainedOnlyWithoutConnections(t *testing.T) {
 // Remora ends the sessions on an old primary. ProxySQL must not keep such connections, whether the
 // pause found the writer drained or not.
 func TestAnOldWriterKeepsNoConnections(t *testing.T) {
-	s, err := lab.ForTest(t, lab.Options{}).Server(within(t), lab.ServerOptions{Name: "db", Writable: true})
-	must(t, err)
-	must(t, s.Exec(within(t), lab.CreateWrites...))
+	runParallel(t)
 	for name, isDrained := range map[string]bool{"drained": true, "with a transaction": false} {
 		t.Run(name, func(t *testing.T) {
+			s := database(t)
 			onProxies(t, func(t *testing.T, b *bench) {
+				if b.Kind() != lab.StandIn { // its own maintenance must not close the connections
+					sqlExec(t, b.Proxy, "SET mysql-ping_interval_server_msec=3600000", "LOAD MYSQL VARIABLES TO RUNTIME")
+				}
 				r := topology.Route{Cluster: "main", Epoch: 1, Writer: topology.Addr(s.Addr), Mode: topology.Open}
 				b.apply(t, r)
 				db, err := sql.Open("mysql", b.DSN(lab.AppUser, "lab"))
@@ -145,13 +136,11 @@ func TestAnOldWriterKeepsNoConnections(t *testing.T) {
 				eventually(t, "the pause", func() (bool, string) { return b.apply(t, r).Drained == isDrained, name })
 				r.Epoch, r.Mode, r.Writer = 3, topology.Open, "db2:3306"
 				b.apply(t, r)
-				soon, cancel := context.WithTimeout(within(t), 5*time.Second) // before ProxySQL's own timeouts
-				defer cancel()
-				must(t, lab.Eventually(soon, "no connections", 10*time.Millisecond, func() (bool, string) {
+				eventually(t, "no connections", func() (bool, string) {
 					row, err := s.Row(within(t), "SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST WHERE USER = '"+
 						lab.AppUser.Name+"'")
 					return row["n"] == "0", fmt.Sprint(row, err)
-				}))
+				})
 			})
 		})
 	}
