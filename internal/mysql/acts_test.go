@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/mysql/client"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // leastPrivileges gives Remora's account only the privileges of Grants.
@@ -29,7 +30,7 @@ func leastPrivileges(t *testing.T, top *lab.Topology) {
 func unlogged(t *testing.T, s *lab.Server, statements ...string) {
 	t.Helper()
 	all := append([]string{"SET sql_log_bin=0"}, statements...)
-	whileOpen(t, s, append(all, "SET sql_log_bin=1")...) // another test may use the pooled connection
+	whileOpen(t, s, append(all, "SET sql_log_bin=1")...) // later statements may use this connection
 }
 
 // whileOpen runs statements as root while the server is writable, because super_read_only of MySQL
@@ -114,6 +115,7 @@ func TestSetReadOnlyUndoneBySetWritable(t *testing.T) {
 }
 
 func TestDrainAppliesAFilledRelayLogOfADeadSource(t *testing.T) {
+	runParallel(t)
 	for _, c := range []struct {
 		name          string
 		stop, restart bool
@@ -129,7 +131,6 @@ func TestDrainAppliesAFilledRelayLogOfADeadSource(t *testing.T) {
 			continue // this flavor uses the same code for one worker and for several
 		}
 		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
 			drainOfADeadSource(t, c.stop, c.restart, c.workers)
 		})
 	}
@@ -216,19 +217,15 @@ func TestDrainIgnoresAnErrorIfEverythingIsApplied(t *testing.T) {
 
 func TestDrainStopsAtTheEndOfItsTime(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 2, Delayed: map[int]int{1: 3600}})
-	s := servers(t, testConfig())
 	write(t, top.Servers[0], 1)
 	written := look(t, top.Servers[0]).Executed
 	eventually(t, "the relay log", func() (bool, string) {
 		src := look(t, top.Servers[1]).Source()
 		return src.Received.Contains(written.Heads()), src.Received.String()
 	})
-	start := time.Now()
-	err := s.Do(testContext(t), failover.Step{Act: failover.Drain, Target: addr(top.Servers[1]),
-		Wait: topology.Duration(300 * time.Millisecond)})
-	if err == nil || !strings.Contains(err.Error(), "did not apply its relay log in time") ||
-		time.Since(start) > 10*time.Second {
-		t.Errorf("after %v: %v", time.Since(start), err)
+	err := timeOutWhilePolling(t, top.Servers[1], failover.Step{Act: failover.Drain})
+	if err == nil || !strings.Contains(err.Error(), "did not apply its relay log in time") {
+		t.Errorf("%v", err)
 	}
 }
 
@@ -252,11 +249,7 @@ func TestAFrozenSourceDoesNotDelayActs(t *testing.T) {
 	} {
 		start := time.Now()
 		must(t, s.Do(testContext(t), step))
-		took := time.Since(start)
-		t.Logf("%s took %v", step, took)
-		if took >= 2*time.Second {
-			t.Errorf("%s took %v", step, took)
-		}
+		suite.Within(t, step.String(), time.Since(start), 2*time.Second)
 	}
 	write(t, top.Servers[1], 2)
 	hasWritten(t, top.Servers[2], 2)
@@ -286,9 +279,12 @@ func TestAnErrorSaysWhetherTheServerAnswered(t *testing.T) {
 
 	must(t, top.Primary().Freeze())
 	start := time.Now()
-	err = servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: a,
+	patient := testConfig()
+	patient.MinTimeout = topology.Duration(time.Hour) // only the limit of the step can end the wait
+	err = servers(t, patient).Do(t.Context(), failover.Step{Act: failover.SetReadOnly, Target: a,
 		Wait: topology.Duration(200 * time.Millisecond)})
-	if !errors.As(err, &failed) || failed.ServerAnswered || time.Since(start) > 10*time.Second {
+	suite.Within(t, "a step with a limit of 200 ms", time.Since(start), 10*time.Second)
+	if !errors.As(err, &failed) || failed.ServerAnswered {
 		t.Errorf("not arrived, after %v: %#v: %v", time.Since(start), failed, err)
 	}
 	must(t, top.Primary().Kill())
@@ -304,7 +300,8 @@ func TestCloseEndsRunningActs(t *testing.T) {
 	must(t, top.Primary().Freeze())
 	done := make(chan error, 1)
 	go func() {
-		done <- s.Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(top.Primary())})
+		done <- s.Do(t.Context(), failover.Step{Act: failover.SetReadOnly, Target: addr(top.Primary()),
+			Wait: topology.Duration(time.Hour)})
 	}()
 	time.AfterFunc(50*time.Millisecond, s.Close)
 	select {
@@ -312,7 +309,7 @@ func TestCloseEndsRunningActs(t *testing.T) {
 		if err == nil {
 			t.Error("the act succeeded")
 		}
-	case <-time.After(5 * time.Second):
+	case <-time.After(testLimit):
 		t.Error("the act goes on")
 	}
 	s.Close()

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -36,20 +37,21 @@ func TestAReplacedLeaderEndsNoSession(t *testing.T) {
 	primary := top.Primary()
 	locker := sessionOf(t, primary, lab.AppUser)
 	do(t, locker, "LOCK TABLES lab.writes WRITE")
-	s, asked, deposed := servers(t, testConfig()), 0, errors.New("deposed")
+	s, deposed := servers(t, testConfig()), errors.New("deposed")
+	var asked atomic.Int32
 	s.Confirm = func(context.Context) error {
-		if asked++; asked > 1 { // the request with SET read_only
+		if asked.Add(1) > 1 { // the request with SET read_only
 			return deposed
 		}
 		return nil
 	}
-	err := s.Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(primary),
-		Wait: topology.Duration(time.Second)})
+	err := timeOutWhen(t, s, failover.Step{Act: failover.SetReadOnly, Target: addr(primary)},
+		func() bool { return asked.Load() > 1 })
 	if err == nil {
 		t.Error("it succeeded")
 	}
-	if asked <= 1 {
-		t.Errorf("asked %d times whether it may go on", asked)
+	if asked.Load() <= 1 {
+		t.Errorf("asked %d times whether it may go on", asked.Load())
 	}
 	do(t, locker, "UNLOCK TABLES")
 	if !look(t, primary).Writable() {
@@ -106,8 +108,7 @@ func TestReconnectingClientsDoNotKeepAPrimaryWritable(t *testing.T) {
 			}
 		})
 	}
-	err = servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(primary),
-		Wait: topology.Duration(5 * time.Second)})
+	err = servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(primary)})
 	stop()
 	clients.Wait()
 	must(t, db.Close())
@@ -126,8 +127,9 @@ func TestReconnectingClientsDoNotKeepAPrimaryWritable(t *testing.T) {
 func TestSemiSyncIsEnabledAgainIfReadOnlyFails(t *testing.T) {
 	primary, told := waitingPrimary(t)
 	cfg, unlock := kept(t, primary)
-	if err := servers(t, cfg).Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(primary),
-		Wait: topology.Duration(2 * time.Second)}); err == nil {
+	hasEndedTheWait := func() bool { return len(told) > 0 && look(t, primary).SemiSync.Waiting == 0 }
+	if err := timeOutWhen(t, servers(t, cfg), failover.Step{Act: failover.SetReadOnly, Target: addr(primary)},
+		hasEndedTheWait); err == nil {
 		t.Fatal("it succeeded")
 	}
 	if err := <-told; err == nil {
@@ -149,6 +151,7 @@ func TestSemiSyncIsEnabledAgainIfReadOnlyFails(t *testing.T) {
 // A leader that was replaced must not disable semi-sync. It must not enable it again either,
 // because the new leader may have disabled it.
 func TestAReplacedLeaderDoesNotChangeSemiSync(t *testing.T) {
+	runParallel(t)
 	only(t, lab.MySQL, "the end of a session ends its wait")
 	for name, until := range map[string]func(killed, off bool) bool{
 		"before it is switched off": func(killed, off bool) bool { return killed },
@@ -159,6 +162,7 @@ func TestAReplacedLeaderDoesNotChangeSemiSync(t *testing.T) {
 			cfg, unlock := kept(t, primary)
 			defer unlock()
 			s, deposed := servers(t, cfg), errors.New("deposed")
+			var isDeposed atomic.Bool
 			s.Confirm = func(ctx context.Context) error {
 				row, err := primary.Row(ctx, "SELECT (SELECT COUNT(*) FROM information_schema.PROCESSLIST"+
 					" WHERE COMMAND='Killed') AS killed, @@GLOBAL.rpl_semi_sync_source_enabled AS enabled")
@@ -166,12 +170,13 @@ func TestAReplacedLeaderDoesNotChangeSemiSync(t *testing.T) {
 					return err
 				}
 				if until(row["killed"] != "0", row["enabled"] == "0") {
+					isDeposed.Store(true)
 					return fmt.Errorf("%w: %v", deposed, row)
 				}
 				return nil
 			}
-			err := s.Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(primary),
-				Wait: topology.Duration(2 * time.Second)})
+			err := timeOutWhen(t, s, failover.Step{Act: failover.SetReadOnly, Target: addr(primary)},
+				func() bool { return isDeposed.Load() || !look(t, primary).SemiSync.SourceEnabled })
 			if err == nil {
 				t.Fatal("it succeeded")
 			}
@@ -210,7 +215,7 @@ func TestAnAbandonedStatementIsEndedBeforeTheNextAct(t *testing.T) {
 	primary := top.Primary()
 	must(t, primary.Exec(testContext(t), "CREATE TABLE lab.held (id INT)"))
 	cfg, unlock := kept(t, primary)
-	s := servers(t, cfg)
+	s := servers(t, withShortTimeouts(cfg))
 	ctx, giveUp := context.WithCancel(testContext(t))
 	ended := make(chan error, 1)
 	go func() { ended <- s.Do(ctx, failover.Step{Act: failover.SetReadOnly, Target: addr(primary)}) }()
@@ -252,6 +257,7 @@ func waitingForReadOnly(t *testing.T, s *lab.Server) bool {
 // An act can send statements over a second connection, such as the one that disables semi-sync. If
 // the server executed it late, it would confirm transactions that no replica has.
 func TestStatementsOfASecondConnectionAreEndedBeforeTheNextAct(t *testing.T) {
+	runParallel(t)
 	only(t, lab.MySQL, "the end of a session ends its wait")
 	for sent, until := range map[string]func(killed, on bool) bool{
 		"SET GLOBAL rpl_semi_sync_source_enabled=0": func(killed, on bool) bool { return killed && on },
@@ -260,23 +266,28 @@ func TestStatementsOfASecondConnectionAreEndedBeforeTheNextAct(t *testing.T) {
 		t.Run(sent, func(t *testing.T) {
 			primary, _ := waitingPrimary(t)
 			cfg, unlock := kept(t, primary)
-			s, frozen := servers(t, cfg), false
+			cfg.MinTimeout = awaitedLimit // each cleanup waits so long for the frozen server
+			s := servers(t, cfg)
+			var isFrozen atomic.Bool
 			s.Confirm = func(ctx context.Context) error {
-				if frozen {
+				if isFrozen.Load() {
 					return nil
 				}
 				row, err := primary.Row(ctx, "SELECT (SELECT COUNT(*) FROM information_schema.PROCESSLIST"+
 					" WHERE COMMAND='Killed') AS killed, @@GLOBAL.rpl_semi_sync_source_enabled AS enabled")
 				if err == nil && until(row["killed"] != "0", row["enabled"] == "1") {
-					frozen = true
+					defer isFrozen.Store(true)
 					return primary.Freeze()
 				}
 				return err
 			}
-			err := s.Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(primary),
-				Wait: topology.Duration(2 * time.Second)})
-			if err == nil || !frozen {
-				t.Fatalf("it stood still: %t; %v", frozen, err)
+			isStuck := isFrozen.Load
+			if isSentAfterTheTimeout := strings.HasSuffix(sent, "=1"); isSentAfterTheTimeout {
+				isStuck = func() bool { return !look(t, primary).SemiSync.SourceEnabled }
+			}
+			err := timeOutWhen(t, s, failover.Step{Act: failover.SetReadOnly, Target: addr(primary), Wait: actLimit}, isStuck)
+			if err == nil || !isFrozen.Load() {
+				t.Fatalf("it stood still: %t; %v", isFrozen.Load(), err)
 			}
 			if left := s.lost.at(addr(primary)); !slices.ContainsFunc(left,
 				func(o lostStatement) bool { return o.shown == sent }) {
@@ -325,14 +336,15 @@ func TestAKilledSessionIsCheckedAtIncreasingIntervals(t *testing.T) {
 	}
 	s := servers(t, testConfig())
 	s.lost.add(addr(primary), lostStatement{id, "DO LOAD_FILE"})
-	before := asked()
-	err := s.Do(testContext(t), failover.Step{Act: failover.SetWritable, Target: addr(primary),
-		Wait: topology.Duration(2 * time.Second)})
+	const polls = 15
+	before, began := asked(), time.Now()
+	err := timeOutWhen(t, s, failover.Step{Act: failover.SetWritable, Target: addr(primary)},
+		func() bool { return asked()-before >= polls })
 	if err == nil || !strings.Contains(err.Error(), "is still running in session") {
 		t.Errorf("%v", err)
 	}
-	if n := asked() - before; n < 2 || n > 60 {
-		t.Errorf("asked %d times in two seconds", n)
+	if took := time.Since(began); took < polls*pollMost/2 {
+		t.Errorf("asked %d times in %v", polls, took)
 	}
 	writer, err := os.OpenFile(pipe, os.O_RDWR, 0) // O_RDWR does not block
 	must(t, err)

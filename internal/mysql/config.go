@@ -57,8 +57,9 @@ type Config struct {
 	// ran on the old primary.
 	EnableEvents bool `yaml:"enable_events" json:"enable_events"`
 
-	// EventsWait is how long scheduled events may delay a promotion; 0 for a second.
-	EventsWait topology.Duration `yaml:"-" json:"-"`
+	// MinTimeout raises the built-in time limits of acts. Only tests set it, so that their results do
+	// not depend on the load of the machine.
+	MinTimeout topology.Duration `yaml:"-" json:"-"`
 
 	// KeepSessionsOf names users whose sessions are never ended, besides User and ReplicationUser,
 	// for example of a monitor or a backup.

@@ -31,7 +31,7 @@ import (
 const (
 	// fewEvents are changed at once, without a look at their accounts.
 	fewEvents = 10
-	// eventsWait is the default of [Config.EventsWait].
+	// eventsWait is how long scheduled events may delay a promotion.
 	eventsWait = time.Second
 	// eventsPart is how long one run of a repair changes events. Other repairs can run in between.
 	eventsPart = 3 * time.Second
@@ -76,7 +76,7 @@ func (a *actor) withEvents(ctx context.Context, limit time.Duration, work eventW
 
 // eventsTime is how long a step may work on events while clients wait.
 func (a *actor) eventsTime(ctx context.Context) time.Duration {
-	return min(a.allow(cmp.Or(a.cfg.EventsWait.D(), eventsWait)), timeLeft(ctx)/3)
+	return min(a.allow(eventsWait), timeLeft(ctx)/3)
 }
 
 // alterEvents gives events a new state, until `length` has passed. It continues after a refusal,

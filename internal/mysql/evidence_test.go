@@ -48,7 +48,7 @@ func TestAPlannedReadOnlyEndsOnlyWhatBlocksItAndCanBeUndone(t *testing.T) {
 	do(t, writing, "START TRANSACTION")
 	do(t, writing, "INSERT INTO lab.writes VALUES (1, 1)")
 	report := inBackground(t, s, "SELECT SLEEP(2)")
-	slow := inBackground(t, s, "/* batch */ INSERT INTO lab.writes SELECT id + 10, SLEEP(20) FROM lab.three")
+	slow := inBackground(t, s, "/* batch */ INSERT INTO lab.writes SELECT id + 10, SLEEP(3600) FROM lab.three")
 	must(t, servers(t, testConfig()).Do(testContext(t), step))
 	for name, c := range map[string]*sql.Conn{"idle": idle, "reading": reading, "writing": writing, "attached": attached} {
 		if _, err := c.ExecContext(testContext(t), "SELECT 1"); (err != nil) != (c == writing || c == attached) {

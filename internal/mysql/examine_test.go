@@ -17,6 +17,7 @@ import (
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // ward contains the servers that the doctor examines. The first one is the primary.
@@ -27,7 +28,7 @@ type ward struct {
 
 func newWard(t *testing.T) ward {
 	t.Helper()
-	top := startReplication(t, lab.Spec{Servers: 2})
+	top := startUnused(t, lab.Spec{Servers: 2}) // the doctor reads where variables were set
 	s := servers(t, testConfig())
 	return ward{s, top}
 }
@@ -291,8 +292,9 @@ func TestAServerThatCannotBeExaminedIsReported(t *testing.T) {
 		began := time.Now()
 		found := s.Examine(ctx, where)
 		cancel()
-		if took := time.Since(began); found.Error == "" || found.State != nil || took > 10*time.Second {
-			t.Errorf("%s: %+v after %s", what, found, took)
+		suite.Within(t, what, time.Since(began), 10*time.Second)
+		if found.Error == "" || found.State != nil {
+			t.Errorf("%s: %+v", what, found)
 		}
 		r := doctor.Examine(&doctor.Facts{Clusters: []doctor.Cluster{{Name: "main", Servers: []doctor.Server{found}}}})
 		if i := slices.IndexFunc(r.Findings,

@@ -93,7 +93,7 @@ func (a *actor) endAll(ctx context.Context) error {
 		return nil
 	}
 	if a.planned {
-		limit = plannedAnswersMost
+		limit = max(plannedAnswersMost, a.cfg.MinTimeout.D())
 	}
 	for closed := time.Now(); time.Since(closed) < limit; {
 		awaited, err := a.endUnanswered(ctx, time.Since(closed), spared)

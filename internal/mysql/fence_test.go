@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // sessionOf opens a session of a user.
@@ -109,9 +110,7 @@ func TestSetReadOnlyEndsLocksAndLongStatements(t *testing.T) {
 			t.Errorf("the statement that waited was acknowledged, and the server has %v (%v)", row, err)
 		}
 	}
-	if took := time.Since(start); took > 10*time.Second {
-		lab.TooSlow(t, "it took %v", took)
-	}
+	suite.Within(t, "the step", time.Since(start), 10*time.Second)
 }
 
 func TestSetReadOnlyEndsACommitThatWaitsForAnAcknowledgement(t *testing.T) {
@@ -142,8 +141,8 @@ func TestSetReadOnlyThatFailsLeavesNothingBehind(t *testing.T) {
 	cfg.KeepSessionsOf = []string{"root"}
 	locker := sessionOf(t, primary, lab.User{Name: "root", Password: lab.RootUser.Password})
 	do(t, locker, "LOCK TABLES lab.writes WRITE")
-	err := servers(t, cfg).Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(primary),
-		Wait: topology.Duration(300 * time.Millisecond)})
+	err := timeOutWhen(t, servers(t, cfg), failover.Step{Act: failover.SetReadOnly, Target: addr(primary)},
+		func() bool { return waitingForReadOnly(t, primary) })
 	if err == nil {
 		t.Fatal("it succeeded")
 	}

@@ -13,12 +13,12 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // plannedClose returns the SetReadOnly step of a switchover.
 func plannedClose(s *lab.Server, drain time.Duration) failover.Step {
-	return failover.Step{Act: failover.SetReadOnly, Target: addr(s), Drain: topology.Duration(drain),
-		Wait: topology.Duration(10 * time.Second)}
+	return failover.Step{Act: failover.SetReadOnly, Target: addr(s), Drain: topology.Duration(drain)}
 }
 
 func TestAPlannedSetReadOnlyWaitsOnlyForTransactions(t *testing.T) {
@@ -36,7 +36,7 @@ func TestAPlannedSetReadOnlyWaitsOnlyForTransactions(t *testing.T) {
 		}
 		return nil
 	}
-	go func() { closed <- s.Do(ctx, plannedClose(primary, 20*time.Second)) }()
+	go func() { closed <- s.Do(ctx, plannedClose(primary, time.Hour)) }()
 	eventually(t, "Remora's session", func() (bool, string) {
 		row, err := primary.Row(ctx, "SELECT COUNT(*) AS n FROM information_schema.PROCESSLIST WHERE USER = 'remora'")
 		return row["n"] != "0", fmt.Sprint(row["n"], err)
@@ -45,9 +45,7 @@ func TestAPlannedSetReadOnlyWaitsOnlyForTransactions(t *testing.T) {
 	do(t, busy, "COMMIT")
 	began := time.Now()
 	must(t, <-closed)
-	if took := time.Since(began); took > 2*time.Second {
-		lab.TooSlow(t, "closed %s after the last transaction", took)
-	}
+	suite.Within(t, "read_only after the last transaction", time.Since(began), 2*time.Second)
 	if look(t, primary).Writable() {
 		t.Error("it is open")
 	}

@@ -207,7 +207,7 @@ func TestALockOnTheHeartbeatTableIsNoStall(t *testing.T) {
 		}
 	}
 	run("BEGIN", "SELECT * FROM remora.heartbeat LOCK IN SHARE MODE")
-	ctx, cancel := context.WithTimeout(testContext(t), 20*time.Second)
+	ctx, cancel := context.WithTimeout(testContext(t), actLimit.D()) // InnoDB itself gives up after 50 s
 	defer cancel()
 	if _, err := s.WriteHeartbeat(ctx, addr(p), "main", 1, 0); err == nil || errors.Is(err, ErrCannotCommit) ||
 		ctx.Err() != nil {

@@ -2,8 +2,10 @@ package mysql
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
-	"strings"
+	"os"
 	"sync"
 	"testing"
 	"time"
@@ -14,13 +16,30 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+var pool lab.Pool
+
+func TestMain(m *testing.M) {
+	code := m.Run()
+	if err := errors.Join(pool.Close(), goleak.Find()); err != nil && code == 0 {
+		fmt.Fprintln(os.Stderr, err)
+		code = 1
+	}
+	os.Exit(code)
+}
 
 // testLimit limits each wait of a test. Normally a wait takes milliseconds, but the machine may be
 // busy.
 const testLimit = time.Minute
+
+// actLimit replaces the time limits of acts. It must be less than the minute for which MySQL waits
+// for the rest of a transaction, so that an act that waits for that fails.
+const actLimit = topology.Duration(40 * time.Second)
+
+// awaitedLimit replaces actLimit if an act must get some work done, and then wait until its limit.
+const awaitedLimit = topology.Duration(5 * time.Second)
 
 func testContext(t *testing.T) context.Context {
 	t.Helper()
@@ -32,16 +51,22 @@ func testContext(t *testing.T) context.Context {
 var parallelTests sync.Map
 
 // runParallel runs a test in parallel with others, because it mostly waits for its servers.
-// Subtests run one after the other.
 func runParallel(t *testing.T) {
 	t.Helper()
-	if _, again := parallelTests.LoadOrStore(t, true); !again && !strings.Contains(t.Name(), "/") {
+	if _, again := parallelTests.LoadOrStore(t, true); !again {
 		t.Parallel()
 	}
 }
 
-// startReplication starts servers. The first one is the primary.
+// startReplication borrows servers from the pool. The first one is the primary.
 func startReplication(t *testing.T, spec lab.Spec) *lab.Topology {
+	t.Helper()
+	runParallel(t)
+	return pool.Topology(t, spec)
+}
+
+// startUnused is startReplication for a test that reads what a [lab.Pool] cannot reset.
+func startUnused(t *testing.T, spec lab.Spec) *lab.Topology {
 	t.Helper()
 	runParallel(t)
 	top, err := lab.ForTest(t, lab.Options{}).Topology(testContext(t), spec)
@@ -49,15 +74,10 @@ func startReplication(t *testing.T, spec lab.Spec) *lab.Topology {
 	return top
 }
 
-// alone starts one writable server.
+// alone borrows one writable server.
 func alone(t *testing.T, opts lab.ServerOptions) *lab.Server {
 	t.Helper()
-	runParallel(t)
-	opts.Name, opts.Writable = "alone", true
-	s, err := lab.ForTest(t, lab.Options{}).Server(testContext(t), opts)
-	must(t, err)
-	must(t, s.Exec(testContext(t), lab.CreateWrites...))
-	return s
+	return startReplication(t, lab.Spec{Servers: 1, Server: opts}).Primary()
 }
 
 // only skips a test on the other flavor.
@@ -100,8 +120,14 @@ func testConfig() Config {
 	c := DefaultConfig()
 	c.User, c.Password = lab.RemoraUser.Name, lab.RemoraUser.Password
 	c.ReplicationUser, c.ReplicationPassword = lab.ReplUser.Name, lab.ReplUser.Password
-	c.PublicKeys, c.EventsWait = publicKeys(), topology.Duration(testLimit) // the machine may be busy
+	c.PublicKeys, c.MinTimeout, c.ActTimeout = publicKeys(), actLimit, actLimit
 	return c
+}
+
+// withShortTimeouts returns cfg with the real time limits, for an act that must reach one of them.
+func withShortTimeouts(cfg Config) Config {
+	cfg.MinTimeout = 0
+	return cfg
 }
 
 // publicKeys is the file with the key of the lab's servers.
@@ -127,16 +153,14 @@ func prober(t *testing.T, a topology.Addr, cfg Config) (*Prober, <-chan time.Tim
 	return p, broke
 }
 
-// probeWithin probes with a deadline. The test fails if the probe takes longer.
+// probeWithin probes with a deadline. A long test fails if the probe takes longer.
 func probeWithin(t *testing.T, p *Prober, limit time.Duration) topology.View {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	start := time.Now()
 	v := p.Probe(ctx)
-	if took := time.Since(start); took > limit+2*time.Second {
-		lab.TooSlow(t, "a probe with %v took %v", limit, took)
-	}
+	suite.Within(t, "the probe", time.Since(start), limit+2*time.Second)
 	return v
 }
 
@@ -162,7 +186,6 @@ func servers(t *testing.T, cfg Config) *Servers {
 // twice executes a step two times, because every act must be idempotent.
 func twice(t *testing.T, s *Servers, step failover.Step) {
 	t.Helper()
-	step.Wait = max(step.Wait, topology.Duration(10*time.Second)) // the machine may be busy
 	for _, turn := range []string{"first", "second"} {
 		start := time.Now()
 		if err := s.Do(testContext(t), step); err != nil {
@@ -170,6 +193,55 @@ func twice(t *testing.T, s *Servers, step failover.Step) {
 		}
 		t.Logf("%s, the %s time: %v", step, turn, time.Since(start).Round(10*time.Microsecond))
 	}
+}
+
+// manualDeadline is a context whose deadline passes when the test closes the channel.
+type manualDeadline chan struct{}
+
+func (d manualDeadline) Deadline() (time.Time, bool) { return time.Now().Add(time.Hour), true }
+func (d manualDeadline) Done() <-chan struct{}       { return d }
+func (d manualDeadline) Value(any) any               { return nil }
+
+func (d manualDeadline) Err() error {
+	select {
+	case <-d:
+		return context.DeadlineExceeded
+	default:
+		return nil
+	}
+}
+
+// timeOutWhen executes a step whose time ends as soon as a fact is true. With a fixed time, a busy
+// machine would interrupt the step at an earlier statement.
+func timeOutWhen(t *testing.T, s *Servers, step failover.Step, fact func() bool) error {
+	t.Helper()
+	deadline, ended := make(manualDeadline), make(chan error, 1)
+	go func() { ended <- s.Do(deadline, step) }()
+	eventually(t, "the step to get stuck", func() (bool, string) { return len(ended) > 0 || fact(), step.String() })
+	close(deadline)
+	return <-ended
+}
+
+// timeOutWhilePolling is timeOutWhen for a step that asks a server for the same thing without end.
+func timeOutWhilePolling(t *testing.T, server *lab.Server, step failover.Step) error {
+	t.Helper()
+	const polls = 6
+	r := startRelay(t, server, "")
+	step.Target = r.addr
+	return timeOutWhen(t, servers(t, testConfig()), step, func() bool {
+		copies, most := map[any]int{}, 0
+		for _, text := range r.texts.Range {
+			copies[text]++
+			most = max(most, copies[text])
+		}
+		return most >= polls
+	})
+}
+
+// hasSession says that the process list of a server has a row with the condition.
+func hasSession(t *testing.T, s *lab.Server, condition string) bool {
+	t.Helper()
+	return countOf(t, s, "information_schema.PROCESSLIST WHERE ID <> CONNECTION_ID() AND "+condition) != "0"
 }
 
 type testLog struct{ t *testing.T }

@@ -23,11 +23,10 @@ func TestADrainDoesNotInventAHistory(t *testing.T) {
 	must(t, next.Exec(testContext(t), "RESET BINARY LOGS AND GTIDS"))
 	p, _ := prober(t, addr(next), testConfig())
 	eventually(t, "the probe to notice it", func() (bool, string) {
-		v := probeWithin(t, p, time.Second)
+		v := probeWithin(t, p, testLimit)
 		return v.State.Source() != nil && !v.State.Source().Forgotten.Empty(), fmt.Sprintf("%+v", v.State.Source())
 	})
-	err := servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Drain, Target: addr(next),
-		Wait: topology.Duration(2 * time.Second)})
+	err := timeOutWhilePolling(t, next, failover.Step{Act: failover.Drain})
 	if after := look(t, next).Executed; err == nil || !after.Empty() {
 		t.Errorf("it counts %q as executed; the drain returned %v", after, err)
 	}

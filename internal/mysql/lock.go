@@ -90,8 +90,9 @@ func (s *Servers) takeOver(ctx context.Context, a *actor) error {
 			return err
 		}
 	}
+	limit := max(holderWait, a.cfg.MinTimeout.D())
 	for killed := time.Now(); ; async.Sleep(ctx, strayPoll) {
-		if now, err := s.tryLock(ctx, a); err != nil || now != holder || time.Since(killed) > holderWait {
+		if now, err := s.tryLock(ctx, a); err != nil || now != holder || time.Since(killed) > limit {
 			return err
 		}
 	}

@@ -31,7 +31,7 @@ func TestWhatAReplicaHasAlreadyIsNotAcknowledged(t *testing.T) {
 		SemiSync: acknowledging}))
 	p, _ := prober(t, addr(primary), testConfig())
 	eventually(t, "commits that stand still beside two semi-sync replicas", func() (bool, string) {
-		have := probeWithin(t, p, 5*time.Second).State.SemiSync
+		have := probeWithin(t, p, testLimit).State.SemiSync
 		return have.Clients == 2 && have.Stalled.D() >= time.Second, fmt.Sprintf("%+v", have)
 	})
 	select {

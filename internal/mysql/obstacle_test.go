@@ -8,9 +8,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/lab"
 )
+
+const applierWaits = "USER = 'system user' AND STATE LIKE 'Waiting for%lock'"
 
 // behind blocks the applier of a replica: a session on the replica has a lock that the received
 // statement needs.
@@ -58,9 +59,11 @@ func TestSessionsThatBlockTheNextPrimaryAreEnded(t *testing.T) {
 			}
 			behind(t, top, c.holds, c.statement)
 			written := look(t, top.Primary()).Executed
-			wait := failover.Step{Act: failover.CatchUp, Target: addr(replica), Until: written,
-				Wait: topology.Duration(500 * time.Millisecond)}
-			if err := s.Do(testContext(t), wait); err == nil || !strings.Contains(err.Error(),
+			eventually(t, "the applier to wait", func() (bool, string) {
+				return n == 3 || hasSession(t, replica, applierWaits), "it does not" // the list shows no row lock
+			})
+			wait := failover.Step{Act: failover.CatchUp, Until: written}
+			if err := timeOutWhilePolling(t, replica, wait); err == nil || !strings.Contains(err.Error(),
 				"the SQL thread is blocked (Waiting for ") || !strings.Contains(err.Error(), " from root@") {
 				t.Errorf("a planned change says %v", err)
 			}
@@ -104,6 +107,7 @@ func TestTheNextPrimaryDoesNotWaitForAcknowledgements(t *testing.T) {
 }
 
 func TestADelayIsRemovedFromTheNextPrimary(t *testing.T) {
+	runParallel(t)
 	for _, stopped := range []bool{false, true} {
 		t.Run(fmt.Sprintf("both threads stopped: %v", stopped), func(t *testing.T) {
 			top := startReplication(t, lab.Spec{Servers: 2, Delayed: map[int]int{1: 3600}})
@@ -169,7 +173,7 @@ func TestALockBehindAnotherStopDoesNotBlockTheNextPrimary(t *testing.T) {
 			return n > 0, fmt.Sprint(err)
 		}
 	}
-	eventually(t, "the applier to wait", runs("USER = 'system user' AND STATE LIKE 'Waiting for%lock'"))
+	eventually(t, "the applier to wait", runs(applierWaits))
 	ctx, stopped := testContext(t), make(chan error, 1)
 	go func() { stopped <- replica.Exec(ctx, "STOP REPLICA") }()
 	eventually(t, "the other STOP", func() (bool, string) {
@@ -187,11 +191,12 @@ func TestALockBehindAnotherStopDoesNotBlockTheNextPrimary(t *testing.T) {
 
 // With parallel appliers, MariaDB's STOP SLAVE ignores KILL while it waits for a lock.
 func TestALockBehindACancelledStopDoesNotBlockWrites(t *testing.T) {
+	runParallel(t)
 	for _, act := range []failover.Act{failover.Drain, failover.Repoint} {
 		t.Run(string(act), func(t *testing.T) {
 			top := startReplication(t, lab.Spec{Servers: 3})
 			leastPrivileges(t, top)
-			s, replica := servers(t, testConfig()), top.Servers[1]
+			s, replica := servers(t, withShortTimeouts(testConfig())), top.Servers[1] // its cleanup cannot succeed
 			if look(t, replica).Flavor == "mariadb" {
 				must(t, replica.Exec(testContext(t), "STOP SLAVE", "SET GLOBAL slave_parallel_threads=4", "START SLAVE"))
 			}
@@ -204,7 +209,7 @@ func TestALockBehindACancelledStopDoesNotBlockWrites(t *testing.T) {
 			if s.Do(short, step) == nil {
 				t.Skip("the lock does not block a change of the source in this version")
 			}
-			step.Act, step.BlocksWrites = act, true
+			step.Act, step.BlocksWrites, step.Wait = act, true, actLimit
 			must(t, s.Do(testContext(t), step))
 		})
 	}

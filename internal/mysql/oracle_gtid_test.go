@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // GTIDs with tags exist since MySQL 8.3. The test writes, replicates and compares them, applies
@@ -20,7 +21,7 @@ func TestGTIDsWithTags(t *testing.T) {
 	only(t, lab.MySQL, ofMySQL)
 	top := startReplication(t, lab.Spec{Servers: 3})
 	if !isOf(t, top.Servers[0], tagsSince) {
-		t.Skip("its GTIDs have no tags")
+		suite.Unavailable(t, "MySQL 8.3 or later")
 	}
 	s := servers(t, testConfig())
 	old, next, third := top.Servers[0], top.Servers[1], top.Servers[2]
@@ -103,6 +104,7 @@ func TestGTIDsWithTags(t *testing.T) {
 // with both commit orders, and after the replica was killed while it applied transactions.
 func TestParallelAppliersLeaveNoGaps(t *testing.T) {
 	only(t, lab.MySQL, "MariaDB's parallel appliers keep the order")
+	runParallel(t)
 	for _, order := range []string{"ON", "OFF"} {
 		t.Run("replica_preserve_commit_order="+order, func(t *testing.T) {
 			top := startReplication(t, lab.Spec{Servers: 2, Server: lab.ServerOptions{Appliers: 4},

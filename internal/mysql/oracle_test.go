@@ -255,6 +255,7 @@ func TestAReplicaWithSeveralSourcesIsNotRepointed(t *testing.T) {
 
 func TestAGroupReplicationMemberIsRecognised(t *testing.T) {
 	only(t, lab.MySQL, ofMySQL)
+	runParallel(t)
 	l := lab.ForTest(t, lab.Options{})
 	port, err := l.Port()
 	must(t, err)

@@ -44,7 +44,7 @@ func (q *stablePosition) add(at topology.Coordinates, now time.Time) bool {
 // target and returns its positions: in the binary log of its source, and in its own. They are valid
 // until somebody writes there or starts replication. Errors are of type [*Error].
 func (s *Servers) Locate(ctx context.Context, step failover.Step) (found failover.Anchor, err error) {
-	ctx, cancel := context.WithTimeout(ctx, step.Limit())
+	ctx, cancel := context.WithTimeout(ctx, s.limitOf(step))
 	defer cancel()
 	found.Target = step.Target
 	err = s.forStep(ctx, step, func(ctx context.Context, a *actor) error {

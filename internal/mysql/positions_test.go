@@ -8,7 +8,6 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -36,7 +35,7 @@ func standsAt(t *testing.T, s *lab.Server) topology.Coordinates {
 // old primary.
 func locate(t *testing.T, s, from *lab.Server) failover.Anchor {
 	t.Helper()
-	step := failover.Step{Act: failover.Locate, Target: addr(s), Wait: policy.Duration(10 * time.Second)}
+	step := failover.Step{Act: failover.Locate, Target: addr(s)}
 	if from != nil {
 		step.Source = addr(from)
 	}
@@ -170,14 +169,16 @@ func TestAFailoverByPosition(t *testing.T) {
 	// A replica that is behind is refused with both positions, and stays unchanged.
 	follow.Target = addr(behind)
 	refused(t, follow, "the replica is at "+standsAt(t, behind).String(), "but must be at "+an.Source.String())
-	wait := failover.Step{Act: failover.CatchUp, Target: addr(behind), Position: an.Source,
-		Wait: policy.Duration(time.Second)}
-	refused(t, wait, "applied them up to "+standsAt(t, behind).String(), "but must be at "+an.Source.String())
+	wait := failover.Step{Act: failover.CatchUp, Target: addr(behind), Position: an.Source}
+	want := "applied them up to " + standsAt(t, behind).String() + ", but must be at " + an.Source.String()
+	if err := timeOutWhilePolling(t, behind, wait); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("want %q in: %v", want, err)
+	}
 	if src := look(t, behind).Source(); src.Addr != addr(a) {
 		t.Errorf("it was moved to %s", src.Addr)
 	}
 	// A replica that still has to apply its relay log reaches the position.
-	wait.Target, wait.Wait = addr(c), 0
+	wait.Target = addr(c)
 	must(t, s.Do(testContext(t), wait))
 	follow.Target = addr(c)
 	twice(t, s, follow)

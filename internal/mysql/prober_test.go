@@ -42,7 +42,7 @@ func TestAReadingOfAReplicationTopology(t *testing.T) {
 		t.Fatalf("the replica's role: writable %t, source %v", st.Writable(), src)
 	}
 	if src.Addr != addr(primary) || src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes || !src.GTID ||
-		src.Heartbeat.D() != 500*time.Millisecond || src.Lag == nil || src.Lag.D() > 10*time.Second || src.Filters != "" ||
+		src.Heartbeat.D() != 500*time.Millisecond || src.Lag == nil || src.Lag.D() > testLimit || src.Filters != "" ||
 		src.Silence != nil {
 		t.Errorf("the replica's source: %+v", src)
 	}
@@ -254,16 +254,13 @@ func TestProbesWaitForEachOtherNoLongerThanTheirDeadline(t *testing.T) {
 	s := alone(t, lab.ServerOptions{})
 	p, _ := prober(t, addr(s), testConfig())
 	must(t, s.Freeze())
-	first := make(chan topology.View, 1)
-	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		first <- p.Probe(ctx)
-	}()
+	deadline, first := make(manualDeadline), make(chan topology.View, 1)
+	go func() { first <- p.Probe(deadline) }()
 	eventually(t, "the first probe to begin", func() (bool, string) { return len(p.turn) == 0, "" })
 	if v := probeWithin(t, p, 50*time.Millisecond); v.Reach != topology.Unknown {
 		t.Errorf("the second probe: %s", v.Reach)
 	}
+	close(deadline)
 	if v := <-first; v.Reach != topology.TimedOut {
 		t.Errorf("the first probe: %s", v.Reach)
 	}

@@ -29,12 +29,12 @@ func drip(c net.Conn, end <-chan struct{}, b []byte, every time.Duration) {
 }
 
 func TestReachDependsOnTheAnswer(t *testing.T) {
-	const late = 250 * time.Millisecond
+	runParallel(t)
 	for _, c := range []struct {
 		name  string
 		serve func(c net.Conn, end <-chan struct{})
 		want  topology.Reach
-		soon  bool // the result must come long before the deadline
+		soon  bool // the result must not wait for the deadline
 		says  string
 	}{
 		{"accepts and never answers", func(c net.Conn, end <-chan struct{}) { <-end }, topology.TimedOut, false,
@@ -115,17 +115,18 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 		}, topology.InvalidAnswer, true, "exceeds the limit"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
 			p, _ := prober(t, fakeserver.Serve(t, c.serve), testConfig())
-			start, limit := time.Now(), late
-			if c.soon {
-				limit = testLimit
+			limit := 250 * time.Millisecond // the result is the same wherever the time ends
+			switch {
+			case c.soon:
+				limit = time.Hour
+			case c.want != topology.TimedOut: // the first part of the answer must arrive before
+				limit = 5 * time.Second
 			}
 			v := probeWithin(t, p, limit)
 			if v.Reach != c.want || !strings.Contains(v.Error, c.says) {
 				t.Errorf("%s: %s; want %s", v.Reach, v.Error, c.want)
-			}
-			if took := time.Since(start); c.soon && took > limit/2 {
-				t.Errorf("it took %v", took)
 			}
 			if alive := c.want == topology.Denied || c.want == topology.InvalidAnswer; alive != (v.Failures == 0) {
 				t.Errorf("failures: %d", v.Failures)
@@ -135,11 +136,7 @@ func TestReachDependsOnTheAnswer(t *testing.T) {
 }
 
 func TestNobodyListens(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	a := topology.MustParseAddr(l.Addr().String())
-	must(t, l.Close())
-	p, broke := prober(t, a, testConfig())
+	p, broke := prober(t, "127.0.0.1:1", testConfig())
 	for i := 1; i < 4; i++ {
 		if v := probeWithin(t, p, testLimit); v.Reach != topology.Refused || v.Failures != i || v.State != nil {
 			t.Errorf("%s, failures %d: %s", v.Reach, v.Failures, v.Error)

@@ -100,6 +100,7 @@ func TestRepointNamesTheErrorOfTheIOThread(t *testing.T) {
 
 	cfg := testConfig()
 	cfg.ReplicationPassword = "it's \\ wrong-secret"
+	cfg.MinTimeout = awaitedLimit
 	err := servers(t, cfg).Do(testContext(t), step)
 	if err == nil || !strings.Contains(err.Error(), "error 1045") || strings.Contains(err.Error(), "secret") {
 		t.Errorf("with a wrong password: %v", err)

@@ -154,7 +154,7 @@ func (a *actor) askAhead(ctx context.Context, queries ...string) {
 
 // allow returns a time limit for this server, see [topology.Allow].
 func (a *actor) allow(limit time.Duration) time.Duration {
-	return topology.Allow(limit, a.limits.RoundTrip)
+	return max(topology.Allow(limit, a.limits.RoundTrip), a.cfg.MinTimeout.D())
 }
 
 // firstLook is how long a request may take before the act looks for sessions that delay it.

@@ -48,6 +48,7 @@ func since(t *testing.T, s *lab.Server, before gtid.Set) gtid.Set {
 }
 
 func TestSavedTransactionsMakeTheSameRows(t *testing.T) {
+	runParallel(t)
 	t.Run("plain", func(t *testing.T) { savedMakeTheSameRows(t) })
 	t.Run("compressed", func(t *testing.T) {
 		if lab.DefaultFlavor() == lab.MySQL {

@@ -291,7 +291,7 @@ func TestAReceiverThatAnOperatorIsStoppingIsNotRestarted(t *testing.T) {
 func TestAReleaseWithoutAnAcknowledgementCanBeRepeated(t *testing.T) {
 	only(t, lab.MySQL, "on MariaDB the release writes nothing")
 	top := startReplication(t, lab.Spec{Servers: 2, Server: lab.ServerOptions{SemiSync: true, SemiSyncTimeout: time.Hour}})
-	s, primary, replica := servers(t, testConfig()), top.Servers[0], top.Servers[1]
+	s, primary, replica := servers(t, withShortTimeouts(testConfig())), top.Servers[0], top.Servers[1]
 	must(t, replica.Exec(testContext(t), "SET GLOBAL rpl_semi_sync_replica_enabled=0"))
 	must(t, replica.StopReceiver(testContext(t)))
 	must(t, replica.StartReceiver(testContext(t)))

@@ -104,12 +104,20 @@ func (s *Servers) Do(ctx context.Context, step failover.Step) error {
 	if act == nil {
 		return &Error{Op: string(step.Act), Addr: step.Target, Err: ErrNotServerAct}
 	}
-	ctx, cancel := context.WithTimeout(ctx, step.Limit())
+	ctx, cancel := context.WithTimeout(ctx, s.limitOf(step))
 	defer cancel()
 	return s.forStep(ctx, step, func(ctx context.Context, a *actor) error {
 		a.isStep = true
 		return act(a, ctx, step)
 	})
+}
+
+// limitOf returns the time limit of a step. One that the step states itself is never raised.
+func (s *Servers) limitOf(step failover.Step) time.Duration {
+	if step.Wait > 0 {
+		return step.Limit()
+	}
+	return max(step.Limit(), s.cfg.MinTimeout.D())
 }
 
 // as is forStep for an operation that is not part of a plan.

@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // halfway interrupts replication within a transaction. cut does that: it stops the IO thread, or
@@ -71,9 +72,7 @@ func TestAPromotionDoesNotWaitForAnIncompleteTransaction(t *testing.T) {
 	halfway(t, primary, replica, primary.Freeze)
 	start := time.Now()
 	must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.Promote, Target: addr(replica)}))
-	if took := time.Since(start); took > 15*time.Second {
-		lab.TooSlow(t, "it took %v", took)
-	}
+	suite.Within(t, "the step", time.Since(start), 15*time.Second)
 	write(t, replica, 1000)
 }
 
@@ -108,6 +107,7 @@ func TestAPromotionStopsIdleReplicationWithOneStatement(t *testing.T) {
 }
 
 func TestAnIncompleteTransactionDelaysNothing(t *testing.T) {
+	runParallel(t)
 	for _, step := range []failover.Step{{Act: failover.Promote}, {Act: failover.Repoint}} {
 		t.Run(string(step.Act), func(t *testing.T) {
 			top := startReplication(t, lab.Spec{Servers: 3, Server: lab.ServerOptions{Appliers: 4}})
@@ -127,9 +127,7 @@ func TestAnIncompleteTransactionDelaysNothing(t *testing.T) {
 			}
 			start := time.Now()
 			must(t, s.Do(testContext(t), step))
-			if took := time.Since(start); took > 15*time.Second {
-				lab.TooSlow(t, "it took %v", took)
-			}
+			suite.Within(t, "the step", time.Since(start), 15*time.Second)
 			if step.Act == failover.Repoint {
 				write(t, top.Servers[2], 1000)
 			} else {

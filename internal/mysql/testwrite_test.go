@@ -1,12 +1,10 @@
 package mysql
 
 import (
-	"context"
 	"database/sql"
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -18,6 +16,7 @@ import (
 
 // A promotion must remove everything that would prevent writes of applications.
 func TestAPromotionAdmitsWrites(t *testing.T) {
+	runParallel(t)
 	for _, tt := range []struct {
 		name   string
 		flavor lab.Flavor
@@ -82,9 +81,7 @@ func writesAsApplication(t *testing.T, s *lab.Server) {
 	defer db.Close()
 	// The connection of a killed session exists for a short time after that.
 	eventually(t, "a write of an application", func() (bool, string) {
-		ctx, cancel := context.WithTimeout(testContext(t), 5*time.Second)
-		defer cancel()
-		_, err := db.ExecContext(ctx, "INSERT INTO lab.writes VALUES (7, 7)")
+		_, err := db.ExecContext(testContext(t), "INSERT INTO lab.writes VALUES (7, 7)")
 		return err == nil, fmt.Sprint(err)
 	})
 }

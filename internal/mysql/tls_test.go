@@ -142,6 +142,7 @@ func TestAnOldPrimaryReturnsWithTLS(t *testing.T) {
 	must(t, old.Kill()) // RESET SLAVE ALL of MariaDB keeps the file names until a restart
 	must(t, old.Start(testContext(t)))
 	cfg.ReplicationTLS, cfg.ReplicationTLSFiles = "on", ReplicationTLSFiles{}
+	cfg.MinTimeout = awaitedLimit
 	if err := servers(t, cfg).Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "1045") {
 		t.Errorf("without a certificate: %v", err)
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/remora-ha/remora/internal/login"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 	"github.com/remora-ha/remora/test/fakeserver"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // sent is a connection with data that a server has sent. Nothing follows.
@@ -340,7 +341,8 @@ func TestTheLoginForBinaryLogsIsLimited(t *testing.T) {
 	var err error
 	took := fakeserver.Allocated(func() { _, err = logs.open(t.Context(), "binlog.000001") })
 	// This includes the memory of the simulated server.
-	if err == nil || took > 200<<20 || time.Since(began) > 30*time.Second {
+	if err == nil || took > 200<<20 {
 		t.Errorf("%d MiB in %v, %v", took>>20, time.Since(began), err)
 	}
+	suite.Within(t, "the refusal", time.Since(began), 30*time.Second)
 }

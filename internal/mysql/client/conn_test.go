@@ -13,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/internal/login"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 	"github.com/remora-ha/remora/test/fakeserver"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // For any answer to a statement, the memory must not exceed the size of the received data and the
@@ -93,9 +94,10 @@ func TestTheLoginIsLimited(t *testing.T) {
 		_, err = Connect(t.Context(), "remora", login.Options{Server: string(at), Password: "secret"})
 	})
 	// This includes the memory of the simulated server.
-	if err == nil || took > 200<<20 || time.Since(began) > 30*time.Second {
+	if err == nil || took > 200<<20 {
 		t.Errorf("%d MiB in %v, %v", took>>20, time.Since(began), err)
 	}
+	suite.Within(t, "the refusal", time.Since(began), 30*time.Second)
 }
 
 func TestAServerGetsNoLocalFile(t *testing.T) {
