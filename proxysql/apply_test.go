@@ -300,6 +300,7 @@ func TestReopenedWriterIsRecognized(t *testing.T) {
 // A route that opens a writer is planned without a new reading. Whatever has happened since the
 // pause, the result is the same as with one.
 func TestChangesBetweenAPauseAndTheNextRouteAreFound(t *testing.T) {
+	runParallel(t)
 	const opened = "10 db2 ONLINE\n11 db1 ONLINE\n11 db2 OFFLINE_SOFT\n11 db3 ONLINE"
 	for name, c := range map[string]struct {
 		change, want string

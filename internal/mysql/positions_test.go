@@ -135,7 +135,7 @@ func TestASwitchoverByPosition(t *testing.T) {
 func identityOf(t *testing.T, s *lab.Server) string {
 	t.Helper()
 	st := look(t, s)
-	return in(s, "1", st.ServerUUID)
+	return in(s, fmt.Sprint(s.ServerID), st.ServerUUID)
 }
 
 func TestAFailoverByPosition(t *testing.T) {

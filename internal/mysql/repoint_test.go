@@ -96,7 +96,7 @@ func TestAnOldPrimaryNeedsAnAccount(t *testing.T) {
 func TestRepointNamesTheErrorOfTheIOThread(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 3})
 	replica, source := top.Servers[1], top.Servers[2]
-	step := failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(source)}
+	step := failover.Step{Act: failover.Repoint, Target: addr(replica), Source: addr(source), Wait: actLimit}
 
 	cfg := testConfig()
 	cfg.ReplicationPassword = "it's \\ wrong-secret"
@@ -231,8 +231,11 @@ func TestDetachRemovesTheSource(t *testing.T) {
 func TestARepointThatBreaksAReplicaIsUndone(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 2})
 	primary, replica := top.Servers[0], top.Servers[1]
-	err := servers(t, testConfig()).Do(testContext(t),
-		failover.Step{Act: failover.Repoint, Target: addr(replica), Source: "127.0.0.1:1", Undo: addr(primary)})
+	cfg := testConfig()
+	cfg.MinTimeout = awaitedLimit
+	err := servers(t, cfg).Do(testContext(t),
+		failover.Step{Act: failover.Repoint, Target: addr(replica), Source: "127.0.0.1:1", Undo: addr(primary),
+			Wait: actLimit})
 	if err == nil || !strings.Contains(err.Error(), "repointed the replica back") {
 		t.Fatal(err)
 	}

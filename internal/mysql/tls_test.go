@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"fmt"
 	"math/big"
 	"net"
 	"os"
@@ -141,11 +142,14 @@ func TestAnOldPrimaryReturnsWithTLS(t *testing.T) {
 	must(t, servers(t, cfg).Do(testContext(t), failover.Step{Act: failover.Detach, Target: addr(old)}))
 	must(t, old.Kill()) // RESET SLAVE ALL of MariaDB keeps the file names until a restart
 	must(t, old.Start(testContext(t)))
-	cfg.ReplicationTLS, cfg.ReplicationTLSFiles = "on", ReplicationTLSFiles{}
-	cfg.MinTimeout = awaitedLimit
-	if err := servers(t, cfg).Do(testContext(t), step); err == nil || !strings.Contains(err.Error(), "1045") {
-		t.Errorf("without a certificate: %v", err)
-	}
+	cfg.ReplicationTLS, cfg.ReplicationTLSFiles = "on", ReplicationTLSFiles{CA: cert}
+	step.Wait = actLimit
+	// The step succeeds if the handshake still runs at the end of its wait.
+	t.Logf("without a certificate: %v", servers(t, withShortTimeouts(cfg)).Do(testContext(t), step))
+	eventually(t, "the source to refuse the login", func() (bool, string) {
+		src := look(t, old).Source()
+		return src != nil && src.IOErrno == 1045, fmt.Sprintf("%+v", src)
+	})
 }
 
 func TestInvalidTLSSettingsAreRejected(t *testing.T) {
