@@ -84,6 +84,7 @@ func (m *memoryAdmin) rows(t *rapid.T, where string) []row {
 // update a writer hostgroup never has two ONLINE servers, and then only the writer. Values that
 // belong to the operator stay unchanged.
 func TestAPlanLeadsToTheRoute(t *testing.T) {
+	t.Parallel()
 	m := newMemoryAdmin(t)
 	rapid.Check(t, func(t *rapid.T) {
 		rows := drawRows(t)
@@ -165,6 +166,7 @@ func checkKept(t *rapid.T, before, after []row) {
 
 // A statement changes nothing if its ticket or epoch is no longer valid.
 func TestOutdatedStatementsChangeNothing(t *testing.T) {
+	t.Parallel()
 	m := newMemoryAdmin(t)
 	rapid.Check(t, func(t *rapid.T) {
 		m.reset(t, drawRows(t), nil)

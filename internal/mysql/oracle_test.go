@@ -40,7 +40,7 @@ func TestLongGTIDSetsAreReadCompletely(t *testing.T) {
 
 func TestPersistedVariablesAreReported(t *testing.T) {
 	only(t, lab.MySQL, ofMySQL)
-	s := alone(t, lab.ServerOptions{})
+	s := alone(t, lab.ServerOptions{Writable: true})
 	persisted := func(want ...string) {
 		t.Helper()
 		if got := look(t, s).PersistedWritable; !slices.Equal(got, want) {

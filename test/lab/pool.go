@@ -18,7 +18,7 @@ const (
 	// lendLimit includes the creation of the template, which takes minutes on a busy disk.
 	lendLimit = 5 * time.Minute
 	// resetLimit ends a reset that hangs. That costs a new server, and fails no test.
-	resetLimit = 10 * time.Second
+	resetLimit = 20 * time.Second
 	// idleMost limits the memory of a pool.
 	idleMost = 10
 	// idsOfAServer leaves room for the IDs that [Server.Renew] takes.

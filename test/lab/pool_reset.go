@@ -51,6 +51,7 @@ func (s *pooled) reset() error {
 	return s.asRoot(ctx, func(r *rootSession) {
 		r.exec(ctx, "SET GLOBAL "+w.semiSync+"=0") // a commit that waits ignores KILL
 		r.endOtherSessions(ctx)
+		r.exec(ctx, "SET lock_wait_timeout=1, innodb_lock_wait_timeout=1") // a prepared transaction keeps its locks
 		r.exec(ctx, w.stop, w.open)
 		for _, name := range r.lines(ctx, "SHOW DATABASES") {
 			if !slices.Contains([]string{"mysql", "sys", "information_schema", "performance_schema"}, name) {
