@@ -79,7 +79,7 @@ func TestEventsThatCanWaitFollowAfterThePromotion(t *testing.T) {
 
 func TestMoreEventsThanAnAnswerHasRowsDoNotStopAPromotion(t *testing.T) {
 	only(t, lab.MariaDB, "only there can one statement create them")
-	top := startReplication(t, lab.Spec{Servers: 2})
+	top := startUnused(t, lab.Spec{Servers: 2}) // dropping the events takes longer than a start
 	ctx, next := testContext(t), top.Servers[1]
 	rows := make([]string, 16400)
 	for n := range rows {

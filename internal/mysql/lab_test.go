@@ -65,7 +65,7 @@ func startReplication(t *testing.T, spec lab.Spec) *lab.Topology {
 	return pool.Topology(t, spec)
 }
 
-// startUnused is startReplication for a test that reads what a [lab.Pool] cannot reset.
+// startUnused is startReplication for a test that needs more than the reset of a [lab.Pool].
 func startUnused(t *testing.T, spec lab.Spec) *lab.Topology {
 	t.Helper()
 	runParallel(t)
