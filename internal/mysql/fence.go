@@ -93,7 +93,7 @@ func (a *actor) endAll(ctx context.Context) error {
 		return nil
 	}
 	if a.planned {
-		limit = plannedAnswersMost
+		limit = max(plannedAnswersMost, a.cfg.MinTimeout.D())
 	}
 	for closed := time.Now(); time.Since(closed) < limit; {
 		awaited, err := a.endUnanswered(ctx, time.Since(closed), spared)
@@ -157,7 +157,7 @@ func (a *actor) awaitReadOnly(ctx context.Context, done <-chan error) error {
 		}
 		if helper == nil {
 			var err error
-			if helper, err = a.open(ctx); err != nil {
+			if helper, err = a.open(ctx, done); err != nil {
 				a.log.Warn("cannot kill sessions blocking read_only", "error", err)
 				return <-done
 			}

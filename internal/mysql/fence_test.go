@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // sessionOf opens a session of a user.
@@ -109,9 +110,7 @@ func TestSetReadOnlyEndsLocksAndLongStatements(t *testing.T) {
 			t.Errorf("the statement that waited was acknowledged, and the server has %v (%v)", row, err)
 		}
 	}
-	if took := time.Since(start); took > 10*time.Second {
-		lab.TooSlow(t, "it took %v", took)
-	}
+	suite.Within(t, "the step", time.Since(start), 10*time.Second)
 }
 
 func TestSetReadOnlyEndsACommitThatWaitsForAnAcknowledgement(t *testing.T) {
@@ -142,8 +141,8 @@ func TestSetReadOnlyThatFailsLeavesNothingBehind(t *testing.T) {
 	cfg.KeepSessionsOf = []string{"root"}
 	locker := sessionOf(t, primary, lab.User{Name: "root", Password: lab.RootUser.Password})
 	do(t, locker, "LOCK TABLES lab.writes WRITE")
-	err := servers(t, cfg).Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(primary),
-		Wait: topology.Duration(300 * time.Millisecond)})
+	err := timeOutWhen(t, servers(t, cfg), failover.Step{Act: failover.SetReadOnly, Target: addr(primary)},
+		func() bool { return waitingForReadOnly(t, primary) })
 	if err == nil {
 		t.Fatal("it succeeded")
 	}
@@ -161,25 +160,29 @@ func TestSetReadOnlyThatFailsLeavesNothingBehind(t *testing.T) {
 	}
 }
 
+// The act takes the connection that is reserved for administrators. If the server is slow, the act
+// wants a second one to end sessions. It must not wait for that after the server has answered.
 func TestAServerWithoutAFreeConnectionIsFenced(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 1, Server: lab.ServerOptions{MaxConnections: 10}})
 	leastPrivileges(t, top)
 	db, err := sql.Open("mysql", top.Primary().DSN(lab.AppUser))
 	must(t, err)
 	defer db.Close()
-	for range 20 {
-		if conn, err := db.Conn(testContext(t)); err == nil {
-			defer conn.Close()
-			continue
+	eventually(t, "all connections to be used", func() (bool, string) {
+		conn, err := db.Conn(testContext(t))
+		if err != nil {
+			return strings.Contains(err.Error(), "Too many connections"), err.Error()
 		}
-		must(t, servers(t, testConfig()).Do(testContext(t), failover.Step{Act: failover.SetReadOnly,
-			Target: addr(top.Primary())}))
-		if look(t, top.Primary()).Writable() {
-			t.Error("it is writable")
-		}
-		return
-	}
-	t.Error("there was always a free connection")
+		t.Cleanup(func() { _ = conn.Close() })
+		return false, "one was free"
+	})
+	cfg := testConfig()
+	cfg.KillAfter = topology.Duration(time.Microsecond) // every answer is slow
+	must(t, servers(t, cfg).Do(testContext(t), failover.Step{Act: failover.SetReadOnly, Target: addr(top.Primary())}))
+	eventually(t, "a free connection and read_only", func() (bool, string) {
+		isReadOnly, err := top.Primary().Closed(testContext(t))
+		return isReadOnly, fmt.Sprint(err)
+	})
 }
 
 func TestApplicationSessions(t *testing.T) {

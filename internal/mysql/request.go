@@ -14,7 +14,7 @@ import (
 )
 
 // watchFunc waits for the answer to a request and returns it. Meanwhile it may end what delays the
-// request, through another session.
+// request, through another session. done has a buffer for the answer.
 type watchFunc func(ctx context.Context, done <-chan error) error
 
 // queue adds statements to the next call of do or read. It omits empty ones.
@@ -154,7 +154,7 @@ func (a *actor) askAhead(ctx context.Context, queries ...string) {
 
 // allow returns a time limit for this server, see [topology.Allow].
 func (a *actor) allow(limit time.Duration) time.Duration {
-	return topology.Allow(limit, a.limits.RoundTrip)
+	return max(topology.Allow(limit, a.limits.RoundTrip), a.cfg.MinTimeout.D())
 }
 
 // firstLook is how long a request may take before the act looks for sessions that delay it.

@@ -104,12 +104,20 @@ func (s *Servers) Do(ctx context.Context, step failover.Step) error {
 	if act == nil {
 		return &Error{Op: string(step.Act), Addr: step.Target, Err: ErrNotServerAct}
 	}
-	ctx, cancel := context.WithTimeout(ctx, step.Limit())
+	ctx, cancel := context.WithTimeout(ctx, s.limitOf(step))
 	defer cancel()
 	return s.forStep(ctx, step, func(ctx context.Context, a *actor) error {
 		a.isStep = true
 		return act(a, ctx, step)
 	})
+}
+
+// limitOf returns the time limit of a step. One that the step states itself is never raised.
+func (s *Servers) limitOf(step failover.Step) time.Duration {
+	if step.Wait > 0 {
+		return step.Limit()
+	}
+	return max(step.Limit(), s.cfg.MinTimeout.D())
 }
 
 // as is forStep for an operation that is not part of a plan.
@@ -240,11 +248,13 @@ const crowdedRetry = 20 * time.Millisecond
 // connect logs in. If the server has no free connection, it tries again until ctx ends: that is
 // often the case for a server that has to become read-only.
 func (a *actor) connect(ctx context.Context) (err error) {
-	a.session, err = a.open(ctx)
+	a.session, err = a.open(ctx, nil)
 	return err
 }
 
-func (a *actor) open(ctx context.Context) (*session, error) {
+// open is connect for a new session. A [watchFunc] passes its channel, so that the attempts end
+// when the request has its answer: the act itself may use the last connection of the server.
+func (a *actor) open(ctx context.Context, done <-chan error) (*session, error) {
 	for {
 		s, err := dial(ctx, a.addr, a.cfg)
 		if err == nil {
@@ -256,7 +266,7 @@ func (a *actor) open(ctx context.Context) (*session, error) {
 		if n := client.ErrorNumber(err); n != client.TooManyConnections && n != client.TooManyUserConnections {
 			return nil, err
 		}
-		if !async.Sleep(ctx, crowdedRetry) {
+		if isAnswered := len(done) > 0; isAnswered || !async.Sleep(ctx, crowdedRetry) {
 			return nil, err
 		}
 	}
