@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"testing"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -49,9 +48,6 @@ type pooled struct {
 // Topology is [Lab.Topology] until the end of a test. It supports neither groups nor hosts.
 func (p *Pool) Topology(t TB, spec Spec) *Topology {
 	t.Helper()
-	if testing.Short() {
-		t.Skipf("it starts servers")
-	}
 	l := ForTest(t, Options{}) // this skips the test if programs are missing
 	ctx, cancel := context.WithTimeout(l.ctx, lendLimit)
 	defer cancel()
