@@ -2,7 +2,6 @@ package explore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -25,11 +24,13 @@ type Batch struct {
 	Jobs  int
 	Known KnownFailures
 	// Written says that the scenarios are files. A file is skipped if the machine cannot run all of
-	// it, and repeated once, alone, if it only missed a deadline.
+	// it.
 	Written bool
 	// Reduce reduces each failed scenario.
 	Reduce bool
-	Out    io.Writer
+	// Variables make `make explore` run a scenario as this batch does, such as "FLAVOR=mysql".
+	Variables []string
+	Out       io.Writer
 }
 
 // Outcome is what a batch found out about one scenario.
@@ -38,10 +39,12 @@ type Outcome struct {
 	Verdict Verdict `json:"verdict"`
 	Result
 	Error   string   `json:"error,omitempty"`
-	Seconds float64  `json:"seconds"` // of the first run
+	Seconds float64  `json:"seconds"`
 	Skipped []string `json:"skipped,omitempty"`
 	// Scenario is the text of the file that replays the run; after a reduction, of the reduced one.
 	Scenario string `json:"scenario"`
+	// Command runs the scenario again.
+	Command string `json:"command"`
 
 	fitted Scenario
 }
@@ -60,19 +63,6 @@ func (b Batch) Play(ctx context.Context, scenarios []Scenario) []Outcome {
 		}
 	})
 	outcomes = slices.DeleteFunc(outcomes, func(o Outcome) bool { return o.Verdict == "" })
-	for i, o := range outcomes {
-		if !b.Written || !b.onlyMissedDeadline(o) {
-			continue
-		}
-		again := b.play(ctx, o.fitted)
-		if ctx.Err() != nil {
-			break
-		}
-		b.print("[again]", again)
-		if !again.Verdict.fails() {
-			outcomes[i].Verdict = Flaky
-		}
-	}
 	b.each(ctx, len(outcomes), func(i int) {
 		if o := &outcomes[i]; b.Reduce && o.Verdict == Failed {
 			text := b.reduce(ctx, o)
@@ -94,7 +84,7 @@ func (b Batch) each(ctx context.Context, n int, do func(i int)) {
 }
 
 func (b Batch) play(ctx context.Context, s Scenario) Outcome {
-	o := Outcome{Name: s.Name, Verdict: Skipped}
+	o := Outcome{Name: s.Name, Verdict: Skipped, Command: b.command(s)}
 	o.fitted, o.Skipped = b.Machine.Fit(s)
 	if o.Scenario = o.fitted.String(); b.Written && len(o.Skipped) > 0 {
 		return o
@@ -108,12 +98,13 @@ func (b Batch) play(ctx context.Context, s Scenario) Outcome {
 	return o
 }
 
-func (v Verdict) fails() bool { return v == Failed || v == Broken }
-
-// onlyMissedDeadline reports whether a slow machine could explain all that went wrong.
-func (b Batch) onlyMissedDeadline(o Outcome) bool {
-	return o.Verdict.fails() && (o.Err == nil || errors.Is(o.Err, context.DeadlineExceeded)) &&
-		!slices.ContainsFunc(b.Known.unexpected(o.Name, o.Result), func(v Violation) bool { return !v.MissedDeadline })
+// command returns the command that runs a scenario again. It names a file if the scenario has one.
+func (b Batch) command(s Scenario) string {
+	selection := "FILE=" + s.File
+	if s.File == "" {
+		selection = "N=1 SEED=" + strings.TrimPrefix(s.Name, "seed-")
+	}
+	return strings.Join(append([]string{"make explore", selection}, b.Variables...), " ")
 }
 
 // reduce reduces a scenario to its most serious violation, and returns the text to print.
@@ -139,7 +130,7 @@ func (b Batch) reduce(ctx context.Context, o *Outcome) string {
 	text := "\n" + o.Scenario
 	if file := filepath.Join(o.Logs, "reduced.yaml"); o.Logs != "" &&
 		os.WriteFile(file, []byte(o.Scenario), 0o644) == nil {
-		text += "# To replay it: make explore FILE=" + file + "\n"
+		text += "# To replay it: " + b.command(Scenario{File: file}) + "\n"
 	}
 	return text
 }
@@ -167,7 +158,7 @@ func (b Batch) print(position string, o Outcome) {
 	if o.Err != nil {
 		fmt.Fprintf(b.Out, "    %v\n", o.Err)
 	}
-	fmt.Fprintf(b.Out, "    logs: %s\n", o.Logs)
+	fmt.Fprintf(b.Out, "    logs: %s\n    to repeat it: %s\n", o.Logs, o.Command)
 }
 
 // Summarize prints the totals and all that needs attention, and reports whether the batch passed.
@@ -192,8 +183,10 @@ func Summarize(w io.Writer, outcomes []Outcome, took time.Duration) (passed bool
 			passed = false
 			fmt.Fprintf(w, "%-5s %s %v; logs: %s\n", o.Verdict, o.Name, slices.Compact(slices.Sorted(slices.Values(checks))),
 				o.Logs)
-		case Flaky:
-			fmt.Fprintf(w, "FLAKY %s missed a deadline, and not when it was repeated alone; logs: %s\n", o.Name, o.Logs)
+			fmt.Fprintf(w, "      To repeat it: %s\n", o.Command)
+			if o.Logs != "" {
+				fmt.Fprintf(w, "      The scenario is saved in %s\n", filepath.Join(o.Logs, "scenario.yaml"))
+			}
 		case Fixed:
 			fmt.Fprintf(w, "FIXED %s is listed as a known failure, but passed. Remove its line if it is fixed.\n", o.Name)
 		}
@@ -206,7 +199,7 @@ func Summarize(w io.Writer, outcomes []Outcome, took time.Duration) (passed bool
 		counts = append(counts, fmt.Sprint(check, " ", applied[check]))
 	}
 	fmt.Fprintf(w, "Scenarios in which each check applied: %s\n", strings.Join(counts, ", "))
-	for _, v := range []Verdict{Passed, Known, Fixed, Flaky, Skipped, Failed, Broken} {
+	for _, v := range []Verdict{Passed, Known, Fixed, Skipped, Failed, Broken} {
 		if verdicts[v] > 0 {
 			totals = append(totals, fmt.Sprint(verdicts[v], " ", v))
 		}

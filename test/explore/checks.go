@@ -43,8 +43,6 @@ type Violation struct {
 	// Rule is the part of the check that failed. A reduced scenario must violate the same rule.
 	Rule   string `json:"rule"`
 	Detail string `json:"detail"`
-	// MissedDeadline says that only a time limit was exceeded, which a slow machine can cause.
-	MissedDeadline bool `json:"missed_deadline,omitempty"`
 }
 
 func (v Violation) String() string { return fmt.Sprintf("%s (%s): %s", v.Check, v.Rule, v.Detail) }
@@ -116,7 +114,7 @@ func (h *history) hasResumed(o operation) bool {
 // checkStatus compares every period of truthTime with the status.
 func (h *history) checkStatus() (all []Violation) {
 	for _, s := range h.samples {
-		for _, v := range h.disagreements(s.at, truthTime) {
+		for _, v := range h.disagreements(s.at, h.deadline(truthTime)) {
 			if !slices.ContainsFunc(all, v.sameRule) {
 				all = append(all, v)
 			}
@@ -128,7 +126,7 @@ func (h *history) checkStatus() (all []Violation) {
 // checkUnknown looks for a leader that does not know for long whether clients can write, although
 // they all can and every component answers.
 func (h *history) checkUnknown() []Violation {
-	const longest = 3 * truthTime
+	longest := h.deadline(3 * truthTime)
 	since := h.start
 	for _, s := range h.samples {
 		if s.Writes.Possible != "unknown" || s.leader == "" {
@@ -136,7 +134,7 @@ func (h *history) checkUnknown() []Violation {
 		} else if s.at.Sub(since) > longest && h.experience(write, -1, since, s.at) == working &&
 			!h.any(since, s.at, having(unusable|unreadable|hitsClients|idle)) {
 			return []Violation{{Truth, "unknown for too long", fmt.Sprintf("from %s to %s, all writes succeeded. The status "+
-				"said: %s", h.clock(since), h.clock(s.at), s.summary()), true}}
+				"said: %s", h.clock(since), h.clock(s.at), s.summary())}}
 		}
 	}
 	return nil
@@ -156,7 +154,7 @@ func (h *history) disagreements(to time.Time, length time.Duration) (list []Viol
 	report := func(rule string, claims func(sample) bool, format string, args ...any) {
 		if !slices.ContainsFunc(samples, func(s sample) bool { return !claims(s) }) {
 			list = append(list, Violation{Truth, rule, fmt.Sprintf("from %s to %s, %s. The status said: %s", h.clock(from),
-				h.clock(to), fmt.Sprintf(format, args...), samples[len(samples)-1].summary()), true})
+				h.clock(to), fmt.Sprintf(format, args...), samples[len(samples)-1].summary())})
 		}
 	}
 	count := map[experience]int{}
@@ -247,28 +245,29 @@ func keepsBrokenReader(s sample, server int, hasFailures bool) bool {
 
 // checkOutages compares the recorded end of each outage with the clients' log.
 func (h *history) checkOutages() (list []Violation) {
+	tolerance := h.deadline(truthTime)
 	for _, r := range h.records {
 		w := r.Writes
 		// A sidecar with a shifted clock records times that cannot be compared.
 		if w == nil || w.From.Before(h.start) || w.To.Before(h.start) || w.To.After(h.end) ||
-			h.any(w.From, w.To.Add(truthTime), having(idle)) {
+			h.any(w.From, w.To.Add(tolerance), having(idle)) {
 			continue
 		}
-		until := w.To.Add(truthTime)
+		until := w.To.Add(tolerance)
 		if !w.AtLeast && !h.hasNextOutage(w, until) && until.Before(h.end) &&
 			h.experience(write, -1, w.To, until) == failing {
 			list = append(list, Violation{Truth, "outage recorded too short", fmt.Sprintf(
 				"%s says that writes were possible again at %s, but none succeeded until %s (%s)",
-				r.Intent.ID, h.clock(w.To), h.clock(until), h.lastError(write, -1, until)), true})
+				r.Intent.ID, h.clock(w.To), h.clock(until), h.lastError(write, -1, until))})
 		}
-		from, allWork := w.To.Add(-truthTime), true
+		from, allWork := w.To.Add(-tolerance), true
 		for node := range h.nodes {
 			allWork = allWork && h.experience(write, node, from, w.To) == working
 		}
 		if allWork && from.After(w.From) {
 			list = append(list, Violation{Truth, "outage recorded too long", fmt.Sprintf(
 				"%s says that writes were impossible until %s, but all succeeded since %s",
-				r.Intent.ID, h.clock(w.To), h.clock(from)), true})
+				r.Intent.ID, h.clock(w.To), h.clock(from))})
 		}
 	}
 	return list
@@ -295,8 +294,8 @@ func (h *history) checkNoHarm() []Violation {
 	for _, o := range h.operations {
 		switch {
 		case o.kind == read && (h.excuses(o) || h.mayBeShunned(o)):
-		case h.excuses(o) || o.err != "" && o.kind == write && h.cannotConfirmRoute(o.node, o.sent.Add(-recoveryTime),
-			o.done):
+		case h.excuses(o) || o.err != "" && o.kind == write &&
+			h.cannotConfirmRoute(o.node, o.sent.Add(-h.deadline(recoveryTime)), o.done):
 			calmSince[o.node] = time.Time{} // if writes do not return, that is for the check of progress
 		case o.isAcknowledgedWrite() && calmSince[o.node].IsZero():
 			calmSince[o.node] = o.done

@@ -162,7 +162,7 @@ func (r *run) cli(ctx context.Context, timeout time.Duration, args ...string) ou
 }
 
 func (r *run) cliOn(ctx context.Context, node *component, timeout time.Duration, args ...string) output {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, r.deadline(timeout))
 	defer cancel()
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, r.binary, args...)
@@ -185,7 +185,8 @@ func (r *run) remora(ctx context.Context, args ...string) output {
 
 // ask decodes the JSON output of a command, whatever its exit code.
 func (r *run) ask(ctx context.Context, into any, args ...string) (output, error) {
-	out := r.cli(ctx, 8*time.Second, append(args, "--json", "--timeout", "2s")...)
+	timeout := r.deadline(2 * time.Second)
+	out := r.cli(ctx, 8*time.Second, append(args, "--json", "--timeout", timeout.String())...)
 	if err := json.Unmarshal([]byte(out.stdout), into); err != nil {
 		return out, fmt.Errorf("remora %s: %s: %w", args[0], out, err)
 	}

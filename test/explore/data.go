@@ -118,7 +118,7 @@ func (r *run) checkLoss(ctx context.Context, h *history, holder string, rows row
 	}
 	for began := time.Now(); ; {
 		list := h.checkDurability(holder, rows, others)
-		if len(list) == 0 || time.Since(began) > truthTime || !sleep(ctx, 2*time.Second) {
+		if len(list) == 0 || time.Since(began) > r.deadline(truthTime) || !sleep(ctx, 2*time.Second) {
 			return list
 		}
 		h.samples = r.history().samples
@@ -145,7 +145,7 @@ func (r *run) checkReplicasFollow(ctx context.Context, h *history, primary *comp
 		mayBeDamaged := h.any(h.start, h.end, func(e episode) bool {
 			return actions[e.step.Action].needs&disks != 0 || e.target == c && e.effect&exclusive != 0
 		})
-		bounded, cancel := context.WithTimeout(ctx, progressTime)
+		bounded, cancel := context.WithTimeout(ctx, r.deadline(progressTime))
 		err = lab.Eventually(bounded, c.Name+" to replicate", 500*time.Millisecond, func() (bool, string) {
 			replica, err := c.db.Replica(ctx)
 			return err == nil && replica != nil && replica.IO == "Yes" && replica.SQL == "Yes" ||
@@ -170,7 +170,7 @@ func (r *run) checkEqualData(ctx context.Context, primary *component) {
 		if now := fmt.Sprint(differences); now != previous {
 			previous, since = now, time.Now()
 		}
-		if time.Since(since) > catchUpTime {
+		if time.Since(since) > r.deadline(catchUpTime) {
 			r.report(differences...)
 			r.note("%s", r.cli(ctx, commandTimeout, "status"))
 			return

@@ -27,7 +27,7 @@ const (
 
 // eventually waits until the status fulfils a condition.
 func (r *run) eventually(ctx context.Context, what string, isTrue func(status) bool) (undo, error) {
-	bounded, cancel := context.WithTimeout(ctx, expectTime)
+	bounded, cancel := context.WithTimeout(ctx, r.deadline(expectTime))
 	defer cancel()
 	return nil, lab.Eventually(bounded, what, 200*time.Millisecond, func() (bool, string) {
 		s := r.sample(ctx)
@@ -38,7 +38,7 @@ func (r *run) eventually(ctx context.Context, what string, isTrue func(status) b
 func expectWrites(ctx context.Context, r *run, _ call) (undo, error) {
 	r.endAll(ctx, slices.DeleteFunc(r.inForce(), func(e *episode) bool { return e.effect&idle == 0 }))
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, outageLimit)
+	ctx, cancel := context.WithTimeout(ctx, r.deadline(outageLimit))
 	defer cancel()
 	return r.eventually(ctx, "writes", func(status) bool { return r.clientsWrite(began) })
 }

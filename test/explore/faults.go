@@ -38,7 +38,7 @@ func (r *run) start(ctx context.Context, p *lab.Process) {
 func kill(_ context.Context, r *run, c call) (undo, error) { return r.starting(c.Process), c.Kill() }
 
 func stop(ctx context.Context, r *run, c call) (undo, error) {
-	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
+	ctx, cancel := context.WithTimeout(ctx, r.deadline(stopTimeout))
 	defer cancel()
 	if err := c.Stop(ctx); err != nil {
 		r.note("%s did not stop in time and was killed", c.Name)

@@ -23,6 +23,8 @@ type history struct {
 	replicasNeeded int
 	// shunsBrokenReplicas says that the servers run MariaDB, and that ProxySQL has lag limits.
 	shunsBrokenReplicas bool
+	// isRepeatable extends the time limits of the checks.
+	isRepeatable bool
 }
 
 type operationKind int
@@ -81,7 +83,7 @@ func (e episode) isOnNode() bool { return e.target != nil && e.target.kind != se
 // excuses reports whether a step explains an error of an operation. The fault of a replica explains
 // failed reads. It explains failed writes only if commits or a switchover needed that replica.
 func (h *history) excuses(o operation) bool {
-	from, faulty, isSwitching := o.sent.Add(-recoveryTime), map[int]bool{}, false
+	from, faulty, isSwitching := o.sent.Add(-h.deadline(recoveryTime)), map[int]bool{}, false
 	for _, e := range h.episodes {
 		switch {
 		case !e.isActive(from, o.done):

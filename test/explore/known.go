@@ -44,8 +44,6 @@ const (
 	Known Verdict = "KNOWN"
 	// Fixed means that a known failure has passed.
 	Fixed Verdict = "FIXED"
-	// Flaky means that the scenario missed a deadline and passed when it was repeated alone.
-	Flaky Verdict = "FLAKY"
 	// Skipped means that this machine cannot run the scenario file.
 	Skipped Verdict = "SKIP"
 )

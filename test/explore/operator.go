@@ -30,7 +30,7 @@ func (r *run) awaitProgress(ctx context.Context) {
 	defer r.endExclusions(ctx)
 	defer r.countProgress()
 	began := time.Now()
-	deadline, attempts := began.Add(progressTime), map[string]int{}
+	deadline, attempts := began.Add(r.deadline(progressTime)), map[string]int{}
 	if r.hasNoProgress() { // the scenario has its verdict; this wait only lets the data be compared
 		deadline = began.Add(remedyTime)
 	}
@@ -47,8 +47,8 @@ func (r *run) awaitProgress(ctx context.Context) {
 		}
 		if shown != "" && time.Since(printedSince) > reactionTime && attempts[shown] < maxAttempts {
 			attempts[shown]++
-			if r.followRemedy(ctx, s) && time.Until(deadline) < remedyTime {
-				deadline = time.Now().Add(remedyTime)
+			if r.followRemedy(ctx, s) && time.Until(deadline) < r.deadline(remedyTime) {
+				deadline = time.Now().Add(r.deadline(remedyTime))
 			}
 			printedSince = time.Now()
 			continue
@@ -85,7 +85,7 @@ func (r *run) reportNoProgress(ctx context.Context, h *history, s status, began 
 	}
 	if !r.hasNoProgress() {
 		r.report(Violation{Progress, rule, fmt.Sprintf("writes did not return within %.0f s (%s). The status said: %s",
-			time.Since(began).Seconds(), h.lastError(write, -1, h.end), s.summary()), true})
+			time.Since(began).Seconds(), h.lastError(write, -1, h.end), s.summary())})
 	}
 	r.note("%s", r.cli(ctx, commandTimeout, "status"))
 }
@@ -205,7 +205,7 @@ func (e Environment) replicasNeeded() int {
 // awaitAgreement continues the run while the status seems to disagree with the clients, so that the
 // check of truth gets a full period.
 func (r *run) awaitAgreement(ctx context.Context) {
-	for began := time.Now(); time.Since(began) < truthTime+longestPause; {
+	for began := time.Now(); time.Since(began) < r.deadline(truthTime)+longestPause; {
 		h := r.history()
 		if len(h.disagreements(h.end, min(3*time.Second, h.end.Sub(h.start)))) == 0 || !sleep(ctx, time.Second) {
 			return
@@ -417,7 +417,7 @@ func (r *run) advisesRejoin(s status, c *component) bool {
 
 func expectRemedy(ctx context.Context, r *run, c call) (undo, error) {
 	// awaitProgress gives up early after a loss of rows, but each round follows a remedy.
-	for began := time.Now(); !r.clientsWrite(began) && time.Since(began) < progressTime && ctx.Err() == nil; {
+	for began := time.Now(); !r.clientsWrite(began) && time.Since(began) < r.deadline(progressTime) && ctx.Err() == nil; {
 		r.awaitProgress(ctx)
 	}
 	return expectWrites(ctx, r, c)

@@ -159,7 +159,7 @@ func (r *run) attach(ctx context.Context, replica, source *component) bool {
 	if replica == nil || source == nil || r.has(replica, unusable) {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, remedyTime)
+	ctx, cancel := context.WithTimeout(ctx, r.deadline(remedyTime))
 	defer cancel()
 	r.note("making %s a replica of %s", replica.Name, source.Name)
 	return replica.db.Replicate(ctx, source.db, 0) == nil

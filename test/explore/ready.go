@@ -54,10 +54,10 @@ func (r *run) checkReady(ctx context.Context) bool {
 		return false
 	}
 	for killed := time.Now(); !r.clientsWrite(killed) && sleep(ctx, time.Second/4); {
-		if time.Since(killed) > progressTime {
+		if time.Since(killed) > r.deadline(progressTime) {
 			r.report(Violation{Ready, "no failover", fmt.Sprintf("the status was ready, but writes did not return within "+
-				"%.0f s after the primary was killed. The status said: %s", progressTime.Seconds(),
-				r.sample(ctx).summary()), true})
+				"%.0f s after the primary was killed. The status said: %s", r.deadline(progressTime).Seconds(),
+				r.sample(ctx).summary())})
 			break
 		}
 	}

@@ -29,6 +29,8 @@ type Runner struct {
 	// Binary is the absolute path of the remora program.
 	Binary  string
 	Machine Machine
+	// Repeatable gives the sidecars long timeouts, and all waits long deadlines.
+	Repeatable bool
 	// Logs is the directory below which a failed run keeps its logs; empty: it keeps none.
 	Logs string
 	// Timeline receives each event of a run; nil for silence.
@@ -85,6 +87,7 @@ func (rn Runner) Run(ctx context.Context, s Scenario) (result Result) {
 	r.log = history{nodes: s.Environment.nodes(), servers: s.Environment.servers(), start: time.Now(),
 		hasChain: s.Environment.Chain, isDurable: s.Environment.SemiSync || s.Environment.Group != "",
 		commitsAlone:        !s.Environment.SemiSync && s.Environment.Group != lab.GroupReplication,
+		isRepeatable:        rn.Repeatable,
 		hasFastDisks:        s.Environment.FastDisks,
 		replicasNeeded:      s.Environment.replicasNeeded(),
 		shunsBrokenReplicas: s.Environment.ProxySQL != "" && s.Environment.version(0).Flavor() == lab.MariaDB}
@@ -93,10 +96,10 @@ func (rn Runner) Run(ctx context.Context, s Scenario) (result Result) {
 	if rn.Machine.lacks(network) == nil {
 		needs |= network // with its own address, a server treats clients as in production
 	}
-	if result.Err = r.setUp(running, l, s.Environment, rn.Binary, needs); result.Err == nil {
+	if result.Err = r.setUp(running, l, s.Environment, rn, needs); result.Err == nil {
 		result.Err = errors.Join(r.play(running, s), running.Err())
 		if crash := r.findCrash(); crash != nil {
-			result.Err = crash // without a deadline, so that it is not repeated
+			result.Err = crash
 		}
 	}
 	cancel()
@@ -121,14 +124,14 @@ func (rn Runner) Run(ctx context.Context, s Scenario) (result Result) {
 }
 
 // setUp starts the installation and its clients, and waits until they have worked for a moment.
-func (r *run) setUp(ctx context.Context, l *lab.Lab, env Environment, binary string, needs feature) (err error) {
+func (r *run) setUp(ctx context.Context, l *lab.Lab, env Environment, rn Runner, needs feature) (err error) {
 	bounded, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 	service, err := l.Service(ctx, "servers", r.serve)
 	if err != nil {
 		return err
 	}
-	if r.site, err = startSite(bounded, l, env, binary, service, needs); err != nil {
+	if r.site, err = startSite(bounded, l, env, rn, service, needs); err != nil {
 		return fmt.Errorf("start the installation: %w", err)
 	}
 	if env.NativePassword && env.ReplicaVersion != "" { // the application cannot log in to the replicas
@@ -206,7 +209,7 @@ func (r *run) play(ctx context.Context, s Scenario) error {
 		}
 		err := r.step(ctx, step)
 		if err != nil && isExpectation {
-			r.report(Violation{Expectation, step.String(), err.Error(), errors.Is(err, context.DeadlineExceeded)})
+			r.report(Violation{Expectation, step.String(), err.Error()})
 			break
 		}
 		if err != nil && isStrict {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,7 +20,9 @@ import (
 // Scenario is an environment and what happens in it. docs/exploration.md describes its file.
 type Scenario struct {
 	// Name is the file name without its extension, or "seed-N".
-	Name        string      `yaml:"-"`
+	Name string `yaml:"-"`
+	// File is the path from which it was loaded; empty for a generated scenario.
+	File        string      `yaml:"-"`
 	Environment Environment `yaml:"environment,flow"`
 	Steps       []Step      `yaml:"steps"`
 }
@@ -239,8 +242,51 @@ func Load(path string) (Scenario, error) {
 	if err != nil {
 		return s, fmt.Errorf("read the scenario %s: %w", path, err)
 	}
-	s.Name = strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
+	s.File, s.Name = path, strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
 	return s, nil
+}
+
+// LoadAll reads a scenario file, all those of a directory, or those of a list. A list is a .txt
+// file with one relative path in each line.
+func LoadAll(path string) (all []Scenario, err error) {
+	files, err := scenarioFiles(path)
+	if err != nil {
+		return nil, err
+	}
+	for _, file := range files {
+		s, err := Load(file)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, s)
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("%s contains no scenario", path)
+	}
+	return all, nil
+}
+
+func scenarioFiles(path string) (files []string, err error) {
+	if filepath.Ext(path) == ".txt" {
+		return listedFiles(path)
+	}
+	err = filepath.WalkDir(path, func(file string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() && (file == path || filepath.Ext(file) == ".yaml") {
+			files = append(files, file)
+		}
+		return err
+	})
+	return files, err
+}
+
+func listedFiles(list string) (files []string, err error) {
+	text, err := os.ReadFile(list)
+	for line := range strings.Lines(string(text)) {
+		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
+			files = append(files, filepath.Join(filepath.Dir(list), line))
+		}
+	}
+	return files, err
 }
 
 // needs returns the features that the steps use.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -71,10 +70,11 @@ func TestTheScenarioFilesAreValid(t *testing.T) {
 	lab.Must(t, err)
 	known, err := ParseKnownFailures(string(text))
 	lab.Must(t, err)
-	files, _ := filepath.Glob("scenarios/*/*.yaml")
-	for _, file := range files {
-		s, err := Load(file)
-		lab.Must(t, err)
+	_, err = LoadAll("scenarios/ci.txt")
+	lab.Must(t, err)
+	files, err := LoadAll("scenarios")
+	lab.Must(t, err)
+	for _, s := range files {
 		delete(known, s.Name)
 	}
 	if len(known) > 0 || len(files) == 0 {
@@ -113,35 +113,46 @@ func TestWithoutRootOnlyThePartsThatNeedItAreSkipped(t *testing.T) {
 
 func TestTheVerdictsOfWrittenScenarios(t *testing.T) {
 	violates := func(violations ...Violation) Result { return Result{Violations: violations} }
-	late, loss := Violation{Check: Progress, MissedDeadline: true}, Violation{Check: Durability}
+	late, loss := Violation{Check: Progress}, Violation{Check: Durability}
 	for _, tt := range []struct {
-		name    string
-		known   []Check
-		results []Result // of the runs that are expected
-		want    Verdict
+		name   string
+		known  []Check
+		result Result
+		want   Verdict
 	}{
-		{"passes", nil, []Result{{}}, Passed},
-		{"late once", nil, []Result{violates(late), {}}, Flaky},
-		{"late twice", nil, []Result{violates(late), violates(late)}, Failed},
-		{"slow start", nil, []Result{{Err: context.DeadlineExceeded}, {}}, Flaky},
-		{"no start", nil, []Result{{Err: io.EOF}}, Broken},
-		{"a loss is not repeated", nil, []Result{violates(late, loss)}, Failed},
-		{"known", []Check{Progress}, []Result{violates(late)}, Known},
-		{"known, but another check fails", []Check{Progress}, []Result{violates(late, loss)}, Failed},
-		{"known, but it passes", []Check{Progress}, []Result{{}}, Fixed},
+		{"passes", nil, Result{}, Passed},
+		{"late", nil, violates(late), Failed},
+		{"slow start", nil, Result{Err: context.DeadlineExceeded}, Broken},
+		{"known", []Check{Progress}, violates(late), Known},
+		{"known, but another check fails", []Check{Progress}, violates(late, loss), Failed},
+		{"known, but it passes", []Check{Progress}, Result{}, Fixed},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			runs := 0
 			b := Batch{Machine: machineWithout(nil), Jobs: 1, Written: true, Known: KnownFailures{"a": tt.known},
 				Out: io.Discard,
-				Run: func(context.Context, Scenario, bool) Result { runs++; return tt.results[runs-1] }}
+				Run: func(context.Context, Scenario, bool) Result { runs++; return tt.result }}
 			outcomes := b.Play(t.Context(), []Scenario{{Name: "a"}})
 			var summary strings.Builder
 			passed := Summarize(&summary, outcomes, time.Second)
-			if runs != len(tt.results) || passed == tt.want.fails() ||
-				!strings.Contains(summary.String(), "1 "+string(tt.want)) {
+			fails := tt.want == Failed || tt.want == Broken
+			if runs != 1 || passed == fails || !strings.Contains(summary.String(), "1 "+string(tt.want)) {
 				t.Errorf("after %d runs, passed is %t, want %s:\n%s", runs, passed, tt.want, &summary)
 			}
 		})
+	}
+}
+
+func TestAFailurePrintsTheCommandThatRepeatsIt(t *testing.T) {
+	b := Batch{Machine: machineWithout(nil), Jobs: 1, Variables: []string{"FLAVOR=mysql"}, Out: io.Discard,
+		Run: func(context.Context, Scenario, bool) Result { return Result{Err: io.EOF, Logs: "logs"} }}
+	var summary strings.Builder
+	Summarize(&summary, b.Play(t.Context(), []Scenario{{Name: "a", File: "a.yaml"}, Generate(7, "")}), time.Second)
+	for _, want := range []string{
+		"make explore FILE=a.yaml FLAVOR=mysql", "make explore N=1 SEED=7 FLAVOR=mysql", "logs/scenario.yaml",
+	} {
+		if !strings.Contains(summary.String(), want) {
+			t.Errorf("%q is missing in:\n%s", want, &summary)
+		}
 	}
 }

@@ -22,7 +22,8 @@ type site struct {
 	env    Environment
 	binary string
 	// service is the program of the sidecars' commands.
-	service string
+	service      string
+	isRepeatable bool
 
 	network  *lab.Network // nil: everything runs on loopback
 	toolHost *lab.Host
@@ -37,8 +38,10 @@ type site struct {
 }
 
 // startSite starts all processes. The features say which ones the steps need.
-func startSite(ctx context.Context, l *lab.Lab, env Environment, binary, service string, needs feature) (*site, error) {
-	s := &site{lab: l, env: env, binary: binary, service: service, ports: map[string][]int{}}
+func startSite(ctx context.Context, l *lab.Lab, env Environment, rn Runner, service string,
+	needs feature) (*site, error) {
+	s := &site{lab: l, env: env, binary: rn.Binary, service: service, isRepeatable: rn.Repeatable,
+		ports: map[string][]int{}}
 	for i := range env.servers() {
 		s.servers = append(s.servers, &component{kind: server, index: i})
 	}
@@ -341,7 +344,8 @@ func (s *site) config(i int, nodes []string, publicKeys string) string {
 	if s.env.TLS {
 		security = fmt.Sprintf(`tls: {mode: verify, ca: %q}, replication_tls: "on"`, s.certFile+".ca")
 	}
-	policy := []string{"durability: async"}
+	timeouts := s.timeouts()
+	policy := append([]string{"durability: async"}, timeouts.policy...)
 	if s.env.SemiSync {
 		policy[0] = "durability: semi_sync"
 	}
@@ -351,18 +355,19 @@ func (s *site) config(i int, nodes []string, publicKeys string) string {
 	return fmt.Sprintf(`node: %s
 nodes: [%s]
 data_dir: %q
-lease: {file: %q}
+raft: {%s}
+lease: {file: %q, %s}
 secret: {file: %q}
 mysql: {user: remora, password: {file: %q}, replication_user: repl, replication_password: {file: %q}, %s}
-proxysql: {admin: %q, user: admin, password: {file: %q}, drain_time: 100ms}
+proxysql: {admin: %q, user: admin, password: {file: %q}, drain_time: 100ms, %s}
 commands: {clone: "%s clone {donor} {instance}", restart: "%s restart {instance}"}
 clusters:
   main:
     seeds: [%s]
     hostgroups: {writer: 10, reader: 20}
     policy: {%s}
-`, nodeName(i), strings.Join(nodes, ", "), dataDir, s.leaseFile(i), s.secretFile("fleet"),
-		s.secretFile(lab.RemoraUser.Name), s.secretFile(lab.ReplUser.Name), security, s.proxies[i].AdminAddr,
-		s.secretFile(lab.AdminUser.Name), s.service, s.service,
+`, nodeName(i), strings.Join(nodes, ", "), dataDir, timeouts.raft, s.leaseFile(i), timeouts.lease,
+		s.secretFile("fleet"), s.secretFile(lab.RemoraUser.Name), s.secretFile(lab.ReplUser.Name), security,
+		s.proxies[i].AdminAddr, s.secretFile(lab.AdminUser.Name), timeouts.proxySQL, s.service, s.service,
 		strings.Join(seeds, ", "), strings.Join(append(policy, s.env.Policy), ", "))
 }

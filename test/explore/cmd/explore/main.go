@@ -6,6 +6,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -35,11 +36,13 @@ var (
 	asJSON  = flag.Bool("json", false, "print the results as JSON, and the progress on stderr")
 	show    = flag.Bool("print", false, "print the scenarios instead of running them")
 	list    = flag.Bool("list", false, "list the actions")
+
+	repeatable = flag.Bool("repeatable", false, "use long timeouts and deadlines, so that a busy machine fails no check")
 )
 
 func main() {
 	flag.Usage = func() {
-		fmt.Fprintln(os.Stderr, "Usage: explore [flags] [FILE or DIRECTORY of scenarios...]")
+		fmt.Fprintln(os.Stderr, "Usage: explore [flags] [FILE, DIRECTORY or LIST.txt of scenarios...]")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
@@ -103,24 +106,32 @@ func selectScenarios() (scenarios []explore.Scenario, err error) {
 		}
 	}
 	for _, path := range flag.Args() {
-		files, _ := filepath.Glob(filepath.Join(path, "*.yaml"))
-		if len(files) == 0 {
-			files = []string{path}
+		loaded, err := explore.LoadAll(path)
+		if err != nil {
+			return nil, err
 		}
-		for _, file := range files {
-			s, err := explore.Load(file)
-			if err != nil {
-				return nil, err
-			}
-			scenarios = append(scenarios, s)
-		}
+		scenarios = append(scenarios, loaded...)
 	}
 	return scenarios, nil
 }
 
+// makeVariables returns the settings with which `make explore` runs scenarios as this process does.
+func makeVariables() []string {
+	variables := []string{"FLAVOR=" + cmp.Or(string(lab.DefaultGroup()), string(lab.DefaultFlavor()))}
+	if *repeatable {
+		variables = append(variables, "ARGS=-repeatable")
+	}
+	for _, name := range []string{"MYSQLD", "PROXYSQL_BIN"} {
+		if path := os.Getenv(name); path != "" {
+			variables = append(variables, name+"="+path)
+		}
+	}
+	return variables
+}
+
 func newBatch(ctx context.Context) (b explore.Batch, err error) {
 	b = explore.Batch{Machine: explore.ThisMachine(ctx), Jobs: *jobs, Written: flag.NArg() > 0, Reduce: *reduce,
-		Out: map[bool]io.Writer{false: os.Stdout, true: os.Stderr}[*asJSON]}
+		Variables: makeVariables(), Out: map[bool]io.Writer{false: os.Stdout, true: os.Stderr}[*asJSON]}
 	if *jobs < 1 {
 		return b, errors.New("-jobs must be at least 1")
 	}
@@ -133,7 +144,7 @@ func newBatch(ctx context.Context) (b explore.Batch, err error) {
 			return b, fmt.Errorf("read %s: %w", *known, err)
 		}
 	}
-	runner := explore.Runner{Machine: b.Machine, Logs: *logs}
+	runner := explore.Runner{Machine: b.Machine, Logs: *logs, Repeatable: *repeatable}
 	if runner.Binary, err = exec.LookPath(*binary); err != nil {
 		return b, err
 	}

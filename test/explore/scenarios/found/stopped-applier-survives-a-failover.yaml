@@ -2,8 +2,10 @@
 # A failover started it.
 environment: {version: mariadb, servers: 3}
 steps:
-  - stop-applier db2 for 20s
+  - stop-applier db2
   - wait 3s
   - kill db0
   - expect-primary db1
   - expect-writes
+  - wait 5s
+  - repair db2
