@@ -99,6 +99,8 @@ const (
 	accountText  = "the account remora or repl"
 )
 
+const commandText = "ARGUMENTS | TEXT | !ABSENT TEXT"
+
 const anyProcess = server | sidecar | proxy
 
 // actions are all kinds of steps. To add one, write its function and a row here. The generator uses
@@ -199,6 +201,10 @@ func init() { // some of the functions read the table
 		"reinstall": {"the proxy starts empty, together with its sidecar", proxy, "", 0, false, stops, reinstall},
 		"sql": {"statements as root, separated by semicolons", server, "statements", 0, false, damages,
 			statements},
+		"session": {"the same in a session that stays open", server, "statements", 0, true, damages | blocksPrimary,
+			openSession},
+		"replicate": {"a person points the server to a source", server, "a server", 0, false,
+			damages | changesReplication, replicate},
 
 		// Remora's commands. Remora may refuse them.
 		"switchover":      {"remora switchover, after a dry run", 0, "", 0, false, switches, switchover},
@@ -247,6 +253,10 @@ func init() { // some of the functions read the table
 		"expect-no-loss":     {"the primary has all acknowledged rows", 0, "", 0, false, expects, expectNoLoss},
 		"expect-no-errors":   {"no write through this node has failed", sidecar, "", 0, false, expects, expectNoErrors},
 		"expect-no-recovery": {"no failover or switchover is recorded", 0, "", 0, false, expects, expectNoRecovery},
+
+		"expect-command": {"remora runs once, and prints the texts", 0, commandText, 0, false, expects, expectCommand},
+		"expect-output":  {"remora runs until it prints the texts", 0, commandText, 0, false, expects, expectOutput},
+		"expect-sql":     {"the query returns 1", server, "a query", 0, false, expects, expectSQL},
 	}
 }
 

@@ -67,6 +67,18 @@ func statements(ctx context.Context, _ *run, c call) (undo, error) {
 	return nil, execute(ctx, c.component, strings.Split(c.text, ";")...)
 }
 
+func openSession(ctx context.Context, _ *run, c call) (undo, error) {
+	return session(ctx, c.component, strings.Split(c.text, ";")...)
+}
+
+func replicate(ctx context.Context, r *run, c call) (undo, error) {
+	sources := r.resolve(c.text)
+	if len(sources) != 1 || sources[0].kind != server {
+		return nil, fmt.Errorf("%q is not one server", c.text)
+	}
+	return nil, c.db.Follow(ctx, sources[0].db, 0)
+}
+
 // runInBackground does not wait for its statements, which may hang behind a lock.
 func runInBackground(ctx context.Context, r *run, c call) (undo, error) {
 	db, err := c.host.Connect(c.db.Addr, lab.RootUser)

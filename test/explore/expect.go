@@ -27,11 +27,57 @@ const (
 
 // eventually waits until the status fulfils a condition.
 func (r *run) eventually(ctx context.Context, what string, isTrue func(status) bool) (undo, error) {
-	bounded, cancel := context.WithTimeout(ctx, r.deadline(expectTime))
-	defer cancel()
-	return nil, lab.Eventually(bounded, what, 200*time.Millisecond, func() (bool, string) {
+	return nil, r.await(ctx, what, func() (bool, string) {
 		s := r.sample(ctx)
 		return isTrue(s), s.summary()
+	})
+}
+
+func (r *run) await(ctx context.Context, what string, condition func() (isTrue bool, state string)) error {
+	ctx, cancel := context.WithTimeout(ctx, r.deadline(expectTime))
+	defer cancel()
+	return lab.Eventually(ctx, what, 200*time.Millisecond, condition)
+}
+
+// parseCommand splits a commandText. It replaces {db0} and so on with the addresses of the servers.
+func (r *run) parseCommand(text string) (args, texts []string) {
+	for _, c := range r.servers {
+		text = strings.ReplaceAll(text, "{"+c.Name+"}", addr(c))
+	}
+	parts := strings.Split(text, " | ")
+	return strings.Fields(parts[0]), parts[1:]
+}
+
+// check returns an error if the output lacks a text, or contains one that is marked with "!". It
+// ignores how lines are wrapped.
+func (o output) check(texts []string) error {
+	printed := strings.Join(strings.Fields(o.String()), " ")
+	for _, text := range texts {
+		words, isForbidden := strings.CutPrefix(text, "!")
+		if strings.Contains(printed, words) == isForbidden {
+			return fmt.Errorf("expected %q, but got %s", text, o)
+		}
+	}
+	return nil
+}
+
+func expectCommand(ctx context.Context, r *run, c call) (undo, error) {
+	args, texts := r.parseCommand(c.text)
+	return nil, r.remora(ctx, args...).check(texts)
+}
+
+func expectOutput(ctx context.Context, r *run, c call) (undo, error) {
+	args, texts := r.parseCommand(c.text)
+	return nil, r.await(ctx, "the output", func() (bool, string) {
+		err := r.cli(ctx, commandTimeout, args...).check(texts)
+		return err == nil, fmt.Sprint(err)
+	})
+}
+
+func expectSQL(ctx context.Context, r *run, c call) (undo, error) {
+	return nil, r.await(ctx, "the result 1 on "+c.Name, func() (bool, string) {
+		rows, err := query(ctx, c.component, c.text)
+		return err == nil && len(rows) == 1 && rows[0][0] == "1", fmt.Sprint(rows, err)
 	})
 }
 

@@ -188,7 +188,7 @@ func (s *Step) UnmarshalYAML(node *yaml.Node) (err error) {
 // needsReplication are the actions that change replication, or one server without the others.
 var needsReplication = strings.Fields(`stop-receiver stop-applier delay unstore-account create-myisam slow-commits revoke
 	write-directly restore-backup interrupt-clone reset-logs purge-logs lose-relay-log consume consume-with-acks
-	privileged-tool change-password rotate-password restart-with replace-server replace-certificate`)
+	privileged-tool change-password rotate-password restart-with replace-server replace-certificate replicate`)
 
 // Validate checks the environment, and that each target exists in it and fits its action.
 func (s Scenario) Validate() error {

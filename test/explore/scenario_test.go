@@ -37,7 +37,8 @@ func TestAGeneratedScenarioIsReplayedByItsFile(t *testing.T) {
 		}
 	}
 	for name, a := range actions {
-		if !used[name] && a.effect&expects == 0 && name != "sql" && name != "run" && name != "wait" {
+		isForFiles := slices.Contains([]string{"sql", "session", "run", "replicate", "wait"}, name)
+		if !used[name] && a.effect&expects == 0 && !isForFiles {
 			t.Errorf("the generator never uses %s", name)
 		}
 	}
