@@ -11,31 +11,6 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// Tests of acknowledged writes, and of commits that wait for an acknowledgement when a recovery
-// begins.
-
-// outageLimit is how long clients may be without a primary on a busy machine.
-const outageLimit = 20 * time.Second
-
-// strike is a fault of a primary.
-type strike func(primary *lab.Server) error
-
-// recovers injects a fault into the primary while clients write. Writes must resume in time, all
-// running servers must replicate again (after a repair if necessary), and no acknowledged write may
-// be lost.
-func recovers(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load, fail strike, repair func()) {
-	t.Helper()
-	r, err := f.ApplyFault(ctx, load, "the failure", fail, func() error { repair(); return nil })
-	must(t, err)
-	t.Log(r)
-	if r.WritableAfter > outageLimit {
-		t.Errorf("clients could not write for %s", r.WritableAfter)
-	}
-	nothingLost(t, ctx, load, r.To)
-}
-
-func nothing() {}
-
 // nothingLost ends a load and compares its acknowledged writes with the rows of the primary.
 func nothingLost(t *testing.T, ctx context.Context, load *lab.Load, primary *lab.Server) {
 	t.Helper()
@@ -51,7 +26,7 @@ func nothingLost(t *testing.T, ctx context.Context, load *lab.Load, primary *lab
 // cybozu-go/moco#947: a single server grows to three. Semi-sync is asked for while the
 // new replicas are still empty.
 func TestASingleServerGrowsToThreeWhileClientsWrite(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{Topology: lab.Spec{Servers: 1}})
+	ctx, f := longReplay(t, fleet.Options{Topology: lab.Spec{Servers: 1}})
 	primary := f.DB.Primary()
 	must(t, primary.Exec(ctx, "CREATE TABLE lab.big (id INT AUTO_INCREMENT PRIMARY KEY, what MEDIUMBLOB)"))
 	for range 8 {

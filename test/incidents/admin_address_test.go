@@ -11,7 +11,7 @@ import (
 // A wrong port in proxysql.admin, where nothing listens, does not mean that ProxySQL has stopped.
 // Its clients still write to the old primary.
 func TestAWrongAdminAddressIsNoEndedProxySQL(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{Nodes: 3})
+	ctx, f := longReplay(t, fleet.Options{Nodes: 3})
 	must(t, f.Converged(ctx))
 	s, admin := f.Sidecars[0], f.Proxies[0].AdminAddr
 	text, err := os.ReadFile(s.ConfigFile())

@@ -170,7 +170,7 @@ func (p patient) isWell() {
 
 // Following the advice in the documentation or in a message of Remora must leave the fleet healthy.
 func TestAdviceKeepsTheFleetWell(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{Topology: lab.Spec{Servers: 3}, StandIn: true})
+	ctx, f := longReplay(t, fleet.Options{Topology: lab.Spec{Servers: 3}, StandIn: true})
 	follow := func(name, place string, statements func(values []string) []string, how trial) {
 		t.Run(name, func(t *testing.T) {
 			p := patient{f, t, ctx}

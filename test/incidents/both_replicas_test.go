@@ -11,7 +11,7 @@ import (
 // Both replicas restart while clients write. They start receiving before semi-sync is enabled
 // again, so they do not acknowledge those transactions. Every commit used to wait for that forever.
 func TestWritesGoOnAfterBothReplicasRestarted(t *testing.T) {
-	ctx, f := replay(t, always, fleet.Options{Topology: lab.Spec{Servers: 3, Server: lab.ServerOptions{
+	ctx, f := replay(t, fleet.Options{Topology: lab.Spec{Servers: 3, Server: lab.ServerOptions{
 		SemiSync: true, Resumes: true, SemiSyncTimeout: time.Hour,
 	}}})
 	load, err := f.Load(ctx, lab.LoadOptions{Addrs: f.ClientAddrs(), Pace: 5 * time.Millisecond, Timeout: 3 * time.Minute})

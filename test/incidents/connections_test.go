@@ -13,7 +13,7 @@ import (
 func TestASwitchoverBesideClientsThatConnectAgainAtOnce(t *testing.T) {
 	quick := []string{"--sync-binlog=0", "--innodb-flush-log-at-trx-commit=2"} // so that the replicas keep up
 	topology := lab.Spec{Servers: 2, Server: lab.ServerOptions{Appliers: 4, ExtraArgs: quick}}
-	ctx, f := replay(t, complete, fleet.Options{Topology: topology})
+	ctx, f := longReplay(t, fleet.Options{Topology: topology})
 	old := f.DB.Primary()
 	load, err := f.Lab.Load(ctx, lab.LoadOptions{Addrs: []string{old.Addr}, Writers: 50, Pace: time.Second})
 	must(t, err)

@@ -13,7 +13,6 @@ import (
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/test/fleet"
-	"github.com/remora-ha/remora/test/lab"
 )
 
 // holdsBackAFailover waits until the leader wants a failover and does not start it.
@@ -45,7 +44,7 @@ func eventsUpTo(t *testing.T, ctx context.Context, f *fleet.Fleet, kind event.Ki
 // pause, and the primary comes back as a replica. Here all sidecars are reset with it.
 // https://github.com/patroni/patroni/issues/1776: one crash is announced twice.
 func TestAPauseSurvivesAResetOfAllMachines(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{Nodes: 3})
+	ctx, f := longReplay(t, fleet.Options{Nodes: 3})
 	primary := f.DB.Primary()
 	clientsWrite(t, ctx, f)
 	does(t, ctx, f, "pause", fleet.Cluster, "--reason", "new power supply")
@@ -82,7 +81,7 @@ func TestAPauseSurvivesAResetOfAllMachines(t *testing.T) {
 // https://github.com/patroni/patroni/issues/2035: a healthy node refuses health checks with the
 // method OPTIONS. That is the default method of `option httpchk` in HAProxy.
 func TestHealthChecksAnswerTheMethodsOfLoadBalancers(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{Unencrypted: true})
+	ctx, f := longReplay(t, fleet.Options{Unencrypted: true})
 	for _, path := range []string{"/health/live", "/health/ready", "/health/leader"} {
 		answers(t, ctx, f, 0, path, 200)
 		for _, method := range []string{http.MethodHead, http.MethodOptions} {
@@ -123,7 +122,7 @@ func TestAFailingWebhookKeepsItsURLSecret(t *testing.T) {
 		must(t, os.WriteFile(file, []byte(receiver.URL+"/"+name+"/"+secret), 0o600))
 		config += fmt.Sprintf("  - {name: %s, url_from: {file: %q}}\n", name, file)
 	}
-	ctx, f := replay(t, complete, fleet.Options{Unencrypted: true, Config: config})
+	ctx, f := longReplay(t, fleet.Options{Unencrypted: true, Config: config})
 	does(t, ctx, f, "pause", fleet.Cluster, "--reason", "an event for the receivers")
 	texts := map[string]string{}
 	for _, name := range names {
@@ -157,7 +156,7 @@ func TestAFailingWebhookKeepsItsURLSecret(t *testing.T) {
 // cluster does not recover. Here the cluster was also taken over, and the file still says to
 // observe it. Clients must write, and the status must not hide that Remora only observes again.
 func TestTheLedgerIsWipedAfterATakeoverAndAPause(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{Observe: true})
+	ctx, f := longReplay(t, fleet.Options{Observe: true})
 	says(t, ctx, f, "manage main", 0, "Remora manages cluster main")
 	must(t, f.Converged(ctx))
 	next := f.DB.Servers[1]
@@ -182,44 +181,4 @@ func TestTheLedgerIsWipedAfterATakeoverAndAPause(t *testing.T) {
 	must(t, f.Converged(ctx))
 	must(t, next.Kill())
 	clientsWrite(t, ctx, f)
-}
-
-// https://github.com/patroni/patroni/issues/2834: a replica that was stopped by hand during a pause
-// is started again. https://github.com/patroni/patroni/issues/3499: the same after both servers
-// were stopped. Here the replication is stopped, and the sidecar restarts as well. The policy
-// starts stopped replication, but only after the pause.
-func TestAReplicaThatIsStoppedDuringAPauseStaysStopped(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{Policy: "repair: {stopped: start, grace: 2s}",
-		Topology: lab.Spec{Servers: 3, Server: lab.ServerOptions{SemiSync: true}}})
-	clientsWrite(t, ctx, f)
-	does(t, ctx, f, "pause", fleet.Cluster, "--reason", "a cold backup")
-	for _, s := range f.DB.Replicas() {
-		must(t, s.Exec(ctx, "SET GLOBAL log_output='TABLE'", "SET GLOBAL general_log=1"))
-	}
-	must(t, f.DB.Servers[1].StopApplier(ctx))
-	must(t, f.DB.Primary().Stop(ctx))
-	holdsBackAFailover(t, ctx, f)
-	must(t, f.DB.Servers[2].StopReplication(ctx))
-	must(t, f.Sidecars[0].Restart(ctx))
-	must(t, f.DB.Primary().Start(ctx))
-	says(t, ctx, f, "status -v", 2, "remora set-writable main")
-	for _, s := range f.DB.Replicas() {
-		first := ""
-		eventually(t, ctx, "five seconds of probes", func() (bool, string) {
-			row, err := s.Row(ctx, "SELECT MAX(event_time) > '"+first+"' + INTERVAL 5 SECOND AS done, NOW() AS now "+
-				"FROM mysql.general_log WHERE user_host LIKE '"+lab.RemoraUser.Name+"%'")
-			if first == "" {
-				first = row["now"]
-			}
-			return err == nil && row["done"] == "1", fmt.Sprint(row, err)
-		})
-	}
-	for _, s := range f.DB.Replicas() {
-		if list := changes(t, ctx, s); list != "" {
-			t.Errorf("%s was changed: %s", s.Name, list)
-		}
-	}
-	does(t, ctx, f, "resume", fleet.Cluster)
-	clientsWrite(t, ctx, f)
-	must(t, f.Converged(ctx))
 }

@@ -4,5 +4,5 @@
 // These replays need more than the steps of a scenario. The others are files in
 // test/explore/scenarios/incidents.
 //
-// `make test` runs the short ones, `make incidents` runs all of them on MariaDB and MySQL.
+// `make test-all` runs the repeatable ones, and `make test-long` runs all of them.
 package incidents

@@ -31,7 +31,7 @@ func newest(ctx context.Context, s *lab.Server) (server, rows string) {
 
 // A scheduled event continues only on the new primary, and the old one gets no errant transactions.
 func TestAScheduledEventFollowsThePrimary(t *testing.T) {
-	ctx, f := replay(t, complete,
+	ctx, f := longReplay(t,
 		fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{ExtraArgs: []string{"--event-scheduler=ON"}}}})
 	old, next := f.DB.Servers[0], f.DB.Servers[1]
 	must(t, old.Exec(ctx, tick...))

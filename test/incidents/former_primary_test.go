@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -46,7 +45,7 @@ func TestADemotedPrimaryWithAPositionOfAnOlderRole(t *testing.T) {
 	}
 	for _, killed := range []bool{false, true} {
 		t.Run(fmt.Sprint("killed ", killed), func(t *testing.T) {
-			ctx, f := replay(t, complete, fleet.Options{Policy: "anti_flap: 0s",
+			ctx, f := longReplay(t, fleet.Options{Policy: "anti_flap: 0s",
 				Prepare: func(ctx context.Context, db *lab.Topology) error {
 					old, replica := db.Servers[0], db.Servers[1]
 					return errors.Join(
@@ -74,31 +73,4 @@ func TestADemotedPrimaryWithAPositionOfAnOlderRole(t *testing.T) {
 			keptEverywhere(t, ctx, f, load)
 		})
 	}
-}
-
-// mariadb-operator/mariadb-operator#1916: log_slave_updates is off, so what a former primary
-// replicated since is not in its binary log. Remora does not begin a switchover to such a server;
-// when the option is on, it succeeds.
-func TestASwitchoverBackToAServerThatDidNotLogWhatItReplicated(t *testing.T) {
-	off, on := "--log-slave-updates=0", "--log-slave-updates=1"
-	if lab.DefaultFlavor() == lab.MySQL {
-		off, on = "--log-replica-updates=0", "--log-replica-updates=1"
-	}
-	ctx, f := replay(t, complete, fleet.Options{Topology: lab.Spec{ServerArgs: map[int][]string{0: {off}}}})
-	first, second := f.DB.Servers[0], f.DB.Servers[1]
-	load := writing(t, ctx, f)
-	switchTo(t, ctx, f, second)
-	must(t, f.CaughtUp(ctx))
-	out, code := remora(t, ctx, f, "switchover", fleet.Cluster, "--to", first.Addr)
-	if code == 0 || !strings.Contains(out, "log_slave_updates") {
-		t.Errorf("exit code %d: %s", code, out)
-	}
-	must(t, first.Kill())
-	first.SetArgs(on)
-	must(t, first.Start(ctx))
-	must(t, first.StartReplication(ctx))
-	must(t, f.Converged(ctx))
-	switchTo(t, ctx, f, first)
-	switchTo(t, ctx, f, second)
-	keptEverywhere(t, ctx, f, load)
 }

@@ -44,7 +44,7 @@ func instances(t *testing.T, ctx context.Context, f *fleet.Fleet, want int) {
 
 // Remora mistook the new name for another server, and fenced its own new primary.
 func TestAReplicaWithAnotherNameBecomesPrimary(t *testing.T) {
-	ctx, f := replay(t, always, fleet.Options{})
+	ctx, f := replay(t, fleet.Options{})
 	calledLocalhost(t, ctx, f.DB.Servers[1])
 	instances(t, ctx, f, 2)
 	if out, code := remora(t, ctx, f, "switchover", fleet.Cluster, "--to", f.DB.Servers[1].Addr); code != 0 {
@@ -59,7 +59,7 @@ func TestAReplicaWithAnotherNameBecomesPrimary(t *testing.T) {
 
 // The primary itself has a new name. It is neither fenced nor replaced.
 func TestAPrimaryWithAnotherNameStaysPrimary(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{Policy: "repair: {read_only_primary: restarted}\nfailover: manual"})
+	ctx, f := longReplay(t, fleet.Options{Policy: "repair: {read_only_primary: restarted}\nfailover: manual"})
 	s := f.DB.Servers[0]
 	must(t, s.Kill())
 	s.SetArgs("--report-host=localhost")
@@ -70,7 +70,7 @@ func TestAPrimaryWithAnotherNameStaysPrimary(t *testing.T) {
 
 // A replica's source was resolved by its name alone.
 func TestAReplicaThatNamesItsSourceOtherwiseIsPromoted(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{})
+	ctx, f := longReplay(t, fleet.Options{})
 	s := f.DB.Servers[1]
 	must(t, s.StopReplication(ctx))
 	change := "CHANGE MASTER TO MASTER_HOST='localhost'"
@@ -94,7 +94,7 @@ func TestAReplicaThatNamesItsSourceOtherwiseIsPromoted(t *testing.T) {
 // The address of a dead replica belonged to a new server of another application, and
 // Remora closed that.
 func TestAServerOfAnotherApplicationIsLeftAlone(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{Topology: lab.Spec{Servers: 3}})
+	ctx, f := longReplay(t, fleet.Options{Topology: lab.Spec{Servers: 3}})
 	instances(t, ctx, f, 3)
 	s := f.DB.Servers[2]
 	eventually(t, ctx, "its identity in the ledger", func() (bool, string) {

@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/internal/access"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // passwords are the values that a reader enters for … in a line that names the account.
@@ -66,9 +67,7 @@ func options(page string) (args []string) {
 // A reader who follows docs/tutorial/empty-servers.md from empty servers can finally write through
 // ProxySQL, and the doctor finds nothing.
 func TestTheInstallationPage(t *testing.T) {
-	if os.Getenv("REMORA_INCIDENTS") == "" {
-		t.Skip("`make incidents` plays it")
-	}
+	suite.Long(t, "it follows the page with the default timeouts")
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)
 	l := lab.ForTest(t, lab.Options{})

@@ -92,6 +92,7 @@ func (k kubelet) start(m manifest, h *lab.Host, secrets map[string]string, args 
 	config := strings.NewReplacer(".remora:", ".lab.test:", "db1.example.com:3306", k.seed, "drain_time: 10s",
 		"drain_time: 1s").Replace(paths.ReplaceAllString(m.Data["config.yaml"], p.root+"$0"))
 	must(k.t, os.WriteFile(p.root+"/etc/remora/config.yaml", []byte(config), 0o600))
+	extendTimeouts(k.t, p.root+"/etc/remora/config.yaml")
 	command := strings.Fields(paths.ReplaceAllString(strings.Join(p.Command[1:], " "), p.root+"$0"))
 	unshare, err := exec.LookPath("unshare")
 	must(k.t, err)

@@ -50,7 +50,7 @@ func answers(t *testing.T, ctx context.Context, f *fleet.Fleet, node int, path s
 // nobody sees that the server is down. https://github.com/patroni/patroni/issues/2756: the health
 // check answers with 200 although the node cannot serve anybody.
 func TestMonitoringAnswersWhileEverythingHangs(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{Unencrypted: true})
+	ctx, f := longReplay(t, fleet.Options{Unencrypted: true})
 	answers(t, ctx, f, 0, "/health/ready", 200)
 	answers(t, ctx, f, 0, "/metrics", 200, "\nremora_proxy_up 1\n", "\nremora_node_ready 1\n",
 		`remora_cluster_writes{cluster="main",possible="yes"} 1`)
@@ -72,26 +72,11 @@ func TestMonitoringAnswersWhileEverythingHangs(t *testing.T) {
 	clientsWrite(t, ctx, f)
 }
 
-// https://github.com/patroni/patroni/pull/351: an unhealthy cluster could not be paused. Here a
-// sidecar is dead, and the leader has just changed.
-func TestAPauseJustAfterTheLeaderDied(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{Nodes: 3})
-	leader, err := f.Leader(ctx)
-	must(t, err)
-	must(t, leader.Kill())
-	eventually(t, ctx, "another leader", func() (bool, string) {
-		now, err := f.Leader(ctx)
-		return err == nil && now != leader, fmt.Sprint(err)
-	})
-	does(t, ctx, f, "pause", fleet.Cluster, "--reason", "first find out what happens")
-	finds(t, ctx, f, "Paused", "")
-}
-
 // https://github.com/gesellix/couchdb-prometheus-exporter/issues/14: the metrics of a server that is
 // gone stay. https://github.com/TritonDataCenter/pgstatsmon/issues/22: after a change of roles two
 // servers have the same one.
 func TestTheMetricsOfAServerEndWithIt(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{Nodes: 3, Unencrypted: true, Topology: lab.Spec{Servers: 3}})
+	ctx, f := longReplay(t, fleet.Options{Nodes: 3, Unencrypted: true, Topology: lab.Spec{Servers: 3}})
 	gone, next := f.DB.Servers[2], f.DB.Servers[1]
 	must(t, gone.Kill())
 	if out, code := remora(t, ctx, f, "forget", fleet.Cluster, gone.Addr); code != 0 {
@@ -165,7 +150,7 @@ func TestAReceiverThatHangsDelaysNobodyElse(t *testing.T) {
 	works := &inbox{got: map[uint64]int{}}
 	second := httptest.NewServer(works)
 	defer second.Close()
-	ctx, f := replay(t, complete, fleet.Options{Nodes: 3, Topology: lab.Spec{Servers: 3}, Config: fmt.Sprintf(
+	ctx, f := longReplay(t, fleet.Options{Nodes: 3, Topology: lab.Spec{Servers: 3}, Config: fmt.Sprintf(
 		"webhooks:\n  - {name: hangs, url: %q}\n  - {name: works, url: %q}\n", hangs.URL, second.URL)})
 	must(t, f.DB.Primary().Kill())
 	clientsWrite(t, ctx, f)

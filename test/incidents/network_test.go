@@ -23,7 +23,7 @@ func onNetwork(t *testing.T, opts fleet.Options) (context.Context, *fleet.Fleet,
 	t.Helper()
 	lab.NetworkForTest(t)
 	opts.Hosts, opts.Nodes, opts.Topology.Servers = true, 3, 3
-	ctx, f := replay(t, complete, opts)
+	ctx, f := longReplay(t, opts)
 	load, err := f.Load(ctx, lab.LoadOptions{Writers: 3, Pace: 20 * time.Millisecond})
 	must(t, err)
 	return ctx, f, load

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // newSystemdSite makes each node a bare Debian system with a real systemd. It also returns their
@@ -20,7 +21,7 @@ func newSystemdSite(t *testing.T) (s *site, pids, debs []string) {
 	t.Helper()
 	base, debs := os.Getenv("REMORA_DEBIAN_ROOT"), strings.Fields(os.Getenv("REMORA_DEBS"))
 	if base == "" || len(debs) != 2 {
-		t.Skip("`make test-release` runs it")
+		suite.Unavailable(t, "the packages that `make test-release` builds")
 	}
 	s = newSite(t)
 	s.command = func(i int, line string) *exec.Cmd {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,23 +19,20 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+	"github.com/remora-ha/remora/test/suite"
 )
 
-// scope says when an incident is run.
-type scope int
-
-const (
-	always   scope = iota // also by `make test`: only what takes a few seconds
-	complete              // by `make incidents` only
-)
+// longReplay is replay for an incident that only the long tests run.
+func longReplay(t *testing.T, opts fleet.Options) (context.Context, *fleet.Fleet) {
+	t.Helper()
+	suite.Long(t, "it replays an incident on its own fleet, with the default timeouts")
+	return replay(t, opts)
+}
 
 // replay starts a fleet for an incident: one sidecar and two servers where the
 // options do not say otherwise.
-func replay(t *testing.T, when scope, opts fleet.Options) (context.Context, *fleet.Fleet) {
+func replay(t *testing.T, opts fleet.Options) (context.Context, *fleet.Fleet) {
 	t.Helper()
-	if when == complete && os.Getenv("REMORA_INCIDENTS") == "" {
-		t.Skip("`make incidents` plays it")
-	}
 	if opts.Nodes == 0 {
 		opts.Nodes = 1
 	}
@@ -145,4 +143,42 @@ func keptEverywhere(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab
 			t.Errorf("%s lacks acknowledged writes", s.Name)
 		}
 	}
+}
+
+// takesOver waits until another server is the primary and accepts writes.
+func takesOver(t *testing.T, ctx context.Context, f *fleet.Fleet, dead *lab.Server) *lab.Server {
+	t.Helper()
+	var now *lab.Server
+	eventually(t, ctx, "another primary", func() (bool, string) {
+		c, err := status(ctx, f)
+		if err != nil {
+			return false, err.Error()
+		}
+		now = f.DB.ByAddr(string(c.Primary))
+		return c.Mode == "open" && now != nil && now != dead, c.Message
+	})
+	return now
+}
+
+// says waits until a command prints all of the words and has the given exit code.
+func says(t *testing.T, ctx context.Context, f *fleet.Fleet, command string, want int, words ...string) {
+	t.Helper()
+	last := ""
+	eventually(t, ctx, fmt.Sprintf("`remora %s` to say %q", command, words), func() (bool, string) {
+		out, code := remora(t, ctx, f, strings.Fields(command)...)
+		last = out
+		return code == want && !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(out, w) }),
+			fmt.Sprintf("exit code %d: %s", code, out)
+	})
+	t.Logf("remora %s\n%s", command, last)
+}
+
+// does runs a command that must succeed.
+func does(t *testing.T, ctx context.Context, f *fleet.Fleet, args ...string) string {
+	t.Helper()
+	out, code := remora(t, ctx, f, args...)
+	if code != 0 {
+		t.Fatalf("remora %v: exit code %d: %s", args, code, out)
+	}
+	return out
 }

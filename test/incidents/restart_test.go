@@ -23,7 +23,7 @@ func fences(t *testing.T, f *fleet.Fleet) (n int) {
 // A restarted sidecar gets a new lease before the previous one expires, so no client loses its
 // connection.
 func TestClientsDoNotNoticeTheRestartOfASidecar(t *testing.T) {
-	ctx, f := replay(t, complete, fleet.Options{Nodes: 3})
+	ctx, f := longReplay(t, fleet.Options{Nodes: 3})
 	must(t, f.Converged(ctx))
 	load, before := writing(t, ctx, f), fences(t, f)
 	for range 4 {

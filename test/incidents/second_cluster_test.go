@@ -30,7 +30,7 @@ func TestThePrimaryOfAnotherClusterIsLeftAlone(t *testing.T) {
 			if known {
 				opts.Second = &spec
 			}
-			ctx, f := replay(t, complete, opts)
+			ctx, f := longReplay(t, opts)
 			other := f.Second
 			if known {
 				eventually(t, ctx, "the second cluster to be routed", func() (bool, string) {

@@ -134,12 +134,8 @@ func (s *site) follow(i int, line, page string) {
 		})
 	case strings.HasPrefix(line, "remora switchover"):
 		s.await("remora status", "Healthy")
-		out, code := s.run(i, line, "")
-		if code == 3 && strings.Contains(out, "lagging") { // a correct refusal on a busy machine
-			lab.TooSlow(s.t, "%s", out)
-		} else if code != 0 {
-			s.t.Fatalf("%s: exit %d: %s", line, code, out)
-		}
+		s.await(line+" --dry-run", "") // Remora refuses while a replica lags
+		s.want(i, line, "", 0)
 	default:
 		s.want(i, line, "", 0)
 	}
@@ -217,6 +213,7 @@ func (s *site) withProcesses() {
 		case args[0] == "apt":
 			return nil
 		case args[0] == "systemctl":
+			extendTimeouts(s.t, config)
 			for _, service := range []string{"run", "watchdog"} {
 				_, err := s.lab.Process(s.ctx, lab.ProcessOptions{Name: s.hosts[i].Name + "-" + service, Path: binary,
 					Args: []string{service, "--config", config}, Env: []string{"STATE_DIRECTORY=" + dir}, Host: s.hosts[i]})
