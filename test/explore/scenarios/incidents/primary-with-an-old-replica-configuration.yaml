@@ -1,6 +1,7 @@
 # percona/percona-server-mysql-operator#1223: everything restarts, and the primary still has the
 # configuration of a replica. Its SQL thread starts by itself. It is the primary all the same.
-environment: {servers: 2}
+# With the default policy, Remora keeps the primary of a ring read-only, and prints a remedy.
+environment: {servers: 2, policy: 'repair: {ring: break}'}
 steps:
   - idle
   - kill sidecar1

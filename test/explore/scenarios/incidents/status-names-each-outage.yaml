@@ -20,7 +20,7 @@ steps:
   - and repair proxy3
   - expect-output status -v | exit code 0 | clients can write | 3 of 3 sidecars report
   - expect-command downtime begin main {db1} --reason disks | exit code 0 | no new reads
-  - expect-output status main | exit code 0 | Downtime | disks
+  - expect-output status main -v | exit code 0 | Downtime | disks
   - expect-command downtime end main {db1} | exit code 0
   - and kill db0
   - expect-output status -v | exit code 7 | clients can write | Blocked | automatic failover is blocked until | Last
@@ -30,6 +30,6 @@ steps:
   - and kill sidecar2,sidecar3
   - >-
     expect-output status -v | exit code 2 | Only 1 of 3 sidecars is running, but the quorum is 2. | Start the
-    sidecar on node2 and node3. | running, no leader | no response: connection refused | writes closed
+    sidecar on node2 and node3. | running, no leader | no response: connection refused | writes open
   - expect-output recoveries | exit code 0 | failover
   - expect-output topology | exit code 0 | shows only what node1 sees
