@@ -17,6 +17,7 @@ FLAVOR ?=
 ON_FLAVOR = $(if $(FLAVOR),REMORA_FLAVOR=$(FLAVOR))
 # More flags for the program of a target. ARGS=-list names the stages of a suite, or the measurements.
 ARGS ?=
+DEPS = $(ON_FLAVOR) scripts/deps $(if $(filter -list,$(ARGS)),build,$@)
 SUITE = go build -o bin/suites ./test/cmd/suites && $(ON_FLAVOR) bin/suites -only '$(ONLY)' -pkg '$(PKG)' -run '$(value RUN)' \
 	$(if $(SEED),-seed $(SEED)) $(ARGS)
 
@@ -60,15 +61,15 @@ demo: ## Start three of each, switch over, kill the primary, and show what clien
 	@$(DEMO_ENV) PROXYSQL_BIN=$$(scripts/proxysql) go run ./test/demo
 
 test: ## Run the unit tests, and the main job on real servers, in about five minutes (PKG=./internal/mysql RUN=Name for some)
-	@scripts/deps $(if $(PKG),test-all,test)
+	@$(DEPS)
 	@$(SUITE) test
 
 test-all: ## Run all other repeatable tests, on MariaDB and MySQL (ONLY=stage for some; ARGS=-list names them)
-	@scripts/deps test-all
+	@$(DEPS)
 	@$(SUITE) test-all
 
 test-long: ## Run the tests with random seeds and limits on time, for hours (ONLY=stage for some; ARGS=-list names them)
-	@scripts/deps test-long
+	@$(DEPS)
 	@$(SUITE) test-long
 
 lint: ## Run the linters, and look for known vulnerabilities; builds the pinned tools on first use
@@ -92,10 +93,12 @@ sim: ## Play schedules of faults in the simulated world (N=20000 SEED=1 FLAVOR=m
 	SIM_FLAVOR=$(FLAVOR) SIM_N=$(N) SIM_SEED=$(SEED) SIM_KEEP=$(KEEP) go test -count 1 -timeout 6h -run '^TestSchedules$$' $(if $(N),,-v) ./test/world
 
 model: ## Check the protocol of leases and fences with Spin; a stage of test-long (RUN=LATE for some configurations)
-	@$(MAKE) --no-print-directory test-long ONLY=model RUN='TestModel/$(RUN)'
+	@scripts/deps model
+	@$(SUITE) -only model -run 'TestModel/$(RUN)' test-long
 
 sabotage: ## Prove that the simulation finds deliberate mistakes; a stage of test-long (RUN=lease for some)
-	@$(MAKE) --no-print-directory test-long ONLY=sabotage RUN='TestSabotages/$(RUN)'
+	@scripts/deps build
+	@$(SUITE) -only sabotage -run 'TestSabotages/$(RUN)' test-long
 
 generate: ## Update the reference, the OpenAPI document, the schema of the configuration, and the web UI
 	@scripts/deps build

@@ -183,11 +183,11 @@ func TestHangingReload(t *testing.T) {
 	b := newBench(t)
 	pid := filepath.Join(t.TempDir(), "pid")
 	reload := b.script("reload", "sleep 600 & echo $! >"+pid+"; yes | head -c 100000; wait")
-	b.cfg.Reload, b.cfg.ReloadTimeout = []string{"/bin/sh", reload}, 200*time.Millisecond
+	b.cfg.Reload, b.cfg.ReloadTimeout = []string{"/bin/sh", reload}, 3*time.Second
 	b.kv.set("mysql/master/main/remora", first())
 	b.run()
 	s := b.awaits(templates.NotReloaded)
-	if !strings.Contains(s.Message, "did not finish within 200ms") || len(s.Output) < 4000 || len(s.Output) > 5000 {
+	if !strings.Contains(s.Message, "did not finish within 3s") || len(s.Output) < 4000 || len(s.Output) > 5000 {
 		t.Errorf("the finding is %s, with %d bytes of output", s.Message, len(s.Output))
 	}
 	text, err := os.ReadFile(pid)

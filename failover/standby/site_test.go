@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/standby"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/test/suite"
 )
 
 // TestRandomSchedules switches sites while links are cut, reports are late, leaders change, sites
@@ -27,7 +28,7 @@ func TestRandomSchedules(t *testing.T) {
 	switches := 0
 	for seed := range cmp.Or(count, 60) {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
-			w, dice := newWorld(t), rand.New(rand.NewPCG(uint64(seed), 1))
+			w, dice := newWorld(t), rand.New(rand.NewPCG(uint64(seed), suite.Seed()))
 			backups, mayRestore := [2]*site{new(*w.sites[0]), new(*w.sites[1])}, true
 			for range 1200 {
 				n := dice.IntN(2)

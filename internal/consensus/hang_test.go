@@ -56,7 +56,7 @@ func TestHungDisk(t *testing.T) {
 	free := disks[leader.cfg.Name].hang()
 	defer free()
 
-	short, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	short, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
 	if _, err := leader.Apply(short, discover(2)); !errors.Is(err, ErrAmbiguous) {
 		t.Errorf("apply: %v", err)

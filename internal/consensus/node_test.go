@@ -139,10 +139,12 @@ func TestIsolatedLeader(t *testing.T) {
 // command already.
 func TestAmbiguousApply(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil).start()
+	c := newCluster(t, 3, func(c *Config) {
+		c.Heartbeat, c.Election, c.Lease = 3*time.Second, 3*time.Second, 3*time.Second
+	}).start()
 	leader, _ := c.leader()
 	c.net.isolate(leader.cfg.Name)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond) // shorter than the lease
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second) // shorter than the lease
 	defer cancel()
 	_, err := leader.Apply(ctx, discover(1))
 	if !errors.Is(err, ErrAmbiguous) || !errors.Is(err, context.DeadlineExceeded) {

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -88,7 +87,8 @@ func startAsCopy(ctx context.Context, replica, primary *lab.Server) error {
 
 // connect keeps idle sessions and large running statements on a server, until ctx ends.
 func (x serverSize) connect(ctx context.Context, s *lab.Server, running *sync.WaitGroup) error {
-	db, err := sql.Open("mysql", s.DSN(lab.AppUser))
+	var machine *lab.Host
+	db, err := machine.Connect(s.Addr, lab.AppUser)
 	if err != nil {
 		return err
 	}

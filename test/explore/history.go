@@ -125,7 +125,7 @@ func (h *history) healthyReplicas(at time.Time, faulty map[int]bool) (n int) {
 	for _, s := range slices.Backward(h.samples) {
 		if s.at.Before(at) && s.leader != "" {
 			for _, i := range s.Instances {
-				if i.IO == "Yes" && !faulty[i.server] && i.server != s.primary {
+				if i.IO == "yes" && !faulty[i.server] && i.server != s.primary {
 					n++
 				}
 			}

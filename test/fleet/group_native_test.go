@@ -256,6 +256,8 @@ func (c *comparison) rows() string {
 func TestAGroupComparedWithProxySQLsMonitor(t *testing.T) {
 	t.Parallel()
 	suite.Long(t, "it depends on the timeouts of the group")
+	needsRealProxySQL(t)
+	lab.NetworkForTest(t)
 	kind := map[bool]lab.Group{true: lab.GroupReplication, false: lab.Galera}[lab.DefaultGroup() == lab.GroupReplication]
 	c := &comparison{isNative: true, group: startGroup(t, fleet.Options{Hosts: true, Observe: true, RemovesConflicts: true,
 		PrepareProxies: nativeRows(kind), Topology: lab.Spec{Adjust: func(i int, o *lab.ServerOptions) {

@@ -12,7 +12,7 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// TestADeposedLeaderCannotOverwrite freezes the leader just after it has begun a failover, and
+// TestADeposedLeaderCannotOverwrite freezes the leader before the new route of a failover, and
 // resumes it after its successor has published the result. Its pending writes must have no effect.
 func TestADeposedLeaderCannotOverwrite(t *testing.T) {
 	t.Parallel()
@@ -20,32 +20,37 @@ func TestADeposedLeaderCannotOverwrite(t *testing.T) {
 	lab.ConsulForTest(t)
 	opts := measured
 	opts.HAProxy = true
-	ctx, f, _ := start(t, opts, lab.LoadOptions{Writers: 1, Pace: 20 * time.Millisecond})
+	ctx, w := startWalk(t, opts)
+	f := w.Fleet
 	load, err := f.Lab.Load(ctx, lab.LoadOptions{Addrs: f.HAProxyAddrs(), Writers: 3, Pace: 20 * time.Millisecond})
 	must(t, err)
 	watch := watchKV(t, f)
-	if t.Run("between two writes", func(t *testing.T) { deposed(t, ctx, f, watch, false) }) &&
-		t.Run("with a write under way", func(t *testing.T) { deposed(t, ctx, f, watch, true) }) {
+	if t.Run("between two writes", func(t *testing.T) { deposed(t, ctx, w, watch, false) }) &&
+		t.Run("with a write under way", func(t *testing.T) { deposed(t, ctx, w, watch, true) }) {
 		nothingLost(t, ctx, f, load)
 	}
 }
 
 // deposed plays it once; with underway Consul is frozen before the leader, and thawed after it, so
 // that the leader wakes up over a write that is half done.
-func deposed(t *testing.T, ctx context.Context, f *fleet.Fleet, watch *kvWatch, underway bool) {
+func deposed(t *testing.T, ctx context.Context, w *walker, watch *kvWatch, underway bool) {
+	f := w.Fleet
 	awaitUptime(t, ctx, f)
 	old, err := f.Leader(ctx)
 	must(t, err)
 	primary, err := f.Primary(ctx)
 	must(t, err)
 	before := ledState(t, ctx, f)
-	began, resigned := says(t, old, "msg=\"recovery started\""), says(t, old, "leadership lost")
+	resigned := says(t, old, "leadership lost")
+	w.leads = old
+	w.orders(t, "before commit route")
 	if underway {
 		must(t, f.Consul.Freeze())
 	}
 	must(t, primary.Kill())
-	eventually(t, ctx, old.Name+" to begin a failover", began)
-	must(t, old.Freeze())
+	if w.over(t, ctx) != old {
+		t.Fatalf("%s was not stopped, and has done %q", old.Name, w.steps())
+	}
 	must(t, f.Consul.Thaw())
 
 	var epoch uint64
@@ -57,11 +62,7 @@ func deposed(t *testing.T, ctx context.Context, f *fleet.Fleet, watch *kvWatch, 
 		epoch = d.Epoch
 		return d.Writer != nil && string(d.Writer.Address) != primary.Addr && d.Epoch > before.Epoch, string(d.Mode)
 	})
-	heir, err := f.Leader(ctx)
-	must(t, err)
-	if heir == old {
-		t.Fatalf("%s finished before it was frozen", old.Name)
-	}
+	heir := leads(t, ctx, f, old)
 	t.Logf("%s began, %s published epoch %d", old.Name, heir.Name, epoch)
 	must(t, old.Thaw())
 

@@ -34,6 +34,16 @@ func oneFlavorIsEnough(t *testing.T) {
 	}
 }
 
+// needsRealProxySQL skips a test of something that the simulator lacks, such as the monitor.
+func needsRealProxySQL(t *testing.T) {
+	t.Helper()
+	path, _, err := lab.ProxySQL(t.Context())
+	must(t, err)
+	if path == "" {
+		suite.Unavailable(t, "the real ProxySQL")
+	}
+}
+
 // outlastLease waits until a proxy would be fenced if nothing had renewed its lease.
 func outlastLease(ctx context.Context, f *fleet.Fleet) {
 	hold(ctx, f.LeaseTTL()+f.FenceTime()+time.Second)

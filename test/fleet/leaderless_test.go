@@ -184,7 +184,7 @@ func (f guarded) checkOneWriter(t *testing.T, ctx context.Context, cut time.Time
 		}
 		return !opened.IsZero(), "none"
 	})
-	hold(ctx, 3*time.Second)
+	outlastLease(ctx, f.Fleet)
 	for _, w := range f.load.Acked() {
 		if (w.Writer-1)%len(f.Nodes) == 0 && w.At.After(last) {
 			last = w.At
@@ -254,7 +254,7 @@ func TestAnOperatorFailsOverWithoutTheFleet(t *testing.T) {
 		return strings.Count(out.stdout, "While there was no leader") >= 3 && string(c.Primary) == chosen.Addr &&
 			c.Writes.Possible == failover.WritesPossible, fmt.Sprint(c.Message, out)
 	})
-	hold(ctx, 2*time.Second)
+	hold(ctx, f.LeaseTTL())
 	seen := load.Window(began, time.Now())
 	if len(seen.Failures) > 0 {
 		t.Errorf("clients noticed the return of the fleet: %s %v", seen, seen.Samples(3))

@@ -27,6 +27,7 @@ type changing struct {
 	loads []*lab.Load
 	// disturb is called a moment after each change has begun; nil: nothing fails.
 	disturb func(c *changing) (repair func())
+	dice    *rand.Rand
 }
 
 // run runs a command on the first node that runs. After a disturbance it repeats it, as an
@@ -53,7 +54,7 @@ func (c *changing) step(what string, do func()) {
 	go func() {
 		defer close(done)
 		if c.disturb != nil {
-			hold(c.ctx, rand.N(400*time.Millisecond))
+			hold(c.ctx, time.Duration(c.dice.IntN(400))*time.Millisecond)
 			c.disturb(c)()
 		}
 	}()
@@ -172,7 +173,7 @@ func changeEverything(t *testing.T, limit time.Duration, disturb func(c *changin
 		Topology: lab.Spec{Server: semiSync}})
 	must(t, err)
 	f.RenewDiverged = true
-	c, began := &changing{Fleet: f, t: t, ctx: ctx}, time.Now()
+	c, began := &changing{Fleet: f, t: t, ctx: ctx, dice: rand.New(rand.NewPCG(suite.Seed(), 0))}, time.Now()
 	c.addLoad()
 	remora(t, ctx, f, "", "node", "drain", "node1").want(t, 3, "the last one in service")
 	c.run("token create oncall --role operate")

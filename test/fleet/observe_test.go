@@ -43,7 +43,7 @@ func TestAnObservedClusterIsNotChangedUntilItIsTakenOver(t *testing.T) {
 		}
 		outlastLease(ctx, f)
 		must(t, f.Sidecars[0].Start(ctx))
-		hold(ctx, 3*time.Second)
+		outlastLease(ctx, f)
 		must(t, f.Sidecars[1].Start(ctx))
 		unchanged(t, ctx, f, before)
 

@@ -47,9 +47,7 @@ func TestAUsualSetupIsManagedAndReleased(t *testing.T) {
 	lab.NetworkForTest(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	if path, _, _ := lab.ProxySQL(ctx); path == "" {
-		suite.Unavailable(t, "the real ProxySQL")
-	}
+	needsRealProxySQL(t)
 	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), fleet.Options{Hosts: true, Observe: true,
 		PrepareProxies: usualSetup, Variables: map[string]string{"mysql-monitor_enabled": "true"}})
 	must(t, err)

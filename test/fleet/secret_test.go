@@ -66,6 +66,7 @@ func TestTheFleetChangesItsSecretUnderLoad(t *testing.T) {
 	}
 
 	changeTokens(t, ctx, f)
+	outlastLease(ctx, f)
 	load.Stop()
 	if s := load.Snapshot(); s.Errors > 0 || s.Acked == 0 {
 		t.Errorf("%d writes were acknowledged, with %d errors", s.Acked, s.Errors)

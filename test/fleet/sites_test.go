@@ -537,7 +537,9 @@ func TestAMigrationIntoAStandby(t *testing.T) {
 	if suite.IsLong() && lab.DefaultFlavor() == lab.MySQL {
 		program := func(series string) string {
 			path, err := exec.CommandContext(ctx, "../../scripts/mysql", series).Output()
-			must(t, err)
+			if err != nil {
+				suite.Unavailable(t, "MySQL "+series)
+			}
 			return strings.TrimSpace(string(path))
 		}
 		addr, old = start57(t, ctx, l, program("5.7"))

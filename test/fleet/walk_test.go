@@ -72,7 +72,6 @@ func TestMeasureWalk(t *testing.T) {
 // TestTheLeaderDiesBetweenSteps is the short form: some steps under semi_sync.
 func TestTheLeaderDiesBetweenSteps(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	ctx, w := startWalk(t, fleet.Options{Topology: lab.Spec{Server: durable("semi_sync")}, Policy: walked})
 	for _, step := range []struct{ kind, order string }{
 		{switchover, "after 2"},
@@ -82,6 +81,9 @@ func TestTheLeaderDiesBetweenSteps(t *testing.T) {
 		{dying, "after 1"},
 		{dying, "during 3"},
 	} {
+		if lab.DefaultFlavor() == lab.MySQL && step.kind != dying {
+			continue // the long tests walk all kinds on both flavors
+		}
 		if !w.interrupt(t, ctx, step.kind, step.order) {
 			t.Errorf("a %s has no step %q", step.kind, step.order)
 		}
@@ -310,7 +312,7 @@ func (w *walker) begin(t *testing.T, ctx context.Context, o *one, leader int) (u
 	case failing:
 		others, err := replicas(ctx, w.Fleet)
 		must(t, err)
-		to, within, unlock = others[0].Addr, 1500*time.Millisecond, blockApplier(t, ctx, others[0])
+		to, within, unlock = others[0].Addr, w.LeaseTTL()*3/4, blockApplier(t, ctx, others[0])
 	}
 	w.ask(t, ctx, o, leader, to, within)
 	return unlock

@@ -39,8 +39,11 @@ type result struct {
 	// err alone decides whether the stage has failed.
 	err       error
 	isCommand bool
+	// showsFigures prints what the tests measure, also if they pass.
+	showsFigures bool
 
 	passed   int // without subtests
+	passedIn map[string]int
 	failures []failure
 	notRun   map[string][]name // by the reason
 	long     []name
@@ -51,7 +54,8 @@ type result struct {
 }
 
 func newResult(stage string, out io.Writer) *result {
-	return &result{stage: stage, began: time.Now(), out: out, notRun: map[string][]name{}, outputs: map[name][]string{}}
+	return &result{stage: stage, began: time.Now(), out: out,
+		passedIn: map[string]int{}, notRun: map[string][]name{}, outputs: map[name][]string{}}
 }
 
 // event is a line of `go test -json`; see `go doc test2json`.
@@ -109,6 +113,9 @@ func (r *result) add(e event) {
 	case "pause":
 		r.stop(n)
 	case "output":
+		if r.showsFigures && strings.HasPrefix(e.Output, "MEASURED ") {
+			fmt.Fprint(r.out, "  ", e.Output)
+		}
 		if !strings.HasPrefix(e.Output, "=== ") {
 			r.outputs[n] = append(r.outputs[n], e.Output)
 		}
@@ -134,13 +141,19 @@ func (r *result) end(n name) string {
 }
 
 func (r *result) pass(n name, seconds float64) {
-	r.end(n)
+	output := r.end(n)
 	if n.isTopLevel() {
 		r.passed++
+		r.passedIn[n.pkg]++
 	}
-	if n.test == "" {
-		fmt.Fprintf(r.out, "  ok   %-28s %6.1fs\n", n, seconds)
+	if n.test != "" {
+		return
 	}
+	if strings.Contains(output, "no tests to run") { // a test also passes if RUN matches none of its subtests
+		r.passed -= r.passedIn[n.pkg]
+		return
+	}
+	fmt.Fprintf(r.out, "  ok   %-28s %6.1fs\n", n, seconds)
 }
 
 // skip ignores a test that gives no reason of package suite, such as one for the other flavor.

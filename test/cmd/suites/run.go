@@ -36,6 +36,11 @@ func leanMySQL() string {
 func (o *options) runStage(ctx context.Context, s *stage) *result {
 	r := newResult(s.name, os.Stdout)
 	defer func() { r.took = time.Since(r.began) }()
+	if o.filter != "" && o.only == "" && !s.takesFilter() {
+		r.unavailable = "RUN selects other tests"
+		return r
+	}
+	r.showsFigures = o.suite == longSuite
 	env := o.environment()
 	if s.server != "" {
 		program, err := s.server.Program()
@@ -52,10 +57,9 @@ func (o *options) runStage(ctx context.Context, s *stage) *result {
 	env = append(env, s.env...)
 	if s.command == "" {
 		r.err = o.goTest(ctx, s, env, r)
-		return r
-	}
-	if o.filter != "" {
-		r.unavailable = "RUN selects only Go tests"
+		if r.err == nil && r.passed == 0 && o.filter == "" {
+			r.err = errors.New("no test has run")
+		}
 		return r
 	}
 	cmd := command(ctx, env, "bash", "-c", s.command)
@@ -69,8 +73,12 @@ func (o *options) environment() []string {
 	if o.suite == longSuite {
 		long = "1"
 	}
+	programs := "required"
+	if o.packages != "" { // the Makefile does not know what these need, so the summary names what is missing
+		programs = ""
+	}
 	// A stored failure of rapid would make the next run differ from this one.
-	return append(os.Environ(), "REMORA_LAB=required", "REMORA_LONG="+long, "RAPID_NOFAILFILE=true",
+	return append(os.Environ(), "REMORA_LAB="+programs, "REMORA_LONG="+long, "RAPID_NOFAILFILE=true",
 		fmt.Sprint("RAPID_SEED=", o.seed), fmt.Sprint("REMORA_SEED=", o.seed))
 }
 

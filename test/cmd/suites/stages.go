@@ -28,6 +28,9 @@ type stage struct {
 	command string
 }
 
+// takesFilter reports whether the stage consists of Go tests, and does not select them itself.
+func (s *stage) takesFilter() bool { return s.command == "" && !strings.Contains(s.flags, "-run ") }
+
 const (
 	mainJob = "^TestTheMainJob$"
 	// The measurements of test/fleet take 10 minutes or more each, and so have their own stages.

@@ -51,6 +51,7 @@ func TestTheSummary(t *testing.T) {
 			nil, true, "Not run, because it needs root:\n  p TestB\n"},
 		{"counts long tests", slices.Concat(passes, played("TestB", suite.LongOnly, "skip")), nil, true, "packages: 1\n"},
 		{"fails without a test", played("TestA", "", "skip"), nil, false, "no test has run"},
+		{"fails without a subtest", slices.Concat(passes, played("", "ok [no tests to run]", "pass")), nil, false, "NOT RUN"},
 		{"gives the cause and the seed", slices.Concat(played("TestA/x", "    a.go:1: lost", "fail"), packageFails),
 			exit, false, "a.go:1: lost\n  To reproduce it: make test-long ONLY=s RUN='TestA' SEED=7\n"},
 		{"names a test that hangs", slices.Concat(played("TestA", "panic: timed out", ""), packageFails),

@@ -44,6 +44,8 @@ func (o *options) summarize(out io.Writer, results []*result) bool {
 		fmt.Fprintf(out, "make %s FAILED after %s.\n", o.suite, took.Round(time.Second))
 	case !hasRun:
 		fmt.Fprintf(out, "\nmake %s FAILED, because no test has run.\n", o.suite)
+	case slices.ContainsFunc(results, func(r *result) bool { return !r.hasRun() }):
+		fmt.Fprintf(out, "\nmake %s passed in %s, but some stages did NOT RUN.\n", o.suite, took.Round(time.Second))
 	default:
 		fmt.Fprintf(out, "\nmake %s passed in %s.\n", o.suite, took.Round(time.Second))
 	}
