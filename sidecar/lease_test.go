@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +13,7 @@ import (
 // jumpingClock is a clock in virtual time. A suspend of the host stops only Mono, all other times
 // continue.
 type jumpingClock struct {
+	mu    sync.Mutex
 	slept time.Duration // how long the host was suspended
 	set   time.Duration // error of the time of day
 	clock lease.Clock
@@ -20,6 +22,8 @@ type jumpingClock struct {
 func newJumpingClock() *jumpingClock { return &jumpingClock{clock: lease.GoClock()} }
 
 func (m *jumpingClock) now() lease.Instant {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	now := m.clock()
 	now.Mono -= m.slept
 	now.Wall = now.Wall.Add(m.set)
@@ -40,7 +44,9 @@ func TestAJumpFencesUntilTheNextLease(t *testing.T) {
 				after := f.start(t)
 				f.opened(t, after)
 				f.peer.Set(false)
+				m.mu.Lock()
 				jump(m)
+				m.mu.Unlock()
 				after(f.cfg.Lease.FenceTime.D() / 5)
 				if f.proxy.Routes() == topology.Open {
 					t.Error("open early in the fence time after the jump")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,11 +18,11 @@ import (
 // fullDiskProxy is a proxy that cannot save its configuration while its disk is full.
 type fullDiskProxy struct {
 	*fake.Proxy
-	full *bool
+	full *atomic.Bool
 }
 
 func (p fullDiskProxy) Save(context.Context, proxysql.Hostgroups) error {
-	if *p.full {
+	if p.full.Load() {
 		return errors.New("database or disk is full")
 	}
 	return nil
@@ -30,7 +31,8 @@ func (p fullDiskProxy) Save(context.Context, proxysql.Hostgroups) error {
 func TestAnUnsavedProxyConfigurationIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
-		full := true
+		var full atomic.Bool
+		full.Store(true)
 		f.ports.Proxy = fullDiskProxy{f.proxy, &full}
 		f.build()
 		f.start(t)
@@ -43,7 +45,7 @@ func TestAnUnsavedProxyConfigurationIsReported(t *testing.T) {
 		if p := told(); p.Mode != topology.Open || !strings.Contains(p.Error, "disk is full") {
 			t.Errorf("the leader is told %+v", p)
 		}
-		full = false
+		full.Store(false)
 		if p := told(); p.Error != "" {
 			t.Errorf("when it can be written the leader is told %q", p.Error)
 		}

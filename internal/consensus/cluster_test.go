@@ -94,13 +94,15 @@ func (c *cluster) config(name string) Config {
 
 // testLog returns a log whose warnings are visible if the test fails or with -v.
 func testLog(t *testing.T, name string) *slog.Logger {
-	var w bytes.Buffer
+	w := &lockedWriter{w: &bytes.Buffer{}}
 	t.Cleanup(func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
 		if t.Failed() {
-			t.Logf("log of %s:\n%s", name, w.String())
+			t.Logf("log of %s:\n%s", name, w.w.String())
 		}
 	})
-	return slog.New(slog.NewTextHandler(&lockedWriter{w: &w}, nil)).With("node", name)
+	return slog.New(slog.NewTextHandler(w, nil)).With("node", name)
 }
 
 type lockedWriter struct {

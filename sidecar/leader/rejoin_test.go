@@ -233,10 +233,10 @@ func TestACloneByCommand(t *testing.T) {
 		fails := true
 		s.answers(func(string) (hooks.Result, time.Duration) {
 			if fails {
-				return hooks.Result{Exit: 1, Output: "no space", Err: errors.New("it exited with code 1")}, 10 * time.Minute
+				return hooks.Result{Exit: 1, Output: "no space", Err: errors.New("it exited with code 1")}, 2 * time.Minute
 			}
 			delete(s.has, fake.B)
-			return hooks.Result{}, 10 * time.Minute
+			return hooks.Result{}, 2 * time.Minute
 		})
 		d, _ := s.lead(1)
 		fake.AdvanceTime(5 * time.Second)
@@ -275,7 +275,7 @@ func TestACloneByCommand(t *testing.T) {
 			!s.leading().mayHandOver(&fitness{trouble: []string{"the disk hangs"}}) {
 			t.Error("the transfer interrupts a clone, or a hung disk does not cause a transfer")
 		}
-		fake.AdvanceTime(10 * time.Minute)
+		fake.AdvanceTime(2 * time.Minute)
 		if under := s.leading().workUnderWay(); under != "" || !s.leading().mayHandOver(&fitness{}) {
 			t.Errorf("afterwards %q is under way", under)
 		}
