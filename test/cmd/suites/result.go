@@ -93,12 +93,14 @@ func (r *result) read(events io.Reader) error {
 	}
 }
 
+const progressPrefix = "  ...  "
+
 func (r *result) printProgress() {
 	activity := "compiling"
 	if len(r.running) > 0 {
 		activity = "running " + r.running[0].String()
 	}
-	fmt.Fprintf(r.out, "  ...  %s: %d passed, %s\n", time.Since(r.began).Round(time.Second), r.passed, activity)
+	fmt.Fprintf(r.out, progressPrefix+"%s: %d passed, %s\n", time.Since(r.began).Round(time.Second), r.passed, activity)
 }
 
 func (r *result) add(e event) {

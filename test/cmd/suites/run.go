@@ -33,8 +33,8 @@ func leanMySQL() string {
 	return options
 }
 
-func (o *options) runStage(ctx context.Context, s *stage) *result {
-	r := newResult(s.name, os.Stdout)
+func (o *options) runStage(ctx context.Context, s *stage, out io.Writer) *result {
+	r := newResult(s.name, out)
 	defer func() { r.took = time.Since(r.began) }()
 	if o.filter != "" && o.only == "" && !s.takesFilter() {
 		r.unavailable = "RUN selects other tests"
@@ -46,7 +46,7 @@ func (o *options) runStage(ctx context.Context, s *stage) *result {
 		program, err := s.server.Program()
 		if err != nil {
 			r.unavailable = err.Error()
-			fmt.Println("  not run:", err)
+			fmt.Fprintln(out, "  not run:", err)
 			return r
 		}
 		if r.programs, r.err = programsOf(ctx, s.server.Flavor(), program); r.err != nil {
@@ -117,8 +117,9 @@ func programsOf(ctx context.Context, flavor lab.Flavor, server string) (string, 
 
 func (o *options) goTest(ctx context.Context, s *stage, env []string, r *result) error {
 	// Go's cache of results does not know the programs that tests start. The linters include vet.
-	args := slices.Concat([]string{"test", "-json", "-count=1", "-vet=off", "-timeout=40m"}, strings.Fields(s.flags))
-	if o.suite == longSuite {
+	args := slices.Concat([]string{"go", "test", "-json", "-count=1", "-vet=off", "-timeout=40m"},
+		strings.Fields(s.flags))
+	if o.suite == longSuite || s.usesIdleTime {
 		args = append(args, "-timeout=5h")
 	}
 	if o.filter != "" {
@@ -132,7 +133,10 @@ func (o *options) goTest(ctx context.Context, s *stage, env []string, r *result)
 		return err
 	}
 	defer log.Close()
-	cmd := command(ctx, env, "go", slices.Concat(args, s.packages)...)
+	if s.usesIdleTime {
+		args = append([]string{"nice", "-n", "19"}, args...)
+	}
+	cmd := command(ctx, env, args[0], slices.Concat(args[1:], s.packages)...)
 	events, err := cmd.StdoutPipe()
 	if err != nil {
 		return err

@@ -26,6 +26,9 @@ type stage struct {
 	flags    string
 	// command is a shell command that runs instead of `go test`.
 	command string
+	// usesIdleTime lets the stage run beside the earlier ones, at the lowest priority. Its tests must
+	// not depend on real time.
+	usesIdleTime bool
 }
 
 // takesFilter reports whether the stage consists of Go tests, and does not select them itself.
@@ -83,6 +86,12 @@ func adapterStage(name string, server lab.Version) stage {
 		packages: adapters, flags: "-p 2 -parallel 4"}
 }
 
+// versionStage leaves out the adapter of ProxySQL, which does not depend on a server's version.
+func versionStage(name string, server lab.Version) stage {
+	return stage{name: name, about: "each statement that Remora sends to a server", server: server,
+		packages: []string{"./internal/mysql", "./internal/mysql/dialect"}, flags: "-p 2 -parallel 4"}
+}
+
 func mainJobStage(name string, server lab.Version) stage {
 	return stage{name: name, about: "one fleet: switchover, kill, rejoin, and the death of the leader", server: server,
 		packages: fleets, flags: "-run " + mainJob}
@@ -99,8 +108,6 @@ func chosenPackages(suite string, packages []string) stage {
 
 func repeatableStages(unit []string) []stage {
 	return []stage{
-		{name: "simulation", about: "whole fleets in virtual time with fixed seeds, and the small models",
-			env: []string{rareGC}, packages: slices.Concat(simulation, model)},
 		{name: "race", about: "the concurrent packages under the race detector", env: []string{"CGO_ENABLED=1", rareGC},
 			packages: slices.DeleteFunc(slices.Clone(unit), isSequential), flags: "-race -short -p 2 -parallel 8"},
 		{name: "integrations", about: "the web UI, Consul, HAProxy, Prometheus, and the test tools", server: "mariadb",
@@ -112,10 +119,12 @@ func repeatableStages(unit []string) []stage {
 		adapterStage("adapters-mysql", "mysql"),
 		{name: "fleets-mysql", about: "the tests of whole fleets that depend on the flavor", server: "mysql",
 			packages: slices.Concat(fleets, labs), flags: "-p 1 -parallel 2"},
-		adapterStage("adapters-8.4", "mysql-8.4"),
+		versionStage("adapters-8.4", "mysql-8.4"),
 		mainJobStage("main-job-8.4", "mysql-8.4"),
-		adapterStage("adapters-11.8", "mariadb-11.8"),
+		versionStage("adapters-11.8", "mariadb-11.8"),
 		mainJobStage("main-job-11.8", "mariadb-11.8"),
+		{name: "simulation", about: "whole fleets in virtual time with fixed seeds, and the small models",
+			env: []string{rareGC}, packages: slices.Concat(simulation, model), usesIdleTime: true},
 	}
 }
 
@@ -146,7 +155,7 @@ func longStages(unit []string, seed uint64) []stage {
 				"go test -count 1 -run WithoutProxySQL ./test/fleet"},
 		{name: "current-consul", about: "the adapter on a current release of Consul, which it builds",
 			command: "consul=$(scripts/consul current) && CONSUL_BIN=$consul go test -count 1 ./internal/kv/consul"},
-		adapterStage("adapters-8.0", "mysql-8.0"),
+		versionStage("adapters-8.0", "mysql-8.0"),
 		mainJobStage("main-job-8.0", "mysql-8.0"),
 	}
 }

@@ -69,7 +69,7 @@ func TestTheSummary(t *testing.T) {
 			r := newResult("s", &progress)
 			r.err = errors.Join(r.read(strings.NewReader(events.String())), tt.err)
 			o := options{suite: longSuite, seed: 7}
-			if got := o.summarize(&summary, []*result{r}); got != tt.passes || !strings.Contains(summary.String(), tt.says) {
+			if got := o.summarize(&summary, []*result{r}, 0); got != tt.passes || !strings.Contains(summary.String(), tt.says) {
 				t.Errorf("passed: %t, want %t and %q in\n%s", got, tt.passes, tt.says, &summary)
 			}
 		})

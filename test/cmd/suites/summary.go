@@ -17,13 +17,11 @@ import (
 
 // summarize prints what ran, what did not, and what failed. It reports whether the suite has
 // passed: something has run, and nothing has failed.
-func (o *options) summarize(out io.Writer, results []*result) bool {
-	var took time.Duration
+func (o *options) summarize(out io.Writer, results []*result, took time.Duration) bool {
 	var hasRun, hasFailed bool
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\nSTAGE\tRESULT\tPASSED\tTIME\tPROGRAMS")
 	for _, r := range results {
-		took += r.took
 		hasRun = hasRun || r.hasRun()
 		hasFailed = hasFailed || r.err != nil
 		count := strconv.Itoa(r.passed)
