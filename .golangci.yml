@@ -107,7 +107,7 @@ linters:
       - path: _test\.go
         linters: [bodyclose, cyclop, errcheck, funlen, gosec, unparam]
       - path: ^test/scene/steps\.go # one case for each act
-        linters: [cyclop]
+        linters: [cyclop, funlen]
       # They start programs and speak old protocols, and are no part of the product.
       - path: ^test/
         linters: [gosec]
