@@ -81,7 +81,10 @@ func TestReplicasThatReconnectAreNoUnknownClients(t *testing.T) {
 			return sqltext.Row(row).Integer("threads") == ending+1, fmt.Sprint(row)
 		})
 		have := probeWithin(t, p, testLimit).State.SemiSync
-		if ending >= 3 {
+		// If the threads exit during the reading, Remora cannot tell what they were, and counts them.
+		after, err := primary.Row(testContext(t), dumpThreads)
+		must(t, err)
+		if ending >= 3 && sqltext.Row(after).Integer("ending") >= ending {
 			overcounted++
 			if have.Clients > 2 || have.Unlisted > 0 { // one connection may end during the reading
 				t.Fatalf("%d connections have ended, and the state is %+v", ending, have)
