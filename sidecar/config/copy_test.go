@@ -57,6 +57,7 @@ func TestTheCopyOfAnotherUserIsNotUsed(t *testing.T) {
 	if err := os.WriteFile(copyPaths(file)[0], []byte(minimal), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	suite.Root(t)
 	if err := os.Chown(copyPaths(file)[0], 65534, 65534); err != nil {
 		suite.Unavailable(t, "root")
 	}

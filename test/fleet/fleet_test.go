@@ -32,11 +32,11 @@ func start(t *testing.T, opts fleet.Options, load lab.LoadOptions) (context.Cont
 	return ctx, f, ld
 }
 
-// forSwitchover limits a load to 100 writes per second on MySQL. On a busy host, a MySQL replica
-// applies only about 150. Its lag would grow until Remora rightly rolls every switchover back.
+// forSwitchover limits a load to 30 writes per second on MySQL. On a busy host, a MySQL replica
+// applies hardly more. Its lag would grow until Remora rightly rolls every switchover back.
 func forSwitchover(load lab.LoadOptions) lab.LoadOptions {
 	if lab.DefaultFlavor() == lab.MySQL {
-		load.Pace = max(load.Pace, time.Duration(load.Writers)*10*time.Millisecond)
+		load.Pace = max(load.Pace, time.Duration(load.Writers)*time.Second/30)
 	}
 	return load
 }

@@ -61,7 +61,7 @@ func newWorkshop(t *testing.T, version, upgrade lab.Version) *workshop {
 	}
 	w.Fleet, err = fleet.Start(ctx, l, o)
 	must(t, err)
-	w.load, err = w.Load(ctx, lab.LoadOptions{Writers: 3, Pace: 20 * time.Millisecond})
+	w.load, err = w.Load(ctx, forSwitchover(lab.LoadOptions{Writers: 3, Pace: 20 * time.Millisecond}))
 	must(t, err)
 	return w
 }
@@ -294,6 +294,7 @@ func TestAServerIsAdded(t *testing.T) {
 	w := newWorkshop(t, defaultVersion(), defaultVersion())
 	w.fill()
 	for _, n := range []int{1, 0} { // on MariaDB, the position of a backup names only the last primary
+		must(t, w.CaughtUp(w.ctx))
 		w.run("switchover", fleet.Cluster, "--to", w.DB.Servers[n].Addr).want(t, 0)
 	}
 	must(t, w.Converged(w.ctx))

@@ -56,12 +56,16 @@ func onOneFleet(t *testing.T, parts []part) {
 	nothingLost(t, ctx, f, load)
 }
 
-// blockApplier locks rows. The checks before a switchover find only the lock of a table.
-func blockApplier(t *testing.T, ctx context.Context, s *lab.Server) (unlock func()) {
+// blockApplier locks the end of the table on a replica, and waits until the newest load has written
+// there. The checks before a switchover find only the lock of a table. A lock on existing rows
+// could deadlock with parallel appliers that wait for their turn to commit.
+func blockApplier(t *testing.T, ctx context.Context, s *lab.Server, newest *lab.Load) (unlock func()) {
 	t.Helper()
 	lock, err := s.DB().BeginTx(ctx, nil)
 	must(t, err)
-	_, err = lock.ExecContext(ctx, "SELECT COUNT(*) FROM lab.writes LOCK IN SHARE MODE")
+	_, err = lock.ExecContext(ctx, "SELECT * FROM lab.writes WHERE writer > 2000000000 LOCK IN SHARE MODE")
+	must(t, err)
+	_, err = newest.AwaitWrites(ctx, time.Now())
 	must(t, err)
 	return func() { _ = lock.Rollback() } // if the session was ended, so was the lock
 }
@@ -73,7 +77,7 @@ func switchoverFails(t *testing.T, ctx context.Context, f *fleet.Fleet, load *la
 	others, err := replicas(ctx, f)
 	must(t, err)
 	target := others[0]
-	unlock := blockApplier(t, ctx, target)
+	unlock := blockApplier(t, ctx, target, load)
 	defer unlock()
 
 	began := time.Now()

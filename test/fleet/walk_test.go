@@ -312,7 +312,7 @@ func (w *walker) begin(t *testing.T, ctx context.Context, o *one, leader int) (u
 	case failing:
 		others, err := replicas(ctx, w.Fleet)
 		must(t, err)
-		to, within, unlock = others[0].Addr, w.LeaseTTL()*3/4, blockApplier(t, ctx, others[0])
+		to, within, unlock = others[0].Addr, w.LeaseTTL()*3/4, blockApplier(t, ctx, others[0], o.load)
 	}
 	w.ask(t, ctx, o, leader, to, within)
 	return unlock
