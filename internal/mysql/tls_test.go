@@ -93,9 +93,9 @@ func TestTLS(t *testing.T) {
 }
 
 func TestTLSWithAServerWithoutTLS(t *testing.T) {
-	var opts lab.ServerOptions
+	opts := lab.ServerOptions{ExtraArgs: []string{"--skip-ssl"}} // otherwise newer servers create a certificate
 	if lab.DefaultFlavor() == lab.MySQL {
-		opts.ExtraArgs = []string{"--tls-version="} // otherwise the server creates its own certificate
+		opts.ExtraArgs = []string{"--tls-version="}
 	}
 	s := alone(t, opts)
 	for mode, want := range map[string]topology.Reach{TLSPreferred: topology.Answered, TLSRequired: topology.Denied} {

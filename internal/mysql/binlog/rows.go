@@ -144,13 +144,16 @@ func newImage(t *table, values []any) image {
 	return i
 }
 
-// skip omits columns that are missing in the event.
+// skip omits columns that are missing in the event. No statement needs the value of a generated
+// column, which MariaDB 11.8 can omit also with binlog_row_image=FULL.
 func (i *image) skip(columns []int) {
 	for _, k := range columns {
 		i.skipped[k] = true
+		if !i.generated[k] {
+			i.fixed = cmp.Or(i.fixed, "the binary log has only partial row images for "+i.table.name+", because "+
+				"binlog_row_image was not FULL")
+		}
 	}
-	i.fixed = cmp.Or(i.fixed, "the binary log has only partial row images for "+i.table.name+", because "+
-		"binlog_row_image was not FULL")
 }
 
 func (i image) insert() string {
