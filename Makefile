@@ -88,9 +88,9 @@ bench: ## Measure outages and large fleets (ARGS=-list names all; WHAT=kill,host
 	$(if $(APPLICATIONS),@test -e $(NODE_MODULES)/mysql2 || npm install --silent --no-save --prefix $(dir $(NODE_MODULES)) mysql2@3.11.5)
 	NODE_PATH=$(NODE_MODULES) go run ./test/cmd/bench -what '$(WHAT)' $(if $(N),-n $(N)) -flavor '$(FLAVOR)' -out '$(OUT)' $(ARGS)
 
-sim: ## Play schedules of faults in the simulated world (N=20000 SEED=1 FLAVOR=mysql); SEED=7 alone plays one and shows it
+sim: ## Play schedules of faults in the simulated world (N=20000 SEED=1 FLAVOR=mysql RUN=Statements); SEED=7 alone plays one and shows it
 	@scripts/deps build
-	SIM_FLAVOR=$(FLAVOR) SIM_N=$(N) SIM_SEED=$(SEED) SIM_KEEP=$(KEEP) go test -count 1 -timeout 6h -run '^TestSchedules$$' $(if $(N),,-v) ./test/world
+	SIM_FLAVOR=$(FLAVOR) SIM_N=$(N) SIM_SEED=$(SEED) SIM_KEEP=$(KEEP) go test -count 1 -timeout 6h -run '^Test$(or $(RUN),Schedules)$$' -v ./test/world
 
 model: ## Check the protocol of leases and fences with Spin; a stage of test-long (RUN=LATE for some configurations)
 	@scripts/deps model

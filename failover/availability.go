@@ -146,6 +146,12 @@ func fleetWarnings(clusters []*Availability) (list []string) {
 // Writes says whether clients can write to a cluster, and what to do if they cannot.
 type Writes struct {
 	Possible Possible `json:"possible"`
+	// Certainty is known if Remora has measured the answer. For "yes" that needs a recent commit.
+	Certainty Certainty `json:"certainty,omitempty"`
+	// CommittedAt is when Remora last saw a commit on the primary. It is omitted if it has seen none.
+	CommittedAt time.Time `json:"committed_at,omitzero"`
+	// Causes are the observations that Cause describes. Programs must use them instead of that text.
+	Causes []Cause `json:"causes,omitempty"`
 	// Affected says which clients cannot write.
 	Affected string `json:"affected,omitempty"`
 	// Since is when the problem began. It is omitted if that is unknown.
@@ -173,6 +179,8 @@ type NextStep struct {
 type LossNotice struct {
 	// Recovery is the ID of the recovery.
 	Recovery string `json:"recovery"`
+	// Certainty is known or possible.
+	Certainty Certainty `json:"certainty"`
 	// Message is a sentence with the cluster and the size of the loss.
 	Message string `json:"message"`
 }

@@ -145,6 +145,8 @@ type Finding struct {
 	Cause Code `json:"cause,omitempty"`
 	// Message contains the details.
 	Message string `json:"message"`
+	// Causes are what Remora has observed of the reason.
+	Causes []Cause `json:"causes,omitempty"`
 	// Evidence lists the observations behind the finding.
 	Evidence []string `json:"evidence,omitempty"`
 	// Actions are what an operator can do about it. The first one is the next step.
@@ -166,6 +168,8 @@ type Refusal struct {
 	Title string `json:"title"`
 	// Message says what is refused and why, with the evidence.
 	Message string `json:"message"`
+	// Causes are what Remora has observed of the reason.
+	Causes []Cause `json:"causes,omitempty"`
 	// Remedy says what an operator can do about it.
 	Remedy string `json:"remedy"`
 	// Command is a shell command for Remedy.

@@ -37,13 +37,10 @@ type Stall struct {
 	// Seen is when the leader last confirmed it on the server.
 	Seen time.Time `json:"seen"`
 	// Cause is what the leader found on the server.
-	Cause StallCause `json:"cause"`
+	Cause topology.CauseKind `json:"cause"`
 	// Error is the error of the heartbeat. It is empty if the heartbeat hangs.
 	Error string `json:"error,omitempty"`
 }
-
-// StallCause is what explains a [Stall].
-type StallCause string
 
 // ReplicaHeartbeat is the last measurement of one replica.
 type ReplicaHeartbeat struct {
@@ -66,13 +63,3 @@ type HeartbeatRows struct {
 	Newest uint64 // the highest sequence number
 	Gaps   uint64 // how many numbers are missing between the lowest and the highest
 }
-
-// The causes of a stall.
-const (
-	StalledByLock            StallCause = "lock"
-	StalledByAcknowledgement StallCause = "acknowledgement"
-	// StalledByTransaction says that a large transaction may be writing to the binary log.
-	StalledByTransaction StallCause = "transaction"
-	// StalledByStorage says that nothing else explains the stall.
-	StalledByStorage StallCause = "storage"
-)

@@ -21,8 +21,8 @@ type LostPart struct {
 	Instance topology.Addr `json:"instance,omitempty"`
 	// Set contains the GTIDs of the transactions, as far as they are known.
 	Set gtid.Set `json:"set,omitzero"`
-	// Certainty says how well Set describes the transactions.
-	Certainty Certainty `json:"certainty"`
+	// Precision says how well Set describes the transactions.
+	Precision Precision `json:"precision"`
 	// IsUnacknowledged says that no client knows these transactions to be committed.
 	IsUnacknowledged bool `json:"is_unacknowledged,omitempty"`
 }
@@ -56,8 +56,8 @@ func (r *Recovery) Loss() Loss {
 func (r *Recovery) lossInWords() Loss {
 	isFailover := r.Intent.Kind == KindFailover && r.Outcome == Succeeded
 	known := r.KnownLoss()
-	switch _, certainty := r.LostSet(); {
-	case certainty == LossExact:
+	switch _, precision := r.LostSet(); {
+	case precision == LossExact:
 		return Loss{Summary: phrase.Count(known, "transaction"), HasLoss: true}
 	case known > 0:
 		return Loss{Summary: "an estimated " + phrase.Count(known, "transaction") + ", possibly more", HasLoss: true}
@@ -96,30 +96,30 @@ func (r *Recovery) DescribeLoss() string {
 	return loss.Summary + ": " + details
 }
 
-// Certainty says how well a loss is known.
-type Certainty string
+// Precision says how well a loss is known.
+type Precision string
 
-// The certainties.
+// The precisions.
 const (
-	LossPossible  Certainty = "possible"  // transactions may be lost, and no GTID names them
-	LossEstimated Certainty = "estimated" // the set is from readings, and may include heartbeats
-	LossExact     Certainty = "exact"     // the set is from the binary log, and has only changes of data
+	LossPossible  Precision = "possible"  // transactions may be lost, and no GTID names them
+	LossEstimated Precision = "estimated" // the set is from readings, and may include heartbeats
+	LossExact     Precision = "exact"     // the set is from the binary log, and has only changes of data
 )
 
-// LostSet returns the acknowledged transactions that are known to be lost, and the lowest certainty
+// LostSet returns the acknowledged transactions that are known to be lost, and the lowest precision
 // of the parts. That is empty if no part says that an acknowledged transaction may be lost.
-func (r *Recovery) LostSet() (set gtid.Set, certainty Certainty) {
-	order := []Certainty{LossPossible, LossEstimated, LossExact, ""}
+func (r *Recovery) LostSet() (set gtid.Set, precision Precision) {
+	order := []Precision{LossPossible, LossEstimated, LossExact, ""}
 	for _, x := range r.Lost {
 		if !x.IsUnacknowledged {
 			set = set.Union(x.Set)
-			certainty = order[max(0, min(slices.Index(order, certainty), slices.Index(order, x.Certainty)))]
+			precision = order[max(0, min(slices.Index(order, precision), slices.Index(order, x.Precision)))]
 		}
 	}
 	if r.Intent.Code == CodeRestartedUnsynced {
-		certainty = LossPossible
+		precision = LossPossible
 	}
-	return set, certainty
+	return set, precision
 }
 
 // MayHaveLost says that acknowledged transactions are lost, or may be.

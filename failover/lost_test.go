@@ -10,8 +10,8 @@ import (
 	"github.com/remora-ha/remora/test/scene"
 )
 
-func lostPart(instance, set string, c failover.Certainty) failover.LostPart {
-	return failover.LostPart{Message: "part", Instance: scene.At(instance), Set: gtid.MustParse(set), Certainty: c}
+func lostPart(instance, set string, c failover.Precision) failover.LostPart {
+	return failover.LostPart{Message: "part", Instance: scene.At(instance), Set: gtid.MustParse(set), Precision: c}
 }
 
 // A loss is the union of its parts, and a comparison with the old primary corrects it.
@@ -21,9 +21,9 @@ func TestALossIsASetWithACertainty(t *testing.T) {
 		read      = lostPart("a", "0-1-(101..103)", failover.LossEstimated)
 		unread    = lostPart("a", "", failover.LossPossible)
 		onReplica = lostPart("c", "0-1-(101..102)", failover.LossEstimated)
-		rows      = failover.LostPart{Certainty: failover.LossPossible}
+		rows      = failover.LostPart{Precision: failover.LossPossible}
 		unacked   = failover.LostPart{Instance: scene.At("a"), Set: read.Set, IsUnacknowledged: true}
-		saved     = []failover.LostPart{{Set: gtid.MustParse("0-1-(102..106)"), Certainty: failover.LossExact}}
+		saved     = []failover.LostPart{{Set: gtid.MustParse("0-1-(102..106)"), Precision: failover.LossExact}}
 		extra     = gtid.MustParse("0-1-(101..106)")
 		returned  = &failover.Comparison{Instance: scene.At("a"), Extra: extra, Lost: saved, IsComplete: true}
 		twice     = &failover.Comparison{Instance: scene.At("a"), Extra: extra, Lost: slices.Concat(saved, saved),

@@ -21,6 +21,8 @@ type ServerTest struct {
 	// Failure is why a new session failed in any other way, such as an expired certificate. It never
 	// prevents a recovery.
 	Failure string `json:"failure,omitempty"`
+	// Cause classifies Login or Failure.
+	Cause Cause `json:"cause,omitzero"`
 	// Rehearsed is the part of the test that runs at the interval of rehearsals.
 	Rehearsed Rehearsed `json:"rehearsed,omitzero"`
 	// Replication is the reason why it refuses a login of the replication account.

@@ -124,7 +124,7 @@ func TestTheFirstNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 	s := partly()
 	r := &s.recoveries[0]
 	r.Lost = []failover.LostPart{{Message: "3 transactions on db1:3306 (last seen 90ms ago) that db2:3306 does not " +
-		"have: 0-1-(101..103)", Set: gtid.MustParse("0-1-(101..103)"), Certainty: failover.LossEstimated}}
+		"have: 0-1-(101..103)", Set: gtid.MustParse("0-1-(101..103)"), Precision: failover.LossEstimated}}
 	m := serve(t, s)
 	const estimate = "an estimated 3 transactions, possibly more"
 	open(t, m, "/ui/history", desktop).sees(estimate)
@@ -132,7 +132,7 @@ func TestTheFirstNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 	p := open(t, m, "/ui/recoveries/orders-16", desktop)
 	p.sees("Lost: "+estimate, "last seen 90ms ago")
 	m.set(func(s *state) {
-		r.Lost = []failover.LostPart{{Set: gtid.MustParse("0-1-(101..105)"), Certainty: failover.LossExact,
+		r.Lost = []failover.LostPart{{Set: gtid.MustParse("0-1-(101..105)"), Precision: failover.LossExact,
 			Message: "0-1-(101..105) of db1:3306 were saved as SQL in /r/x.sql on node1 (5 transactions, 7 changes)"}}
 		s.clusters["orders"].Last.Lost = r.Lost
 	})

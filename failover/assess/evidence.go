@@ -2,9 +2,11 @@ package assess
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
@@ -120,4 +122,25 @@ func (c *Cluster) LastSeen(i *Server) string {
 		return "never seen"
 	}
 	return "last seen " + c.Ago(i.ReadAt)
+}
+
+// ProbeFailures returns why the current probes of a server have failed, once for each kind.
+func (c *Cluster) ProbeFailures(i *Server) (list []failover.Cause) {
+	if i == nil {
+		return nil
+	}
+	for _, v := range i.Views {
+		isOld := c.Snapshot.TakenAt.Sub(v.At) > c.Policy.Detection.MaxAge.D()
+		if isOld || v.Reach == topology.Answered || v.Reach == topology.Unknown {
+			continue
+		}
+		if v.Reach == topology.Replaced {
+			v.Cause = topology.CauseOtherServer
+		}
+		x := failover.CauseOn(i.Addr, v.Cause, v.At).Quoting(v.Error)
+		if !slices.ContainsFunc(list, func(o failover.Cause) bool { return o.Kind == x.Kind }) {
+			list = append(list, x)
+		}
+	}
+	return list
 }

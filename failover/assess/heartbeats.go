@@ -49,6 +49,6 @@ func (c *Cluster) StallOf() *failover.Stall {
 // does not see the commits of clients, so it leaves the decision to an operator.
 func (c *Cluster) CannotCommit() bool {
 	s, limit := c.StallOf(), c.Policy.Heartbeat.FailoverAfter.D()
-	return s != nil && s.Cause == failover.StalledByStorage && limit > 0 && s.Seen.Sub(s.Since) >= limit &&
+	return s != nil && s.Cause == topology.CauseStorage && limit > 0 && s.Seen.Sub(s.Since) >= limit &&
 		c.Primary.state.GTIDMode == "ON" && c.Intent == nil
 }

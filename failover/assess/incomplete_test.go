@@ -28,7 +28,7 @@ func TestTheLossAfterThePromotionOfAnIncompleteReplicaIsNeverExact(t *testing.T)
 		Reason: failover.HistoryShortened}})
 	r := failover.Recovery{Intent: *b.Case.Intent, Outcome: failover.Succeeded,
 		Lost: append(b.Assessed().LostTransactions(),
-			failover.LostPart{Set: gtid.MustParse("0-1-30"), Certainty: failover.LossExact})}
+			failover.LostPart{Set: gtid.MustParse("0-1-30"), Precision: failover.LossExact})}
 	if got := r.Loss().Summary; !strings.HasPrefix(got, "an estimated 30") {
 		t.Errorf("the loss is %q", got)
 	}
@@ -45,7 +45,7 @@ func TestACloneDoesNotEndTheLossWhileThePrimaryLogsTooLittle(t *testing.T) {
 		lost := b.Assessed().LostTransactions()
 		if slices.ContainsFunc(lost, func(x failover.LostPart) bool {
 			return x.Instance == "" &&
-				x.Certainty == failover.LossPossible
+				x.Precision == failover.LossPossible
 		}) != isLoss {
 			t.Errorf("%s: %v", reason, lost)
 		}

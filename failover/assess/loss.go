@@ -38,7 +38,7 @@ func (c *Cluster) LostTransactions() []failover.LostPart {
 		}
 		sentence := fmt.Sprintf("%s on %s (last seen %s) that %s does not have: %s", phrase.Count(rest.Count(),
 			"transaction"), i.Addr, c.Ago(i.ReadAt), c.Intent.To, ClipSet(rest))
-		part := failover.LostPart{Message: sentence, Instance: i.Addr, Set: rest, Certainty: failover.LossEstimated}
+		part := failover.LostPart{Message: sentence, Instance: i.Addr, Set: rest, Precision: failover.LossEstimated}
 		if i.Addr == c.Intent.From && c.Policy.Durability == policy.SemiSync && !c.Intent.Forced {
 			part.Message, part.IsUnacknowledged = sentence+"; no replica had acknowledged any of these "+
 				"transactions", true
@@ -47,7 +47,7 @@ func (c *Cluster) LostTransactions() []failover.LostPart {
 	}
 	lost = append(lost, c.discardedTransactions(to)...)
 	if words := c.DescribeMissingRows(to.Addr, c.Intent.From); words != "" {
-		lost = append(lost, failover.LostPart{Certainty: failover.LossPossible, Message: words})
+		lost = append(lost, failover.LostPart{Precision: failover.LossPossible, Message: words})
 	}
 	if unknown := c.unknownLoss(c.Intent); unknown.Message != "" {
 		lost = append(lost, unknown)
@@ -72,7 +72,7 @@ func (c *Cluster) discardedTransactions(to *Server) []failover.LostPart {
 		}
 		if rest := keepOrigin(i.state.Lost,
 			from).SubtractCertain(to.state.Executed.Union(from.Executed)); !rest.Empty() {
-			lost = append(lost, failover.LostPart{Set: rest, Certainty: failover.LossEstimated, Message: fmt.Sprintf(
+			lost = append(lost, failover.LostPart{Set: rest, Precision: failover.LossEstimated, Message: fmt.Sprintf(
 				"the new primary %s is missing %s that %s received and later lost: %s",
 				to.Addr, phrase.Count(rest.Count(), "transaction"), i.Addr, ClipSet(rest))})
 		}
@@ -113,11 +113,11 @@ func (c *Cluster) unknownLoss(in *failover.Intent) failover.LostPart {
 	case c.Policy.Durability == policy.SemiSync && !in.Forced:
 		return failover.LostPart{}
 	case from == nil || from.state == nil:
-		return failover.LostPart{Instance: in.From, Certainty: failover.LossPossible,
+		return failover.LostPart{Instance: in.From, Precision: failover.LossPossible,
 			Message: fmt.Sprintf("%s may have committed writes that no replica received; Remora has never read its status",
 				in.From)}
 	case !from.Fresh():
-		return failover.LostPart{Instance: in.From, Certainty: failover.LossPossible,
+		return failover.LostPart{Instance: in.From, Precision: failover.LossPossible,
 			Message: fmt.Sprintf("%s was last seen %s before the %s started, and may have committed more writes after "+
 				"that", in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
 	}
@@ -127,7 +127,7 @@ func (c *Cluster) unknownLoss(in *failover.Intent) failover.LostPart {
 // lossByRestart says that the old primary may have lost commits; empty if it has not.
 func (c *Cluster) lossByRestart(from *Server, in *failover.Intent) failover.LostPart {
 	if c.hasFailedAndReturned(from) && (in.WasUnsynced || from.state.MayLoseCommits) || !from.state.Lost.Empty() {
-		return failover.LostPart{Certainty: failover.LossPossible, Message: fmt.Sprintf(
+		return failover.LostPart{Precision: failover.LossPossible, Message: fmt.Sprintf(
 			"%s restarted and may have lost acknowledged transactions that were not flushed to disk", in.From)}
 	}
 	return failover.LostPart{}
@@ -178,7 +178,7 @@ func (c *Cluster) Comparisons() (list []failover.Comparison) {
 			continue
 		}
 		if x.Extra = x.Extra.Union(unsaved); !unsaved.Empty() {
-			x.Lost = append(x.Lost, failover.LostPart{Set: unsaved, Certainty: failover.LossEstimated,
+			x.Lost = append(x.Lost, failover.LostPart{Set: unsaved, Precision: failover.LossEstimated,
 				Message: fmt.Sprintf("%s of %s are not on the primary", ClipSet(unsaved), i.Addr)})
 		}
 		list = append(list, x)
@@ -188,13 +188,13 @@ func (c *Cluster) Comparisons() (list []failover.Comparison) {
 
 // savedPart returns the loss that a file shows, if any.
 func savedPart(r failover.Rescued) []failover.LostPart {
-	part := failover.LostPart{Set: r.Data, Certainty: failover.LossExact,
+	part := failover.LostPart{Set: r.Data, Precision: failover.LossExact,
 		Message: fmt.Sprintf("%s of %s were %s", ClipSet(r.Set), r.Instance, r)}
 	switch {
 	case r.IsHarmless():
 		return nil
 	case !r.IsComplete() || r.Data.Empty():
-		part.Set, part.Certainty = r.Set, failover.LossEstimated
+		part.Set, part.Precision = r.Set, failover.LossEstimated
 	}
 	return []failover.LostPart{part}
 }

@@ -101,7 +101,7 @@ func (c *Cluster) stoppedInTransaction(i *Server) bool {
 // replicas cannot follow it.
 func (c *Cluster) lossWithoutGTID(in *failover.Intent) (lost []failover.LostPart) {
 	for _, message := range c.replicasLeftOut(in) {
-		lost = append(lost, failover.LostPart{Message: message, Certainty: failover.LossPossible})
+		lost = append(lost, failover.LostPart{Message: message, Precision: failover.LossPossible})
 	}
 	if unknown := c.unknownLoss(in); unknown.Message != "" && (in.Anchor == nil || !in.Anchor.Complete) {
 		lost = append(lost, unknown)

@@ -47,7 +47,7 @@ func (c *Cluster) WhyStepsFail(i *Server) []failover.Refusal {
 	if t == nil || !i.Fresh() {
 		return nil
 	}
-	refusal := failover.Refusal{Rule: "rehearsal", Subject: i.Addr}
+	refusal := failover.Refusal{Rule: "rehearsal", Subject: i.Addr, Causes: []failover.Cause{t.Cause}}
 	switch {
 	case t.Login != "":
 		refusal.Message = fmt.Sprintf("Remora can no longer log in to %s: %s", i.Addr, t.Login)

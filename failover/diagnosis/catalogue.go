@@ -30,7 +30,8 @@ type Problem struct {
 	// Actions are proposed for the subject of each finding. Without any, the action is to follow
 	// Remedy.
 	Actions []advice.Kind
-	propose func(*assess.Cluster, hit) []advice.Action // replaces Actions
+	causes  func(*assess.Cluster, hit) []failover.Cause // nil: the finding names no cause
+	propose func(*assess.Cluster, hit) []advice.Action  // replaces Actions
 	// Recovery is what Remora starts because of the problem; empty: nothing.
 	Recovery failover.Kind
 	// Repaired says that Remora corrects the problem itself, where the policy allows that.
@@ -138,6 +139,9 @@ func Match(c *assess.Cluster, problems []Problem) []failover.Finding {
 			}
 			if h.variant != "" && h.variant != p.Code {
 				x.Code, x.Situation = h.variant, p.Code
+			}
+			if p.causes != nil {
+				x.Causes = p.causes(c, h)
 			}
 			if h.isFinal {
 				x.Recovery = ""

@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // consequence says which findings explain which others.
@@ -111,4 +112,44 @@ func appendNew(list []string, s string) []string {
 		return list
 	}
 	return append(list, s)
+}
+
+// byProbes are the causes of a finding about a server that some sidecars cannot read.
+func byProbes(c *assess.Cluster, h hit) []failover.Cause {
+	return c.ProbeFailures(c.Server(h.instance))
+}
+
+// byTest is the cause of a finding about a failed login test.
+func byTest(c *assess.Cluster, h hit) []failover.Cause {
+	return []failover.Cause{c.LastTest(h.instance).Cause}
+}
+
+// shows returns the causes of a finding that is itself the observation of one.
+func shows(kind topology.CauseKind) func(*assess.Cluster, hit) []failover.Cause {
+	return func(c *assess.Cluster, h hit) []failover.Cause {
+		if h.node != "" {
+			return []failover.Cause{failover.CauseAt(h.node, kind, c.Snapshot.TakenAt)}
+		}
+		return []failover.Cause{seenOn(c.Server(h.instance), kind)}
+	}
+}
+
+// seenOn is a cause that the last reading of a server shows.
+func seenOn(i *assess.Server, kind topology.CauseKind) failover.Cause {
+	return failover.CauseOn(i.Addr, kind, i.ReadAt)
+}
+
+// proxyCauses returns what is observed of a proxy that may send no writes.
+func proxyCauses(c *assess.Cluster, p topology.Proxy) []failover.Cause {
+	switch {
+	case p.ProcessEnded:
+		return []failover.Cause{failover.CauseAt(p.Node, topology.CauseProxyStopped, p.Seen)}
+	case p.NeverReached:
+		return []failover.Cause{failover.CauseAt(p.Node, topology.CauseConnectionRefused, p.Seen).Quoting(p.Error)}
+	case p.Hung:
+		return []failover.Cause{failover.CauseAt(p.Node, topology.CauseProxyUnanswering, p.Seen).Quoting(p.Error)}
+	case p.LeaseExpired && p.SidecarProblem == "":
+		return []failover.Cause{failover.CauseAt(p.Node, topology.CauseSidecarSilent, c.Snapshot.TakenAt)}
+	}
+	return nil
 }

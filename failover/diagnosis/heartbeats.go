@@ -99,11 +99,11 @@ func isBehindFilter(c *assess.Cluster, i *assess.Server) bool {
 
 // DescribeStall says what was measured, and what explains it.
 func DescribeStall(c *assess.Cluster, s *failover.Stall) string {
-	cause := map[failover.StallCause]string{
-		failover.StalledByLock:            "a session is holding a lock, possibly for a backup",
-		failover.StalledByAcknowledgement: "commits are waiting for a semi-sync acknowledgement",
-		failover.StalledByTransaction:     "a large transaction may be committing",
-		failover.StalledByStorage: "its disk is probably hung or full (Remora has ruled out locks, semi-sync waits " +
+	cause := map[topology.CauseKind]string{
+		topology.CauseLock:             "a session is holding a lock, possibly for a backup",
+		topology.CauseAcknowledgement:  "commits are waiting for a semi-sync acknowledgement",
+		topology.CauseLargeTransaction: "a large transaction may be committing",
+		topology.CauseStorage: "its disk is probably hung or full (Remora has ruled out locks, semi-sync waits " +
 			"and large transactions)",
 	}[s.Cause]
 	return fmt.Sprintf("primary %s has not committed anything for %s; %s%s", c.PrimaryAddr,
@@ -113,15 +113,15 @@ func DescribeStall(c *assess.Cluster, s *failover.Stall) string {
 // writesThatStall is the answer during a stall.
 func writesThatStall(c *assess.Cluster, s *failover.Stall) failover.Writes {
 	w := impossible(phrase.Sentence(DescribeStall(c, s)))
-	w.Since = s.Since
+	w = w.Because(failover.CauseOn(c.PrimaryAddr, s.Cause, s.Seen))
 	left := c.Policy.Heartbeat.FailoverAfter.D() - c.Snapshot.TakenAt.Sub(s.Since)
 	switch {
-	case s.Cause == failover.StalledByLock:
+	case s.Cause == topology.CauseLock:
 		w.Actions = []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("find and end the session that holds the "+
 			"lock on %s. A failover would not help", c.PrimaryAddr)}
-	case s.Cause == failover.StalledByAcknowledgement:
+	case s.Cause == topology.CauseAcknowledgement:
 		w.Actions = stalledReplicasActions(c)
-	case s.Cause == failover.StalledByTransaction:
+	case s.Cause == topology.CauseLargeTransaction:
 		w.Actions = append([]advice.Action{advice.Wait.Now().Saying("writes return when the commit has finished, unless " +
 			"the disk has failed")}, failoverActions(c)...)
 	case c.Intent != nil:
@@ -154,7 +154,7 @@ var heartbeatProblems = []Problem{
 			"or check the disk.",
 		match: func(c *assess.Cluster) []hit {
 			s := c.StallOf()
-			return hits(s != nil && s.Cause != failover.StalledByAcknowledgement && !c.CannotCommit(), func() hit {
+			return hits(s != nil && s.Cause != topology.CauseAcknowledgement && !c.CannotCommit(), func() hit {
 				return hitAt(c.PrimaryAddr, DescribeStall(c, s))
 			})
 		},

@@ -18,7 +18,7 @@ import (
 )
 
 // stalls says that the primary has committed nothing for a time.
-func stalls(b *scene.Builder, d time.Duration, cause failover.StallCause) *scene.Builder {
+func stalls(b *scene.Builder, d time.Duration, cause topology.CauseKind) *scene.Builder {
 	b.Case.Heartbeats = failover.Heartbeats{Primary: b.Case.Snapshot.Route.Writer,
 		Stall: &failover.Stall{Since: scene.Noon.Add(-d), Seen: scene.Noon,
 			Cause: cause}}
@@ -35,28 +35,28 @@ func TestAPrimaryThatDoesNotCommit(t *testing.T) {
 		failsOver bool
 		command   string
 	}{
-		{"a slow commit", stalls(scene.Three(), 2*time.Second, failover.StalledByStorage), failover.WritesPossible,
+		{"a slow commit", stalls(scene.Three(), 2*time.Second, topology.CauseStorage), failover.WritesPossible,
 			false, ""},
-		{"a short stall", stalls(scene.Three(), 10*time.Second, failover.StalledByStorage), failover.WritesImpossible,
+		{"a short stall", stalls(scene.Three(), 10*time.Second, topology.CauseStorage), failover.WritesImpossible,
 			false, ""},
-		{"a long stall", stalls(scene.Three(), 30*time.Second, failover.StalledByStorage), failover.WritesImpossible,
+		{"a long stall", stalls(scene.Three(), 30*time.Second, topology.CauseStorage), failover.WritesImpossible,
 			true, ""},
-		{"with semi-sync", stalls(scene.Three().SemiSync(1), time.Minute, failover.StalledByStorage),
+		{"with semi-sync", stalls(scene.Three().SemiSync(1), time.Minute, topology.CauseStorage),
 			failover.WritesImpossible, true, ""},
-		{"a lock", stalls(scene.Three(), time.Hour, failover.StalledByLock), failover.WritesImpossible, false, ""},
-		{"an acknowledgement", stalls(scene.Three(), time.Hour, failover.StalledByAcknowledgement),
+		{"a lock", stalls(scene.Three(), time.Hour, topology.CauseLock), failover.WritesImpossible, false, ""},
+		{"an acknowledgement", stalls(scene.Three(), time.Hour, topology.CauseAcknowledgement),
 			failover.WritesImpossible, false, ""},
-		{"a large transaction", stalls(scene.Three(), time.Hour, failover.StalledByTransaction), failover.WritesImpossible,
+		{"a large transaction", stalls(scene.Three(), time.Hour, topology.CauseLargeTransaction), failover.WritesImpossible,
 			false, force},
-		{"the policy forbids it", stalls(scene.Three(), time.Hour, failover.StalledByStorage).
+		{"the policy forbids it", stalls(scene.Three(), time.Hour, topology.CauseStorage).
 			Policy(func(p *policy.Policy) { p.Heartbeat.FailoverAfter = 0 }), failover.WritesImpossible, false, force},
-		{"a proxy cannot be fenced", stalls(scene.Three(), time.Hour, failover.StalledByStorage).With(hung),
+		{"a proxy cannot be fenced", stalls(scene.Three(), time.Hour, topology.CauseStorage).With(hung),
 			failover.WritesImpossible, false, "ssh s1 systemctl restart proxysql; " + force},
-		{"the durability fence replaces that", stalls(scene.Three().SemiSync(1), time.Hour, failover.StalledByStorage).
+		{"the durability fence replaces that", stalls(scene.Three().SemiSync(1), time.Hour, topology.CauseStorage).
 			With(hung), failover.WritesImpossible, true, ""},
-		{"an old measurement", stalls(scene.Three(), time.Hour, failover.StalledByStorage).Pass(time.Minute),
+		{"an old measurement", stalls(scene.Three(), time.Hour, topology.CauseStorage).Pass(time.Minute),
 			failover.WritesPossible, false, ""},
-		{"that of another primary", stalls(scene.Three(), time.Hour, failover.StalledByStorage).
+		{"that of another primary", stalls(scene.Three(), time.Hour, topology.CauseStorage).
 			With(func(c *failover.Case) { c.Heartbeats.Primary = scene.At("b") }), failover.WritesPossible, false, ""},
 	}
 	for _, tt := range tests {
@@ -160,7 +160,7 @@ func TestAnOutsideSourceIsReportedUntilItIsSetUpAgain(t *testing.T) {
 func TestWarnings(t *testing.T) {
 	lost := failover.Recovery{Intent: failover.Intent{ID: "main-3", Kind: failover.KindFailover},
 		Outcome: failover.Succeeded, Lost: []failover.LostPart{{Message: "x", Set: gtid.MustParse("0-1-4"),
-			Certainty: failover.LossEstimated}}}
+			Precision: failover.LossEstimated}}}
 	for want, b := range map[string]*scene.Builder{
 		"": scene.Three(),
 		"Cluster main lost an estimated 4": scene.Three().With(func(c *failover.Case) {
@@ -266,7 +266,7 @@ func TestANewPrimaryThatRefusesAUserIsReportedBeforeAProxyFails(t *testing.T) {
 }
 
 func TestAStallIsReportedWhileARecoveryStillMovesReplicas(t *testing.T) {
-	b := stalls(scene.Primary("b").Replica("c"), time.Minute, failover.StalledByStorage)
+	b := stalls(scene.Primary("b").Replica("c"), time.Minute, topology.CauseStorage)
 	b.Case.Intent = &failover.Intent{Kind: failover.KindFailover, From: scene.At("a"), To: scene.At("b"),
 		Epoch: scene.RouteEpoch - 1}
 	if plan := diagnosis.PlanHeartbeat(b.Assessed()); plan.Primary != scene.At("b") || plan.Replicated {

@@ -15,6 +15,7 @@ var identityProblems = []Problem{
 			"does not change or use the new server until it becomes a replica in this cluster.",
 		Remedy: "Make the new server a replica of the primary. To stop monitoring the server instead, run `remora " +
 			"forget`. See docs/how-to/servers.md#a-server-was-replaced.",
+		causes: byProbes,
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				view := i.ReplacedView()

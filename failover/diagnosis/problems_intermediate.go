@@ -33,6 +33,7 @@ var intermediateProblems = []Problem{
 		Meaning: "The sidecars cannot reach an intermediate primary, but at least one of its replicas is still receiving " +
 			"events from it.",
 		Remedy: "Check the load on the intermediate primary, and the network between it and the sidecars.",
+		causes: byProbes,
 		match: intermediates(func(c *assess.Cluster, i *assess.Server, t tally) (hit, bool) {
 			h := hitf(i.Addr, "the sidecars cannot reach intermediate primary %s, but %s events from it", i.Addr,
 				ReceiversWords(c.Receivers(i.Addr)))

@@ -39,6 +39,7 @@ var primaryProblems = []Problem{
 		Meaning: "A majority of the sidecars cannot reach the primary, and no replica is receiving events from it. A " +
 			"failover needs at least one reachable replica.",
 		Remedy: "Remora normally fails over automatically. If it does not, run `remora status` to see what to do.",
+		causes: byProbes,
 		match:  deadPrimary,
 	},
 	{
@@ -49,6 +50,7 @@ var primaryProblems = []Problem{
 			"does not fail over. Either too few sidecars report the failure, or a replica is still receiving events from " +
 			"the primary. If all replicas are lagging, these may be old events.",
 		Remedy: "Check the load on the primary, and the network between it and the sidecars.",
+		causes: byProbes,
 		match:  unreachable,
 	},
 	{
@@ -65,6 +67,7 @@ var primaryProblems = []Problem{
 		Meaning: "A service responds at the primary's address, but no sidecar can query it. Remora does not fail over, " +
 			"because the primary may still be running.",
 		Remedy: "Check Remora's password and TLS settings. Also check whether another service is using the port.",
+		causes: byProbes,
 		match: func(c *assess.Cluster) []hit {
 			return hits(isStuck(c) && !outOfConnections(c), func() hit {
 				sentence := fmt.Sprintf("primary %s responds, but no sidecar can query it%s", c.PrimaryAddr, firstProbeError(c))

@@ -36,6 +36,7 @@ var replicaProblems = []Problem{
 		Meaning: "A majority of the sidecars cannot reach a replica.",
 		Remedy:  "Start the replica. If it no longer exists, run `remora forget`.",
 		propose: startDeadServer,
+		causes:  byProbes,
 		match: func(c *assess.Cluster) []hit {
 			return withViews(c, each(c.Others(), func(i *assess.Server) (string, bool) {
 				return fmt.Sprintf("%s is down: %d of %d sidecars cannot reach it; %s", i.Addr,
@@ -48,6 +49,7 @@ var replicaProblems = []Problem{
 		Code: "ReplicaUnreadable", Priority: broken, Title: "Remora cannot read the status of SUBJECT",
 		Meaning: "A replica responds only with errors. It receives no reads, and Remora cannot promote it.",
 		Remedy:  "Remove the cause of the error. If the server is starting, wait.",
+		causes:  byProbes,
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				return fmt.Sprintf("Remora cannot read the status of %s: %s", i.Addr, c.WhyUnreadable(i.Addr)),
@@ -150,6 +152,7 @@ var replicaProblems = []Problem{
 		Code: assess.CodeCannotConnectToSource, Priority: broken, Title: "SUBJECT cannot connect to {its|their} source",
 		Meaning: "A replica cannot connect to its intermediate primary, although the sidecars can.",
 		Remedy:  "Check the replication account, the TLS settings, and the network between the two servers.",
+		causes:  shows(topology.CauseNotReceiving),
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				src, source := i.Channel(), c.Server(c.SourceOf(i.Addr))

@@ -27,6 +27,7 @@ var replicationProblems = []Problem{
 		Code: assess.CodeCannotConnectToPrimary, Priority: broken, Title: "SUBJECT cannot connect to the primary",
 		Meaning: "A replica cannot connect to the primary, but the sidecars can.",
 		Remedy:  "Check the replication account, the TLS settings, and the network between the two servers.",
+		causes:  shows(topology.CauseNotReceiving),
 		match: func(c *assess.Cluster) []hit {
 			return each(c.DirectReplicas, func(r *assess.Server) (string, bool) {
 				src := r.ChannelTo(c.PrimaryAddr)

@@ -65,6 +65,7 @@ var routingProblems = []Problem{
 		Title:   "Some sidecars cannot reach SUBJECT",
 		Meaning: "Some sidecars cannot reach an instance that the other sidecars can reach. This never causes a failover.",
 		Remedy:  "Check the network on the hosts of the affected sidecars.",
+		causes:  byProbes,
 		match:   sidecarAlone,
 	},
 	{
@@ -72,6 +73,7 @@ var routingProblems = []Problem{
 		Meaning: "The leader cannot reach an instance that other sidecars can reach, so it cannot manage that instance. " +
 			"Remora transfers leadership to a sidecar with better connectivity.",
 		Remedy: "Check the network on the leader's host.",
+		causes: byProbes,
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
 			for _, i := range c.Servers {
@@ -108,6 +110,7 @@ var routingProblems = []Problem{
 		Meaning: "A sidecar cannot run a failover because its configuration has an incorrect database or ProxySQL " +
 			"password. If this sidecar is the leader, it transfers leadership.",
 		Remedy: "Correct the password in the configuration of the affected sidecar, and run `remora config reload`.",
+		causes: shows(topology.CauseLoginRefused),
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
 			for _, s := range c.Snapshot.Sidecars {
@@ -135,6 +138,7 @@ var routingProblems = []Problem{
 			"requires.",
 		Remedy:  "Check that the sidecar is running, and that it can reach the others.",
 		Actions: []advice.Kind{advice.CheckSidecar},
+		causes:  shows(topology.CauseSidecarSilent),
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
 			for _, name := range c.Snapshot.Observers {

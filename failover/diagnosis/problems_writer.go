@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // writerProblems concern instances that accept writes but should not, or the reverse.
@@ -34,6 +35,7 @@ var writerProblems = []Problem{
 			"restart made it read-only. See repair.read_only_primary in config.yaml.",
 		Remedy: "Follow the advice at the top of `remora status`. Run `SET GLOBAL read_only=0` on the primary only if " +
 			"nobody made it read-only on purpose, and if it has not lost transactions.",
+		causes: shows(topology.CauseReadOnly),
 		match: func(c *assess.Cluster) []hit {
 			return hits(c.Intent == nil && c.Primary.Fresh() && !c.Primary.Writable() && !c.IsSiteClosed(), func() hit {
 				return hitAt(c.PrimaryAddr, ReadOnlyPrimary(c))
@@ -62,6 +64,7 @@ var writerProblems = []Problem{
 		Remedy: "If the server is a new replica, wait until it has replicated the account. Otherwise fix the account, " +
 			"or correct mysql.password on the sidecars. Remora retries the login at " +
 			"least once every 5 minutes. To test the login now, run `remora doctor`.",
+		causes: byTest,
 		match: func(c *assess.Cluster) []hit {
 			if leaderIsWrong(c, ofServers) {
 				return nil // SidecarLogInRefused

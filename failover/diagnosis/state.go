@@ -112,7 +112,7 @@ func NextStep(c *assess.Cluster, v *failover.Verdict) (next failover.NextStep) {
 	var review []advice.Action
 	for n := range c.Losses {
 		if r := &c.Losses[n]; describeLoss(r) != "" {
-			next.Losses = append(next.Losses, failover.LossNotice{Recovery: r.Intent.ID,
+			next.Losses = append(next.Losses, failover.LossNotice{Recovery: r.Intent.ID, Certainty: failover.CertaintyKnown,
 				Message: fmt.Sprintf("Cluster %s %s.", c.Snapshot.Cluster, describeLoss(r))})
 			review = []advice.Action{advice.ReviewLoss.Now().Using("remora recoveries " + r.Intent.ID)}
 		}

@@ -59,6 +59,7 @@ func ClientWrites(c *assess.Cluster) failover.Writes {
 
 // Complete adds to an answer who is affected, and since when.
 func Complete(c *assess.Cluster, w failover.Writes) failover.Writes {
+	w.Certainty = failover.CertaintyKnown
 	switch {
 	case w.Possible.IsNormal():
 		return w
@@ -88,11 +89,11 @@ func explainWrites(c *assess.Cluster) failover.Writes {
 	case c.PrimaryAddr == "":
 		return writesWithoutRoute(c)
 	case in != nil && !in.Regroups() && !c.Routed():
-		return writesDuringRecovery(c)
+		return writesDuringRecovery(c).Because(c.ProbeFailures(c.Primary)...)
 	case NeedsFailover(c):
 		return withDuplicateID(c, writesBeforeFailover(c))
 	case !c.Primary.Fresh():
-		return withDuplicateID(c, writesUnread(c))
+		return withDuplicateID(c, writesUnread(c).Because(c.ProbeFailures(c.Primary)...))
 	case !c.Primary.Writable():
 		why := repair.WhyNotOpen(c)
 		if why == "" {
@@ -143,7 +144,7 @@ func WritesToWritable(c *assess.Cluster) failover.Writes {
 	waits := w.Possible != failover.WritesPossible && c.Primary.Commits.Waiting > 0 &&
 		c.Primary.Obstacle == ""
 	if b := c.BlockageOf(c.PrimaryAddr); b != nil && b.IsLocked && !waits && c.Primary.Commits.Waiting == 0 {
-		return writesBehindLock(c, b)
+		return writesBehindLock(c, b).Because(failover.CauseOn(b.Instance, topology.CauseLock, b.At))
 	}
 	if why := c.RefusesWrites(c.Primary); why != "" && !isFull && !waits {
 		return impossible(fmt.Sprintf("Primary %s is not read-only, but applications cannot write: %s.",
@@ -157,7 +158,7 @@ func WritesToWritable(c *assess.Cluster) failover.Writes {
 		return withDuplicateID(c, withUnloggedWrites(c, w))
 	}
 	if isFull && !c.Heartbeats.ClientsCommit {
-		return writesWithoutConnections(c)
+		return writesWithoutConnections(c).Because(seenOn(c.Primary, topology.CauseConnectionLimit))
 	}
 	return writesToPrimary(c)
 }
@@ -223,6 +224,7 @@ func writesBeforeFailover(c *assess.Cluster) failover.Writes {
 		w.Cause = phrase.Sentence(fmt.Sprintf("an unexpected server is responding at the address of primary %s: %s",
 			c.PrimaryAddr, view.Error))
 	}
+	w = w.Because(c.ProbeFailures(c.Primary)...)
 	held := HeldBack(c)
 	if len(held) == 0 {
 		return withUsableCandidate(c, w)
@@ -387,6 +389,9 @@ func writesThroughProxies(c *assess.Cluster) failover.Writes {
 		}
 	}
 	w := failover.Writes{Possible: failover.WritesPossible, Cause: strings.Join(causes, " "), Actions: actions}
+	for _, p := range inService {
+		w = w.Because(proxyCauses(c, p)...)
+	}
 	switch {
 	case silent > 0 && silent == len(causes):
 		w.Possible, w.Affected = failover.WritesUnknown, "Possibly clients that use the proxy on "+phrase.List(nodes)

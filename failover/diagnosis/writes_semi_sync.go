@@ -42,7 +42,13 @@ func writesThatWait(c *assess.Cluster) failover.Writes {
 	if len(actions) == 0 {
 		actions = append(actions, waitOrResume(c))
 	}
-	return impossible(strings.Join(append(causes, wait), " "), actions...)
+	w := impossible(strings.Join(append(causes, wait), " "), actions...).Because(seenOn(c.Primary, topology.CauseAcknowledgement))
+	for _, i := range c.Others() {
+		if src, stops := i.StoppedChannel(); src != nil && len(stops) == 0 && !c.LeftBehind(i.Addr, c.SourceOf(i.Addr)) {
+			w = w.Because(seenOn(i, topology.CauseStoppedByPerson))
+		}
+	}
+	return w
 }
 
 // waitOrResume is the action if Remora ends a problem itself, unless the cluster is paused or

@@ -64,6 +64,8 @@ type Refusals struct {
 	Count int `json:"count"`
 	// First is the first server by address.
 	First Addr `json:"first"`
+	// Cause is the class of Error.
+	Cause CauseKind `json:"cause,omitempty"`
 	// Error is the error of the first server.
 	Error string `json:"error"`
 }

@@ -29,6 +29,8 @@ type View struct {
 	Failures int `json:"failures,omitempty"`
 	// Error says why the probe failed.
 	Error string `json:"error,omitempty"`
+	// Cause is the class of that error.
+	Cause CauseKind `json:"cause,omitempty"`
 	// Errno is the number of the error, if the server returned one.
 	Errno int      `json:"errno,omitempty"`
 	Took  Duration `json:"took,omitempty"`

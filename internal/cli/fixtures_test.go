@@ -159,7 +159,7 @@ func failedOver() failover.Recovery {
 		Outcome: failover.Succeeded, To: "b:3306", Steps: steps(), RoutedAt: at(130), EndedAt: at(2620), WritesHeldAt: at(22),
 		WritesOpenedAt: at(150),
 		Lost: []failover.LostPart{{Message: "0-1-77 was executed on a:3306 only", Set: gtid.MustParse("0-1-(77)"),
-			Certainty: failover.LossEstimated}},
+			Precision: failover.LossEstimated}},
 		Acknowledged: &failover.Acknowledgement{By: "alice", Comment: "disk replaced", At: at(3_600_000)},
 	}
 }

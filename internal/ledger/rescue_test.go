@@ -23,7 +23,7 @@ func TestSavedTransactionsAreRecorded(t *testing.T) {
 	}
 	found := &CorrectLoss{Cluster: "main", Comparison: failover.Comparison{Recovery: bk.main().Last().Intent.ID,
 		Instance: a,
-		Lost:     []failover.LostPart{{Set: saved.Set, Certainty: failover.LossExact}}, IsComplete: true}}
+		Lost:     []failover.LostPart{{Set: saved.Set, Precision: failover.LossExact}}, IsComplete: true}}
 	if bk.must(found); bk.main().Last().KnownLoss() != 5 || oldHistory[len(oldHistory)-1].KnownLoss() != 0 {
 		t.Errorf("the history says %q, and that of a reader says %q", bk.main().Last().Lost, oldHistory[0].Lost)
 	}

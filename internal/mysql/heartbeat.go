@@ -368,7 +368,7 @@ type StalledServer struct {
 	// IsWaiting says that the server is executing a heartbeat. Otherwise the network may have lost
 	// it, or it waits for a lock on its own table, which stops no application.
 	IsWaiting bool
-	Cause     failover.StallCause
+	Cause     topology.CauseKind
 	Executed  gtid.Set
 }
 
@@ -396,22 +396,22 @@ func (s *Servers) ExplainStall(ctx context.Context, addr topology.Addr, lasts ti
 		})}
 		switch {
 		case r.State.SemiSync.Waiting > 0:
-			found.Cause = failover.StalledByAcknowledgement
+			found.Cause = topology.CauseAcknowledgement
 		case slices.ContainsFunc(list, func(line sqltext.Row) bool { return a.isHeartbeat(line) && waitsForLock(line) }),
 			!found.IsWaiting && slices.ContainsFunc(list, isWriteBehindBackup):
-			found.Cause = failover.StalledByLock
+			found.Cause = topology.CauseLock
 		default:
 			large, err := a.ask(ctx, fmt.Sprintf(largeTransactions, sqltext.WholeSeconds(lasts+wellBefore)))
 			if err != nil {
 				return err
 			}
-			found.Cause = failover.StalledByStorage
+			found.Cause = topology.CauseStorage
 			if slices.ContainsFunc(list, func(line sqltext.Row) bool {
 				return line["Command"] != "Sleep" && slices.ContainsFunc(large, func(t sqltext.Row) bool {
 					return t["id"] == line["Id"]
 				})
 			}) {
-				found.Cause = failover.StalledByTransaction
+				found.Cause = topology.CauseLargeTransaction
 			}
 		}
 		return nil

@@ -82,7 +82,7 @@ func TestALockExplainsAStallAndHeartbeatsDoNotPileUp(t *testing.T) {
 	go beat()
 	eventually(t, "the lock to explain the stall", func() (bool, string) {
 		found, err := s.ExplainStall(testContext(t), addr(p), time.Second)
-		return err == nil && found.IsWaiting && found.Cause == failover.StalledByLock, fmt.Sprint(found, err)
+		return err == nil && found.IsWaiting && found.Cause == topology.CauseLock, fmt.Sprint(found, err)
 	})
 	later, stop := context.WithTimeout(ctx, time.Second) // such as the heartbeat of the next leader
 	defer stop()
@@ -119,7 +119,7 @@ func TestAClientShowsAStallWithoutAHeartbeat(t *testing.T) {
 	eventually(t, "the waiting client to be found", func() (bool, string) {
 		locked, stall := s.CheckCommits(ctx, addr(p))
 		found, err := s.ExplainStall(ctx, addr(p), time.Second)
-		return locked == 1 && errors.Is(stall, ErrCannotCommit) && found.Cause == failover.StalledByLock,
+		return locked == 1 && errors.Is(stall, ErrCannotCommit) && found.Cause == topology.CauseLock,
 			fmt.Sprint(stall, found, err)
 	})
 	_, err = backup.ExecContext(ctx, "UNLOCK TABLES")

@@ -111,7 +111,8 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 		r, err = p.readLimited(ctx, light)
 		p.took = p.now().Sub(start)
 	}
-	v := topology.View{Observer: p.observer, Instance: p.addr, At: p.now(), Reach: client.Reach(err)}
+	v := topology.View{Observer: p.observer, Instance: p.addr, At: p.now(), Reach: client.Reach(err),
+		Cause: client.Classify(err)}
 	if !isOfStep {
 		v.Took = topology.Duration(p.took)
 	}
@@ -136,7 +137,7 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 			p.state, p.stateAt = r.State, v.At
 		}
 		v.Error = p.session.missing()
-	case v.Reach == topology.TimedOut && errors.Is(err, context.DeadlineExceeded):
+	case v.Cause == topology.CauseTimeout && errors.Is(err, context.DeadlineExceeded):
 		v.Error = fmt.Sprintf("no response within %v", v.Took.D().Round(time.Millisecond))
 	default:
 		v.Error, v.Errno = topology.ErrorText(err), client.ErrorNumber(err)

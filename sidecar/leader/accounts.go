@@ -189,7 +189,7 @@ func (t *Accounts) keep(now failover.ServerTest, account, writes bool) (changed 
 	t.last[now.Instance] = now
 	// only requests need these
 	before.Instance, before.At, before.Privileged = now.Instance, now.At, now.Privileged
-	before.HasReadLogs = now.HasReadLogs
+	before.HasReadLogs, before.Cause = now.HasReadLogs, now.Cause
 	if !before.Rehearsed.At.IsZero() {
 		before.Rehearsed.At = now.Rehearsed.At
 	}

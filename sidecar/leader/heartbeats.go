@@ -321,7 +321,7 @@ func (h *heartbeats) checkStall(ctx context.Context, began time.Time, failure er
 	}
 	stall.Seen, stall.Cause = time.Now(), found.Cause
 	h.now.Stall, h.executed = &stall, found.Executed
-	if found.Cause == failover.StalledByLock {
+	if found.Cause == topology.CauseLock {
 		h.inspect(ctx, []*assess.Server{{Addr: h.now.Primary}})
 	}
 	return true

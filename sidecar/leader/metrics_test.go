@@ -46,14 +46,14 @@ func cpuTime(tb testing.TB) time.Duration {
 }
 
 func TestTheMetricsShowEveryLossThatTheHistoryShows(t *testing.T) {
-	saved := failover.LostPart{Set: gtid.MustParse("0-1-50"), Certainty: failover.LossExact}
+	saved := failover.LostPart{Set: gtid.MustParse("0-1-50"), Precision: failover.LossExact}
 	for name, tt := range map[string]struct {
 		durability           policy.Durability
 		part                 failover.LostPart
 		losses, transactions float64
 	}{
 		"found when the old primary returned": {policy.Async, saved, 1, 50},
-		"of unknown size":                     {policy.Async, failover.LostPart{Certainty: failover.LossPossible}, 1, 0},
+		"of unknown size":                     {policy.Async, failover.LostPart{Precision: failover.LossPossible}, 1, 0},
 		"never acknowledged to a client":      {policy.SemiSync, failover.LostPart{Set: saved.Set, IsUnacknowledged: true}, 0, 0},
 	} {
 		got := map[*metric.Metric]float64{}

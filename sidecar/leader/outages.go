@@ -46,7 +46,7 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *failover.Verdi
 		o.open = &ledger.Decline{Intent: *in, Error: why}
 	case o.open != nil && v.State.EndsOutage() && c.Snapshot.Instance(c.Snapshot.Route.Writer).Fresh():
 		if lost := diagnosis.MissingHistory(c); !lost.Empty() {
-			o.open.Lost = []failover.LostPart{{Set: lost, Certainty: failover.LossEstimated, Message: fmt.Sprintf(
+			o.open.Lost = []failover.LostPart{{Set: lost, Precision: failover.LossEstimated, Message: fmt.Sprintf(
 				"%s returned with older data, without %s", c.PrimaryAddr, assess.ClipSet(lost))}}
 		}
 		o.open.Intent.IsUnconfirmed = o.open.Intent.IsUnconfirmed && !c.Primary.RestartedSince(o.run)

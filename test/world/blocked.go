@@ -52,11 +52,12 @@ func (s *server) unlock() {
 	s.notify()
 }
 
-// unlocked waits until no lock keeps a client from writing.
-func (s *server) unlocked(ctx context.Context) bool {
+// unlocked waits until nothing keeps a client or a heartbeat from writing.
+func (s *server) unlocked(ctx context.Context, isClient bool) bool {
 	for {
 		s.w.mu.Lock()
-		free, changed := s.lock == nil || !s.up, s.changed
+		isBlocked := s.lock != nil || s.isStalled() || (isClient && s.suffers(ChangeSchema))
+		free, changed := !isBlocked || !s.up, s.changed
 		s.w.mu.Unlock()
 		if free {
 			return true
@@ -73,6 +74,9 @@ func (s *server) unlocked(ctx context.Context) bool {
 // write. The caller holds the mutex.
 func (s *server) admitWrites() error {
 	s.crowded = time.Time{}
+	if s.isStalled() {
+		return context.DeadlineExceeded
+	}
 	if s.lock != nil && s.lock.keeps {
 		return errLocked
 	}

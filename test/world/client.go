@@ -28,6 +28,7 @@ type attempt struct {
 	ended    time.Time // zero: the outcome is unknown
 	before   int
 	server   topology.Addr
+	isLogged bool // a server has written it to its binary log
 	rejected bool // certainly not written
 }
 
@@ -173,6 +174,13 @@ func (h *history) acknowledge(a *attempt, before int, by topology.Addr) {
 	h.w.mu.Lock()
 	defer h.w.mu.Unlock()
 	a.ended, a.before, a.server = time.Now(), before, by
+}
+
+// logged notes that a server has logged a write. The caller holds the mutex.
+func (h *history) logged(id int) {
+	if id > 0 && id <= len(h.attempts) {
+		h.attempts[id-1].isLogged = true
+	}
 }
 
 func (h *history) reject(a *attempt) {

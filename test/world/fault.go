@@ -69,6 +69,17 @@ const (
 	ReuseAddress    FaultKind = "give away the address of"         // it dies, and another application's server gets it
 )
 
+// The kinds of faults that only measurements show, see [Options.IsJudged].
+const (
+	Overload      FaultKind = "overload"                   // slow reads leave no room for a write
+	ChangeSchema  FaultKind = "run a long ALTER on"        // it locks the table of the clients
+	StallDisk     FaultKind = "stall the disk of"          // commits hang, and sessions pile up
+	StallSilently FaultKind = "stall, without a trace,"    // writes hang before their commit
+	SlowLogin     FaultKind = "slow down the logins to"    // open connections still work
+	ChangeAddress FaultKind = "change the IP address of"   // replicas still try the old one
+	LoseDNS       FaultKind = "silence the name server of" // a node; open connections still work
+)
+
 // String describes the fault in one line: "3.2s: freeze a for 4s".
 func (f Fault) String() string {
 	var b strings.Builder
@@ -147,6 +158,11 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 	case Crash, PowerLoss, LoseDisk:
 		// A primary that returns empty would be two faults, and its data is not guaranteed.
 		empty := f.Kind == LoseDisk && !w.checks.leads(s)
+		if f.Kind == PowerLoss && w.options.IsJudged { // a host without power refuses no connection
+			w.net.freeze(s.host, true)
+			s.crash(true)
+			return func() { s.restart(false); w.net.freeze(s.host, false) }
+		}
 		s.crash(f.Kind == PowerLoss)
 		return func() { s.restart(empty) }
 	case ShutDown:
@@ -173,6 +189,8 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 		return set(failsActs)
 	case TakeLock, KeepLock, TakeConnections:
 		return s.block(f.Kind)
+	case Overload, ChangeSchema, StallDisk, StallSilently, SlowLogin, ChangeAddress:
+		return w.afflict(ailment{f.Kind, s.host})
 	case Relocate:
 		move := failover.Move{Instance: s.addr, Action: failover.MoveRelocate, Source: w.serverNamed(f.OtherSide[0]).addr}
 		w.running.Go(func() { w.move(fmt.Sprint("move-", n), move) })
@@ -233,6 +251,8 @@ func (w *World) strikeNode(f Fault, x *node) func() {
 		w.mu.Lock()
 		x.set += f.Delay
 		w.mu.Unlock()
+	case LoseDNS:
+		return w.afflict(ailment{f.Kind, x.host})
 	case UseInodes:
 		return raise(&x.disk.faults.inodes)
 	case LockFiles:

@@ -115,6 +115,11 @@ func (n *node) start() error {
 		ports.Commands = restarter{p}
 		ports.Adapters = func(string) leader.Adapters { return leader.Adapters{Servers: servers, Tester: restarter{p}} }
 	}
+	if m := (measurements{restarter{p}}); n.w.options.IsJudged {
+		ports.Adapters = func(string) leader.Adapters {
+			return leader.Adapters{Servers: servers, Tester: m, Heartbeater: m, Rescuer: m}
+		}
+	}
 	p.sidecar = sidecar.New(cfg, ports, log, "world")
 	n.w.mu.Lock()
 	n.running = p

@@ -89,15 +89,21 @@ func (w *World) runAdvisedFailover() {
 		actions = c.Next.Actions
 	}
 	a, isAdvised := xslices.Find(actions, func(a advice.Action) bool { return a.Kind == advice.Failover })
-	if !isAdvised {
-		return
+	if isAdvised {
+		_ = w.failOverAsAdvised(a)
 	}
+}
+
+func (w *World) failOverAsAdvised(a advice.Action) error {
 	r := failover.Request{ID: fmt.Sprint("advice-", time.Since(w.began)), Kind: failover.KindFailover, To: a.Instance(),
 		Force: true, By: "the world"}
-	_ = w.command(a.Command, func(ctx context.Context, p *process) error {
+	return w.command(a.Command, func(ctx context.Context, p *process) error {
 		dry, err := p.sidecar.Recover(ctx, Cluster, api.RecoveryRequest{Request: r, DryRun: true})
-		if err != nil || dry.Decision.Intent == nil {
-			return fmt.Errorf("the dry run fails: %s (%w)", dry.Decision.Message, err)
+		if err != nil {
+			return err
+		}
+		if dry.Decision.Intent == nil {
+			return api.Refusef("the dry run fails: %s", dry.Decision.Message)
 		}
 		if dry.Decision.Intent.Forced && a.Cost != advice.CanLoseData {
 			return fmt.Errorf("the dry run overrides %v, so the operator reads the status again", dry.Decision.Overridden)

@@ -56,7 +56,7 @@ func (x *prober) look(ctx context.Context, light bool) topology.View {
 	v.At, v.Reach = time.Now(), reach
 	v.Took = topology.Duration(v.At.Sub(began))
 	if err != nil {
-		v.Error = err.Error()
+		v.Error, v.Cause = err.Error(), classify(err)
 	}
 	if errors.Is(err, errTooManyConnections) {
 		v.Errno = 1040
@@ -94,6 +94,14 @@ func (x *prober) read(ctx context.Context, light bool) (*topology.State, topolog
 	w, s, host := x.p.node.w, x.server, x.p.host
 	if err := x.p.enter(ctx); err != nil {
 		return nil, unreached(err), err
+	}
+	w.mu.Lock()
+	isConnected := s.probers[x]
+	w.mu.Unlock()
+	if !isConnected {
+		if err := x.p.connect(ctx, s); err != nil {
+			return nil, unreached(err), err
+		}
 	}
 	if err := w.net.pass(ctx, host, s.host, SQLPort); err != nil {
 		return nil, unreached(err), err

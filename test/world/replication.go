@@ -69,7 +69,7 @@ func (s *server) attach(ctx context.Context, src *server) (at, born int, ok bool
 	switch {
 	case ctx.Err() != nil:
 		return 0, 0, false
-	case there != nil || !src.up:
+	case there != nil || !src.up || src.suffers(ChangeAddress):
 		s.io, s.ioError = topology.ThreadConnecting, "2003: cannot connect to "+string(src.addr)
 		return 0, 0, false
 	}
@@ -111,6 +111,10 @@ func (s *server) follow(ctx context.Context, src *server, at, born int) {
 			next = src.log[at]
 		}
 		broken, changed := !src.up || src.born != born, src.changed
+		if src.suffers(ChangeAddress) {
+			broken = true
+			delete(src.attached, s.addr)
+		}
 		s.w.mu.Unlock()
 		switch {
 		case broken:

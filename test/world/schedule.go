@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/remora-ha/remora/test/judge"
 )
 
 // Schedule describes a world and its faults. The seed determines all of it.
@@ -18,6 +20,7 @@ type Schedule struct {
 	WaitCount     int
 	KillHungProxy bool
 	Syncs, Manual bool // see [Options]
+	IsJudged      bool
 	Share         int
 	Faults        []Fault
 	// Faulty names the only node whose clients may notice the faults; empty if others may too.
@@ -350,6 +353,9 @@ func (s Schedule) String() string {
 	if s.KillHungProxy {
 		durability += ", with a cutoff method"
 	}
+	if s.IsJudged {
+		durability += ", with a judge"
+	}
 	if s.Manual {
 		durability += ", failover: manual"
 	}
@@ -365,17 +371,19 @@ func (s Schedule) String() string {
 
 // Outcome is how a schedule ended.
 type Outcome struct {
-	Failures []string // descriptions of violated invariants
-	Trace    []string // what happened, a line each
-	Writes   int
-	Acked    int
-	Virtual  time.Duration
+	Failures   []string // descriptions of violated invariants
+	Trace      []string // what happened, a line each
+	Writes     int
+	Acked      int
+	Virtual    time.Duration
+	Statements judge.Report
 }
 
 // Run plays the schedule in a new world. Call it in a bubble of testing/synctest.
 func (s Schedule) Run(o Options) Outcome {
 	o.Seed, o.Servers, o.SemiSync, o.KillHungProxy, o.Share = s.Seed, s.Servers, s.SemiSync, s.KillHungProxy, s.Share
 	o.MySQL, o.WaitCount, o.Syncs, o.Manual = s.MySQL, s.WaitCount, s.Syncs, s.Manual
+	o.IsJudged = s.IsJudged
 	w := New(o)
 	if err := w.Start(); err != nil {
 		w.fail("%v", err)
@@ -387,6 +395,9 @@ func (s Schedule) Run(o Options) Outcome {
 		w.Finish()
 	}
 	out := Outcome{Writes: len(w.history.attempts), Acked: w.history.acknowledged(), Virtual: time.Since(w.began)}
+	if s.IsJudged {
+		out.Statements = w.judge()
+	}
 	w.Close()
 	out.Failures, out.Trace = w.failures, w.trace
 	return out
@@ -398,9 +409,11 @@ func (w *World) play(faults []Fault) {
 	for n, f := range faults {
 		all.Go(func() {
 			time.Sleep(f.At - time.Since(w.began))
+			declareEnd := w.declare(f)
 			end := w.strike(f, n)
 			time.Sleep(f.For)
 			end()
+			declareEnd()
 		})
 	}
 	all.Wait()

@@ -16,10 +16,11 @@ import (
 
 // txn is a transaction; all servers that have it share it.
 type txn struct {
-	origin uint32 // id of the server that wrote it
-	seq    uint64
-	write  int  // the client's, from 1; 0: an operator's own
-	errant bool // written where nothing should have been written
+	origin    uint32 // id of the server that wrote it
+	seq       uint64
+	write     int    // the client's, from 1; 0: an operator's own
+	heartbeat uint64 // the sequence number of a heartbeat; otherwise 0
+	errant    bool   // written where nothing should have been written
 }
 
 func (t *txn) gtid() string {
@@ -42,22 +43,23 @@ type server struct {
 	// removed server.
 	foreign bool
 
-	up       bool
-	born     int // counts starts: connections from before a restart are broken
-	started  time.Time
-	readOnly bool
-	closed   bool   // by Remora, and nothing happened to it since
-	log      []*txn // the binary log: everything executed, in order
-	at       map[*txn]int
-	got      map[*txn]time.Time // when each was written or received here
-	synced   int                // how much of the log a crash of the machine leaves
-	unsynced map[int]bool       // the writes that such crashes took
-	lost     []*txn             // what they took since Remora last made it writable
-	fault    serverFault
-	lock     *lock         // a backup's; nil: none
-	crowded  time.Time     // since when readers have all connections; zero: they have not
-	moveTime time.Duration // how long a repoint waits before it changes anything
-	event    bool          // the cluster's scheduled event is enabled here
+	up         bool
+	born       int // counts starts: connections from before a restart are broken
+	started    time.Time
+	readOnly   bool
+	closed     bool   // by Remora, and nothing happened to it since
+	log        []*txn // the binary log: everything executed, in order
+	at         map[*txn]int
+	got        map[*txn]time.Time // when each was written or received here
+	synced     int                // how much of the log a crash of the machine leaves
+	unsynced   map[int]bool       // the writes that such crashes took
+	lost       []*txn             // what they took since Remora last made it writable
+	fault      serverFault
+	lock       *lock         // a backup's; nil: none
+	crowded    time.Time     // since when readers have all connections; zero: they have not
+	heartbeats int           // that the server is executing
+	moveTime   time.Duration // how long a repoint waits before it changes anything
+	event      bool          // the cluster's scheduled event is enabled here
 
 	source      topology.Addr // empty: no replica
 	io          topology.Thread
@@ -182,7 +184,13 @@ func (s *server) write(id int) (before int, err error) {
 		return 0, errLost
 	}
 	defer func() { <-s.row }()
-	if s.w.net.thawed(s.w.ctx, s.host, s.w.ctx.Done()) != nil || !s.unlocked(s.w.ctx) {
+	return s.commit(born, &txn{write: id})
+}
+
+// commit logs a transaction of a session from the given run of the server, and waits for its
+// acknowledgements.
+func (s *server) commit(born int, t *txn) (before int, err error) {
+	if s.w.net.thawed(s.w.ctx, s.host, s.w.ctx.Done()) != nil || !s.unlocked(s.w.ctx, t.write != 0) {
 		return 0, errLost
 	}
 	s.w.mu.Lock()
@@ -195,7 +203,8 @@ func (s *server) write(id int) (before int, err error) {
 		return 0, errReadOnly
 	}
 	before = s.register()
-	t := &txn{origin: s.id, seq: s.nextSeq(), write: id}
+	t.origin, t.seq = s.id, s.nextSeq()
+	s.w.history.logged(t.write)
 	c := &commit{acks: map[topology.Addr]bool{}, done: make(chan struct{}), killed: make(chan struct{})}
 	waits := s.semiSource
 	if waits {

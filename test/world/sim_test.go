@@ -52,7 +52,7 @@ func play(t *testing.T, s Schedule, o Options) (out Outcome) {
 func TestSchedules(t *testing.T) {
 	n, from, bin := number(t, envN, 120), number(t, envSeed, 1), newSimulator(t)
 	if os.Getenv(envSeed) != "" && os.Getenv(envN) == "" {
-		replay(t, bin, from)
+		replay(t, bin, scheduleOf(from))
 		return
 	}
 	r := run{bin: bin, n: n, from: from}
@@ -161,8 +161,7 @@ func (r *run) progress() (stop func()) {
 }
 
 // replay plays one seed and shows everything.
-func replay(t *testing.T, bin simulator, seed uint64) {
-	s := scheduleOf(seed)
+func replay(t *testing.T, bin simulator, s Schedule) {
 	if v := os.Getenv(envKeep); v != "" {
 		s = s.keep(v)
 	}

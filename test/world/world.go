@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/test/judge"
 )
 
 // Cluster is the name of the one cluster of a world.
@@ -31,6 +33,9 @@ type Options struct {
 	KillHungProxy bool // a proxy that hangs is killed
 	Syncs         bool // the servers sync each commit even without SemiSync
 	Manual        bool // the policy has `failover: manual`, and an operator runs the advised failover
+	// IsJudged adds heartbeats, login tests and the saving of transactions, a judge of the statements,
+	// and an operator who follows the first advice.
+	IsJudged bool
 	// Share is how many sidecars monitor the primary, as in a large fleet; each replica then has one.
 	// 0: all monitor everything.
 	Share int
@@ -67,6 +72,7 @@ type World struct {
 	ctx      context.Context
 	end      context.CancelFunc
 	running  sync.WaitGroup
+	news     chan struct{} // wakes the reader of the status after an event
 	net      *network
 	exchange *exchange
 	history  *history
@@ -81,7 +87,10 @@ type World struct {
 	steps    int                            // of recoveries
 	vouchers map[int]map[topology.Addr]bool // who acknowledged a client's write and has not lost its disk since
 	struck   map[string]bool                // hosts affected by any fault
-	opened   bool                           // an operator chose to lose what the routed primary lacked
+	truth    judge.Run
+	advice   judge.Report
+	ailing   map[ailment]int // how many faults cause each one
+	opened   bool            // an operator chose to lose what the routed primary lacked
 }
 
 // nodeNames are the machines.
@@ -92,8 +101,9 @@ var nodeNames = []string{"n1", "n2", "n3"}
 func New(o Options) *World {
 	rng := draws(o.Seed, 1)
 	w := &World{options: o, timing: usual, began: time.Now(), vouchers: map[int]map[topology.Addr]bool{},
-		usurpers: map[topology.Addr]*server{}, struck: map[string]bool{}}
+		usurpers: map[topology.Addr]*server{}, struck: map[string]bool{}, ailing: map[ailment]int{}}
 	w.ctx, w.end = context.WithCancel(context.Background())
+	w.news = make(chan struct{}, 1)
 	w.net = newNetwork(rng)
 	w.exchange = newExchange(w.net)
 	w.history = &history{w: w}
@@ -129,6 +139,10 @@ func (w *World) Start() error {
 		return fmt.Errorf("the world did not settle at its beginning: %s", w.unsettled())
 	}
 	w.running.Go(w.schedule)
+	if w.options.IsJudged {
+		w.running.Go(w.readStatus)
+		w.running.Go(w.followFirstAdvice)
+	}
 	if w.options.Manual {
 		w.running.Go(w.followAdvice)
 	}
@@ -157,6 +171,9 @@ func (w *World) Close() {
 		w.net.freeze(s.host, false)
 	}
 	w.running.Wait()
+	if w.options.IsJudged {
+		_ = os.RemoveAll(dataDir())
+	}
 }
 
 // Wait lets virtual time pass.
@@ -194,6 +211,9 @@ func (w *World) config(name string) config.Config {
 	}
 	if w.options.Manual {
 		p.Failover = policy.Manual
+	}
+	if w.options.IsJudged {
+		cfg.DataDir, p.Heartbeat.FailoverAfter = dataDir(), d(stallLimit)
 	}
 	if w.options.Share > 0 {
 		cfg.Sharding = config.Sharding{MinInstances: 0, PrimaryObservers: w.options.Share, ReplicaObservers: 1}
@@ -264,6 +284,10 @@ func (w *World) event(format string, args ...any) {
 }
 
 func (w *World) eventLocked(format string, args ...any) {
+	select {
+	case w.news <- struct{}{}:
+	default:
+	}
 	w.trace = append(w.trace, fmt.Sprintf("%8.3fs ", time.Since(w.began).Seconds())+fmt.Sprintf(format, args...))
 }
 

@@ -156,6 +156,42 @@ func Reach(err error) topology.Reach {
 	}
 }
 
+// Classify returns what the error of a connection or a login proves; empty for nil. It is the only
+// place that reads a cause from such an error.
+func Classify(err error) topology.CauseKind {
+	if err == nil {
+		return ""
+	}
+	if _, isDNS := errors.AsType[*net.DNSError](err); isDNS {
+		return topology.CauseNameResolution
+	}
+	if n := ErrorNumber(err); n != 0 {
+		return classOfNumber(n)
+	}
+	switch reach := Reach(err); {
+	case reach == topology.Refused:
+		return topology.CauseConnectionRefused
+	case reach == topology.TimedOut:
+		return topology.CauseTimeout
+	case isTLS(err), errors.Is(err, login.ErrNoTLS), errors.Is(err, mysqldriver.ErrNoTLS):
+		return topology.CauseTLS
+	}
+	return topology.CauseUnknown
+}
+
+func classOfNumber(n int) topology.CauseKind {
+	switch n {
+	case TooManyConnections, TooManyUserConnections, userLimitReached:
+		return topology.CauseConnectionLimit
+	case AccessDenied, AccessDeniedNoPassword, AccountLocked, PasswordExpired, PasswordExpiredLogin,
+		TooManyWrongPasswords, hostDenied, hostBlocked:
+		return topology.CauseLoginRefused
+	case tlsRequired:
+		return topology.CauseTLS
+	}
+	return topology.CauseUnknown
+}
+
 func reachOfNumber(n int) topology.Reach {
 	switch n {
 	case TooManyConnections, AccessDenied, AccessDeniedNoPassword, databaseDenied, hostBlocked, hostDenied,

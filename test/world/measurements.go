@@ -1,0 +1,294 @@
+package world
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/mysql"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// stallLimit is heartbeat.failover_after.
+const stallLimit = 8 * time.Second
+
+// dataDir is the real directory for saved transactions. The length of its name never changes,
+// because a run depends on the addresses of allocated memory.
+func dataDir() string {
+	return filepath.Join(os.TempDir(), fmt.Sprintf("remora-world-%010d", os.Getpid()))
+}
+
+// ailment is a fault that changes how the server or the sidecar of a host behaves.
+type ailment struct {
+	kind FaultKind
+	host string
+}
+
+func (w *World) afflict(a ailment) (end func()) {
+	add := func(n int) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.ailing[a] += n
+		for _, s := range w.servers {
+			s.notify()
+		}
+	}
+	add(1)
+	return func() { add(-1) }
+}
+
+// suffers and isStalled need the mutex.
+func (s *server) suffers(kind FaultKind) bool { return s.w.ailing[ailment{kind, s.host}] > 0 }
+
+func (s *server) isStalled() bool {
+	return s.suffers(Overload) || s.suffers(StallDisk) || s.suffers(StallSilently)
+}
+
+var errNoNameServer = errors.New("lookup: the name server does not answer")
+
+// connect is the part of a request that only a new connection needs.
+func (p *process) connect(ctx context.Context, s *server) error {
+	s.w.mu.Lock()
+	lacksDNS, isSlow := s.w.ailing[ailment{LoseDNS, p.host}] > 0, s.up && s.suffers(SlowLogin)
+	s.w.mu.Unlock()
+	const hangs = 5 * time.Second
+	switch {
+	case lacksDNS:
+		sleep(ctx, hangs)
+		return fmt.Errorf("%w: %w", errNoNameServer, cmp.Or(ctx.Err(), context.DeadlineExceeded))
+	case isSlow && !sleep(ctx, hangs):
+		return ctx.Err()
+	}
+	return nil
+}
+
+// classify does for the errors of the simulation what client.Classify does.
+func classify(err error) topology.CauseKind {
+	switch {
+	case errors.Is(err, errNoNameServer):
+		return topology.CauseNameResolution
+	case errors.Is(err, context.DeadlineExceeded):
+		return topology.CauseTimeout
+	case errors.Is(err, errRefused):
+		return topology.CauseConnectionRefused
+	case errors.Is(err, errTooManyConnections):
+		return topology.CauseConnectionLimit
+	}
+	return topology.CauseUnknown
+}
+
+// measurements implements leader.Tester, leader.Heartbeater and leader.Rescuer.
+type measurements struct{ restarter }
+
+// reach sends a request to a server, and returns the server if it can answer.
+func (m measurements) reach(ctx context.Context, a topology.Addr) (*server, error) {
+	w := m.p.node.w
+	s := w.serverNamed(string(a))
+	if err := m.p.enter(ctx); err != nil {
+		return nil, err
+	}
+	if err := w.net.pass(ctx, m.p.host, s.host, SQLPort); err != nil {
+		return nil, err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case !s.up:
+		return nil, errRefused
+	case s.fault == refusesLogins:
+		return nil, errTooManyConnections
+	case s.fault != "" || s.foreign:
+		return nil, errors.New("the answer is invalid")
+	}
+	return s, nil
+}
+
+// query calls a function under the mutex, between a request and its answer.
+func (m measurements) query(ctx context.Context, a topology.Addr, read func(*server)) error {
+	s, err := m.reach(ctx, a)
+	if err != nil {
+		return err
+	}
+	s.w.mu.Lock()
+	read(s)
+	s.w.mu.Unlock()
+	return s.w.net.pass(ctx, s.host, m.p.host, SQLPort)
+}
+
+func (m measurements) Login(ctx context.Context, a topology.Addr, _ bool) failover.ServerTest {
+	found := failover.ServerTest{Instance: a, At: time.Now()}
+	err := m.p.connect(ctx, m.p.node.w.serverNamed(string(a)))
+	if err == nil {
+		err = m.query(ctx, a, func(s *server) {
+			found.Rehearsed.At, found.Databases = found.At, []string{"shop"}
+			if s.lock != nil {
+				found.Write, found.IsLocked = "a global read lock is blocking writes", true
+			}
+		})
+	}
+	if err != nil {
+		found.Failure, found.Cause = err.Error(), failover.CauseOn(a, classify(err), found.At)
+	}
+	return found
+}
+
+func (m measurements) Test(ctx context.Context, a topology.Addr, replication bool) failover.ServerTest {
+	return m.Login(ctx, a, replication)
+}
+
+// write runs a heartbeat, which the server continues after the sidecar has given up.
+func (m measurements) write(ctx context.Context, a topology.Addr, run func(s *server, born int) error) error {
+	s, err := m.reach(ctx, a)
+	if err != nil {
+		return err
+	}
+	if err := s.await(ctx, func() (bool, error) { return s.heartbeats == 0, nil }); err != nil {
+		return err
+	}
+	if err := m.p.raft.Confirm(ctx); err != nil {
+		return err
+	}
+	s.w.mu.Lock()
+	born, done := s.born, make(chan error, 1)
+	s.heartbeats++
+	s.w.mu.Unlock()
+	s.w.running.Go(func() {
+		done <- run(s, born)
+		s.w.mu.Lock()
+		defer s.w.mu.Unlock()
+		s.heartbeats--
+		s.notify()
+	})
+	select {
+	case err := <-done:
+		return cmp.Or(s.w.net.pass(ctx, s.host, m.p.host, SQLPort), err)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (m measurements) WriteHeartbeat(ctx context.Context, a topology.Addr, cluster string,
+	_, last uint64) (failover.HeartbeatRows, error) {
+	rows, err := m.ReadHeartbeats(ctx, a, cluster, cmp.Or(last, 1<<62))
+	if err != nil {
+		return rows, err
+	}
+	rows.Newest++
+	return rows, m.write(ctx, a, func(s *server, born int) error {
+		_, err := s.commit(born, &txn{heartbeat: rows.Newest})
+		return err
+	})
+}
+
+func (m measurements) TestCommit(ctx context.Context, a topology.Addr) error {
+	return m.write(ctx, a, func(s *server, _ int) error {
+		s.unlocked(s.w.ctx, false)
+		return nil
+	})
+}
+
+func (m measurements) ReadHeartbeats(ctx context.Context, a topology.Addr, _ string,
+	last uint64) (rows failover.HeartbeatRows, err error) {
+	err = m.query(ctx, a, func(s *server) {
+		for _, t := range s.log {
+			if t.heartbeat <= last {
+				rows.Newest = max(rows.Newest, t.heartbeat)
+			}
+		}
+	})
+	return rows, err
+}
+
+func (m measurements) CheckCommits(ctx context.Context, a topology.Addr) (locked int, err error) {
+	err = m.query(ctx, a, func(s *server) {
+		if s.lock != nil || s.suffers(ChangeSchema) {
+			locked = len(s.row)
+		}
+	})
+	return locked, err
+}
+
+func (m measurements) Inspect(ctx context.Context, a topology.Addr, _ bool) (b failover.Blockage, err error) {
+	err = m.query(ctx, a, func(s *server) {
+		b = failover.Blockage{Instance: a, At: time.Now(), IsLocked: s.lock != nil || s.suffers(ChangeSchema)}
+		if b.IsLocked {
+			b.Holder, b.IsProven = &failover.ServerSession{ID: 7, Description: "session 7"}, true
+		}
+	})
+	return b, err
+}
+
+func (m measurements) ExplainStall(ctx context.Context, a topology.Addr, _ time.Duration) (found mysql.StalledServer,
+	err error) {
+	err = m.query(ctx, a, func(s *server) {
+		found = mysql.StalledServer{IsWaiting: s.heartbeats > 0, Executed: s.set(), Cause: topology.CauseStorage}
+		switch {
+		case len(s.commits) > 0:
+			found.Cause = topology.CauseAcknowledgement
+		case s.lock != nil:
+			found.Cause = topology.CauseLock
+		}
+	})
+	return found, err
+}
+
+func (measurements) QueryLag(context.Context, topology.Addr, string) (time.Duration, error) {
+	return 0, errors.ErrUnsupported
+}
+
+func (measurements) CloseHeartbeatSessions(...topology.Addr) {}
+
+// idOf returns the set that contains only one transaction.
+func (s *server) idOf(t *txn) gtid.Set {
+	if s.w.options.MySQL {
+		return mysqlSet([]*txn{t})
+	}
+	return gtid.MustParse(t.gtid()).Ends()
+}
+
+func (m measurements) SaveTransactions(ctx context.Context, a topology.Addr, want gtid.Set, _ io.Writer,
+	_ int) (saved mysql.Saved, err error) {
+	err = m.query(ctx, a, func(s *server) {
+		for _, t := range s.log {
+			switch {
+			case !want.Contains(s.idOf(t)):
+			case t.write == 0 && !t.errant:
+				saved.Heartbeats++
+			default:
+				saved.Transactions, saved.Data = saved.Transactions+1, saved.Data.Union(s.idOf(t))
+			}
+		}
+	})
+	if err == nil && saved.Transactions+saved.Heartbeats == 0 {
+		err = errors.New("its binary logs do not contain the transactions")
+	}
+	return saved, err
+}
+
+func (m measurements) Discard(ctx context.Context, a topology.Addr, extra gtid.Set, isDry bool) (mysql.Discarded,
+	error) {
+	return mysql.Discarded{}, m.query(ctx, a, func(s *server) {
+		if isDry || !s.readOnly {
+			return
+		}
+		kept := xslices.Filter(s.log, func(t *txn) bool { return !extra.Contains(s.idOf(t)) })
+		s.w.eventLocked("%s: %s reverts %s", m.p.node.name, s.addr, extra)
+		s.forget()
+		s.log, s.at, s.counted, s.heads, s.synced = nil, map[*txn]int{}, 0, nil, len(kept)
+		for _, t := range kept {
+			s.append(t)
+		}
+	})
+}
+
+func (measurements) CheckSaved(context.Context, topology.Addr, io.Reader) ([]failover.SavedTransaction, error) {
+	return nil, errors.ErrUnsupported
+}

@@ -1,0 +1,45 @@
+package world
+
+import (
+	"os"
+	"runtime"
+	"sync"
+	"testing"
+
+	"github.com/remora-ha/remora/test/judge"
+)
+
+// TestStatements runs schedules with the judge, and checks the invariants too. It does not stop at a
+// failure, because it counts the statements.
+func TestStatements(t *testing.T) {
+	n, from, bin := number(t, envN, 60), number(t, envSeed, 1), newSimulator(t)
+	if os.Getenv(envSeed) != "" && os.Getenv(envN) == "" {
+		replay(t, bin, scheduleOf(from).WithJudge())
+		return
+	}
+	results, seeds := make([]result, n), make(chan uint64)
+	var workers sync.WaitGroup
+	for range runtime.NumCPU() {
+		workers.Go(func() {
+			for seed := range seeds {
+				r := bin.play(t.Context(), scheduleOf(seed).WithJudge())
+				r.Trace = nil
+				results[seed-from] = r
+			}
+		})
+	}
+	for i := range n {
+		seeds <- from + i
+	}
+	close(seeds)
+	workers.Wait()
+
+	var report judge.Report
+	for i, r := range results {
+		report.Add(r.Statements)
+		for _, failure := range r.Failures {
+			t.Errorf("make sim RUN=Statements SEED=%d: %s", from+uint64(i), failure)
+		}
+	}
+	t.Logf("%d schedules from seed %d:\n%s", n, from, report)
+}
