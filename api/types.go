@@ -94,6 +94,8 @@ type ClusterStatus struct {
 	Mode    topology.Mode `json:"mode,omitempty"`
 	// Writes says whether clients can write, and what to do if they cannot.
 	Writes failover.Writes `json:"writes"`
+	// PrimaryWrites is the answer for the primary alone. Only a sidecar without a leader sets it.
+	PrimaryWrites failover.Writes `json:"primary_writes,omitzero"`
 	// Availability is the same answer for people, with what Remora is doing.
 	Availability failover.Availability `json:"availability"`
 	// Next is the most urgent problem with the next step, also if clients can write.
@@ -166,6 +168,8 @@ type InstanceStatus struct {
 	ServesReads bool `json:"serves_reads"`
 	// Acknowledges says that the replica acknowledges the commits of the primary.
 	Acknowledges bool `json:"acknowledges,omitempty"`
+	// Silence is how long a connected replica has received nothing, if it has missed heartbeats.
+	Silence *topology.Duration `json:"silence,omitempty"`
 	// Unapplied is the number of transactions that it has received and not applied.
 	Unapplied uint64 `json:"unapplied,omitempty"`
 	// Version is the version of the server.

@@ -68,8 +68,9 @@ type ObservedWriter struct {
 	// Writer is the writer of the route.
 	Writer topology.Addr `json:"writer,omitempty"`
 	// Open is when the writer was last seen writable.
-	Open   time.Time `json:"open,omitzero"`
-	Writes Stopped   `json:"writes,omitzero"`
+	Open    time.Time   `json:"open,omitzero"`
+	Commits SeenCommits `json:"commits,omitzero"`
+	Writes  Stopped     `json:"writes,omitzero"`
 }
 
 // Failed says that the attempt exists and ended with an error.

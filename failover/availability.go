@@ -14,6 +14,10 @@ import (
 // Availability answers the question "Can clients write?" for one cluster or for the whole fleet.
 type Availability struct {
 	Possible Possible `json:"possible"`
+	// Reservation says in a few words why the answer is only possible. It is omitted otherwise.
+	Reservation string `json:"reservation,omitempty"`
+	// Work is the planned work that is going on.
+	Work string `json:"work,omitempty"`
 	// Headline is the answer in a few words.
 	Headline string `json:"headline"`
 	// Cluster is the cluster that the answer is about. For the fleet, that is the worst one; it is
@@ -46,7 +50,7 @@ type Availability struct {
 func AvailabilityOf(cluster string, w Writes, activity string, open *Intent) Availability {
 	a := Availability{
 		Possible: w.Possible, Cluster: cluster, Affected: w.Affected, Since: w.Since, Cause: w.Cause, Actions: w.Actions,
-		Activity: activity, Headline: map[Possible]string{
+		Reservation: w.Reservation(), Activity: activity, Headline: map[Possible]string{
 			WritesPossible: "Clients of %s can write", WritesPartly: "Some clients of %s cannot write",
 			WritesImpossible: "Clients of %s cannot write", WritesElsewhere: "Cluster %s is a standby",
 		}[w.Possible],
@@ -64,7 +68,11 @@ func FleetAvailability(clusters []*Availability) Availability {
 	a.Warnings, a.Losses = fleetWarnings(clusters), nil
 	for _, c := range clusters {
 		a.Losses = append(a.Losses, c.Losses...)
+		if a.Possible == WritesPossible && len(clusters) == 1 {
+			a.Reservation, a.Work = c.Reservation, c.Work
+		}
 	}
+	slices.SortStableFunc(a.Losses, func(x, y LossNotice) int { return cmp.Compare(x.Certainty, y.Certainty) }) // known first
 	a.Losses = a.Losses[:min(len(a.Losses), warningsShown)]
 	return a
 }
@@ -171,6 +179,8 @@ type NextStep struct {
 	Cause string `json:"cause,omitempty"`
 	// Actions are the ways to end the problem. The first one is the next step.
 	Actions []advice.Action `json:"actions,omitempty"`
+	// Work says in a few words what Remora or an operator is doing on purpose.
+	Work string `json:"work,omitempty"`
 	// Losses are the recoveries with lost transactions that nobody has acknowledged, the newest last.
 	Losses []LossNotice `json:"losses,omitempty"`
 }

@@ -38,6 +38,16 @@ type ServerSession struct {
 	ID uint64 `json:"id"`
 	// Description names its account and what it does: "session 7 from app@host (idle for 1m3s)".
 	Description string `json:"description"`
+	// ChangesSchema says that it runs a statement such as ALTER, which waits for no lock.
+	ChangesSchema bool `json:"changes_schema,omitempty"`
+}
+
+// Cause returns the statement about the cause of a wait for a lock.
+func (b *Blockage) Cause() Cause {
+	if b.Holder != nil && b.Holder.ChangesSchema && b.IsProven {
+		return CauseOn(b.Instance, topology.CauseSchemaChange, b.At)
+	}
+	return CauseOn(b.Instance, topology.CauseLock, b.At)
 }
 
 // DescribeLock returns sentences about the lock for which `waiter` waits.

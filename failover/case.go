@@ -151,6 +151,8 @@ type Finding struct {
 	Evidence []string `json:"evidence,omitempty"`
 	// Actions are what an operator can do about it. The first one is the next step.
 	Actions []advice.Action `json:"actions,omitempty"`
+	// IsPlanned says that the problem is a part of planned work, and needs no repair.
+	IsPlanned bool `json:"is_planned,omitempty"`
 	// Recovery is what Remora starts because of the problem; empty: nothing.
 	Recovery Kind `json:"recovery,omitempty"`
 }
@@ -294,6 +296,7 @@ const (
 	StateHealthy       State = "Healthy"       // clients can write, and all components work
 	StateNotReady      State = "NotReady"      // clients can write, and all components work, but a failover would not
 	StateDegraded      State = "Degraded"      // clients can write, but a component does not work or some clients cannot
+	StateMaintenance   State = "Maintenance"   // clients can write, and only planned work keeps a component from working
 	StateSwitchingOver State = "SwitchingOver" // a switchover is in progress
 	StateFailingOver   State = "FailingOver"   // a failover is in progress
 	StateWriterDown    State = "WriterDown"    // the primary is dead, and no failover is in progress

@@ -11,6 +11,8 @@ import (
 type Heartbeats struct {
 	// Primary is the server on which the heartbeats are written.
 	Primary topology.Addr `json:"primary,omitempty"`
+	// CommittedAt is when the last heartbeat that is replicated was committed.
+	CommittedAt time.Time `json:"committed_at,omitzero"`
 	// Stall is set while no heartbeat commits.
 	Stall *Stall `json:"stall,omitempty"`
 	// Unexplained is the error that keeps the leader from checking why a heartbeat hangs.
@@ -38,6 +40,13 @@ type Stall struct {
 	Seen time.Time `json:"seen"`
 	// Cause is what the leader found on the server.
 	Cause topology.CauseKind `json:"cause"`
+	// IsProven says that the server reports the failure of its storage. A commit that only hangs
+	// makes that possible.
+	IsProven bool `json:"is_proven,omitempty"`
+	// ExcusedAt is when the stall last had a cause against which a failover does not help.
+	ExcusedAt time.Time `json:"excused_at,omitzero"`
+	// Load lists the largest groups of running statements.
+	Load []Load `json:"load,omitempty"`
 	// Error is the error of the heartbeat. It is empty if the heartbeat hangs.
 	Error string `json:"error,omitempty"`
 }

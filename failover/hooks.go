@@ -13,7 +13,7 @@ func HooksBefore(k Kind) policy.HookPoint {
 // HooksAfter returns the hook point after a recovery with this kind and outcome.
 func HooksAfter(k Kind, o Outcome) policy.HookPoint {
 	switch {
-	case o != Succeeded:
+	case !o.HasPromoted():
 		return policy.OnFailure
 	case k == KindSwitchover:
 		return policy.AfterSwitchover

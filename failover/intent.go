@@ -19,6 +19,8 @@ const (
 	// KindOutage is an outage of the primary that ended without a failover. It exists in the history
 	// only.
 	KindOutage Kind = "outage"
+	// KindTakeover is the takeover of a site. It exists in the history only.
+	KindTakeover Kind = "takeover"
 	// KindSuppressed is a failover that did not start because the cluster was paused or observed. It
 	// exists in the history only.
 	KindSuppressed Kind = "suppressed"
@@ -98,6 +100,10 @@ type Intent struct {
 	Durability policy.Durability `json:"durability,omitempty"`
 	// WasUnsynced says that From did not sync its commits to disk before a failover.
 	WasUnsynced bool `json:"was_unsynced,omitempty"`
+	// FromRun is the last known run of From.
+	FromRun string `json:"from_run,omitempty"`
+	// HasHostSurvived says that only the process of From has ended, so its binary log is whole.
+	HasHostSurvived bool `json:"has_host_survived,omitempty"`
 	// Deadline is when a switchover is rolled back.
 	Deadline time.Time `json:"deadline,omitzero"`
 	// WasDead says that From was dead at the start. Otherwise it is replaced although it answers.
@@ -205,12 +211,18 @@ type Recovery struct {
 	WritesHeldAt time.Time `json:"writes_held_at,omitzero"`
 	// WritesOpenedAt is when the last proxy opened for the new primary.
 	WritesOpenedAt time.Time `json:"writes_opened_at,omitzero"`
+	// CommittedAt is when the first commit on the new primary had succeeded.
+	CommittedAt time.Time `json:"committed_at,omitzero"`
+	// AwaitsCommit says that Remora expects such a commit, and has not seen it yet.
+	AwaitsCommit bool `json:"awaits_commit,omitempty"`
 	// Error describes what went wrong, if anything.
 	Error string `json:"error,omitempty"`
 	// Lost describes the known lost transactions, and the replicas that could not follow.
 	Lost []LostPart `json:"lost,omitempty"`
 	// IsCompared says that the old primary has returned, and that Lost has all that only it had.
 	IsCompared bool `json:"is_compared,omitempty"`
+	// HasNewLoss says that a loss became known after the last acknowledgement.
+	HasNewLoss bool `json:"has_new_loss,omitempty"`
 	// MissingReplicas are those of the intent's Replicas that did not replicate from the primary when
 	// the recovery ended.
 	MissingReplicas []topology.Addr `json:"missing_replicas,omitempty"`
@@ -225,7 +237,7 @@ type Recovery struct {
 
 // NewPrimaryDied says that the new primary died before the recovery had ended. Its death is a new
 // failure, so the anti-flap period does not apply.
-func (r *Recovery) NewPrimaryDied() bool { return r != nil && r.Outcome == Succeeded && r.Error != "" }
+func (r *Recovery) NewPrimaryDied() bool { return r != nil && r.Outcome.HasPromoted() && r.Error != "" }
 
 // HasReopened says that a failover has ended by reopening its old primary. It accepts nil.
 func (r *Recovery) HasReopened() bool {
@@ -277,9 +289,15 @@ type Outcome string
 const (
 	InProgress Outcome = "in progress"
 	Succeeded  Outcome = "succeeded"
+	// NoCommit says that the new primary is routed, but has not committed. Its first commit changes
+	// this to Succeeded.
+	NoCommit   Outcome = "no commit yet"
 	RolledBack Outcome = "rolled back"
 	Aborted    Outcome = "aborted" // stopped before it changed anything
 )
+
+// HasPromoted says that the recovery has ended with another primary.
+func (o Outcome) HasPromoted() bool { return o == Succeeded || o == NoCommit }
 
 // Without GTID positioning, a replica reports its position in the binary log of its source only.
 // Positions in the logs of two servers have no relation. So the replicas of one source can be
@@ -311,5 +329,5 @@ const CodeRestartedUnsynced Code = "PrimaryRestartedUnsynced"
 
 // EndsOutage says that clients can write again after an outage of the primary.
 func (s State) EndsOutage() bool {
-	return s == StateHealthy || s == StateNotReady || s == StateDegraded
+	return s == StateHealthy || s == StateNotReady || s == StateDegraded || s == StateMaintenance
 }

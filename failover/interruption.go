@@ -4,11 +4,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// Interruption is how long writes were impossible because of a recovery: from the first proxy that
-// held writes, or the last successful probe of a dead primary, until the last proxy opened.
+// Interruption is how long writes were impossible: from the last time at which clients could write
+// until all proxies were open and a commit had succeeded.
 type Interruption struct {
 	// From is the start of the interruption.
 	From time.Time `json:"from"`
@@ -16,63 +17,86 @@ type Interruption struct {
 	To time.Time `json:"to"`
 	// Took is the length of the interruption.
 	Took topology.Duration `json:"took"`
-	// AtMost says that writes may have stopped after From, AtLeast that a proxy opened after To. For
-	// an outage, AtLeast says that writes may have stopped before From.
+	// AtMost says that Took is an upper bound: the readings do not show the exact moments.
 	AtMost bool `json:"at_most,omitempty"`
-	// AtLeast says that the interruption may have been longer than Took.
+	// AtLeast says that Took is a lower bound: Remora has not seen the beginning or the end.
 	AtLeast bool `json:"at_least,omitempty"`
 }
 
-// Interruption is nil if the recovery has not opened the writes yet, or is not known
-// to have stopped them.
-func (r *Recovery) Interruption() *Interruption {
-	if r.Intent.IsInStandby {
-		return nil
-	}
-	if r.Intent.IsUnconfirmed || r.IsCancelledWithoutWrites() {
-		return nil
-	}
-	if r.Intent.Kind == KindOutage {
-		from, _ := r.writesStopped()
-		return &Interruption{From: from, To: r.EndedAt, Took: topology.Duration(max(0, r.EndedAt.Sub(from))), AtMost: true,
-			AtLeast: r.Intent.LastWritable.IsZero()}
-	}
-	w := Interruption{To: r.WritesOpenedAt}
-	if w.To.IsZero() {
-		w.To, w.AtLeast = r.RoutedAt, true
-		if r.Outcome == RolledBack {
-			w.To = r.EndedAt
-		}
-	}
-	w.From, w.AtMost = r.writesStopped()
-	if w.From.IsZero() || w.To.IsZero() || r.Outcome == Aborted || r.Intent.ByHand {
-		return nil
-	}
-	for _, s := range r.Steps { // under semi-sync, commits also wait for a replica that is still being moved
-		if end := s.Started.Add(s.Took.D()); s.Step.Act == Repoint && s.Step.BlocksWrites && s.Error == "" &&
-			end.After(w.To) && !end.After(r.EndedAt) {
-			w.To, w.AtMost = end, true // another replica may have been faster
-		}
-	}
-	w.Took = topology.Duration(max(0, w.To.Sub(w.From)))
-	return &w
+// String returns the length with its bound: "at most 120 ms".
+func (w *Interruption) String() string {
+	return phrase.When(w.AtMost, "at most ") + phrase.When(w.AtLeast, "at least ") + phrase.Duration(w.Took.D())
 }
 
-// writesStopped is when writes stopped; early says that it may have been later.
-func (r *Recovery) writesStopped() (at time.Time, early bool) {
-	closes := func(s StepResult) bool { return s.Step.Act == CloseProxies || s.Step.Act == HoldWrites }
-	switch i := slices.IndexFunc(r.Steps, closes); {
-	case !r.Intent.LastWritable.IsZero():
-		return r.Intent.LastWritable, true
-	case !r.WritesHeldAt.IsZero():
-		return r.WritesHeldAt, false
-	case i >= 0:
-		return r.Steps[i].Started, true
-	case r.Outcome == RolledBack:
-		return time.Time{}, false // perhaps before any proxy held writes
-	default:
-		return r.Intent.At, true
+func between(from, to time.Time) *Interruption {
+	if from.IsZero() || to.IsZero() {
+		return nil
 	}
+	return &Interruption{From: from, To: to, Took: topology.Duration(max(0, to.Sub(from)))}
+}
+
+// Interruption returns the upper bound if both ends are known, and otherwise the lower bound. It is
+// nil if the recovery has not opened the writes yet, or is not known to have stopped them.
+func (r *Recovery) Interruption() *Interruption {
+	in := &r.Intent
+	if in.IsInStandby || in.IsUnconfirmed || in.ByHand || r.IsCancelledWithoutWrites() {
+		return nil
+	}
+	if r.Outcome == Aborted && in.Kind != KindOutage {
+		return nil
+	}
+	if w := between(r.lastWritable(), r.writableAgain()); w != nil {
+		w.AtMost = true
+		return w
+	}
+	w := between(r.firstBlocked(), r.lastBlocked())
+	if w != nil {
+		w.AtLeast = true
+	}
+	return w
+}
+
+// followsFailure says that writes had stopped before the recovery began.
+func (i *Intent) followsFailure() bool { return i.Kind == KindOutage || i.WasDead || i.Code != "" }
+
+// lastWritable is the earliest time at which writes can have stopped; zero if it is unknown.
+func (r *Recovery) lastWritable() time.Time {
+	if r.Intent.followsFailure() || !r.Intent.LastWritable.IsZero() {
+		return r.Intent.LastWritable
+	}
+	if n := slices.IndexFunc(r.Steps, func(s StepResult) bool { return s.Step.Act == HoldWrites }); n >= 0 {
+		return r.Steps[n].Started
+	}
+	return r.Intent.At
+}
+
+// writableAgain is the latest time at which writes can have returned; zero if it is unknown.
+func (r *Recovery) writableAgain() time.Time {
+	switch {
+	case r.Intent.Kind == KindOutage:
+		return r.EndedAt
+	case r.AwaitsCommit || r.WritesOpenedAt.IsZero():
+		return time.Time{}
+	case r.CommittedAt.After(r.WritesOpenedAt):
+		return r.CommittedAt
+	}
+	return r.WritesOpenedAt
+}
+
+// firstBlocked is a time at which writes had certainly stopped; zero if there is none.
+func (r *Recovery) firstBlocked() time.Time {
+	if r.Intent.followsFailure() {
+		return r.Intent.At
+	}
+	return r.WritesHeldAt
+}
+
+// lastBlocked is a time at which writes had not returned yet; zero if there is none.
+func (r *Recovery) lastBlocked() time.Time {
+	if r.Outcome == Succeeded || r.Outcome == InProgress {
+		return r.RoutedAt
+	}
+	return r.EndedAt
 }
 
 // OpeningTime is how long the end of a recovery waits for proxies to open, so that the record is

@@ -23,6 +23,8 @@ type LostPart struct {
 	Set gtid.Set `json:"set,omitzero"`
 	// Precision says how well Set describes the transactions.
 	Precision Precision `json:"precision"`
+	// Within limits the time in which a possible loss was written. It is omitted without a bound.
+	Within topology.Duration `json:"within,omitempty"`
 	// IsUnacknowledged says that no client knows these transactions to be committed.
 	IsUnacknowledged bool `json:"is_unacknowledged,omitempty"`
 }
@@ -31,11 +33,13 @@ func (x LostPart) String() string { return x.Message }
 
 // Loss says which transactions a recovery has lost, as far as it is known.
 type Loss struct {
-	// Summary is a part of a sentence: "nothing", "5 transactions", or "an estimated 3 transactions,
-	// possibly more". It is empty for a failover that never ran.
+	// Summary is a part of a sentence: "nothing", "5 transactions", or "possibly about 3
+	// transactions". It is empty for a failover that never ran.
 	Summary string `json:"summary"`
 	// HasLoss says that acknowledged transactions are lost, or may be.
 	HasLoss bool `json:"has_loss,omitempty"`
+	// Certainty is known or possible for a loss. Without one, it is known or unknown.
+	Certainty Certainty `json:"certainty,omitempty"`
 	// Details name the transactions.
 	Details []string `json:"details,omitempty"`
 }
@@ -54,32 +58,68 @@ func (r *Recovery) Loss() Loss {
 }
 
 func (r *Recovery) lossInWords() Loss {
-	isFailover := r.Intent.Kind == KindFailover && r.Outcome == Succeeded
 	known := r.KnownLoss()
-	switch _, precision := r.LostSet(); {
-	case precision == LossExact:
-		return Loss{Summary: phrase.Count(known, "transaction"), HasLoss: true}
+	set, precision := r.LostSet()
+	switch {
 	case known > 0:
-		return Loss{Summary: "an estimated " + phrase.Count(known, "transaction") + ", possibly more", HasLoss: true}
+		return Loss{Summary: phrase.Count(known, "transaction") + phrase.When(precision != LossExact, ", possibly more"),
+			HasLoss: true, Certainty: CertaintyKnown}
+	case !set.Empty():
+		return Loss{Summary: "possibly about " + phrase.Count(set.Count(), "transaction"), HasLoss: true,
+			Certainty: CertaintyPossible}
 	case r.MayHaveLost():
-		return Loss{Summary: "an unknown number of transactions", HasLoss: true}
+		return Loss{Summary: "possibly the last transactions", HasLoss: true, Certainty: CertaintyPossible}
+	}
+	isFailover := r.Intent.Kind == KindFailover && r.Outcome.HasPromoted()
+	switch {
 	case isFailover && r.Intent.isDurable():
-		return Loss{Summary: "no acknowledged transactions (durability: semi_sync)"}
+		return Loss{Summary: "no acknowledged transactions (durability: semi_sync)", Certainty: CertaintyKnown}
 	case r.Outcome == InProgress:
-		return Loss{Summary: "not known yet"}
+		return Loss{Summary: "not known yet", Certainty: CertaintyUnknown}
 	case r.IsCompared, r.Intent.IsInGroup && !r.Intent.Forced:
 	case isFailover && r.Intent.Forced:
-		return Loss{Summary: "nothing known, but a forced failover can lose transactions"}
+		return Loss{Summary: "nothing known, but a forced failover can lose transactions", Certainty: CertaintyUnknown}
 	case isFailover || r.Intent.Kind == KindOutage:
-		return Loss{Summary: "nothing known"}
+		return Loss{Summary: "nothing known", Certainty: CertaintyUnknown}
 	}
-	return Loss{Summary: "nothing"}
+	return Loss{Summary: "nothing", Certainty: CertaintyKnown}
 }
 
-// KnownLoss returns how many acknowledged transactions are known to be lost. It is 0 for a loss of
-// unknown size.
+// NeedsReview says that the recovery has a loss, or may have, that nobody has acknowledged.
+func (r *Recovery) NeedsReview() bool {
+	return r.MayHaveLost() && (r.Acknowledged == nil || r.HasNewLoss)
+}
+
+// Notice returns the statement of the status about a recovery that [Recovery.NeedsReview].
+func (r *Recovery) Notice(cluster string) LossNotice {
+	in, loss := &r.Intent, r.Loss()
+	x := LossNotice{Recovery: in.ID, Certainty: loss.Certainty}
+	if loss.Certainty == CertaintyKnown {
+		x.Message = fmt.Sprintf("Cluster %s lost %s in %s %s.", cluster, loss.Summary, in.Kind, in.ID)
+		return x
+	}
+	what := "transactions"
+	if set, _ := r.LostSet(); !set.Empty() {
+		what = "about " + phrase.Count(set.Count(), "transaction")
+	} else if len(r.Lost) == 1 && r.Lost[0].Within > 0 {
+		what = "the writes of at most " + phrase.Duration(r.Lost[0].Within.D())
+	}
+	x.Message = fmt.Sprintf("Cluster %s may have lost %s in %s %s.", cluster, what, in.Kind, in.ID)
+	if slices.ContainsFunc(r.Lost, func(part LostPart) bool { return part.Instance != "" && part.Instance == in.From }) {
+		x.Message += fmt.Sprintf(" Remora checks that when %s returns.", in.From)
+	}
+	return x
+}
+
+// KnownLoss returns how many lost transactions Remora has found in a binary log. A difference of
+// GTID sets alone may consist of heartbeats or failed commits.
 func (r *Recovery) KnownLoss() uint64 {
-	set, _ := r.LostSet()
+	var set gtid.Set
+	for _, x := range r.Lost {
+		if x.Precision == LossExact && !x.IsUnacknowledged {
+			set = set.Union(x.Set)
+		}
+	}
 	return set.Count()
 }
 
@@ -106,7 +146,7 @@ const (
 	LossExact     Precision = "exact"     // the set is from the binary log, and has only changes of data
 )
 
-// LostSet returns the acknowledged transactions that are known to be lost, and the lowest precision
+// LostSet returns the acknowledged transactions that are lost or may be, and the lowest precision
 // of the parts. That is empty if no part says that an acknowledged transaction may be lost.
 func (r *Recovery) LostSet() (set gtid.Set, precision Precision) {
 	order := []Precision{LossPossible, LossEstimated, LossExact, ""}
@@ -148,7 +188,11 @@ func (r Recovery) Corrected(x Comparison) Recovery {
 	var parts []LostPart
 	for _, part := range r.Lost {
 		isReplaced := x.IsComplete && part.Instance == x.Instance || !part.Set.Empty() && x.Extra.Contains(part.Set)
-		if part.Set = part.Set.Subtract(x.Extra); !isReplaced {
+		part.Set = part.Set.Subtract(x.Extra)
+		if part.Instance == x.Instance {
+			part.Instance, part.Message = "", part.Message+". It has returned, but may itself have lost its last commits"
+		}
+		if !isReplaced {
 			parts = append(parts, part)
 		}
 	}
@@ -156,6 +200,14 @@ func (r Recovery) Corrected(x Comparison) Recovery {
 		part.IsUnacknowledged = r.Intent.isDurable()
 		parts = append(parts, part)
 	}
-	r.Lost, r.IsCompared = parts, x.IsComplete
+	return r.WithLoss(parts, x.IsComplete)
+}
+
+// WithLoss returns the recovery with newer knowledge of its loss. An earlier acknowledgement does
+// not cover transactions that were found after it.
+func (r Recovery) WithLoss(parts []LostPart, isCompared bool) Recovery {
+	before := r.KnownLoss()
+	r.Lost, r.IsCompared = parts, isCompared
+	r.HasNewLoss = r.HasNewLoss || (r.Acknowledged != nil && r.KnownLoss() > before)
 	return r
 }

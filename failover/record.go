@@ -125,6 +125,10 @@ type Handover struct {
 	Positions bool `json:"positions,omitempty"`
 	// Anchor is the position at which replicas without GTID can change between From and To.
 	Anchor *Anchor `json:"anchor,omitempty"`
+	// FromRun is the last known run of From.
+	FromRun string `json:"from_run,omitempty"`
+	// HasHostSurvived says that only the process of From had ended.
+	HasHostSurvived bool `json:"has_host_survived,omitempty"`
 	// AwaitsComparison says that this server is From, and that Remora has not yet compared it with the
 	// primary to correct the recorded loss.
 	AwaitsComparison bool `json:"awaits_comparison,omitempty"`
@@ -204,7 +208,7 @@ func (l Records) WithDoubts(list []Doubt) Records {
 func (l Records) AfterRecovery(rec *Recovery) Records {
 	in := &rec.Intent
 	h := Handover{Recovery: in.ID, Kind: in.Kind, Code: in.Code, Epoch: in.Epoch, From: in.From, To: in.To,
-		EndedAt: rec.EndedAt, Forced: in.Forced && rec.Outcome == Succeeded, TargetDied: rec.NewPrimaryDied(),
+		EndedAt: rec.EndedAt, Forced: in.Forced && rec.Outcome.HasPromoted(), TargetDied: rec.NewPrimaryDied(),
 		Positions: in.Positions, Anchor: in.Anchor}
 	l = l.WithAll(func(r *Record) {
 		if r.Source != "" {
@@ -240,7 +244,8 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 	})
 	return l.With(in.From, func(r *Record) {
 		own := h
-		own.AwaitsComparison = rec.Outcome == Succeeded && (in.Kind == KindFailover || len(rec.Lost) > 0)
+		own.FromRun, own.HasHostSurvived = in.FromRun, in.HasHostSurvived
+		own.AwaitsComparison = rec.Outcome.HasPromoted() && (in.Kind == KindFailover || len(rec.Lost) > 0)
 		r.Handover, r.WasUnsynced = &own, r.WasUnsynced || in.WasUnsynced
 		if rec.Outcome == RolledBack {
 			r.ClosedBy = in.ID

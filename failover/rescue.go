@@ -25,6 +25,8 @@ type Rescued struct {
 	Changes int `json:"changes"`
 	// Note says what is missing in the file. It is empty if the file is complete.
 	Note string `json:"note,omitempty"`
+	// LacksOnlyUnlogged says that the missing transactions are in no binary log, and were not purged.
+	LacksOnlyUnlogged bool `json:"lacks_only_unlogged,omitempty"`
 	// At is when they were saved.
 	At time.Time `json:"at"`
 	// Heartbeats and Idle count further transactions of the set: Remora's heartbeats, and those that

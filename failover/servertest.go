@@ -33,6 +33,8 @@ type ServerTest struct {
 	GetsNoPassword bool `json:"gets_no_password,omitempty"`
 	// Write is the reason why writes would fail although the instance is not read-only: a lock.
 	Write string `json:"write,omitempty"`
+	// LockHolder is a session of another account that has the named lock of the leader.
+	LockHolder *ServerSession `json:"lock_holder,omitempty"`
 	// IsLocked says that the cause of Write is the lock of a session.
 	IsLocked bool `json:"is_locked,omitempty"`
 	// Accounts are the names of the users that can log in, sorted. Empty: they were not read.
@@ -86,6 +88,8 @@ type Rehearsed struct {
 	At time.Time `json:"at"`
 	// Obstacles are the reasons why a step would fail on the server.
 	Obstacles []Refusal `json:"obstacles,omitempty"`
+	// HasOneApplier says that replication applies one transaction at a time there.
+	HasOneApplier bool `json:"has_one_applier,omitempty"`
 	// Expiries are the certificates and passwords with a limited lifetime.
 	Expiries []Expiry `json:"expiries,omitempty"`
 	// Rights has a checksum of the hosts, the unsalted passwords and the write privileges of each

@@ -80,8 +80,35 @@ type Site struct {
 	Reverting gtid.Set `json:"reverting,omitzero"`
 	// Reverted are those of the last revert.
 	Reverted gtid.Set `json:"reverted,omitzero"`
+	Takeover Takeover `json:"takeover,omitzero"`
 	// Witnesses identify the sidecar processes that have run while the site was active.
 	Witnesses []string `json:"witnesses,omitempty"`
+}
+
+// Takeover is what a site knows about the last takeover by either site. The ledger copies it to the
+// history of recoveries.
+type Takeover struct {
+	// Generation is the one that the takeover has begun.
+	Generation uint64 `json:"generation"`
+	// From is the primary of the replaced site, if it is known.
+	From topology.Addr `json:"from,omitempty"`
+	// To is the primary of the site that has taken over.
+	To topology.Addr `json:"to,omitempty"`
+	// IsCompared says that the replaced site has compared its primary with the new one.
+	IsCompared bool `json:"is_compared,omitempty"`
+	// Lost is the result of that comparison.
+	Lost []LostPart `json:"lost,omitempty"`
+}
+
+// isTooLarge says that the report of another site does not fit into the ledger.
+func (t *Takeover) isTooLarge() bool {
+	const largest = 256 << 10
+	size := len(t.From) + len(t.To)
+	for _, x := range t.Lost {
+		const overhead = 100
+		size += overhead + len(x.Message) + len(x.Set.String()) + len(x.Instance) + len(x.Precision)
+	}
+	return size > largest
 }
 
 // Shape returns a route with what the proxies must do in this state. s may be nil.
@@ -126,7 +153,8 @@ type SiteReport struct {
 	// IsOpen says that the site accepts writes, and that none of its proxies forwards new ones.
 	IsOpen bool `json:"is_open,omitempty"`
 	// IsClosed says that Primary is read-only.
-	IsClosed bool `json:"is_closed,omitempty"`
+	IsClosed bool     `json:"is_closed,omitempty"`
+	Takeover Takeover `json:"takeover,omitzero"`
 	// Obstacle says why a standby could not become active in a site switch now.
 	Obstacle string `json:"obstacle,omitempty"`
 }
@@ -144,6 +172,8 @@ func (r *SiteReport) Validate(u policy.Upstream) error {
 		len(r.Executed.String()) > longestSet ||
 		slices.ContainsFunc(events.Idle, func(name string) bool { return len(name) > longestText }):
 		return errors.New("the report is too large")
+	case r.Takeover.isTooLarge():
+		return errors.New("the report of the takeover is too large")
 	case r.Primary != "" && isInvalid(r.Primary) || slices.ContainsFunc(r.Servers, isInvalid):
 		return errors.New("the report contains an invalid address")
 	case !slices.ContainsFunc(r.Servers, u.Has):

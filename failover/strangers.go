@@ -31,6 +31,6 @@ func (s Strangers) String() string {
 // are none.
 func (r *Recovery) DescribeStrangers() string {
 	in := &r.Intent
-	return phrase.When(r.Outcome == Succeeded && r.To != in.From && !in.Strangers.IsZero(),
+	return phrase.When(r.Outcome.HasPromoted() && r.To != in.From && !in.Strangers.IsZero(),
 		"Remora did not move %s away from %s, because it changes only members of the cluster.", in.Strangers, in.From)
 }

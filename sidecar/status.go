@@ -10,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/topology"
@@ -162,28 +163,32 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	if ctl := controllerOf(t, name); ctl == nil {
 		cs.State, cs.Readiness = failover.StateUnknown, failover.NewReadiness(failover.ReadinessUnknown,
 			"only the leader knows")
-		if cs.Writes = s.writesWithoutLeader(name); t != nil {
-			cs.Writes = failover.Writes{Possible: failover.WritesUnknown, Cause: "The cluster was just added or removed."}
-		}
 		if stored := s.local.Acknowledged.Route(name); stored.Epoch > cs.Epoch { // the ledger is not loaded yet
 			cs.Epoch, cs.Primary, cs.Mode, cs.Observed = stored.Epoch, stored.Writer, stored.Mode,
 				stored.Mode == topology.Observed
 			cl.Route, c.Snapshot.Route = stored, stored
 		}
 		c.Snapshot.Instances = s.seen(name, now)
-		cs.Writes = withStalledCommits(cs.Writes, c.Snapshot.Instance(cs.Primary), s.commits.idleFor(name, now))
+		c.Snapshot.TakenAt, c.Policy, c.ObservedWriter.Commits = now, s.Specs().Clusters[name].Policy, s.commits.of(name)
+		cs.PrimaryWrites = diagnosis.LocalWrites(assess.Of(&c))
+		cs.PrimaryWrites.Actions = advice.Describe(name, "", cs.PrimaryWrites.Actions...)
+		cs.Writes = s.writesWithoutLeader(name, cs.PrimaryWrites)
+		if t != nil {
+			cs.Writes = failover.Writes{Possible: failover.WritesUnknown, Cause: "The cluster was just added or removed."}.At(now)
+		}
 		cs.Message = name + ": " + cs.Writes.Cause
 		cs.Next = failover.NextStep{Cause: cs.Writes.Cause, Actions: cs.Writes.Actions}
 	} else {
 		c = ctl.WithHeartbeats(ctl.CaseOf(nil))
 		cs.Operations = ctl.Operations().Notable(now)
-		warnings = ShowVerdict(&cs, &c, new(ctl.LastVerdict()), now)
+		warnings = ShowVerdict(&cs, &c, new(ctl.VerdictFor(c)), now)
 	}
 	var open *failover.Intent
 	if cs.Recovery != nil {
 		open = &cs.Recovery.Intent
 	}
 	cs.Availability = failover.AvailabilityOf(name, cs.Writes, cs.Activity, open)
+	cs.Availability.Work = cs.Next.Work
 	cs.Availability.Warnings, cs.Availability.Losses = warnings, cs.Next.Losses
 	if t == nil {
 		cs.Availability.Headline, cs.Availability.HasNoLeader = "No leader, so no failover is possible", true
@@ -214,6 +219,7 @@ func InstancesOf(c *failover.Case, route topology.Route, now time.Time) (list []
 		is.ServesReads, is.Lag = diagnosis.GetsReads(assessed, inst.Addr), assessed.LagOf(&inst)
 		is.Acknowledges = assessed.Primary.Fresh() && assessed.Primary.Commits.IsEnabled &&
 			slices.Contains(assess.Addrs(assessed.Acknowledgers(route.Writer)), inst.Addr)
+		is.Silence = assessed.Server(inst.Addr).SilentFor()
 		is.Unapplied = inst.State.Unapplied()
 		list = append(list, is)
 	}

@@ -51,6 +51,7 @@ const (
 	Acknowledged       Kind = "acknowledged"
 	DowntimeStarted    Kind = "downtime_started"
 	DowntimeEnded      Kind = "downtime_ended" // by an operator, or expired
+	ReadsEnded         Kind = "reads_ended"    // a replica with too much lag was removed while it was in use
 	InstanceDiscovered Kind = "instance_discovered"
 	InstanceForgotten  Kind = "instance_forgotten"
 	InstanceChanged    Kind = "instance_changed"  // its tags or its promotion rule

@@ -34,7 +34,17 @@ groups:
       # Only the leader sends this. Without last_over_time, each change of the leader can end the alert
       # and send it again.
       - alert: RemoraTransactionsLost
-        expr: max by (job, cluster) (last_over_time(remora_cluster_losses[5m])) > 0
+        expr: max by (job, cluster) (last_over_time(remora_cluster_lost_transactions[5m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.cluster }} has lost transactions"
+          description: "`remora recoveries` names the file that has them. `remora ack {{ $labels.cluster }}` ends this alert."
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/after-failover.md#after-a-failover
+
+      - alert: RemoraLossPossible
+        expr: >-
+          max by (job, cluster) (last_over_time(remora_cluster_losses[5m])) > 0
+          unless max by (job, cluster) (last_over_time(remora_cluster_lost_transactions[5m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.cluster }} may have lost transactions"

@@ -77,7 +77,23 @@ tests:
       - {series: 'remora_raft_is_leader{job="remora", instance="n1"}', values: 1 stale}
     alert_rule_test: [*noLeader]
 
-  - name: a failover lost transactions, and somebody acknowledged it
+  - name: a known loss replaces the alert about a possible one
+    interval: 10s
+    input_series:
+      - {series: 'remora_cluster_losses{job="remora", instance="n1", cluster="main"}', values: 1x5}
+      - {series: 'remora_cluster_lost_transactions{job="remora", instance="n1", cluster="main"}', values: 0 7x4}
+    alert_rule_test:
+      - {eval_time: 30s, alertname: RemoraLossPossible}
+      - eval_time: 30s
+        alertname: RemoraTransactionsLost
+        exp_alerts:
+          - exp_labels: {severity: critical, job: remora, cluster: main}
+            exp_annotations:
+              summary: main has lost transactions
+              description: "`remora recoveries` names the file that has them. `remora ack main` ends this alert."
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/after-failover.md#after-a-failover
+
+  - name: a failover may have lost transactions, and somebody acknowledged it
     interval: 10s
     input_series:
       - series: remora_cluster_losses{job="remora", instance="n1", cluster="main"}
@@ -85,7 +101,7 @@ tests:
     alert_rule_test:
       - &lost
         eval_time: 10s
-        alertname: RemoraTransactionsLost
+        alertname: RemoraLossPossible
         exp_alerts:
           - exp_labels: {severity: warning, job: remora, cluster: main}
             exp_annotations:
@@ -94,7 +110,7 @@ tests:
                 `remora recoveries` shows which ones. Remora saves them as SQL when the old primary returns.
                 `remora ack main` ends this alert.
               runbook_url: https://github.com/remora-ha/remora/blob/main/docs/how-to/after-failover.md#after-a-failover
-      - {eval_time: 40s, alertname: RemoraTransactionsLost}
+      - {eval_time: 40s, alertname: RemoraLossPossible}
 
   # https://github.com/prometheus/prometheus/issues/14085: the series is missing for a moment, and the
   # alert ends and comes again.

@@ -36,6 +36,7 @@ const (
 	StartServer      Kind = "start_server"
 	KillSession      Kind = "kill_session"
 	KillStatement    Kind = "kill_statement"
+	LimitLoad        Kind = "limit_load"
 	SetReadOnly      Kind = "set_read_only"
 	StartReplication Kind = "start_replication"
 	RemoveSource     Kind = "remove_source"
@@ -132,7 +133,7 @@ var kinds = []Info{
 		Text: "Make sure that INSTANCE is the primary, and send the writes of this proxy there."},
 	{Kind: RecoverFleet, Cost: Interrupts, Page: emergency, Command: "ssh NODE remora fleet recover",
 		Text: "Stop all sidecars, and ProxySQL on each host that you cannot reach. Then recover the fleet on NODE."},
-	{Kind: ReviewLoss, Text: "Review the lost transactions. Then acknowledge the loss with `remora ack`.",
+	{Kind: ReviewLoss, Text: "See what the record says about the loss. Then acknowledge it with `remora ack`.",
 		Page: afterFailover},
 	{Kind: ReviewSaved, Page: afterFailover + "#a-diverged-server",
 		Text: "Check which of the saved transactions of INSTANCE the primary needs."},
@@ -148,6 +149,8 @@ var kinds = []Info{
 	{Kind: KillSession, Cost: Interrupts, Text: "End the session on INSTANCE that holds the lock. DETAIL"},
 	{Kind: KillStatement, Cost: Interrupts,
 		Text: "Interrupt the statement on INSTANCE behind which the writes wait. It has changed nothing yet."},
+	{Kind: LimitLoad, Cost: Interrupts, Page: "docs/how-to/incidents.md#the-primary-is-overloaded",
+		Text: "Stop or limit these reads, or send them to replicas. A failover would move the same load to the next primary."},
 	{Kind: SetReadOnly, IsForMany: true, Text: "Make INSTANCE read-only. DETAIL"},
 	{Kind: StartReplication, IsForMany: true, Text: "Start replication on INSTANCE, unless it was stopped on purpose."},
 	{Kind: RemoveSource, Cost: Interrupts, Text: "Remove the replication source of INSTANCE. DETAIL"},

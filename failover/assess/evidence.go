@@ -144,3 +144,21 @@ func (c *Cluster) ProbeFailures(i *Server) (list []failover.Cause) {
 	}
 	return list
 }
+
+// RemedyFor says what helps against a connection that fails with a class of error.
+func RemedyFor(kind topology.CauseKind) string {
+	switch kind {
+	case topology.CauseLoginRefused:
+		return "fix Remora's account on that server, or correct mysql.user and mysql.password on the sidecars"
+	case topology.CauseTLS:
+		return "compare mysql.tls on the sidecars with the certificate and the TLS settings of that server"
+	case topology.CauseNameResolution:
+		return "check the DNS record, and the name servers that the sidecars use"
+	case topology.CauseConnectionLimit:
+		return "end unneeded sessions on that server, or raise its connection limit"
+	case topology.CauseTimeout:
+		return "log in to that server from the host of a sidecar, and find out what takes long"
+	default:
+		return "fix the cause of that error"
+	}
+}

@@ -49,6 +49,16 @@ func (c *Cluster) StallOf() *failover.Stall {
 // does not see the commits of clients, so it leaves the decision to an operator.
 func (c *Cluster) CannotCommit() bool {
 	s, limit := c.StallOf(), c.Policy.Heartbeat.FailoverAfter.D()
-	return s != nil && s.Cause == topology.CauseStorage && limit > 0 && s.Seen.Sub(s.Since) >= limit &&
-		c.Primary.state.GTIDMode == "ON" && c.Intent == nil
+	if s == nil || s.IsExcused() || c.Intent != nil {
+		return false
+	}
+	return limit > 0 && s.Seen.Sub(s.CountsFrom()) >= limit && c.Primary.state.GTIDMode == "ON"
+}
+
+// SeenCommits returns the evidence that the primary commits.
+func (c *Cluster) SeenCommits() failover.SeenCommits {
+	if c.ObservedWriter.Commits.Primary != c.PrimaryAddr {
+		return failover.SeenCommits{}
+	}
+	return c.ObservedWriter.Commits
 }

@@ -94,7 +94,20 @@ func (c *Cluster) LagOf(i *topology.Instance) *topology.Duration {
 	if lag := topology.Duration(c.MeasuredLag(i.Addr)); lag > 0 && (src.Lag == nil || lag > *src.Lag) {
 		return &lag
 	}
+	if c.Server(i.Addr).SilentFor() != nil { // a replica that receives nothing reports no lag
+		return nil
+	}
 	return src.Lag
+}
+
+// SilentFor returns how long a replica has received nothing although it reports a connection; nil if
+// it receives, or is not connected.
+func (s *Server) SilentFor() *topology.Duration {
+	x := s.Channel()
+	if !s.Fresh() || x == nil || x.IO != topology.ThreadYes || s.Receives(x.Source) {
+		return nil
+	}
+	return x.Silence
 }
 
 // DescribeBacklog says what a replica still lacks of a goal, or by how much it lags; empty if it

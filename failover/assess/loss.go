@@ -1,6 +1,7 @@
 package assess
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -33,6 +34,9 @@ func (c *Cluster) LostTransactions() []failover.LostPart {
 		}
 		// A replica that was read later can have newer writes of the new primary. They are not lost.
 		rest := dropOrigin(i.state.MissingFrom(i.state.Received(), to.state.Executed), to.state)
+		if i.Addr != c.Intent.From && i.IsReplica() { // no client of the cluster wrote its errant transactions
+			rest = rest.Subtract(keepOrigin(i.Errant, i.state).Subtract(c.stateOf(c.Intent.From).Received()))
+		}
 		if rest.Empty() {
 			continue
 		}
@@ -67,7 +71,7 @@ func (c *Cluster) discardedTransactions(to *Server) []failover.LostPart {
 	}
 	var lost []failover.LostPart
 	for _, i := range c.Servers {
-		if i.Addr == c.Intent.From || i.state == nil || i.state.ManagedBy != "" {
+		if i.Addr == c.Intent.From || i.state == nil || i.state.ManagedBy != "" || c.hasForgottenHistory(i) {
 			continue
 		}
 		if rest := keepOrigin(i.state.Lost,
@@ -78,6 +82,23 @@ func (c *Cluster) discardedTransactions(to *Server) []failover.LostPart {
 		}
 	}
 	return lost
+}
+
+// hasForgottenHistory says that GTIDs disappeared from a running replica while the old primary still
+// worked, as they do when a person deletes a domain. If they named rows, that primary would list them.
+func (c *Cluster) hasForgottenHistory(i *Server) bool {
+	from := c.Server(c.Intent.From)
+	hasCrashed := i.state.LostInRestart || from.state.LostInRestart
+	return !hasCrashed && i.state.LostFor > 0 && i.ReadAt.Add(-i.state.LostFor.D()).Before(from.ReadAt)
+}
+
+// HasHostSurvived says that the host of the primary has refused a connection so soon after its last
+// reading that it cannot have restarted. Its cache then still has all of the binary log.
+func (c *Cluster) HasHostSurvived() bool {
+	const shortestBoot = 5 * time.Second
+	return c.Primary.WasRead() && !c.Primary.Restarted && slices.ContainsFunc(c.Primary.Views, func(v topology.View) bool {
+		return v.Reach == topology.Refused && v.At.Sub(c.Primary.ReadAt) < shortestBoot
+	})
 }
 
 // MissingReplicas returns the replicas of the old primary that do not replicate from the new one at
@@ -118,6 +139,7 @@ func (c *Cluster) unknownLoss(in *failover.Intent) failover.LostPart {
 				in.From)}
 	case !from.Fresh():
 		return failover.LostPart{Instance: in.From, Precision: failover.LossPossible,
+			Within: topology.Duration(cmp.Or(c.FirstSeen.Route, c.Snapshot.TakenAt).Sub(from.ReadAt)),
 			Message: fmt.Sprintf("%s was last seen %s before the %s started, and may have committed more writes after "+
 				"that", in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
 	}
@@ -170,7 +192,7 @@ func (c *Cluster) Comparisons() (list []failover.Comparison) {
 		x := failover.Comparison{Recovery: h.Recovery, Instance: i.Addr, IsComplete: c.hasWholeHistory(i)}
 		for _, r := range c.Rescued {
 			if r.Instance == i.Addr && !r.IsCopy && !r.At.Before(h.EndedAt) {
-				x.Extra, x.Lost = x.Extra.Union(r.Set), append(x.Lost, savedPart(r)...)
+				x.Extra, x.Lost = x.Extra.Union(r.Set), append(x.Lost, savedParts(r, i.logsEveryCommit())...)
 			}
 		}
 		unsaved := c.ExtraOf(i).Subtract(x.Extra)
@@ -186,26 +208,52 @@ func (c *Cluster) Comparisons() (list []failover.Comparison) {
 	return list
 }
 
-// savedPart returns the loss that a file shows, if any.
-func savedPart(r failover.Rescued) []failover.LostPart {
-	part := failover.LostPart{Set: r.Data, Precision: failover.LossExact,
-		Message: fmt.Sprintf("%s of %s were %s", ClipSet(r.Set), r.Instance, r)}
-	switch {
-	case r.IsHarmless():
-		return nil
-	case !r.IsComplete() || r.Data.Empty():
-		part.Set, part.Precision = r.Set, failover.LossEstimated
+// logsEveryCommit says that the binary log of an old primary has each transaction that succeeded. It
+// has neither restarted nor given up its log.
+func (s *Server) logsEveryCommit() bool {
+	h := s.Record.Handover
+	return h.FromRun != "" && !s.RestartedSince(h.FromRun) && !s.LogClosed
+}
+
+// savedParts returns the loss that a file shows, if any. MariaDB uses up the GTID of a commit that
+// fails on a full disk, so a GTID that a whole log lacks is no loss.
+func savedParts(r failover.Rescued, isLogWhole bool) (parts []failover.LostPart) {
+	message := fmt.Sprintf("%s of %s were %s", ClipSet(r.Set), r.Instance, r)
+	if r.Transactions > 0 {
+		data := r.Data
+		if data.Empty() { // too large for the ledger
+			data = r.Set
+		}
+		parts = append(parts, failover.LostPart{Set: data, Precision: failover.LossExact, Message: message})
+		message = "the rest of them may change data too"
 	}
-	return []failover.LostPart{part}
+	hasFoundAll := r.IsComplete() || (r.LacksOnlyUnlogged && isLogWhole)
+	if rest := r.Set.Subtract(r.Data); !hasFoundAll && !rest.Empty() {
+		parts = append(parts, failover.LostPart{Set: rest, Precision: failover.LossEstimated, Message: message})
+	}
+	return parts
+}
+
+// LostInTakeover returns what the saved files show about the transactions of the primary that the
+// other site has taken over without.
+func (c *Cluster) LostInTakeover() (parts []failover.LostPart) {
+	for _, r := range c.SavingsOf(c.PrimaryAddr, c.AheadOfUpstream()).files {
+		parts = append(parts, savedParts(*r, false)...)
+	}
+	return parts
 }
 
 // hasWholeHistory says that the GTID set of an old primary shows everything that it has committed.
-// It does not after a crash without synced commits, or after its data were replaced.
+// It does not after a crash of its host without synced commits, or after its data were replaced.
 func (c *Cluster) hasWholeHistory(i *Server) bool {
-	st := i.state
-	return i != c.Primary && st.GTIDMode == "ON" && !c.wasUnsynced(i) && st.Lost.Empty() && !st.IsReplica() &&
-		!st.Executed.Empty() && st.Executed.Contains(i.Identity.History) && len(i.Record.Doubts) == 0 &&
-		keepOrigin(st.Executed.Subtract(i.Identity.History), c.Primary.state).Empty()
+	st, h := i.state, i.Record.Handover
+	if i == c.Primary || st.GTIDMode != "ON" || st.IsReplica() || st.Executed.Empty() {
+		return false
+	}
+	mayHaveLostTail := c.wasUnsynced(i) && !h.HasHostSurvived && !i.logsEveryCommit()
+	hasShrunk := !st.Lost.Empty() || !st.Executed.Contains(i.Identity.History)
+	isCopy := !keepOrigin(st.Executed.Subtract(i.Identity.History), c.Primary.state).Empty()
+	return !mayHaveLostTail && !hasShrunk && !isCopy && len(i.Record.Doubts) == 0
 }
 
 // DescribeLacking says which transactions that clients may know of a candidate lacks, by the last

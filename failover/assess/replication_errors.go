@@ -31,7 +31,8 @@ const (
 	adviseData = "the replica's data differs from the source's. Do not just skip the transaction. Compare the row on " +
 		"both servers, then fix the row or " + adviseClone
 	adviseSchema = "compare the affected database or table on both servers. If neither has the table, it was a " +
-		"temporary one, which needs binlog_format=ROW. Otherwise fix the replica's schema or " + adviseClone
+		"temporary one, which needs binlog_format=ROW. Otherwise fix the replica's schema after `SET sql_log_bin=0`, " +
+		"so that the repair is no errant transaction, or " + adviseClone
 	adviseClone = "rebuild the replica by cloning. That deletes its data, so first save any transactions that only " +
 		"this replica has"
 	adviseLogin = "on the source, check the replication account's host, password, authentication plugin, privileges " +

@@ -69,6 +69,9 @@ func (s Savings) String() string {
 	return xslices.Join(s.files, " and ", (*failover.Rescued).String)
 }
 
+// HasGaps says that Remora has tried to save all transactions, and could not save some.
+func (s Savings) HasGaps() bool { return s.Untried.Empty() && !s.unsafe.Empty() }
+
 // IsSaved says that a set of transactions was completely saved, so that the instance may lose them.
 func (c *Cluster) IsSaved(a topology.Addr, set gtid.Set) bool {
 	return c.SavingsOf(a, set).unsafe.Empty()

@@ -1,6 +1,7 @@
 package assess
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -51,10 +52,10 @@ func (c *Cluster) WhyStepsFail(i *Server) []failover.Refusal {
 	switch {
 	case t.Login != "":
 		refusal.Message = fmt.Sprintf("Remora can no longer log in to %s: %s", i.Addr, t.Login)
-		refusal.Remedy = "fix Remora's account on that server, or correct mysql.user and mysql.password on the sidecars"
+		refusal.Remedy = RemedyFor(cmp.Or(t.Cause.Kind, topology.CauseLoginRefused))
 	case t.Failure != "":
 		refusal.Message = fmt.Sprintf("Remora cannot open a new connection to %s: %s", i.Addr, t.Failure)
-		refusal.Remedy = "fix the cause of that error. Then run `remora doctor`, which tries again"
+		refusal.Remedy = RemedyFor(t.Cause.Kind) + ". Then run `remora doctor`, which tries again"
 	default:
 		return t.Rehearsed.Obstacles
 	}

@@ -66,8 +66,11 @@ func dryRun(c *assess.Cluster, a advice.Action) (no *failover.Refusal) {
 	case advice.StartReplica:
 		_, no = moves.Remaining(c, failover.Move{Instance: a.Instance(), Action: failover.MoveStart})
 	case advice.Discard, advice.Clone, advice.ForceClone:
-		_, no = repair.PlanRejoin(c, failover.RejoinRequest{Instance: a.Instance(), Discard: a.Kind == advice.Discard,
-			Clone: a.Kind != advice.Discard, AllowDataLoss: a.Kind == advice.ForceClone})
+		r := failover.RejoinRequest{Instance: a.Instance(), Discard: a.Kind == advice.Discard,
+			Clone: a.Kind != advice.Discard, AllowDataLoss: a.Kind == advice.ForceClone}
+		if _, no = repair.PlanRejoin(c, r); no == nil {
+			no = repair.HasFailed(c, r)
+		}
 	default:
 	}
 	return no

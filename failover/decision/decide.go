@@ -185,7 +185,7 @@ func newIntent(c *assess.Cluster, kind failover.Kind, ch *promotion.Choice, reas
 	}
 	if kind == failover.KindFailover {
 		in.LastWritable, in.WasUnsynced = lastWritable(c), c.Primary.WasRead() && c.Primary.MayLoseCommits
-		in.WasDead = c.Dead(c.PrimaryAddr)
+		in.WasDead, in.FromRun, in.HasHostSurvived = c.Dead(c.PrimaryAddr), c.Primary.Run(), c.HasHostSurvived()
 	}
 	if kind == failover.KindSwitchover {
 		in.Deadline = c.Snapshot.TakenAt.Add(plan.SwitchoverTimeout(c).D())
@@ -196,15 +196,40 @@ func newIntent(c *assess.Cluster, kind failover.Kind, ch *promotion.Choice, reas
 	return in
 }
 
-// lastWritable returns when the outage began that a failover ends; zero if clients can still write.
+// lastWritable returns the last time at which clients could certainly write before the present
+// outage. It is zero if they still can, or if the outage began before this leader could see it.
 func lastWritable(c *assess.Cluster) time.Time {
-	switch s := c.StallOf(); {
-	case s != nil:
-		return s.Since
-	case c.Dead(c.PrimaryAddr) && c.Primary.Writable():
+	stopped, lastCommit := c.ObservedWriter.Writes.All, c.SeenCommits().Last
+	hasWorked := !stopped.IsZero() || c.ObservedWriter.Writes.Last.IsNormal()
+	isDead := c.Dead(c.PrimaryAddr) && c.Primary.Writable()
+	isMeasured := c.Heartbeats.Primary == c.PrimaryAddr && !c.Heartbeats.CommittedAt.IsZero()
+	switch {
+	case !isDead && c.StallOf() == nil && stopped.IsZero():
+		return time.Time{}
+	case isDead && !wasBlocked(c, isMeasured):
 		return c.Primary.ReadAt
+	case isMeasured:
+		return earliest(lastCommit, stopped)
+	case c.StallOf() != nil && hasWorked: // an idle primary has no recent commit
+		return c.StallOf().Since.Add(-c.Policy.Heartbeat.Interval.D())
 	}
-	return c.ObservedWriter.Writes.All
+	return stopped
+}
+
+// wasBlocked says that writes had already stopped at the last reading of the primary.
+func wasBlocked(c *assess.Cluster, hasHeartbeats bool) bool {
+	stopped, commits := c.ObservedWriter.Writes.All, c.Primary.Commits
+	wasReported := !stopped.IsZero() && stopped.Before(c.Primary.ReadAt)
+	missedHeartbeat := hasHeartbeats && c.Primary.ReadAt.Sub(c.SeenCommits().Last) > 2*c.Policy.Heartbeat.Interval.D()
+	return wasReported || missedHeartbeat || commits.Stalled > 0 || commits.LackReplicas()
+}
+
+// earliest ignores a second time that is zero.
+func earliest(t, other time.Time) time.Time {
+	if !other.IsZero() && other.Before(t) {
+		return other
+	}
+	return t
 }
 
 // RequestReason says who has asked for a recovery, and why.

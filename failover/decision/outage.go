@@ -36,9 +36,7 @@ func OutageOf(c *assess.Cluster, v *failover.Verdict) (in *failover.Intent, why 
 	outage := diagnosis.RecoveryForFinding(c, v.Findings[i])
 	in = &outage.Intent
 	in.Kind, in.IsUnconfirmed = failover.KindOutage, onlyTimesOut(c)
-	if old := c.Server(primary); old != nil && old.Writable() {
-		in.LastWritable = old.ReadAt
-	}
+	in.LastWritable = lastWritable(c)
 	if len(v.Decision.Refusals) > 0 {
 		return in, diagnosis.RecordOf(c, diagnosis.MainReason(v.Decision.Refusals))
 	}
@@ -67,7 +65,7 @@ func commitsStalled(c *assess.Cluster) *failover.Intent {
 	outage := diagnosis.RecoveryForFinding(c,
 		failover.Finding{Code: "PrimaryCommitsStalled", Instance: c.PrimaryAddr, Recovery: failover.KindOutage,
 			Message: diagnosis.DescribeStall(c, s)})
-	outage.Intent.LastWritable = s.Since.Add(-c.Policy.Heartbeat.Interval.D())
+	outage.Intent.LastWritable = lastWritable(c)
 	return &outage.Intent
 }
 

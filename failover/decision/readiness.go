@@ -121,7 +121,7 @@ func (x *rehearsal) tryPlan() {
 		}
 	}
 	if nodes := c.SidecarsCutOff(ch.Best.Server); len(nodes) > 0 {
-		x.fail("check the network", "%s cannot reach %s, which would be promoted", phrase.List(nodes), x.target)
+		x.fail("connect to that server from there", "%s cannot reach %s, which would be promoted", phrase.List(nodes), x.target)
 	}
 }
 
@@ -203,8 +203,9 @@ func (x *rehearsal) trySidecars() {
 		l := cmp.Or(s.LoginFailures, &topology.LoginFailures{})
 		for _, refused := range []topology.Refusals{l.Servers, l.Replication} {
 			if !s.Leads && refused.Count > 0 && x.Server(refused.First).Fresh() && x.Record(refused.First).Cloning == nil {
-				x.fail("correct the passwords and the TLS settings on that node", "the sidecar on %s cannot log in to %s",
-					s.Node, refused)
+				cause := failover.CauseOn(refused.First, refused.Cause, time.Time{}).Quoting(refused.Error)
+				x.add(failover.Refusal{Rule: "rehearsal", Causes: []failover.Cause{cause}, Remedy: assess.RemedyFor(refused.Cause),
+					Message: fmt.Sprintf("the sidecar on %s cannot log in to %s", s.Node, refused)})
 			}
 		}
 		if l.Proxy != "" && x.NeedsProxy {
@@ -240,6 +241,8 @@ func (x *rehearsal) whyLoss() string {
 		return "commits continue without a replica after a timeout"
 	case !x.TrustsHistories():
 		return "the `gtid` mode of the policy cannot prove that a replica has every transaction"
+	case x.Primary.BinlogFilters != "" || x.Primary.LogClosed:
+		return "the primary does not write every transaction to its binary log"
 	case x.Primary.MayLoseCommits:
 		return "the primary does not sync its commits to disk"
 	}

@@ -83,7 +83,7 @@ func hitf(a topology.Addr, format string, args ...any) hit {
 
 // The priorities of problems. [PriorityMeaning] explains them.
 const (
-	urgent  = 1
+	Urgent  = 1
 	serious = 2
 	broken  = 3
 	weak    = 4
@@ -93,7 +93,7 @@ const (
 // PriorityMeaning explains the priority of a problem.
 func PriorityMeaning(priority int) string {
 	return map[int]string{
-		urgent:  "clients cannot write, or two servers accept writes",
+		Urgent:  "clients cannot write, or two servers accept writes",
 		serious: "writes are at risk",
 		broken:  "a component is not working",
 		weak:    "everything works, but redundancy is reduced",
@@ -150,6 +150,7 @@ func Match(c *assess.Cluster, problems []Problem) []failover.Finding {
 		}
 	}
 	slices.SortStableFunc(found, func(a, b failover.Finding) int { return cmp.Compare(a.Priority, b.Priority) })
+	markPlanned(c, found)
 	findCauses(found)
 	addGroupTitles(found)
 	return found

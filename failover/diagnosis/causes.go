@@ -153,3 +153,32 @@ func proxyCauses(c *assess.Cluster, p topology.Proxy) []failover.Cause {
 	}
 	return nil
 }
+
+func hasCause(list []failover.Cause, kind topology.CauseKind) bool {
+	return slices.ContainsFunc(list, func(x failover.Cause) bool { return x.Kind == kind })
+}
+
+// byStall is the cause of a finding about a primary that does not commit.
+func byStall(c *assess.Cluster, _ hit) []failover.Cause {
+	return []failover.Cause{c.StallOf().CauseOn(c.PrimaryAddr)}
+}
+
+// lockInTest returns the lock that the last test has found on the primary, if any.
+func lockInTest(c *assess.Cluster) []failover.Cause {
+	if t := c.Tested(c.PrimaryAddr); t != nil && t.IsLocked {
+		return []failover.Cause{failover.CauseOn(t.Instance, topology.CauseLock, t.At)}
+	}
+	return nil
+}
+
+// restoreServer proposes what to do about a server that Remora cannot read.
+func restoreServer(c *assess.Cluster, i *assess.Server) advice.Action {
+	switch {
+	case hasCause(c.ProbeFailures(i), topology.CauseNameResolution):
+		return advice.Investigate.On(i.Addr).Saying("the name of %s cannot be resolved; %s", i.Addr,
+			assess.RemedyFor(topology.CauseNameResolution))
+	case i.Reach == topology.Down:
+		return advice.StartServer.On(i.Addr)
+	}
+	return advice.Fix.On(i.Addr).Saying("make %s readable for Remora: %s", i.Addr, c.WhyUnreadable(i.Addr))
+}

@@ -1,7 +1,9 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
@@ -24,52 +26,80 @@ func WritableInstances(c *assess.Cluster) (list []topology.Addr) {
 	return list
 }
 
-// DirectWrites returns the primary, and whether the clients of this host's proxy can write
-// to it. The
-// primary is the only writable instance, or else that of the stored route.
-func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
-	s := &c.Snapshot
-	primary, writable := s.Route.Writer, WritableInstances(c)
-	if len(writable) == 1 {
-		primary = writable[0]
-	}
-	var p topology.Proxy
-	if len(s.Proxies) > 0 {
-		p = s.Proxies[0]
-	}
-	startFleet := advice.Fix.Now().Saying("bring a majority of the sidecars back online")
-	w := failover.Writes{Possible: failover.WritesImpossible, Affected: "Clients that use the proxy on " + p.Node}
+// LocalWrites says whether the primary commits, as far as the readings of one host show that. Only a
+// leader writes heartbeats, so a primary without commits may just be idle.
+func LocalWrites(c *assess.Cluster) (w failover.Writes) {
+	const usualPause = 4 * time.Second
+	seen := c.SeenCommits()
+	idleSince := cmp.Or(seen.Last, seen.Since, c.Snapshot.TakenAt)
 	switch {
-	case len(writable) == 0 && s.Route.IsStandby:
-		w = failover.Writes{Possible: failover.WritesElsewhere, Cause: "This site was a standby when it last had a leader."}
-	case len(writable) == 0:
-		w.Cause = "This host cannot reach any writable server."
-		w.Actions = []advice.Action{startFleet, advice.PromoteByHand.On(primary).Saying("if the primary is down, promote " +
-			"a replica manually as described in docs/how-to/emergency.md")}
+	case c.Snapshot.Route.IsStandby && !c.Primary.IsOpen():
+		return failover.Writes{Possible: failover.WritesElsewhere, Cause: "This site was a standby when it last had a leader."}
+	case c.PrimaryAddr == "":
+		return failover.Writes{Possible: failover.WritesUnknown}
+	case !c.Primary.Fresh():
+		return unknown("", fmt.Sprintf("Primary %s cannot be read.", c.PrimaryAddr)).Because(c.ProbeFailures(c.Primary)...)
+	case !c.Primary.Writable(), c.IsGroup() && c.IsUnusable(c.Primary): // a leader elsewhere may have replaced it
+		return unknown("", fmt.Sprintf("The last known primary %s accepts no writes.", c.PrimaryAddr))
+	}
+	w = writesOnServer(c)
+	if v := c.Primary.CanCommit(); v.Answer == assess.No { // no repair and no command runs without a leader
+		w.Cause = fmt.Sprintf("Commits on %s are waiting for a semi-sync acknowledgement.", c.PrimaryAddr)
+		w.Actions = []advice.Action{advice.Fix.Now().Saying("start a replica, or fix replication on a running replica")}
+	}
+	if idle := c.Snapshot.TakenAt.Sub(idleSince); w.Possible == failover.WritesPossible && idle >= usualPause {
+		w = unknown("Perhaps all clients", fmt.Sprintf("Remora has seen no commit on primary %s for %s. If applications "+
+			"are writing, check its process list.", c.PrimaryAddr, phrase.Duration(idle)))
+	}
+	w.CommittedAt = seen.Last
+	return w
+}
+
+var startFleet = advice.Fix.Now().Saying("bring a majority of the sidecars back online")
+
+// DirectWrites returns the primary, and whether the clients of this host's proxy can write to it.
+// The primary is the only writable instance, or else that of the stored route.
+func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
+	primary, writable := c.Snapshot.Route.Writer, WritableInstances(c)
+	switch {
+	case len(writable) == 1:
+		return writable[0], ThroughOwnProxy(c, writable[0])
 	case len(writable) > 1:
-		w.Possible, w.Cause = failover.WritesUnknown, "Several servers are writable: "+topology.JoinAddrs(writable)+"."
-		w.Actions = []advice.Action{advice.ChoosePrimary.On(writable...).Saying("run `SET GLOBAL read_only=1` on all of " +
-			"these servers except the primary")}
+		return primary, unknown("", "Several servers are writable: "+topology.JoinAddrs(writable)+".",
+			advice.ChoosePrimary.On(writable...).Saying("run `SET GLOBAL read_only=1` on all of these servers except the "+
+				"primary"))
+	case c.Snapshot.Route.IsStandby:
+		return primary, LocalWrites(c)
+	}
+	w := impossible("This host cannot reach any writable server.", startFleet, advice.PromoteByHand.On(primary).
+		Saying("if the primary is down, promote a replica manually as described in docs/how-to/emergency.md"))
+	w.Affected = "Clients that use the proxy on this host"
+	return primary, w.Because(c.ProbeFailures(c.Primary)...)
+}
+
+// ThroughOwnProxy says whether the clients of this host's proxy can write to a server.
+func ThroughOwnProxy(c *assess.Cluster, primary topology.Addr) failover.Writes {
+	w := LocalWrites(c.With(func(x *failover.Case) { x.Snapshot.Route.Writer = primary }))
+	p := topology.Proxy{Node: "this host"}
+	if len(c.Snapshot.Proxies) > 0 {
+		p = c.Snapshot.Proxies[0]
+	}
+	switch {
+	case w.Possible == failover.WritesImpossible:
+		return w
 	case p.Mode == "":
-		w.Possible, w.Affected = failover.WritesUnknown, ""
 		w.Cause = fmt.Sprintf("%s accepts writes, but Remora cannot query ProxySQL on this host%s.", primary,
 			phrase.Colon(p.Error))
-	case p.Mode != topology.Open || p.Writer != primary:
-		w.Possible = failover.WritesPartly // the other proxies are unknown
-		w.Cause = fmt.Sprintf("%s accepts writes, but ProxySQL on %s does not send writes to that "+
-			"server.", primary, p.Node)
-		if why := c.Contradiction(); why != "" && p.Override == nil {
-			w.Cause += " Remora cannot confirm that the last known topology is still valid, because " + why + "."
-		}
-		w.Actions = []advice.Action{startFleet, advice.OpenProxy.On(primary)}
-	case c.Server(primary).Commits.WaitForever && c.Server(primary).Commits.LackReplicas():
-		w.Cause = fmt.Sprintf("Commits on %s are waiting for a semi-sync acknowledgement.", primary)
-		w.Actions = []advice.Action{advice.Fix.Now().Saying("start a replica, or fix replication on a running replica")}
-	default:
-		w = failover.Writes{Possible: failover.WritesPossible}
+		return w.Through(failover.ProxyPaths{Unknown: []string{p.Node}})
+	case p.Mode == topology.Open && c.Resolve(p.Writer) == primary:
+		return w.Through(failover.ProxyPaths{Open: []string{p.Node}})
 	}
-	w.Actions = advice.Describe(s.Cluster, c.Traits.Client, w.Actions...)
-	return primary, w
+	w.Cause = fmt.Sprintf("%s accepts writes, but ProxySQL on %s does not send writes to that server.", primary, p.Node)
+	if why := c.Contradiction(); why != "" && p.Override == nil {
+		w.Cause += " Remora cannot confirm that the last known topology is still valid, because " + why + "."
+	}
+	w.Actions = []advice.Action{startFleet, advice.OpenProxy.On(primary)}
+	return w.Through(failover.ProxyPaths{Closed: []string{p.Node}, Unknown: []string{"the other nodes"}})
 }
 
 // DirectRoute returns a route for a proxy whose sidecar has stored none.

@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // HeartbeatPlan says what the leader measures next.
@@ -25,7 +26,7 @@ type HeartbeatPlan struct {
 }
 
 // PlanHeartbeat returns what the leader may write and read now. While a recovery still moves the
-// replicas, clients already use the new primary, so it gets test writes.
+// replicas, clients already use the new primary, so it gets heartbeats too.
 func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
 	plan.Blocked = mayBeBlocked(c)
 	if c.IsChangingPrimary() || c.PrimaryAddr == "" || !c.IsGroup() && c.Primary.ManagedBy() != "" {
@@ -38,7 +39,7 @@ func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
 		return plan
 	}
 	if plan.Watched != nil && !c.Observed {
-		plan.Primary, plan.Replicated = c.PrimaryAddr, c.Intent == nil && mayReplicateHeartbeats(c)
+		plan.Primary, plan.Replicated = c.PrimaryAddr, mayReplicateHeartbeats(c)
 	}
 	for _, i := range c.Under(c.PrimaryAddr) {
 		if i.Fresh() && c.Intent == nil && (c.Policy.Heartbeat.LagQuery != "" || plan.Replicated && !isBehindFilter(c, i)) {
@@ -99,22 +100,36 @@ func isBehindFilter(c *assess.Cluster, i *assess.Server) bool {
 
 // DescribeStall says what was measured, and what explains it.
 func DescribeStall(c *assess.Cluster, s *failover.Stall) string {
-	cause := map[topology.CauseKind]string{
-		topology.CauseLock:             "a session is holding a lock, possibly for a backup",
-		topology.CauseAcknowledgement:  "commits are waiting for a semi-sync acknowledgement",
-		topology.CauseLargeTransaction: "a large transaction may be committing",
-		topology.CauseStorage: "its disk is probably hung or full (Remora has ruled out locks, semi-sync waits " +
-			"and large transactions)",
-	}[s.Cause]
-	return fmt.Sprintf("primary %s has not committed anything for %s; %s%s", c.PrimaryAddr,
-		phrase.Duration(c.Snapshot.TakenAt.Sub(s.Since)), cause, phrase.Colon(s.Error))
+	cause, namesLoad := "Remora has not found the cause", false
+	switch s.Cause {
+	case topology.CauseLock:
+		cause = "a session is holding a lock, possibly for a backup"
+	case topology.CauseAcknowledgement:
+		cause = "commits are waiting for a semi-sync acknowledgement"
+	case topology.CauseLargeTransaction:
+		cause = "a large transaction may be committing"
+	case topology.CauseSchemaChange:
+		cause, namesLoad = "the whole group is waiting for a schema change", true
+	case topology.CauseOverload:
+		cause, namesLoad = "it is overloaded by slow reads, which still finish", true
+	case topology.CauseStorage:
+		cause = "writes hang in their commit, so its disk may be hung or full"
+		if s.IsProven {
+			cause = "it reports that its disk is full or has failed"
+		}
+	default:
+		namesLoad = true
+	}
+	return fmt.Sprintf("primary %s has not committed anything for %s; %s%s%s", c.PrimaryAddr,
+		phrase.Duration(c.Snapshot.TakenAt.Sub(s.Since)), cause, phrase.Colon(s.Error),
+		phrase.When(namesLoad && len(s.Load) > 0, ". It is running %s", phrase.List(xslices.Map(s.Load, failover.Load.String))))
 }
 
 // writesThatStall is the answer during a stall.
 func writesThatStall(c *assess.Cluster, s *failover.Stall) failover.Writes {
 	w := impossible(phrase.Sentence(DescribeStall(c, s)))
-	w = w.Because(failover.CauseOn(c.PrimaryAddr, s.Cause, s.Seen))
-	left := c.Policy.Heartbeat.FailoverAfter.D() - c.Snapshot.TakenAt.Sub(s.Since)
+	w = w.Because(s.CauseOn(c.PrimaryAddr))
+	left := c.Policy.Heartbeat.FailoverAfter.D() - c.Snapshot.TakenAt.Sub(s.CountsFrom())
 	switch {
 	case s.Cause == topology.CauseLock:
 		w.Actions = []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("find and end the session that holds the "+
@@ -124,10 +139,15 @@ func writesThatStall(c *assess.Cluster, s *failover.Stall) failover.Writes {
 	case s.Cause == topology.CauseLargeTransaction:
 		w.Actions = append([]advice.Action{advice.Wait.Now().Saying("writes return when the commit has finished, unless " +
 			"the disk has failed")}, failoverActions(c)...)
+	case s.Cause == topology.CauseOverload:
+		w.Actions = []advice.Action{advice.LimitLoad.On(c.PrimaryAddr)}
+	case s.Cause == topology.CauseSchemaChange:
+		w.Actions = []advice.Action{advice.Wait.Now().Saying("writes return when the schema change has ended. If it waits " +
+			"for a lock, end the holder of that lock. Do not kill the schema change, because the members would differ")}
 	case c.Intent != nil:
 	case left > 0 && c.Primary.GTIDMode == "ON" && !c.IsGroup() && len(HeldBack(c)) == 0:
 		w.Cause += fmt.Sprintf(" Remora will fail over in %s unless a commit succeeds.", phrase.Duration(left))
-		w.Actions = []advice.Action{advice.Wait.Now()}
+		w.Actions = []advice.Action{advice.Wait.Now(), checkDisk(c)}
 	default:
 		w.Actions = append([]advice.Action{checkDisk(c)}, failoverActions(c)...)
 	}
@@ -137,21 +157,23 @@ func writesThatStall(c *assess.Cluster, s *failover.Stall) failover.Writes {
 // heartbeatProblems are found by the heartbeats.
 var heartbeatProblems = []Problem{
 	{
-		Code: "PrimaryCannotCommit", Priority: urgent, Recovery: failover.KindFailover,
+		Code: "PrimaryCannotCommit", Priority: Urgent, Recovery: failover.KindFailover,
 		Title: "Primary SUBJECT cannot commit",
-		Meaning: "The primary responds, but it has not committed anything for longer than heartbeat.failover_after. The " +
-			"cause is not a lock, a semi-sync wait or a large transaction.",
+		Meaning: "The primary responds, but it has not committed anything for longer than heartbeat.failover_after. " +
+			"Its commits hang or fail, or Remora has not found the cause.",
+		causes: byStall,
 		Remedy: "Remora fails over automatically if it can. Otherwise, `remora status` shows what to do. " +
-			"After the failover, check the old primary's disk.",
+			"After the failover, check the error log and the disk of the old primary.",
 		match: func(c *assess.Cluster) []hit {
 			return hits(c.CannotCommit(), func() hit { return hitAt(c.PrimaryAddr, DescribeStall(c, c.StallOf())) })
 		},
 	},
 	{
-		Code: "PrimaryCommitsStalled", Priority: urgent, Title: "Commits are stalled on primary SUBJECT",
+		Code: "PrimaryCommitsStalled", Priority: Urgent, Title: "Commits are stalled on primary SUBJECT",
 		Meaning: "The primary responds, but no transactions are committing, not even Remora's heartbeat writes.",
 		Remedy: "Depending on the cause, kill the session that holds the lock, wait for the large transaction to commit, " +
-			"or check the disk.",
+			"limit the slow reads, or check the disk.",
+		causes: byStall,
 		match: func(c *assess.Cluster) []hit {
 			s := c.StallOf()
 			return hits(s != nil && s.Cause != topology.CauseAcknowledgement && !c.CannotCommit(), func() hit {

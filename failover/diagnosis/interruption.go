@@ -7,6 +7,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // WriteInterruption is when the first proxy held writes for the open recovery, and when the last
@@ -22,14 +23,29 @@ func WriteInterruption(c *assess.Cluster) (held, opened time.Time) {
 		}
 		all = all && p.Mode == topology.Open && p.Writer == in.To && p.WritesOpenedAt.After(in.At)
 	}
-	// The interruption has not ended while commits wait for a replica, or clients cannot log in. After
-	// a failover they may also miss a database.
+	// The interruption has not ended while clients cannot log in. After a
+	// failover they may also miss a database.
 	refusesUsers := c.DescribeRefusedUsers(in.To)+c.DescribeUsersAtRisk(in.From, in.To) != ""
 	lacksData := in.Kind == failover.KindFailover && c.MissingDatabase(in.To, in.From) != ""
-	if !all || refusesUsers || lacksData || awaitsReplica(c, c.Server(in.To)) {
+	if !all || refusesUsers || lacksData {
 		opened = time.Time{}
 	}
 	return held, opened
+}
+
+// AwaitsCommit says that the new primary has not committed yet, although a heartbeat or a client
+// should. Without either, the test write of the promotion is the last evidence.
+func AwaitsCommit(c *assess.Cluster) bool {
+	hasHeartbeats := c.Heartbeats.Primary != "" && c.Heartbeats.Unavailable == "" && PlanHeartbeat(c).Replicated
+	return c.SeenCommits().First.IsZero() && (hasHeartbeats || HasNoCommit(c))
+}
+
+// HasNoCommit says that the new primary has not committed yet, and that Remora sees it blocked.
+func HasNoCommit(c *assess.Cluster) bool {
+	if !c.SeenCommits().First.IsZero() || !c.Primary.Fresh() || !c.Site.State.MayWrite() {
+		return false
+	}
+	return c.StallOf() != nil || c.Primary.Commits.Stalled >= assess.StalledFor || awaitsReplica(c, c.Primary)
 }
 
 // awaitsReplica says that commits on the new primary wait for a replica that is missing, or that
@@ -39,8 +55,9 @@ func awaitsReplica(c *assess.Cluster, to *assess.Server) bool {
 	if !to.Fresh() || !to.Commits.WaitForever || !to.Commits.LackReplicas() {
 		return false
 	}
-	return len(c.MissingReplicas(to.Addr)) > 0 || len(c.ReplicasOf(to.Addr)) == 0 ||
-		to.Commits.Waiting > 0 && to.ReadAt.Sub(c.FirstSeen.Route) >= connectTime
+	readable := xslices.Filter(c.ReplicasOf(to.Addr), (*assess.Server).Fresh)
+	hasWaited := to.Commits.Waiting > 0 && to.ReadAt.Sub(c.FirstSeen.Route) >= connectTime
+	return len(readable) < to.Commits.Required || hasWaited
 }
 
 // moveDelay is how long the moves of replicas that no client needs wait for the proxies to open.
@@ -48,7 +65,7 @@ const moveDelay = 100 * time.Millisecond
 
 // AwaitsWritableProxy says that a proxy will open soon, and that the next stage should wait for
 // that. This applies to the end of the recovery, and to moves of replicas if the new primary can
-// commit without them.
+// commit without them. The end also waits for the first commit.
 func AwaitsWritableProxy(c *assess.Cluster, next failover.Stage) bool {
 	var limit time.Duration
 	switch isOther := func(s failover.Step) bool { return s.Act != failover.Repoint }; {
@@ -62,6 +79,9 @@ func AwaitsWritableProxy(c *assess.Cluster, next failover.Stage) bool {
 	}
 	if c.Dead(c.Intent.To) || c.Snapshot.TakenAt.Sub(c.FirstSeen.Route) >= limit {
 		return false
+	}
+	if next[0].Act == failover.Conclude && AwaitsCommit(c) && !HasNoCommit(c) {
+		return true
 	}
 	return slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 		able := !p.Seen.IsZero() && !p.Silent && !p.LeaseExpired && !p.RoutesNothing() && !p.Hung && p.Conflict == "" &&

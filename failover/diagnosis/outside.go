@@ -3,7 +3,6 @@ package diagnosis
 import (
 	"slices"
 
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -46,7 +45,7 @@ var outsideProblems = []Problem{
 			"replication, run `remora ack`.",
 		match: func(c *assess.Cluster) []hit {
 			last := c.Last
-			if last == nil || last.Outcome != failover.Succeeded || last.Acknowledged != nil || !c.Primary.Fresh() {
+			if last == nil || !last.Outcome.HasPromoted() || last.Acknowledged != nil || !c.Primary.Fresh() {
 				return nil
 			}
 			stopped := slices.DeleteFunc(slices.Clone(last.Intent.OutsideSources), func(a topology.Addr) bool {

@@ -48,7 +48,7 @@ func HookContextOf(c *assess.Cluster, p policy.HookPoint, r *failover.Recovery, 
 	if i := c.Server(to); i.WasRead() {
 		o.Position = i.Executed.Set().String()
 	}
-	if r.Outcome == failover.Succeeded {
+	if r.Outcome.HasPromoted() {
 		for _, a := range r.Intent.Replicas {
 			if a != to && !c.ReplicatesFrom(a, to) {
 				o.MissingReplicas = append(o.MissingReplicas, a)
@@ -128,7 +128,7 @@ func (o *HookContext) successor() topology.Addr {
 	switch {
 	case o.Hook.IsBefore():
 		return o.Recovery.Intent.To
-	case o.Recovery.Outcome == failover.Succeeded:
+	case o.Recovery.Outcome.HasPromoted():
 		return o.Recovery.To
 	default:
 		return ""
@@ -185,7 +185,7 @@ var placeholders = []placeholder{
 	{"autoIntermediateMasterRecovery", false, func(*HookContext) string { return "true" }}, // a repair, always on
 	{"orchestratorHost", false, func(o *HookContext) string { return o.Node }},
 	{"recoveryUID", false, func(o *HookContext) string { return o.Recovery.Intent.ID }},
-	{"isSuccessful", false, func(o *HookContext) string { return strconv.FormatBool(o.Recovery.Outcome == failover.Succeeded) }},
+	{"isSuccessful", false, func(o *HookContext) string { return strconv.FormatBool(o.Recovery.Outcome.HasPromoted()) }},
 	{"successorHost", false, func(o *HookContext) string { return host(o.successor()) }},
 	{"successorPort", false, func(o *HookContext) string { return port(o.successor()) }},
 	{"successorAlias", false, func(o *HookContext) string { return cmp.Or(o.Alias, host(o.successor())) }},

@@ -23,7 +23,7 @@ func primaryLostTransactions(c *assess.Cluster) []hit {
 // MissingHistory returns the transactions that the primary once had, if no failover can restore
 // them.
 func MissingHistory(c *assess.Cluster) gtid.Set {
-	if holder, _ := c.LostByPrimary(); !c.Primary.Fresh() || holder != nil || c.IsResetHarmless() {
+	if holder, _ := c.LostByPrimary(); !c.Primary.Fresh() || holder != nil || c.IsResetHarmless() || !c.Site.Reverting.Empty() {
 		return gtid.Set{}
 	}
 	return c.Primary.Shortened().Union(c.LostUnobserved())
@@ -32,7 +32,7 @@ func MissingHistory(c *assess.Cluster) gtid.Set {
 // primaryProblems concern a primary that is unreachable or does not answer.
 var primaryProblems = []Problem{
 	{
-		Code: "DeadMaster", Priority: urgent, Recovery: failover.KindFailover,
+		Code: "DeadMaster", Priority: Urgent, Recovery: failover.KindFailover,
 		Variants: []failover.Code{"DeadMasterAndSomeReplicas", "DeadMasterAndReplicas", "DeadMasterWithoutReplicas",
 			"DeadCoMaster", "DeadCoMasterAndSomeReplicas"},
 		Title: "Primary SUBJECT is down",
@@ -66,7 +66,7 @@ var primaryProblems = []Problem{
 		Code: "PrimaryStuck", Priority: serious, Title: "Remora cannot read the status of primary SUBJECT",
 		Meaning: "A service responds at the primary's address, but no sidecar can query it. Remora does not fail over, " +
 			"because the primary may still be running.",
-		Remedy: "Check Remora's password and TLS settings. Also check whether another service is using the port.",
+		Remedy: "Remove the cause of the quoted error. If the answer is invalid, check which service uses the port.",
 		causes: byProbes,
 		match: func(c *assess.Cluster) []hit {
 			return hits(isStuck(c) && !outOfConnections(c), func() hit {
@@ -91,7 +91,7 @@ var primaryProblems = []Problem{
 		},
 	},
 	{
-		Code: assess.CodePrimaryLostTransactions, Priority: urgent, Recovery: failover.KindFailover,
+		Code: assess.CodePrimaryLostTransactions, Priority: Urgent, Recovery: failover.KindFailover,
 		Title: "Primary SUBJECT lost transactions when it restarted",
 		Meaning: "The primary lost its most recent transactions when it restarted, but a replica still has them. Remora " +
 			"keeps the primary read-only.",
@@ -165,11 +165,10 @@ func ReceiversWords(list []*assess.Server) string {
 
 func isStuck(c *assess.Cluster) bool { return c.Primary != nil && c.Primary.Reach == topology.Stuck }
 
-// outOfConnections says that a primary has no free connections: MySQL's errors 1040
-// (ER_CON_COUNT_ERROR), 1203 (ER_TOO_MANY_USER_CONNECTIONS) and 1226 (ER_USER_LIMIT_REACHED).
+// outOfConnections says that a primary has no free connections.
 func outOfConnections(c *assess.Cluster) bool {
 	return slices.ContainsFunc(c.Primary.Views, func(v topology.View) bool {
-		return v.Alive() && slices.Contains([]int{1040, 1203, 1226}, v.Errno)
+		return v.Cause == topology.CauseConnectionLimit
 	})
 }
 

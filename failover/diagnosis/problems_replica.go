@@ -133,7 +133,7 @@ var replicaProblems = []Problem{
 		Meaning: "A replica is lagging by more than lag.max or readers.max_lag. Remora prefers other candidates for " +
 			"promotion. If the lag exceeds readers.max_lag, Remora also stops routing reads to the replica.",
 		Remedy:  "Check the load on the replica.",
-		propose: func(c *assess.Cluster, h hit) []advice.Action { return lockActions(c.BlockageOf(h.instance)) },
+		propose: reduceLag,
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				if !i.Fresh() || !i.IsReplica() {
@@ -142,6 +142,9 @@ var replicaProblems = []Problem{
 				lag, _ := i.Lag()
 				lag = max(lag, c.MeasuredLag(i.Addr)) - i.Channel().Delay.D()
 				why := c.BlockageOf(i.Addr).DescribeApplier()
+				if lag > c.Policy.Readers.MaxLag.D() && !i.IsDelayed() && !c.Observed && !c.Snapshot.Route.Reads(i.Addr) {
+					why = strings.TrimSpace(why + " It gets no reads, and ProxySQL has ended any query that was running there.")
+				}
 				return fmt.Sprintf("replica %s is lagging by %s (lag.max is %s, readers.max_lag is %s)%s", i.Addr,
 					phrase.Duration(lag), c.Policy.Lag.Max, c.Policy.Readers.MaxLag,
 					phrase.When(why != "", ". %s", strings.TrimSuffix(why, "."))), lag > lagLimit(c)
@@ -151,8 +154,11 @@ var replicaProblems = []Problem{
 	{
 		Code: assess.CodeCannotConnectToSource, Priority: broken, Title: "SUBJECT cannot connect to {its|their} source",
 		Meaning: "A replica cannot connect to its intermediate primary, although the sidecars can.",
-		Remedy:  "Check the replication account, the TLS settings, and the network between the two servers.",
-		causes:  shows(topology.CauseNotReceiving),
+		Remedy:  "Remove the cause of the error that the replica reports.",
+		propose: func(c *assess.Cluster, h hit) []advice.Action {
+			return []advice.Action{repairConnection(c.Server(h.instance), c.Server(h.instance).Channel())}
+		},
+		causes: shows(topology.CauseNotReceiving),
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				src, source := i.Channel(), c.Server(c.SourceOf(i.Addr))
@@ -214,11 +220,29 @@ var replicaProblems = []Problem{
 // divergedActions are the ways to make a server with extra transactions a replica again.
 var divergedActions = []advice.Kind{advice.ReviewSaved, advice.Discard, advice.Clone, advice.ForceClone}
 
+// reduceLag proposes what to do about the known reason for the lag of a replica.
+func reduceLag(c *assess.Cluster, h hit) []advice.Action {
+	i, b, t := c.Server(h.instance), c.BlockageOf(h.instance), c.LastTest(h.instance)
+	switch {
+	case b != nil && b.IsLocked:
+		return lockActions(b)
+	case i.SilentFor() != nil:
+		return []advice.Action{repairConnection(i, i.Channel())}
+	case t != nil && t.Rehearsed.HasOneApplier && i.Unapplied() > 1:
+		return []advice.Action{advice.RunDoctor.On(i.Addr).Saying("%s has only one applier thread. Enable parallel "+
+			"replication; the doctor prints the statements", i.Addr)}
+	}
+	return nil
+}
+
 func lagLimit(c *assess.Cluster) time.Duration {
 	return min(c.Policy.Lag.Max, c.Policy.Readers.MaxLag).D()
 }
 
 func startDeadServer(c *assess.Cluster, h hit) []advice.Action {
+	if a := restoreServer(c, c.Server(h.instance)); a.Kind != advice.StartServer {
+		return []advice.Action{a}
+	}
 	note := "If it no longer exists, run `remora forget`"
 	if last := c.Record(h.instance).Handover; last != nil && last.Kind == failover.KindFailover &&
 		last.From == h.instance {

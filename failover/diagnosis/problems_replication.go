@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
@@ -26,8 +27,12 @@ var replicationProblems = []Problem{
 	{
 		Code: assess.CodeCannotConnectToPrimary, Priority: broken, Title: "SUBJECT cannot connect to the primary",
 		Meaning: "A replica cannot connect to the primary, but the sidecars can.",
-		Remedy:  "Check the replication account, the TLS settings, and the network between the two servers.",
-		causes:  shows(topology.CauseNotReceiving),
+		Remedy:  "Remove the cause of the error that the replica reports.",
+		propose: func(c *assess.Cluster, h hit) []advice.Action {
+			i := c.Server(h.instance)
+			return []advice.Action{repairConnection(i, i.ChannelTo(c.PrimaryAddr))}
+		},
+		causes: shows(topology.CauseNotReceiving),
 		match: func(c *assess.Cluster) []hit {
 			return each(c.DirectReplicas, func(r *assess.Server) (string, bool) {
 				src := r.ChannelTo(c.PrimaryAddr)

@@ -40,7 +40,7 @@ func ofReplication(l *topology.LoginFailures) topology.Refusals { return l.Repli
 // suggestsWrongPassword is false if a single replica refuses a login. A new replica may not have
 // replicated the account yet, and the sidecars test it at different times.
 func suggestsWrongPassword(c *assess.Cluster, r topology.Refusals) bool {
-	return r.Count > 1 || r.Count == 1 && r.First == c.PrimaryAddr
+	return r.Cause == topology.CauseLoginRefused && (r.Count > 1 || r.First == c.PrimaryAddr)
 }
 
 // anyLogInAccepted says that at least one sidecar has the correct password: no server refuses it.
@@ -64,7 +64,7 @@ var routingProblems = []Problem{
 		Code: "SidecarAlone", Priority: weak,
 		Title:   "Some sidecars cannot reach SUBJECT",
 		Meaning: "Some sidecars cannot reach an instance that the other sidecars can reach. This never causes a failover.",
-		Remedy:  "Check the network on the hosts of the affected sidecars.",
+		Remedy:  "Connect to the instance from the hosts of these sidecars. The evidence quotes their errors.",
 		causes:  byProbes,
 		match:   sidecarAlone,
 	},
@@ -105,11 +105,11 @@ var routingProblems = []Problem{
 		},
 	},
 	{
-		Code: "SidecarLogInRefused", Priority: serious, Repaired: true, Title: "The {sidecar|sidecars} on SUBJECT " +
-			"{has|have} an incorrect password",
-		Meaning: "A sidecar cannot run a failover because its configuration has an incorrect database or ProxySQL " +
-			"password. If this sidecar is the leader, it transfers leadership.",
-		Remedy: "Correct the password in the configuration of the affected sidecar, and run `remora config reload`.",
+		Code: "SidecarLogInRefused", Priority: serious, Repaired: true, Title: "Logins from SUBJECT are refused",
+		Meaning: "A sidecar cannot run a failover because a server or its ProxySQL refuses its login. The servers " +
+			"accept other sidecars. If this sidecar is the leader, it transfers leadership.",
+		Remedy: "Correct the password in the configuration of the affected sidecar, and run `remora config reload`. If " +
+			"it is right, check that the account allows this host.",
 		causes: shows(topology.CauseLoginRefused),
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
@@ -142,7 +142,7 @@ var routingProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
 			for _, name := range c.Snapshot.Observers {
-				if !heardOf(c, name) && len(c.Servers) > 0 {
+				if !heardOf(c, name) && len(c.Servers) > 0 && !isNewLeader(c) {
 					found = append(found, hit{node: name, sentence: fmt.Sprintf("sidecar %s is not reporting "+
 						"(active sidecars: %d of %d)", name, observing(c), len(c.Snapshot.Observers))})
 				}
@@ -179,7 +179,7 @@ var routingProblems = []Problem{
 		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
 			want := expectedEpoch(c)
 			switch {
-			case p.Conflict != "" || p.Epoch >= want && !p.RoutesNothing() || isApplying(c, p) || p.IsStartingAgent():
+			case p.Conflict != "", p.Epoch >= want && !p.RoutesNothing(), isApplying(c, p), p.IsStartingAgent(), isLeaving(p):
 				return ""
 			case p.Absent:
 				return fmt.Sprintf("%s has not joined since the fleet was recovered", p.Node)
@@ -342,4 +342,9 @@ func observing(c *assess.Cluster) int {
 		}
 	}
 	return n
+}
+
+// isNewLeader says that the other sidecars may not have learned yet who leads.
+func isNewLeader(c *assess.Cluster) bool {
+	return c.Snapshot.TakenAt.Sub(c.ObservedWriter.Since) < c.LeaseTime.D()
 }

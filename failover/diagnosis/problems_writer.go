@@ -14,7 +14,7 @@ import (
 // writerProblems concern instances that accept writes but should not, or the reverse.
 var writerProblems = []Problem{
 	{
-		Code: "TwoWriters", Priority: urgent, Repaired: true,
+		Code: "TwoWriters", Priority: Urgent, Repaired: true,
 		Title:   "SUBJECT {is|are} writable but {is|are} not the primary",
 		Meaning: "An instance other than the primary is writable and has no replication source.",
 		Remedy:  "Remora sets the instance read-only immediately. Find out who made it writable.",
@@ -43,7 +43,7 @@ var writerProblems = []Problem{
 		},
 	},
 	{
-		Code: "PrimaryBlocksWrites", Priority: urgent, Title: "Primary SUBJECT is blocking writes",
+		Code: "PrimaryBlocksWrites", Priority: Urgent, Title: "Primary SUBJECT is blocking writes",
 		Meaning: "The primary is not read-only, but applications cannot write. The cause can be offline_mode, " +
 			"transaction_read_only or a lock. A failover would not help.",
 		Remedy: "If offline_mode or transaction_read_only is enabled on the primary, disable it. If a lock is blocking " +
@@ -105,6 +105,39 @@ var writerProblems = []Problem{
 		},
 	},
 	{
+		Code: "LeaderLockTaken", Priority: weak, Title: "Another program holds the lock remora.leader on SUBJECT",
+		Meaning: "A session of another account holds the named lock by which a leader stops the statements of the leader " +
+			"before it. Recoveries still work, but need more round trips.",
+		Remedy: "Stop that program, or give its lock another name.",
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				t := c.Tested(i.Addr)
+				if t == nil || t.LockHolder == nil {
+					return "", false
+				}
+				return fmt.Sprintf("%s holds the lock remora.leader on %s", t.LockHolder.Description, i.Addr), true
+			})
+		},
+	},
+	{
+		Code: "NewConnectionsFail", Priority: Advice, Title: "Remora cannot open a new connection to SUBJECT",
+		Meaning: "The open connections of the leader still work, but its last test of a new one has failed.",
+		Remedy:  "Remove the cause of the error. Then run `remora doctor`, which tries again.",
+		causes:  byTest,
+		propose: func(c *assess.Cluster, h hit) []advice.Action {
+			return []advice.Action{actionOf(c.WhyStepsFail(c.Server(h.instance))[0])}
+		},
+		match: func(c *assess.Cluster) []hit {
+			return each(c.Servers, func(i *assess.Server) (string, bool) {
+				t := c.Tested(i.Addr)
+				if t == nil || t.Failure == "" || !i.Fresh() || t.Cause.Kind == topology.CauseConnectionLimit {
+					return "", false
+				}
+				return fmt.Sprintf("a new connection to %s failed %s: %s", i.Addr, c.Ago(t.Cause.SeenAt), t.Failure), true
+			})
+		},
+	},
+	{
 		Code: "ReplicaIsWritable", Priority: broken, Repaired: true, Title: "{Replica|Replicas} SUBJECT {is|are} writable",
 		Meaning: "A replica is writable, so clients can create errant transactions on it. Remora sets it read-only " +
 			"immediately, unless it might be the primary of another cluster.",
@@ -135,6 +168,9 @@ var writerProblems = []Problem{
 					return "", false
 				}
 				extra := i.Below(c.Primary).Extra()
+				if !c.Site.Reverting.Empty() { // StandbyDiverged reports the revert
+					return "", false
+				}
 				if extra.Empty() || c.IsHarmless(i.Addr, extra) && c.Policy.Rejoin != policy.RejoinManual {
 					return "", false
 				}

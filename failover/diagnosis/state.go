@@ -26,7 +26,8 @@ func StateOf(c *assess.Cluster, v *failover.Verdict) failover.State {
 	case c.Dead(c.PrimaryAddr):
 		return failover.StateWriterDown
 	}
-	needsWork := func(x failover.Finding) bool { return x.Priority < Advice }
+	isPlanned := func(x failover.Finding) bool { return x.IsPlanned }
+	isNotReady := v.Readiness.Level == failover.NotReady
 	switch possible := v.Writes.Possible; {
 	case possible == failover.WritesImpossible:
 		return failover.StateWritesBlocked
@@ -34,11 +35,15 @@ func StateOf(c *assess.Cluster, v *failover.Verdict) failover.State {
 		return failover.StateUnknown
 	case possible == failover.WritesPartly, slices.ContainsFunc(v.Findings, needsWork):
 		return failover.StateDegraded
-	case v.Readiness.Level == failover.NotReady:
+	case isNotReady && len(unplannedObstacles(c, v.Readiness)) > 0:
 		return failover.StateNotReady
+	case isNotReady, slices.ContainsFunc(v.Findings, isPlanned):
+		return failover.StateMaintenance
 	}
 	return failover.StateHealthy
 }
+
+func needsWork(x failover.Finding) bool { return x.Priority < Advice && !x.IsPlanned }
 
 // Summary describes the situation of a cluster in a few words: why clients cannot write, or else
 // the most urgent finding that needs work.
@@ -51,8 +56,9 @@ func Summary(state failover.State, w failover.Writes, findings []failover.Findin
 	case !w.Possible.IsNormal() && w.Cause != "":
 		first, _, _ := strings.Cut(w.Cause, ". ")
 		return strings.TrimSuffix(first, ".")
-	case len(findings) > 0 && findings[0].Priority < Advice:
-		return cmp.Or(findings[0].GroupTitle, findings[0].Title)
+	case slices.ContainsFunc(findings, needsWork):
+		x, _ := xslices.Find(findings, needsWork)
+		return cmp.Or(x.GroupTitle, x.Title)
 	default:
 		return string(state)
 	}
@@ -83,7 +89,7 @@ func StoppedSince(c *assess.Cluster, p failover.Possible) time.Time {
 // prevents the next failover.
 func Warnings(c *assess.Cluster, v *failover.Verdict) (list []string) {
 	for _, x := range v.Findings {
-		if x.Code == "ReplicaDead" && c.Downtime(x.Instance) == nil {
+		if x.Code == "ReplicaDead" && !x.IsPlanned {
 			list = append(list, fmt.Sprintf("%s of %s is dead.", x.Instance, c.Snapshot.Cluster))
 		}
 	}
@@ -97,48 +103,45 @@ func Warnings(c *assess.Cluster, v *failover.Verdict) (list []string) {
 	return list
 }
 
-// describeLoss returns a part of a sentence: "lost 3 transactions in failover main-7"; empty
-// without a loss.
-func describeLoss(r *failover.Recovery) string {
-	what := "lost " + r.Loss().Summary
-	if r.KnownLoss() == 0 {
-		what = "may have lost transactions"
-	}
-	return phrase.When(r.Loss().HasLoss, "%s in %s %s", what, r.Intent.Kind, r.Intent.ID)
-}
-
 // NextStep selects the most urgent problem. Its actions are those of the verdict, or proposals.
 func NextStep(c *assess.Cluster, v *failover.Verdict) (next failover.NextStep) {
 	var review []advice.Action
+	hasKnownLoss := false
 	for n := range c.Losses {
-		if r := &c.Losses[n]; describeLoss(r) != "" {
-			next.Losses = append(next.Losses, failover.LossNotice{Recovery: r.Intent.ID, Certainty: failover.CertaintyKnown,
-				Message: fmt.Sprintf("Cluster %s %s.", c.Snapshot.Cluster, describeLoss(r))})
+		r := &c.Losses[n]
+		next.Losses = append(next.Losses, r.Notice(c.Snapshot.Cluster))
+		isKnown := r.Loss().Certainty == failover.CertaintyKnown
+		if isKnown || !hasKnownLoss {
 			review = []advice.Action{advice.ReviewLoss.Now().Using("remora recoveries " + r.Intent.ID)}
 		}
+		hasKnownLoss = hasKnownLoss || isKnown
 	}
-	x, needsWork := mainFinding(c, v.Findings)
+	next.Work = describeWork(c)
+	x, hasFinding := mainFinding(v.Findings)
+	obstacles := unplannedObstacles(c, v.Readiness)
 	switch {
 	case !v.Writes.Possible.IsNormal():
 		next.Cause, next.Actions = v.Writes.Cause, v.Writes.Actions
 	case c.Intent != nil:
 		next.Actions = []advice.Action{advice.Wait.Now().Saying("Remora is finishing the %s", c.Intent.Kind)}
-	case needsWork && (x.Priority <= broken || review == nil):
+	case hasFinding && (x.Priority <= broken || !hasKnownLoss):
 		next.Code, next.Cause, next.Actions = x.Code, describeGroup(x, v.Findings), x.Actions
 	case review != nil:
 		next.Actions = review
-	case v.Readiness.Level == failover.NotReady:
-		no := MainReason(v.Readiness.Obstacles)
+	case v.Readiness.Level == failover.NotReady && len(obstacles) > 0:
+		no := MainReason(obstacles)
 		next.Cause, next.Actions = phrase.Sentence(no.Message), []advice.Action{actionOf(no)}
+	case v.State == failover.StateMaintenance:
+		next.Actions = []advice.Action{awaitWork(c)}
 	}
 	return next
 }
 
 // mainFinding returns the cause of the most urgent finding that needs work. Among equal findings,
 // it prefers one for which Remora has a command.
-func mainFinding(c *assess.Cluster, findings []failover.Finding) (failover.Finding, bool) {
-	list := xslices.Filter(findings, func(x failover.Finding) bool { return c.Downtime(x.Instance) == nil })
-	first, ok := xslices.Find(list, func(x failover.Finding) bool { return x.Priority < Advice })
+func mainFinding(findings []failover.Finding) (failover.Finding, bool) {
+	list := xslices.Filter(findings, func(x failover.Finding) bool { return !x.IsPlanned })
+	first, ok := xslices.Find(list, needsWork)
 	code := cmp.Or(first.Cause, first.Code)
 	list = xslices.Filter(list, func(x failover.Finding) bool { return x.Code == code })
 	if x, found := xslices.Find(list, func(x failover.Finding) bool {

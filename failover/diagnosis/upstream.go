@@ -15,16 +15,30 @@ import (
 // upstreamProblems concern the upstream and the other site.
 var upstreamProblems = []Problem{
 	{
-		Code: "TwoActiveSites", Priority: urgent, Title: "Both sites accept writes",
-		Meaning: "Both sites are active in the same generation, because both were configured as active, or a person has " +
-			"started a takeover at each.",
+		Code: "TwoActiveSites", Priority: Urgent, Title: "Both sites accept writes",
+		Meaning: "Both sites are active. One has not learned of a takeover, both were configured as active, or a person " +
+			"has started a takeover at each.",
 		Remedy: "Run `remora site takeover CLUSTER` at the site that must stay active. The other site then saves and " +
 			"reverts the transactions that this one lacks.",
+		propose: func(c *assess.Cluster, _ hit) []advice.Action {
+			if c.OtherSite().Generation == c.Site.Generation {
+				return nil
+			}
+			return []advice.Action{advice.Fix.Now().Saying("stop the proxies of site %s, because what they write will be "+
+				"reverted. Then run `remora status` there to see why it cannot ask this site", c.Upstream.Site)}
+		},
 		match: func(c *assess.Cluster) []hit {
 			other := c.OtherSite()
-			return hits(other != nil && other.State.MayWrite() && c.Site.State == failover.SiteActive &&
-				other.Generation == c.Site.Generation, func() hit {
-				return hitf("", "this site and site %s are both active in generation %d", c.Upstream.Site, other.Generation)
+			if other == nil || !other.State.MayWrite() || c.Site.State != failover.SiteActive {
+				return nil
+			}
+			if other.Generation == c.Site.Generation {
+				return []hit{hitf("", "this site and site %s are both active in generation %d", c.Upstream.Site, other.Generation)}
+			}
+			isAfterTakeover := other.Generation < c.Site.Generation && c.Upstream.HeardAt.After(c.LocalTime(c.Site.Since))
+			return hits(isAfterTakeover, func() hit {
+				return hitf("", "site %s is still active, because it has not learned that this site has taken over",
+					c.Upstream.Site)
 			})
 		},
 	},
@@ -35,6 +49,17 @@ var upstreamProblems = []Problem{
 			"them as SQL. After a takeover, it also reverts them.",
 		Remedy: "Check that upstream.addresses is right, and review the transactions with `remora rescued list`. Then " +
 			"run `remora site rejoin CLUSTER`, or rebuild the servers. See docs/how-to/standby.md#a-diverged-standby.",
+		propose: func(c *assess.Cluster, _ hit) []advice.Action {
+			cannotSave := c.SavingsOf(c.PrimaryAddr, c.AheadOfUpstream()).HasGaps()
+			switch {
+			case cannotSave, !c.Site.Reverting.Empty() && c.Upstream.StepError != "":
+				return []advice.Action{advice.RestoreBackup.On(c.PrimaryAddr).Saying("unless you can remove the cause of " +
+					"that error, back up this site and rebuild its servers. See docs/how-to/standby.md#a-diverged-standby")}
+			case !c.Site.Reverting.Empty():
+				return []advice.Action{advice.Wait.Now()}
+			}
+			return nil
+		},
 		match: func(c *assess.Cluster) []hit {
 			extra := c.AheadOfUpstream().Union(c.Site.Reverting)
 			return hits(!extra.Empty(), func() hit {
@@ -99,6 +124,9 @@ var upstreamProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			switch other := c.OtherSite(); {
 			case c.Upstream.Site == "":
+			case other == nil && c.Site.IsTakeover && !c.Site.Takeover.IsCompared:
+				return []hit{hitf("", "site %s does not answer, so it may still accept writes%s", c.Upstream.Site,
+					phrase.Colon(c.Upstream.ReportError))}
 			case other == nil && c.Upstream.ReportError != "":
 				return []hit{hitf("", "site %s does not answer: %s", c.Upstream.Site, c.Upstream.ReportError)}
 			case other != nil && other.State == failover.SiteStandby && c.Site.State == failover.SiteActive &&

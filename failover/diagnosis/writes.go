@@ -57,9 +57,25 @@ func ClientWrites(c *assess.Cluster) failover.Writes {
 	return Complete(c, w)
 }
 
-// Complete adds to an answer who is affected, and since when.
+// mayWriteUnseen says that a proxy which the leader cannot read may still reach a primary which it
+// cannot read either, or which a recovery has not closed yet.
+func mayWriteUnseen(c *assess.Cluster) bool {
+	if c.Primary == nil || c.Primary.HasEnded() {
+		return false
+	}
+	mayCommit := !c.Primary.Fresh() || (c.IsChangingPrimary() && c.Primary.Writable())
+	return mayCommit && slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
+		return (p.Silent || p.Hung || p.Seen.IsZero()) && p.CanConfirm && !p.RoutesNothing()
+	})
+}
+
+// Complete adds to an answer its certainty, who is affected, and since when.
 func Complete(c *assess.Cluster, w failover.Writes) failover.Writes {
-	w.Certainty = failover.CertaintyKnown
+	if w.Possible == failover.WritesImpossible && mayWriteUnseen(c) {
+		w.Certainty = failover.CertaintyPossible
+	}
+	w.CommittedAt = c.SeenCommits().Last
+	w = w.At(c.Snapshot.TakenAt)
 	switch {
 	case w.Possible.IsNormal():
 		return w
@@ -98,10 +114,10 @@ func explainWrites(c *assess.Cluster) failover.Writes {
 		why := repair.WhyNotOpen(c)
 		if why == "" {
 			return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora is making it writable.", c.PrimaryAddr,
-				c.Primary.ReadOnlyWords()), advice.Wait.Now())
+				c.Primary.ReadOnlyWords()), advice.Wait.Now()).Because(seenOn(c.Primary, topology.CauseReadOnly))
 		}
 		return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora will not make it writable: %s.", c.PrimaryAddr,
-			c.Primary.ReadOnlyWords(), why), manualOpening(c)...)
+			c.Primary.ReadOnlyWords(), why), manualOpening(c)...).Because(seenOn(c.Primary, topology.CauseReadOnly))
 	}
 	return WritesToWritable(c)
 }
@@ -136,20 +152,32 @@ func failingStep(c *assess.Cluster, stage failover.Stage) string {
 	return ""
 }
 
-// WritesToWritable is the answer for a primary that is not read-only. Commits that wait also take
-// all connections and keep their locks, so they come first.
+// WritesToWritable is the answer for a primary that is not read-only.
 func WritesToWritable(c *assess.Cluster) failover.Writes {
+	if w := writesOnServer(c); w.Possible != failover.WritesPossible {
+		return w
+	}
+	if w := writesThroughProxies(c); w.Possible != failover.WritesPossible {
+		return w
+	}
+	return writesBeforeMeasurement(c)
+}
+
+// writesOnServer says whether a primary that is not read-only commits. Commits that wait also take
+// all connections and keep their locks, so they come first.
+func writesOnServer(c *assess.Cluster) failover.Writes {
 	isFull := c.Primary.HasTooManyConnections()
 	w := writesThatWait(c)
 	waits := w.Possible != failover.WritesPossible && c.Primary.Commits.Waiting > 0 &&
 		c.Primary.Obstacle == ""
 	if b := c.BlockageOf(c.PrimaryAddr); b != nil && b.IsLocked && !waits && c.Primary.Commits.Waiting == 0 {
-		return writesBehindLock(c, b).Because(failover.CauseOn(b.Instance, topology.CauseLock, b.At))
+		return writesBehindLock(c, b).Because(b.Cause())
 	}
 	if why := c.RefusesWrites(c.Primary); why != "" && !isFull && !waits {
 		return impossible(fmt.Sprintf("Primary %s is not read-only, but applications cannot write: %s.",
 			c.PrimaryAddr, strings.TrimSuffix(why, ".")), advice.Fix.On(c.PrimaryAddr).Saying(
-			"remove this setting or lock on %s. Remora does not do that, and a failover would not help", c.PrimaryAddr))
+			"remove this setting or lock on %s. Remora does not do that, and a failover would not help", c.PrimaryAddr)).
+			Because(lockInTest(c)...)
 	}
 	if s := c.StallOf(); s != nil && w.Possible == failover.WritesPossible {
 		w = writesThatStall(c, s)
@@ -159,15 +187,6 @@ func WritesToWritable(c *assess.Cluster) failover.Writes {
 	}
 	if isFull && !c.Heartbeats.ClientsCommit {
 		return writesWithoutConnections(c).Because(seenOn(c.Primary, topology.CauseConnectionLimit))
-	}
-	return writesToPrimary(c)
-}
-
-// writesToPrimary is the answer for a primary that can commit. It depends on the proxies.
-func writesToPrimary(c *assess.Cluster) failover.Writes {
-	w := writesThroughProxies(c)
-	if w.Possible == failover.WritesPossible {
-		return writesBeforeMeasurement(c)
 	}
 	return w
 }
@@ -215,11 +234,11 @@ func writesWithoutConnections(c *assess.Cluster) failover.Writes {
 // writesBeforeFailover is the answer for a primary that has to be replaced. It says whether an
 // automatic failover will start.
 func writesBeforeFailover(c *assess.Cluster) failover.Writes {
-	w := failover.Writes{Possible: failover.WritesImpossible, Cause: fmt.Sprintf("Primary %s is dead.", c.PrimaryAddr)}
+	w := failover.Writes{Possible: failover.WritesImpossible, Cause: describeDeath(c)}
 	if lost := primaryLostTransactions(c); len(lost) > 0 {
 		w.Cause = phrase.Sentence(lost[0].sentence)
 	} else if c.CannotCommit() {
-		w.Cause = phrase.Sentence(DescribeStall(c, c.StallOf()))
+		w.Cause, w.Causes = phrase.Sentence(DescribeStall(c, c.StallOf())), byStall(c, hit{})
 	} else if view := c.Primary.ReplacedView(); view != nil {
 		w.Cause = phrase.Sentence(fmt.Sprintf("an unexpected server is responding at the address of primary %s: %s",
 			c.PrimaryAddr, view.Error))
@@ -233,6 +252,18 @@ func writesBeforeFailover(c *assess.Cluster) failover.Writes {
 	w.Cause += " Remora will not fail over: " + strings.TrimSuffix(first.Message, ".") + "."
 	w.Actions = actionsInsteadOfFailover(c, first, held)
 	return w
+}
+
+// describeDeath says what the sidecars have seen of a dead primary. Only a refused connection shows
+// that its process has ended.
+func describeDeath(c *assess.Cluster) string {
+	switch {
+	case c.Primary.HasEnded():
+		return fmt.Sprintf("Primary %s is dead.", c.PrimaryAddr)
+	case hasCause(c.ProbeFailures(c.Primary), topology.CauseNameResolution):
+		return fmt.Sprintf("The name of primary %s cannot be resolved, and no replica receives from it.", c.PrimaryAddr)
+	}
+	return fmt.Sprintf("Primary %s does not answer, and no replica receives from it.", c.PrimaryAddr)
 }
 
 // actionsInsteadOfFailover proposes what to do about the main refusal of a failover.
@@ -262,10 +293,8 @@ func actionsInsteadOfFailover(c *assess.Cluster, first failover.Refusal, held []
 // startServers proposes to get back a dead primary, or any replica that Remora cannot read.
 func startServers(c *assess.Cluster) (list []advice.Action) {
 	for _, i := range c.Others() {
-		if i.Reach == topology.Down {
-			list = append(list, advice.StartServer.On(i.Addr))
-		} else if !i.Fresh() {
-			list = append(list, advice.Fix.On(i.Addr).Saying("make %s readable for Remora: %s", i.Addr, c.WhyUnreadable(i.Addr)))
+		if !i.Fresh() {
+			list = append(list, restoreServer(c, i))
 		}
 	}
 	return append(list, restorePrimary(c)...)
@@ -311,11 +340,14 @@ func writesUnread(c *assess.Cluster) failover.Writes {
 	case isStuck(c):
 		w.Cause = fmt.Sprintf("Primary %s is responding, but Remora cannot query it%s.", c.PrimaryAddr, firstProbeError(c))
 		w.Actions = []advice.Action{stuckPrimaryAction(c)}
+	case hasCause(c.ProbeFailures(c.Primary), topology.CauseNameResolution):
+		w.Cause = fmt.Sprintf("The name of primary %s cannot be resolved%s.", c.PrimaryAddr, firstProbeError(c))
+		w.Actions = []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("%s", assess.RemedyFor(topology.CauseNameResolution))}
 	case c.Primary != nil && c.Primary.Reach == topology.Down:
 		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s binary log events from it.",
 			c.PrimaryAddr, ReceiversWords(c.Receivers(c.PrimaryAddr)))
 		w.Actions = append([]advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("connect to %s from an application "+
-			"host. If that hangs, the server is overloaded, or its thread pool is blocked. Otherwise check the network "+
+			"host. If that hangs, check the load and the thread pool of the server. Otherwise check the network "+
 			"between it and the sidecars", c.PrimaryAddr)}, failoverActions(c)...)
 	case c.Primary != nil && c.Primary.Reach == topology.Partial:
 		w.Cause = fmt.Sprintf("Primary %s is unreachable from %s, and the other sidecars have not checked it recently.",
@@ -351,12 +383,12 @@ func withMeasuredFailure(c *assess.Cluster, w failover.Writes) failover.Writes {
 	return w
 }
 
-// proxiesInService leaves out agents that start or do not report, unless there are no others.
+// proxiesInService leaves out proxies that start or leave, and silent agents, unless no others exist.
 // Agents come and go with their applications, and silent ones have their own finding. Those whose
 // proxies are probably closed remain.
 func proxiesInService(c *assess.Cluster) []topology.Proxy {
 	list := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-		return !p.IsStartingAgent() && (!p.Agent || !p.LeaseExpired || c.WhyClosed(p) != "")
+		return !p.IsStartingAgent() && !p.IsLeaving && (!p.Agent || !p.LeaseExpired || c.WhyClosed(p) != "")
 	})
 	if len(list) == 0 {
 		return c.Snapshot.Proxies
@@ -364,44 +396,42 @@ func proxiesInService(c *assess.Cluster) []topology.Proxy {
 	return list
 }
 
-// writesThroughProxies counts the proxies that send writes to the primary.
+// writesThroughProxies is the answer for a primary that commits.
 func writesThroughProxies(c *assess.Cluster) failover.Writes {
-	var causes, nodes []string
-	var actions []advice.Action
-	silent := 0 // a silent sidecar may have left its proxy open
 	inService := proxiesInService(c)
 	if len(inService) == 0 && c.NeedsProxy {
 		return impossible("Clients of this cluster need ProxySQL, but no ProxySQL is in service.",
 			advice.Investigate.Now().Using("remora node list").Saying("if the sidecars on the ProxySQL hosts are stopped, "+
 				"start one. If the nodes are drained, return one to service"))
 	}
+	w := failover.Writes{Possible: failover.WritesPossible, Certainty: failover.CertaintyPossible}
+	var paths failover.ProxyPaths
+	var sentences []string
 	for _, p := range inService {
-		cause, action := ClosedProxy(c, p)
+		cause, actions := ClosedProxy(c, p)
 		if cause == "" {
-			cause, action = writerFailure(c, p)
+			cause, actions = writerFailure(c, p)
 		}
-		if cause != "" {
-			causes, nodes = append(causes, cause), append(nodes, p.Node)
-			if mayBeOpen(p) && (p.Agent || !p.LeaseExpired || c.WhyClosed(p) == "") { // an agent may have no clients
-				silent++
-			}
-			actions = append(actions, action...)
+		isProbablyClosed := !p.Agent && p.LeaseExpired && c.WhyClosed(p) != "" // an agent may have no clients
+		switch {
+		case cause == "":
+			paths.Open = append(paths.Open, p.Node)
+			continue
+		case !mayBeOpen(p):
+			paths.Closed, w.Certainty = append(paths.Closed, p.Node), failover.CertaintyKnown
+		case isProbablyClosed:
+			paths.Closed = append(paths.Closed, p.Node)
+		default:
+			paths.Unknown = append(paths.Unknown, p.Node)
 		}
-	}
-	w := failover.Writes{Possible: failover.WritesPossible, Cause: strings.Join(causes, " "), Actions: actions}
-	for _, p := range inService {
+		sentences, w.Actions = append(sentences, cause), append(w.Actions, actions...)
 		w = w.Because(proxyCauses(c, p)...)
 	}
-	switch {
-	case silent > 0 && silent == len(causes):
-		w.Possible, w.Affected = failover.WritesUnknown, "Possibly clients that use the proxy on "+phrase.List(nodes)
-		if open := len(inService) - silent; open > 0 && writesBeforeMeasurement(c).Possible == failover.WritesPossible {
-			w.Cause += fmt.Sprintf(" Clients can write through ProxySQL on %s.", others(open))
-		}
-	case len(causes) > 0 && len(causes) == len(inService):
-		w.Possible = failover.WritesImpossible
-	case len(causes) > 0:
-		w.Possible, w.Affected = failover.WritesPartly, "Clients that use the proxy on "+phrase.List(nodes)
+	w.Cause = strings.Join(sentences, " ")
+	w = w.Through(paths)
+	isOnlyUnread := w.Possible == failover.WritesUnknown && len(paths.Open) > 0
+	if isOnlyUnread && writesBeforeMeasurement(c).Possible == failover.WritesPossible {
+		w.Cause += fmt.Sprintf(" Clients can write through ProxySQL on %s.", others(len(paths.Open)))
 	}
 	return w
 }

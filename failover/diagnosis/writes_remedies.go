@@ -42,7 +42,7 @@ func writesDuringRecovery(c *assess.Cluster) failover.Writes {
 	if in.IsReversed() {
 		return impossible(cause, reversedActions(c)...)
 	}
-	actions := slices.Concat(BlockingProxyActions(c), correctLogIn(c, in.To))
+	actions := correctLogIn(c, in.To)
 	if len(stages) == 0 {
 		return impossible(cause, append(actions, advice.Wait.Now())...)
 	}
@@ -51,6 +51,9 @@ func writesDuringRecovery(c *assess.Cluster) failover.Writes {
 		wait.Progress = ProgressOf(c, i)
 		return impossible(cause, slices.Concat(actions, lockActions(c.BlockageOf(i.Addr)), []advice.Action{wait},
 			cancelActions(c))...)
+	}
+	if slices.ContainsFunc(stages[0], func(s failover.Step) bool { return s.Act.Info().Executor == failover.ByProxies }) {
+		actions = append(BlockingProxyActions(c), actions...)
 	}
 	return impossible(cause+failingStep(c, stages[0]),
 		slices.Concat(actions, waitingActions(c, stages[0][0]), cancelActions(c))...)
@@ -68,7 +71,7 @@ func reversedActions(c *assess.Cluster) []advice.Action {
 	var list []advice.Action
 	for _, i := range c.Servers {
 		if !i.Fresh() {
-			list = append(list, advice.StartServer.On(i.Addr))
+			list = append(list, restoreServer(c, i))
 		}
 	}
 	if len(list) == 0 && c.HasLostData().Answer != assess.Yes {
@@ -117,6 +120,10 @@ func ProgressOf(c *assess.Cluster, i *assess.Server) *advice.Progress {
 func lockActions(b *failover.Blockage) (list []advice.Action) {
 	if b == nil || !b.IsLocked {
 		return nil
+	}
+	if b.Holder != nil && b.Holder.ChangesSchema {
+		list = append(list, advice.Wait.On(b.Instance).Saying("the lock ends with the schema change. A kill discards its "+
+			"work, and its rollback can take long"))
 	}
 	if b.Holder != nil {
 		list = append(list, advice.KillSession.On(b.Instance).Running("KILL %d", b.Holder.ID).
@@ -175,12 +182,15 @@ func checkDisk(c *assess.Cluster) advice.Action {
 }
 
 func checkNetwork(from string, to topology.Addr) advice.Action {
-	return advice.Investigate.On(to).Saying("check the network between %s and %s", from, to)
+	return advice.Investigate.On(to).Saying("connect from %s to %s, and check which host answers", from, to)
 }
 
 // restorePrimary proposes how to get a dead primary back. If another server responds at its
 // address, only a person can tell whether that is the primary, so there is no command.
 func restorePrimary(c *assess.Cluster) []advice.Action {
+	if hasCause(c.ProbeFailures(c.Primary), topology.CauseNameResolution) {
+		return []advice.Action{restoreServer(c, c.Primary)}
+	}
 	if c.Primary.ReplacedView() == nil {
 		a := c.OnlyWritable()
 		return []advice.Action{advice.StartServer.On(c.PrimaryAddr).Saying("%s", phrase.When(a != "", "If you have "+
@@ -311,8 +321,7 @@ func stuckPrimaryAction(c *assess.Cluster) advice.Action {
 		return advice.Fix.On(c.PrimaryAddr).Saying("run `mysqladmin flush-hosts` on %s, and raise max_connect_errors",
 			c.PrimaryAddr)
 	}
-	return advice.Fix.On(c.PrimaryAddr).Saying("fix Remora's account on %s, or correct mysql.user, mysql.password and "+
-		"mysql.tls on the sidecars", c.PrimaryAddr)
+	return advice.Fix.On(c.PrimaryAddr).Saying("%s", assess.RemedyFor(c.Primary.Views[i].Cause))
 }
 
 // BlockingProxyActions proposes what to do about the proxies that a recovery cannot fence.

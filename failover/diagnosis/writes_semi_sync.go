@@ -28,7 +28,7 @@ func writesThatWait(c *assess.Cluster) failover.Writes {
 			actions = []advice.Action{waitOrResume(c)} // Remora ends the wait
 		}
 		return impossible(phrase.Sentence(v.Message+". "+repair.StalledResolution(c)),
-			append(actions, replaceWaitingPrimary(c)...)...)
+			append(actions, replaceWaitingPrimary(c)...)...).Because(seenOn(c.Primary, topology.CauseAcknowledgement))
 	}
 	causes, actions := whyNoAcknowledgement(c)
 	wait := "Commits are waiting for a semi-sync acknowledgement. Waiting does not lose data."
@@ -44,11 +44,21 @@ func writesThatWait(c *assess.Cluster) failover.Writes {
 	}
 	w := impossible(strings.Join(append(causes, wait), " "), actions...).Because(seenOn(c.Primary, topology.CauseAcknowledgement))
 	for _, i := range c.Others() {
-		if src, stops := i.StoppedChannel(); src != nil && len(stops) == 0 && !c.LeftBehind(i.Addr, c.SourceOf(i.Addr)) {
+		if isStoppedByPerson(i) {
 			w = w.Because(seenOn(i, topology.CauseStoppedByPerson))
 		}
 	}
+	if x := c.Primary.Commits; !x.LackReplicas() && x.Stalled == 0 { // an unreadable replica may acknowledge them
+		w.Certainty = failover.CertaintyPossible
+	}
 	return w
+}
+
+// isStoppedByPerson says that the record of a replica shows who has stopped it. A thread without an
+// error can also have been stopped by Remora, or never have been started.
+func isStoppedByPerson(i *assess.Server) bool {
+	src, _ := i.StoppedChannel()
+	return src != nil && i.Record.Held.Any()
 }
 
 // waitOrResume is the action if Remora ends a problem itself, unless the cluster is paused or
@@ -63,39 +73,46 @@ func waitOrResume(c *assess.Cluster) advice.Action {
 // whyNoAcknowledgement returns the reasons why replicas do not acknowledge, and proposes what to
 // do.
 func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.Action) {
-	var stopped, broken, away, other []topology.Addr
+	var manual, stopped, away, silent []topology.Addr
+	var repairs, starts []advice.Action
 	for _, i := range c.Others() {
 		switch src, stops := i.StoppedChannel(); {
 		case !i.Fresh():
-			away = append(away, i.Addr)
+			away, starts = append(away, i.Addr), append(starts, restoreServer(c, i))
 		case len(stops) == 0 && c.LeftBehind(i.Addr, c.SourceOf(i.Addr)):
-			other = append(other, i.Addr) // starting replication from the old source would not help
+			silent = append(silent, i.Addr) // starting replication from the old source would not help
+		case len(stops) == 0 && isStoppedByPerson(i):
+			manual, actions = append(manual, i.Addr), append(actions, startReplication(c, i))
 		case src != nil && len(stops) == 0:
 			stopped, actions = append(stopped, i.Addr), append(actions, startReplication(c, i))
 		case src != nil && c.Downtime(i.Addr) != nil && !repair.NeedsRepairByHand(c, i, stops):
 			causes = append(causes, fmt.Sprintf("An error stopped replication on %s, which is in downtime.", i.Addr))
 			actions = append(actions, advice.EndDowntime.On(i.Addr))
 		case src != nil:
-			broken = append(broken, i.Addr)
+			causes = append(causes, phrase.Sentence(fmt.Sprintf("on %s, %s", i.Addr, describeStop(src, stops))))
+			repairs = append(repairs, repairReplication(c, i))
+		case failsToConnect(c, i):
+			causes = append(causes, phrase.Sentence(fmt.Sprintf("%s cannot connect to the primary: %s", i.Addr,
+				i.ChannelTo(c.PrimaryAddr).IOError)))
+			actions = append(actions, repairConnection(i, i.ChannelTo(c.PrimaryAddr)))
 		case !i.Receives(c.PrimaryAddr):
-			other = append(other, i.Addr)
+			silent = append(silent, i.Addr)
 		}
 	}
-	add := func(list []topology.Addr, cause string, action ...advice.Action) {
+	add := func(list []topology.Addr, cause string) {
 		if len(list) > 0 {
-			causes, actions = append(causes, fmt.Sprintf(cause, topology.JoinAddrs(list))), append(actions, action...)
+			causes = append(causes, fmt.Sprintf(cause, topology.JoinAddrs(list)))
 		}
 	}
-	add(stopped, "Replication was stopped manually on %s.")
-	add(away, "Remora cannot reach %s.", advice.StartServer.On(away...))
-	for _, a := range broken {
-		src, stops := c.Server(a).StoppedChannel()
-		causes = append(causes, phrase.Sentence(fmt.Sprintf("on %s, %s", a, describeStop(src, stops))))
-		actions = append(actions, repairReplication(c, c.Server(a)))
+	add(manual, "Replication was stopped manually on %s.")
+	add(stopped, "Replication is stopped on %s.")
+	add(away, "Remora cannot reach %s.")
+	add(silent, "Binary log events from the primary are not reaching %s.")
+	actions = slices.Concat(actions, starts, repairs)
+	if len(silent) > 0 {
+		actions = append(actions, checkNetwork(topology.JoinAddrs(silent), c.PrimaryAddr))
 	}
-	add(other, "Binary log events from the primary are not reaching %s.",
-		checkNetwork(topology.JoinAddrs(other), c.PrimaryAddr))
-	if isReconnecting(c) || len(stopped) > 0 {
+	if isReconnecting(c) || len(manual)+len(stopped) > 0 {
 		return causes, actions
 	}
 	actions = append(actions, restoreReplica(c)...)
@@ -103,6 +120,26 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.
 		actions = append(actions, replaceWaitingPrimary(c)...)
 	}
 	return causes, append(actions, releaseDumpThread(c)...)
+}
+
+func failsToConnect(c *assess.Cluster, i *assess.Server) bool {
+	src := i.ChannelTo(c.PrimaryAddr)
+	return src != nil && src.IO == topology.ThreadConnecting && src.IOErrno != 0
+}
+
+// repairConnection proposes what to do about a replica that cannot connect to its running source.
+func repairConnection(i *assess.Server, src *assess.Channel) advice.Action {
+	const accessDenied, unknownHost, tlsFailure = 1045, 2005, 2026
+	switch src.IOErrno {
+	case accessDenied:
+		return advice.Fix.On(i.Addr).Saying("correct the replication account, which %s refuses", src.Source)
+	case unknownHost:
+		return advice.Fix.On(i.Addr).Saying("make the name %s resolvable on the host of the replica", src.Addr.Host())
+	case tlsFailure:
+		return advice.Fix.On(i.Addr).Saying("check the certificates and the TLS settings of the replica and of %s", src.Source)
+	}
+	return advice.Investigate.On(i.Addr).Saying("connect from the host of the replica to %s, and check which host answers",
+		src.Addr)
 }
 
 // startReplication proposes to start a stopped replica. Remora's command needs GTID and a managed

@@ -79,7 +79,7 @@ func writes(c *assess.Cluster) failover.Writes {
 			append(diagnosis.BlockingProxyActions(c), advice.Wait.Now())...)
 	case reachesNoMajority(c):
 		cause, actions := withoutMajority(c)
-		w := impossible(cause, actions...)
+		w := impossible(cause, actions...).Because(failover.CauseOn("", topology.CauseNoMajority, c.Snapshot.TakenAt))
 		if possibleMajority(c) != nil && slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 			return p.Silent && p.CanConfirm
 		}) {
@@ -105,11 +105,25 @@ func writes(c *assess.Cluster) failover.Writes {
 		})
 		return impossible("flow control holds all commits, because a member does not apply its queue",
 			advice.Investigate.On(slowest.Addr).Saying("check the disk and the locks of %s, which has the longest queue. "+
-				"Another writer would not help", slowest.Addr))
-	case c.Observed && len(disagreement(c)) > 0:
-		return failover.Writes{Possible: failover.WritesPossible}
+				"Another writer would not help", slowest.Addr)).
+			Because(failover.CauseOn(c.PrimaryAddr, topology.CauseFlowControl, c.Primary.ReadAt))
+	case c.Observed && len(disagreement(c)) > 0: // each proxy has a writer of its own
+		return diagnosis.WritesToWritable(c.With(func(x *failover.Case) { x.Snapshot.Proxies, x.NeedsProxy = nil, false }))
 	}
-	return diagnosis.WritesToWritable(c)
+	return withOtherWriter(c, diagnosis.WritesToWritable(c))
+}
+
+// withOtherWriter advises a switchover before the kill of a lock's holder, because that keeps both
+// the backup and the writes.
+func withOtherWriter(c *assess.Cluster, w failover.Writes) failover.Writes {
+	if !slices.ContainsFunc(w.Causes, func(x failover.Cause) bool { return x.Kind == topology.CauseLock }) {
+		return w
+	}
+	request := &failover.Request{ID: "advice", Kind: failover.KindSwitchover}
+	if in := Decide(c.With(func(x *failover.Case) { x.Request = request })).Intent; in != nil {
+		w.Actions = slices.Insert(w.Actions, 0, advice.Switchover.On(in.To))
+	}
+	return w
 }
 
 // reachesNoMajority says that each member is unreachable, or says that it is outside of a majority.
@@ -299,13 +313,13 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
 	case reachesNoMajority(c):
 		w.Cause, w.Actions = withoutMajority(c)
 	case inUse(c) != nil:
-		return writer, failover.Writes{Possible: failover.WritesPossible}
+		return writer, diagnosis.ThroughOwnProxy(c, writer)
 	default:
 		w.Cause = "ProxySQL on this host sends no writes to a usable member"
 		w.Actions = []advice.Action{advice.Fix.Now().Saying("bring a majority of the sidecars back online"),
 			advice.OpenProxy.On(writer)}
 	}
-	w.Cause, w.Actions = phrase.Sentence(w.Cause), advice.Describe(c.Snapshot.Cluster, c.Traits.Client, w.Actions...)
+	w.Cause = phrase.Sentence(w.Cause)
 	return writer, w
 }
 

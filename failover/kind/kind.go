@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/diagnosis"
@@ -50,7 +51,11 @@ func Examine(c *assess.Cluster) failover.Verdict { return Of(c).Examine(c) }
 
 // DirectWrites returns the primary of a cluster that one host has read, and whether the clients of
 // that host can write.
-func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) { return Of(c).DirectWrites(c) }
+func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
+	primary, w := Of(c).DirectWrites(c)
+	w.Actions = advice.Describe(c.Snapshot.Cluster, c.Traits.Client, w.Actions...)
+	return primary, w.At(c.Snapshot.TakenAt)
+}
 
 // RefuseCancel says why an operator cannot cancel a recovery now; nil if that is possible. An empty
 // ID means the open recovery.

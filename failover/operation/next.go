@@ -302,9 +302,14 @@ func wasStoppedBefore(i *assess.Server, drain *failover.Downtime) bool {
 
 func (t *turn) starting() Action {
 	i, d := t.server, t.Downtime(t.server.Addr)
+	const stopTime = time.Minute // a command may only ask a service manager for the restart
+	isInSameRun := t.task.Run != "" && i.Fresh() && !i.RestartedSince(t.task.Run)
 	switch {
 	case t.op.Kind == failover.RollingRestart && d != nil && !isDrainOf(&t.op, d):
 		return t.blocked(refuseDrained(t.Cluster, i))
+	case isInSameRun && i.ReadAt.Sub(t.task.Since) > stopTime:
+		return t.fail(refuse("not_restarted", i.Addr, "restart the server yourself, or correct the command and use --repeat",
+			"the command has succeeded, but %s has not restarted within %s", i.Addr, phrase.Duration(stopTime)))
 	case t.task.Run != "" && !(i.Fresh() && i.RestartedSince(t.task.Run)), !i.Fresh():
 		return t.await("start the server", "%s to %s", i.Addr, cmp.Or(phrase.When(i.Fresh(), "restart"), "start"))
 	case t.op.Series != "" && i.Series != t.op.Series:

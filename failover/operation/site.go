@@ -172,6 +172,8 @@ func planTakeover(c *assess.Cluster, op *failover.Operation, site *failover.Site
 		site.Events = cmp.Or(c.Upstream.Report.Events, site.Events)
 	}
 	site.State, site.Message = failover.SiteOpening, cmp.Or(op.By, "an operator")+" has started a takeover"
+	site.Takeover = failover.Takeover{Generation: site.Generation, To: c.PrimaryAddr,
+		From: cmp.Or(c.Upstream.Report, &failover.SiteReport{Primary: site.Source}).Primary}
 	site.IsTakeover, site.WasReplaced, site.Forward, site.Holds = true, false, nil, false
 	site.Witnesses, site.Reverting, site.DiscardsRelayLog = standby.Witnesses(c), gtid.Set{}, discardsRelayLog
 	return nil

@@ -156,6 +156,25 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r failover.RejoinRequest)
 	}), nil
 }
 
+// HasFailed says why a rejoin would fail as it has before; nil if Remora has seen no such failure.
+// The command still tries, because an operator may have removed the reason.
+func HasFailed(c *assess.Cluster, r failover.RejoinRequest) *failover.Refusal {
+	i := c.Server(r.Instance)
+	if saved := c.SavingsOf(i.Addr, c.ExtraOf(i)); saved.HasGaps() && !r.AllowDataLoss {
+		return &failover.Refusal{Rule: "last_copy", Subject: i.Addr,
+			Message: fmt.Sprintf("Remora cannot save or revert all extra transactions of %s", i.Addr),
+			Remedy:  "back up that server. Then " + replaceAllData(c, i) + " --allow-data-loss"}
+	}
+	for _, op := range c.Operations {
+		isSameRevert := r.Discard && op.Discard && op.Instance == i.Addr
+		if isSameRevert && op.State == failover.OperationFailed && !op.IsInterrupted {
+			return &failover.Refusal{Rule: "divergent", Subject: i.Addr, Remedy: replaceAllData(c, i),
+				Message: fmt.Sprintf("operation %s could not revert the extra transactions: %s", op.ID, op.Message)}
+		}
+	}
+	return nil
+}
+
 // FailsAgain refuses a plain rejoin if replication has stopped with a permanent error, because it
 // would fail with the same error.
 func FailsAgain(c *assess.Cluster, r failover.RejoinRequest) *failover.Refusal {

@@ -64,6 +64,7 @@ func Next(c *assess.Cluster) *failover.Site {
 		states[c.Site.State](t)
 		t.noteWitnesses()
 		t.noteSource()
+		t.noteLoss()
 	}
 	if reflect.DeepEqual(t.next, c.Site) {
 		return nil
@@ -94,6 +95,9 @@ func (t *turn) yield() {
 	t.enter(failover.SiteStandby, "the other site %s in generation %d", map[bool]string{true: "has taken over",
 		false: "is " + string(t.other.State)}[t.other.IsTakeover], t.other.Generation)
 	t.next.WasReplaced, t.next.IsTakeover, t.next.Follower = t.other.IsTakeover, false, ""
+	if t.other.IsTakeover {
+		t.next.Takeover = failover.Takeover{Generation: t.other.Generation, From: t.PrimaryAddr, To: t.other.Primary}
+	}
 	t.next.Final, t.next.Witnesses, t.next.Forward = gtid.Set{}, nil, nil
 	t.forward()
 }
@@ -142,6 +146,22 @@ func (t *turn) noteSource() {
 	if x := t.Primary.UpstreamChannel(); t.FollowsUpstream() && t.next.State == t.Site.State && t.Intent == nil &&
 		t.Primary.Fresh() && x != nil && x.Runs() && !x.NeverConnected {
 		t.next.Source, t.next.Follower, t.next.WasReplaced = x.Addr, t.Primary.Follower(), false
+	}
+}
+
+// noteLoss completes the record of a takeover. The replaced site finds the loss, and the other one
+// learns it from the report.
+func (t *turn) noteLoss() {
+	own := &t.next.Takeover
+	switch {
+	case own.Generation == 0 || own.IsCompared:
+	case t.other != nil && t.other.Takeover.Generation == own.Generation && t.other.Takeover.IsCompared:
+		own.IsCompared, own.Lost = true, t.other.Takeover.Lost
+	case !t.Site.WasReplaced:
+	case t.HasDiverged() && t.SavingsOf(t.PrimaryAddr, t.AheadOfUpstream()).Untried.Empty():
+		own.IsCompared, own.Lost = true, t.LostInTakeover()
+	case !t.next.WasReplaced && t.AheadOfUpstream().Empty() && !t.Primary.MayLoseCommits: // it follows without a revert
+		own.IsCompared = true
 	}
 }
 
@@ -381,7 +401,8 @@ func Activity(c *assess.Cluster) string {
 func Report(c *assess.Cluster) failover.SiteReport {
 	s := c.Site
 	r := failover.SiteReport{Version: s.Version, State: s.State, Generation: s.Generation, IsTakeover: s.IsTakeover,
-		Declined: s.Declined, Primary: c.PrimaryAddr, Servers: assess.Addrs(c.Servers), IsClosed: c.Primary.IsClosed()}
+		Declined: s.Declined, Primary: c.PrimaryAddr, Servers: assess.Addrs(c.Servers), IsClosed: c.Primary.IsClosed(),
+		Takeover: s.Takeover}
 	if s.State == failover.SiteSealed {
 		r.Executed, r.Events = s.Final, s.Events
 	} else if c.Primary.WasRead() {

@@ -169,6 +169,10 @@ type Proxy struct {
 	// OutlastsLease says that the end of the lease would not fence the proxy, because its sidecar
 	// cannot reach it or would leave it alone.
 	OutlastsLease bool `json:"outlasts_lease,omitempty"`
+	// IsStarting says that the sidecar has just started, and that its proxy has not been open yet.
+	IsStarting bool `json:"is_starting,omitempty"`
+	// IsLeaving says that the node is being drained or stopped on purpose.
+	IsLeaving bool `json:"is_leaving,omitempty"`
 	// Absent says that the node was a voter before the fleet was recovered, and has not joined since.
 	Absent bool `json:"absent,omitempty"`
 	// CanConfirm says that the node can keep a route without the leader while the servers confirm it.
@@ -235,10 +239,13 @@ func (p Proxy) MayKeepOlderRoute(epoch uint64) bool {
 // is usually silent. The old primary is read-only before the new one opens, so this is safe.
 func (p Proxy) IsSilentAgent() bool { return p.Agent && p.Silent }
 
-// IsStartingAgent says that an agent has not opened its proxy yet, and has no problem. Among
+// IsStartingAgent says that an agent has not opened its proxy yet, and only waits for it. Among
 // hundreds of agents, one is usually starting.
 func (p Proxy) IsStartingAgent() bool {
-	return p.Agent && p.StoredEpoch == 0 && p.Error == "" && p.Conflict == "" && !p.LeaseExpired
+	if !p.Agent || p.Conflict != "" || p.LeaseExpired {
+		return false
+	}
+	return (p.StoredEpoch == 0 && p.Error == "") || p.IsStarting
 }
 
 // IsOpenedTo says that an operator has made the proxy send writes to an instance.

@@ -142,10 +142,11 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 	}
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
-		own := c.Writes
-		c.Writes = failover.Writes{Possible: writesWithout(c.Name, s.Nodes), Actions: advice.Describe(c.Name, "", actions...),
-			Cause: joined(" ", cause, describeProxies(c.Name, s.Nodes))}
-		limitByPrimary(c, own)
+		paths := pathsOf(c.Name, s.Nodes)
+		c.PrimaryWrites.Possible = cmp.Or(c.PrimaryWrites.Possible, failover.WritesUnknown)
+		c.Writes = c.PrimaryWrites.Through(paths).At(s.TakenAt)
+		c.Writes.Actions = advice.Describe(c.Name, "", actions...)
+		c.Writes.Cause = joined(" ", c.PrimaryWrites.Cause, cause, describeProxies(paths))
 		c.Message = fmt.Sprintf("%s: %s", c.Name, c.Writes)
 		c.Next = failover.NextStep{Cause: c.Writes.Cause, Actions: c.Writes.Actions}
 		c.Availability = failover.AvailabilityOf(c.Name, c.Writes, "", nil)
@@ -231,63 +232,25 @@ func whyLeaderless(nodes []api.NodeStatus, empty []string, newest string) (cause
 		phrase.List(slices.Concat(silent, stopped))), restore
 }
 
-// writesWithout says whether clients can write without a leader. The state of a ProxySQL is not
-// known if its sidecar does not answer.
-func writesWithout(cluster string, nodes []api.NodeStatus) failover.Possible {
-	open, closed, unknown := 0, 0, 0
-	for _, n := range nodes {
-		mode, known := n.WriterModes[cluster]
-		switch {
-		case n.Witness:
-		case !known:
-			unknown++
-		case mode == topology.Open:
-			open++
-		default:
-			closed++
-		}
-	}
-	switch {
-	case closed == 0 && unknown == 0 && open > 0:
-		return failover.WritesPossible
-	case closed > 0 && open == 0 && unknown == 0:
-		return failover.WritesImpossible
-	case closed > 0 && open > 0:
-		return failover.WritesPartly
-	default:
-		return failover.WritesUnknown
-	}
-}
-
-// limitByPrimary adds what one sidecar knows of the primary, because an open proxy does not prove
-// that writes succeed. own is the answer of that sidecar.
-func limitByPrimary(c *api.ClusterStatus, own failover.Writes) {
-	primary, _ := xslices.Find(c.Instances, func(i api.InstanceStatus) bool { return i.Addr == c.Primary })
-	switch {
-	case own.Possible == failover.WritesImpossible:
-		c.Writes.Possible, c.Writes.Cause = own.Possible, joined(" ", own.Cause, c.Writes.Cause)
-	case c.Writes.Possible == failover.WritesPossible && (primary.Reach == topology.Down || primary.ReadOnly):
-		c.Writes.Possible = failover.WritesUnknown
-		c.Writes.Cause += fmt.Sprintf(" Primary %s is unreachable or read-only.", c.Primary)
-	case c.Writes.Possible == failover.WritesPossible && own.Possible == failover.WritesUnknown && own.Affected != "":
-		c.Writes.Possible, c.Writes.Cause = own.Possible, joined(" ", own.Cause, c.Writes.Cause) // it sees no commits
-	}
-}
-
-// describeProxies says which proxies still send writes to the primary.
-func describeProxies(cluster string, nodes []api.NodeStatus) string {
-	var open, closed, unknown []string
+// pathsOf says which proxies send writes to the primary. That is unknown if the sidecar does not
+// answer.
+func pathsOf(cluster string, nodes []api.NodeStatus) (p failover.ProxyPaths) {
 	for _, n := range nodes {
 		switch mode, known := n.WriterModes[cluster]; {
 		case n.Witness:
 		case !known:
-			unknown = append(unknown, n.Name)
+			p.Unknown = append(p.Unknown, n.Name)
 		case mode == topology.Open:
-			open = append(open, n.Name)
+			p.Open = append(p.Open, n.Name)
 		default:
-			closed = append(closed, n.Name)
+			p.Closed = append(p.Closed, n.Name)
 		}
 	}
+	return p
+}
+
+func describeProxies(p failover.ProxyPaths) string {
+	open, closed, unknown := p.Open, p.Closed, p.Unknown
 	return joined(" ", "No failover is possible.",
 		phrase.When(len(open) > 0, "ProxySQL on %s still sends writes to the primary.", phrase.List(open)),
 		phrase.When(len(closed) > 0, "ProxySQL on %s is blocking writes.", phrase.List(closed)),
@@ -298,21 +261,19 @@ func describeProxies(cluster string, nodes []api.NodeStatus) string {
 // viewLeaderless shows what each sidecar knows of itself.
 func viewLeaderless(p *page, s *api.Status, columns int) {
 	worst := failover.Writes{Possible: failover.WritesPossible}
-	rank := []failover.Possible{failover.WritesPossible, failover.WritesUnknown, failover.WritesPartly,
-		failover.WritesImpossible}
 	for _, c := range s.Clusters {
-		if slices.Index(rank, c.Writes.Possible) >= slices.Index(rank, worst.Possible) {
+		if c.Writes.Possible.Severity() >= worst.Possible.Severity() {
 			worst = c.Writes
 		}
 	}
 	head := headline(worst.Possible)
-	if worst.Possible == failover.WritesPossible || worst.Possible == failover.WritesUnknown {
+	if worst.Possible.IsNormal() || worst.Possible == failover.WritesUnknown {
 		head.text = ""
 	}
 	p.say(0, bad, "%s", joined(", and ", "NO LEADER", head.text))
 	p.gap()
 	b := screen{p, columns}
-	b.field("Why", plain, cmp.Or(worst.Cause, "No leader answers."), 4)
+	b.field("Why", plain, cmp.Or(worst.Cause, "No leader answers."))
 	b.actions(worst.Actions)
 	p.gap()
 	t := &table{head: []string{"NODE", "SIDECAR", "VERSION", "PROXYSQL"}}

@@ -251,11 +251,18 @@ func (e *unansweredError) next() string {
 			return "the sidecars may be electing a leader: try again, or run `remora status`"
 		}
 	}
+	if slices.ContainsFunc(e.attempts, func(t attempt) bool { return errors.Is(t.err, context.DeadlineExceeded) }) {
+		return "a sidecar may be busy, frozen or cut off: try again with a longer --timeout, or run `remora status " +
+			"--without-leader`"
+	}
 	return "start a sidecar at one of these addresses, or choose another address with --node or REMORA_NODES\n" +
 		"if the sidecars are down, run `remora status --without-leader` and see docs/how-to/emergency.md"
 }
 
 func (e *unansweredError) Error() string {
+	if slices.ContainsFunc(e.attempts, func(t attempt) bool { return errors.Is(t.err, context.Canceled) }) {
+		return e.what + ": the command was interrupted before a sidecar had answered"
+	}
 	var b strings.Builder
 	outcome := "responded"
 	if slices.ContainsFunc(e.attempts, func(t attempt) bool { return errors.As(t.err, new(*api.Error)) }) {

@@ -71,7 +71,8 @@ func (a *app) recover(ctx context.Context, f *fleet, cluster string, r api.Recov
 			"running; check with `remora recoveries %s`", r.Kind, cluster, err, cmp.Or(rec.Intent.ID, id)))
 	}
 	return errors.Join(a.give(rec, func(p *page) { viewEnd(p, &rec) }),
-		exitIf(rec.Outcome == failover.RolledBack, exitRolledBack), exitIf(rec.Outcome == failover.Aborted, exitRefused))
+		exitIf(rec.Outcome == failover.RolledBack, exitRolledBack), exitIf(rec.Outcome == failover.Aborted, exitRefused),
+		exitIf(rec.Outcome == failover.NoCommit, exitUnhealthy))
 }
 
 // preparation is how long the leader may prepare the proxies before a switchover.
@@ -144,7 +145,9 @@ var errNotSeen = errors.New("the recovery did not finish within the time set by 
 
 // follow shows the steps of a recovery until it has ended.
 func (a *app) follow(ctx context.Context, f *fleet, id string) (failover.Recovery, error) {
-	shown := map[string]bool{} // by start and name, not by number: a new leader may not know all steps
+	shown := map[string]bool{}          // by start and name, not by number: a new leader may not know all steps
+	const commitTime = 10 * time.Second // for the first commit after the end
+	var ended time.Time
 	last := errNotSeen
 	for {
 		rec, err := f.ask("recovery "+id).Recovery(ctx, id)
@@ -157,7 +160,10 @@ func (a *app) follow(ctx context.Context, f *fleet, id string) (failover.Recover
 				return rec, err
 			}
 			if rec.Outcome != failover.InProgress {
-				return rec, nil
+				ended = cmp.Or(ended, time.Now())
+				if !rec.AwaitsCommit || time.Since(ended) > commitTime {
+					return rec, nil
+				}
 			}
 		}
 		switch {

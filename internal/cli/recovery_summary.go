@@ -69,8 +69,7 @@ func impossibleFor(r *failover.Recovery) string {
 	if w == nil {
 		return ""
 	}
-	bound := map[[2]bool]string{{true, false}: "at most ", {false, true}: "at least ", {true, true}: "about "}
-	return bound[[2]bool{w.AtMost, w.AtLeast}] + phrase.Duration(w.Took.D())
+	return w.String()
 }
 
 // writesImpossible continues a sentence about a recovery: ", writes impossible for 120 ms".

@@ -23,7 +23,8 @@ the next step. With --verbose, it also shows the sidecars, all failover blockers
 with its evidence and its actions.
 
 The exit code is 2 if some clients cannot write, if Remora cannot determine whether they can
-write, or if a failover is needed. It is 7 if clients can write, but a failover would not work.
+write, if a failover is needed, or if two servers or sites accept writes. It is 7 if clients
+can write, but a failover would not work.
 With --watch, the exit code is always 0.`, Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			get := func(ctx context.Context) (api.Status, error) { return clusterStatus(ctx, f, args...) }

@@ -17,8 +17,8 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// screen writes the first screen of `remora status`. Each part has a maximum number of lines, so
-// that a cluster with three servers fits a terminal of 100 × 24.
+// screen writes the first screen of `remora status`. A cluster with three servers usually fits a
+// terminal of 100 × 24. No text is ever cut; only the history is left out if there is no room.
 type screen struct {
 	*page
 	columns int
@@ -44,8 +44,8 @@ func viewBrief(p *page, s *api.Status, columns int) {
 	}
 	for n := range clusters {
 		c := &clusters[n]
-		if len(clusters) > 1 && c.Writes.Possible.IsNormal() && len(c.Next.Actions)+len(c.Operations) == 0 {
-			quiet.add(c.Name, headline(c.Writes.Possible), c.Primary, phrase.Clip(c.Readiness.Message, 44))
+		if len(clusters) > 1 && c.Writes.Possible.IsNormal() && len(c.Next.Actions)+len(c.Operations)+len(c.Next.Losses) == 0 {
+			quiet.add(c.Name, headline(c.Writes.Possible), c.Primary, failover.NewReadiness(c.Readiness.Level, "").Message)
 			continue
 		}
 		b.cluster(s, c)
@@ -56,8 +56,8 @@ func viewBrief(p *page, s *api.Status, columns int) {
 	if p.table(0, quiet); len(quiet.rows) > 0 {
 		p.gap()
 	}
-	b.field("Nodes", plain, nodesInBrief(s), 1)
-	b.field("More", dim, "remora status --verbose", 1)
+	b.field("Nodes", plain, nodesInBrief(s))
+	b.field("More", dim, "remora status --verbose")
 }
 
 func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
@@ -66,50 +66,64 @@ func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 	if c.Next.Cause+c.Activity+operationsInBrief(c) != "" || len(c.Next.Actions) > 0 || c.Site != nil {
 		b.gap()
 	}
-	b.field("Lost", bad, xslices.Join(c.Next.Losses, " ", func(x failover.LossNotice) string { return x.Message }), 1)
-	if c.Writes.Possible != failover.WritesImpossible {
-		b.field("Affected", plain, c.Writes.Affected, 1)
+	for _, x := range c.Next.Losses {
+		if x.Certainty == failover.CertaintyKnown {
+			b.field("Lost", bad, x.Message)
+		} else {
+			b.field("Data", plain, x.Message)
+		}
 	}
-	b.field("Why", plain, c.Next.Cause, 4)
-	b.field("Now", plain, phrase.When(c.Activity != "", "%s", phrase.Sentence(c.Activity)), 2)
+	if c.Writes.Possible != failover.WritesImpossible {
+		b.field("Affected", plain, c.Writes.Affected)
+	}
+	b.field("Why", plain, c.Next.Cause)
+	b.field("Now", plain, phrase.When(c.Activity != "", "%s", phrase.Sentence(c.Activity)))
 	b.actions(c.Next.Actions)
-	b.field("Work", plain, phrase.When(c.Writes.Possible.IsNormal(), "%s", operationsInBrief(c)), 2)
+	b.field("Work", plain, phrase.When(c.Writes.Possible.IsNormal(), "%s", operationsInBrief(c)))
 	if c.Site != nil {
-		b.field("Site", plain, c.Site.Message, 2)
+		b.field("Site", plain, c.Site.Message)
 	}
 	b.gap()
 	b.table(briefIndent, serversInBrief(c))
 	b.gap()
-	// The rest is the least important, and gets the lines that are left. Two are for the footer.
-	for _, x := range [][2]string{{"Paused", pauseWords(b.page, c, s.TakenAt)}, {"Failover", readinessInBrief(c)},
-		{"Also", othersInBrief(s, c)},
-		{"Last", b.last(s, c)}} {
-		used := strings.Count(b.b.String(), "\n") - start - max(0, len(c.Instances)-3)
-		b.field(x[0], plain, x[1], min(2, briefLines-2-used))
+	b.field("Paused", plain, pauseWords(b.page, c, s.TakenAt))
+	b.field("Failover", plain, readinessInBrief(c))
+	b.field("Also", plain, othersInBrief(s, c))
+	const footer = 2
+	used := strings.Count(b.b.String(), "\n") - start - max(0, len(c.Instances)-3)
+	if last := b.last(s, c); used+len(b.wrap(last))+footer <= briefLines {
+		b.field("Last", plain, last)
 	}
 }
 
 func (b screen) headline(s *api.Status, c *api.ClusterStatus) {
-	head, rest := headline(c.Writes.Possible), ""
+	head, state, loss := headline(c.Writes.Possible), "", ""
+	if c.Writes.Certainty == failover.CertaintyPossible {
+		head.text += " (" + c.Writes.Reservation() + ")"
+	}
 	switch since := c.Writes.Since; {
 	case c.Writes.Possible.IsNormal():
-		rest = "· " + string(c.State) + phrase.When(c.Observed, " · Observed only") + phrase.When(len(c.Next.Losses) > 0,
-			" · TRANSACTIONS WERE LOST")
-		if len(c.Next.Losses) > 0 {
-			head.tone = warn
-		}
+		state = "· " + string(c.State) + phrase.When(c.Observed, " · Observed only")
 	case !since.IsZero():
-		rest = fmt.Sprintf("for %s, since %s", long(s.TakenAt.Sub(since)), b.clock(since, s.TakenAt))
+		state = fmt.Sprintf("for %s, since %s", long(s.TakenAt.Sub(since)), b.clock(since, s.TakenAt))
 	}
-	b.row(0, cell{c.Name + ":", bold}, head, rest)
+	isKnown := func(x failover.LossNotice) bool { return x.Certainty == failover.CertaintyKnown }
+	switch {
+	case !c.Writes.Possible.IsNormal():
+	case slices.ContainsFunc(c.Next.Losses, isKnown):
+		head.tone, loss = warn, "TRANSACTIONS WERE LOST"
+	case len(c.Next.Losses) > 0:
+		loss = "a loss is possible"
+	}
+	b.row(0, cell{c.Name + ":", bold}, head, joined(" · ", state, c.Next.Work, loss))
 }
 
 // actions shows the next step, and the first command after it.
 func (b screen) actions(list []advice.Action) {
 	for n, a := range list {
-		label, look, lines := "Do", bold, 3
+		label, look := "Do", bold
 		if n > 0 {
-			label, look, lines = map[bool]string{true: "Then", false: "Otherwise"}[list[0].Kind == advice.ReviewSaved], plain, 2
+			label, look = map[bool]string{true: "Then", false: "Otherwise"}[list[0].Kind == advice.ReviewSaved], plain
 		}
 		if n > 0 && a.Command == "" {
 			continue
@@ -117,7 +131,7 @@ func (b screen) actions(list []advice.Action) {
 		if a.Cost == advice.CanLoseData {
 			a.Text = "CAN LOSE DATA: " + a.Text
 		}
-		b.field(label, look, a.Text+phrase.When(a.Page != "" && n == 0, " See %s.", a.Page), lines)
+		b.field(label, look, a.Text+phrase.When(a.Page != "" && n == 0, " See %s.", a.Page))
 		if a.Command != "" {
 			b.say(briefIndent+labelWidth, look, "$ %s", a.Command)
 		}
@@ -127,10 +141,9 @@ func (b screen) actions(list []advice.Action) {
 	}
 }
 
-// field writes a text beside a label, on at most some lines. It marks where it has cut the text.
-func (b screen) field(label string, t tone, text string, most int) {
+// wrap breaks a text into lines beside a label. A word that is too long stays whole.
+func (b screen) wrap(text string) (lines []string) {
 	room := max(40, b.columns-briefIndent-labelWidth)
-	var lines []string
 	for _, word := range strings.Fields(clean(text)) {
 		if n := len(lines) - 1; n >= 0 && utf8.RuneCountInString(lines[n]+" "+word) <= room {
 			lines[n] += " " + word
@@ -138,10 +151,12 @@ func (b screen) field(label string, t tone, text string, most int) {
 			lines = append(lines, word)
 		}
 	}
-	for n, line := range lines[:max(0, min(most, len(lines)))] {
-		if runes := []rune(line); n == most-1 && len(lines) > most || len(runes) > room {
-			line = string(runes[:min(len(runes), room-2)]) + " …"
-		}
+	return lines
+}
+
+// field writes a text beside a label.
+func (b screen) field(label string, t tone, text string) {
+	for _, line := range b.wrap(text) {
 		b.row(briefIndent, cell{fmt.Sprintf("%-*s", labelWidth-1, label), dim}, cell{line, t})
 		label = ""
 	}
@@ -231,7 +246,7 @@ func othersInBrief(s *api.Status, c *api.ClusterStatus) string {
 			c.Recovery != nil && x.Instance == c.Recovery.Intent.From || x.Code == "Paused" ||
 			x.Instance != "" && c.Writes.Possible == failover.WritesImpossible && len(c.Next.Actions) > 0 &&
 				slices.Contains(c.Next.Actions[0].Instances, x.Instance)
-		if !isExplained && (x.Priority < diagnosis.Advice || c.Writes.Possible.IsNormal()) {
+		if !isExplained && !x.IsPlanned && (x.Priority < diagnosis.Advice || c.Writes.Possible.IsNormal()) {
 			list = append(list, g.Title)
 		}
 	}

@@ -53,6 +53,8 @@ func replication(i *api.InstanceStatus) cell {
 		return cell{"IO thread stopped", bad}
 	case i.SQL == topology.ThreadNo:
 		return cell{"SQL thread stopped", bad}
+	case i.Silence != nil:
+		return cell{"nothing received for " + long(i.Silence.D()), warn}
 	case i.IO == topology.ThreadConnecting:
 		return cell{"connecting to " + string(i.Source), warn}
 	default:

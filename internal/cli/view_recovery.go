@@ -52,7 +52,7 @@ func outcomeOf(r *failover.Recovery) cell {
 		return cell{"not started", bad}
 	case r.Outcome == failover.Succeeded:
 		return cell{text, good}
-	case r.Outcome == failover.RolledBack, r.Outcome == failover.Aborted:
+	case r.Outcome == failover.NoCommit, r.Outcome == failover.RolledBack, r.Outcome == failover.Aborted:
 		return cell{text, bad}
 	default:
 		return cell{text, warn}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -46,7 +47,7 @@ func viewStatus(p *page, s *api.Status, d detail) {
 // viewAnswer shows the answer for the fleet. Its details are in the part about the cluster.
 func viewAnswer(p *page, s *api.Status) {
 	a := answerOf(s)
-	words := a.Headline + "."
+	words := a.Headline + phrase.When(a.Reservation != "", " (%s)", a.Reservation) + phrase.When(a.Work != "", "; %s", a.Work) + "."
 	if a.More > 0 {
 		words += " " + phrase.Plural(a.More, "more cluster has", "more clusters have") + " problems."
 	}
@@ -55,7 +56,11 @@ func viewAnswer(p *page, s *api.Status) {
 		p.say(2, warn, "! %v", errNoClusters)
 	}
 	for _, loss := range a.Losses {
-		p.say(2, bad, "! %s See `remora recoveries %s`, then run `remora ack`.", loss.Message, loss.Recovery)
+		look := warn
+		if loss.Certainty == failover.CertaintyKnown {
+			look = bad
+		}
+		p.say(2, look, "! %s See `remora recoveries %s`, then run `remora ack`.", loss.Message, loss.Recovery)
 	}
 	for _, warning := range a.Warnings {
 		p.say(2, warn, "! %s", warning)
@@ -68,7 +73,7 @@ func answerOf(s *api.Status) failover.Availability {
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
 		a := failover.AvailabilityOf(c.Name, c.Writes, c.Activity, nil)
-		a.Warnings, a.Losses = c.Availability.Warnings, c.Next.Losses
+		a.Warnings, a.Losses, a.Work = c.Availability.Warnings, c.Next.Losses, c.Next.Work
 		list[i] = &a
 	}
 	return failover.FleetAvailability(list)
@@ -310,10 +315,10 @@ func parenthesis(parts ...string) string {
 }
 
 // unhealthy says that some clients cannot write, that this is not known, or that a finding requires
-// a recovery.
+// a recovery or is urgent.
 func unhealthy(s *api.Status) bool {
 	return s.Leader == "" || len(s.Clusters) == 0 || slices.ContainsFunc(s.Clusters, func(c api.ClusterStatus) bool {
 		return c.Primary == "" || !c.Writes.Possible.IsNormal() ||
-			slices.ContainsFunc(c.Findings, func(f failover.Finding) bool { return f.Recovery != "" })
+			slices.ContainsFunc(c.Findings, func(f failover.Finding) bool { return f.Recovery != "" || f.Priority == diagnosis.Urgent })
 	})
 }

@@ -49,6 +49,7 @@ type Command struct {
 	UpdateRecords   *UpdateRecords   `json:"update_records,omitempty" action:"update the server records"`
 	NoteChange      *NoteChange      `json:"note_change,omitempty" action:"record the temporary change"`
 	MayAcknowledge  *MayAcknowledge  `json:"may_acknowledge,omitempty" action:"record the semi-sync replica"`
+	NoteCommit      *NoteCommit      `json:"note_commit,omitempty" action:"record the first commit"`
 	CorrectLoss     *CorrectLoss     `json:"correct_loss,omitempty" action:"correct the loss"`
 	Rescue          *Rescue          `json:"rescue,omitempty" action:"record saved transactions"`
 	ExpireRescues   *ExpireRescues   `json:"expire_rescues,omitempty" action:"expire saved transactions"`
@@ -233,7 +234,9 @@ type Conclude struct {
 	Lost            []failover.LostPart   `json:"lost,omitempty"`
 	MissingReplicas []topology.Addr       `json:"missing_replicas,omitempty"`
 	PendingHooks    policy.HookPoint      `json:"pending_hooks,omitempty"` // the hooks that must run now
-	// WritesHeldAt and WritesOpenedAt are those of [failover.Recovery].
+	// These fields are those of [failover.Recovery].
+	CommittedAt    time.Time `json:"committed_at,omitzero"`
+	AwaitsCommit   bool      `json:"awaits_commit,omitempty"`
 	WritesHeldAt   time.Time `json:"writes_held_at,omitzero"`
 	WritesOpenedAt time.Time `json:"writes_opened_at,omitzero"`
 }

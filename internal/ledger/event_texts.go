@@ -117,6 +117,9 @@ func endedEvent(r *failover.Recovery) event.Event {
 		x.Message = fmt.Sprintf("Primary %s in cluster %s is working again. There was no failover. Reason: "+
 			"%s.", in.From, in.Cluster,
 			strings.TrimSuffix(r.Error, "."))
+	case r.Outcome == failover.NoCommit:
+		x.Title = fmt.Sprintf("Promoted %s, which cannot commit yet", r.To)
+		x.Message = fmt.Sprintf("%s is now the primary of cluster %s, but it cannot commit yet.", r.To, in.Cluster)
 	case r.Outcome == failover.Succeeded:
 		x.Title = fmt.Sprintf("Completed the %s from %s to %s", in.Kind, in.From, r.To)
 		x.Message = fmt.Sprintf("The %s of cluster %s succeeded. %s is now the primary.", in.Kind, in.Cluster, r.To)
@@ -130,15 +133,22 @@ func endedEvent(r *failover.Recovery) event.Event {
 			strings.TrimSuffix(r.Error, "."))
 	}
 	if w := r.Interruption(); w != nil {
-		took := phrase.Duration(w.Took.D())
-		x.Details["writes_impossible"] = took
-		x.Message += " Writes were unavailable for " + took + phrase.When(w.AtLeast, ", possibly longer") + "."
+		x.Details["writes_impossible"] = phrase.Duration(w.Took.D())
+		x.Message += describeInterruption(r)
 	}
-	if len(r.Lost) > 0 {
-		x.Details["lost"] = phrase.Clip(strings.Join(r.Loss().Details, "; "), keptMessage)
-		x.Message += " Lost: " + x.Details["lost"] + "."
+	if loss := r.Loss(); loss.HasLoss {
+		x.Details["loss"], x.Details["lost"] = string(loss.Certainty), phrase.Clip(r.DescribeLoss(), keptMessage)
+		x.Message += " " + r.Notice(in.Cluster).Message
 	}
 	return x
+}
+
+// describeInterruption returns a sentence after a space; nothing if the time is unknown.
+func describeInterruption(r *failover.Recovery) string {
+	if w := r.Interruption(); w != nil {
+		return fmt.Sprintf(" Writes were unavailable for %s.", w)
+	}
+	return ""
 }
 
 // pausedEvent describes a pause of a cluster, or of all clusters.

@@ -149,6 +149,8 @@ func command(id string, at time.Time, op any) Command {
 		cmd.NoteChange = op
 	case *MayAcknowledge:
 		cmd.MayAcknowledge = op
+	case *NoteCommit:
+		cmd.NoteCommit = op
 	case *CorrectLoss:
 		cmd.CorrectLoss = op
 	case *AddToken:

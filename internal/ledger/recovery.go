@@ -187,7 +187,7 @@ func (d *Conclude) cluster() string { return d.Cluster }
 
 func (d *Conclude) change(s *State, c *Cluster, e entry) Result {
 	if !c.isRunning(d.IntentID) {
-		if old := c.Ended(d.IntentID); old != nil && old.Outcome == d.Outcome {
+		if old := c.Ended(d.IntentID); old != nil && d.isOutcomeOf(old) {
 			return Result{Epoch: c.Route.Epoch} // an earlier command has ended this intent
 		}
 		return c.refuseNotRunning(d.IntentID)
@@ -204,6 +204,7 @@ func (d *Conclude) change(s *State, c *Cluster, e entry) Result {
 	rec.Steps = keepNewest(KeptSteps, rec.Steps, d.Steps...)
 	rec.Lost, rec.MissingReplicas, rec.PendingHooks = d.Lost, d.MissingReplicas, d.PendingHooks
 	rec.WritesHeldAt, rec.WritesOpenedAt = d.WritesHeldAt, d.WritesOpenedAt
+	rec.CommittedAt, rec.AwaitsCommit = d.CommittedAt, d.AwaitsCommit
 	rec.Intent.Regroup = nil               // no more replicas will be moved
 	rec.Error = cmp.Or(d.Error, rec.Error) // the reason of an Abort stays
 	c.Intent, c.Recovery = nil, nil
@@ -212,12 +213,43 @@ func (d *Conclude) change(s *State, c *Cluster, e entry) Result {
 	return Result{Epoch: c.Route.Epoch}
 }
 
+func (d *Conclude) isOutcomeOf(r *failover.Recovery) bool {
+	return r.Outcome == d.Outcome || (r.Outcome.HasPromoted() && d.Outcome.HasPromoted())
+}
+
+// NoteCommit completes the record of a recovery that ended before the first commit. Without a time,
+// it records that commits are blocked.
+type NoteCommit struct {
+	Cluster  string    `json:"cluster"`
+	Recovery string    `json:"recovery"`
+	At       time.Time `json:"at,omitzero"`
+}
+
+func (n *NoteCommit) cluster() string { return n.Cluster }
+
+func (n *NoteCommit) change(s *State, c *Cluster, e entry) Result {
+	c.Recoveries = slices.Clone(c.Recoveries)
+	rec := c.Ended(n.Recovery)
+	if rec == nil || !rec.AwaitsCommit {
+		return refuse(RuleDone, "recovery %s awaits no commit", n.Recovery)
+	}
+	x := event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Instance: rec.To, Recovery: n.Recovery}
+	if n.At.IsZero() {
+		rec.Outcome, x.Message = failover.NoCommit, fmt.Sprintf("The new primary %s cannot commit.", rec.To)
+	} else {
+		rec.Outcome, rec.CommittedAt, rec.AwaitsCommit = failover.Succeeded, n.At, false
+		x.Message = fmt.Sprintf("The new primary %s has committed.%s", rec.To, describeInterruption(rec))
+	}
+	s.note(e, x)
+	return Result{}
+}
+
 // withRecovery returns a copy of a history with one more record. If it is full, an old record is
 // dropped, preferably not a loss that nobody has acknowledged.
 func withRecovery(history []failover.Recovery, rec failover.Recovery) []failover.Recovery {
 	if len(history) >= KeptRecoveries {
 		i := max(0, slices.IndexFunc(history[:KeptRecoveries/2], func(r failover.Recovery) bool {
-			return r.Acknowledged != nil || !r.MayHaveLost()
+			return !r.NeedsReview()
 		}))
 		history = slices.Concat(history[:i], history[i+1:])
 	}
@@ -228,7 +260,7 @@ func withRecovery(history []failover.Recovery, rec failover.Recovery) []failover
 func (d *Conclude) check(c *Cluster) Result {
 	primary := c.Intent.To
 	switch d.Outcome {
-	case failover.Succeeded:
+	case failover.Succeeded, failover.NoCommit:
 		if !c.Routed() || c.Route.Writer != primary {
 			return refuse(RuleRouted, "%s is not yet recorded as primary", primary)
 		}
@@ -262,8 +294,9 @@ func (a *Acknowledge) change(s *State, c *Cluster, e entry) Result {
 	recoveries := slices.Clone(c.Recoveries)
 	marked := false
 	for i := range recoveries {
-		if recoveries[i].Acknowledged == nil && (a.RecoveryID == "" || recoveries[i].Intent.Is(a.RecoveryID)) {
-			recoveries[i].Acknowledged, marked = &ack, true
+		isOpen := recoveries[i].Acknowledged == nil || recoveries[i].HasNewLoss
+		if isOpen && (a.RecoveryID == "" || recoveries[i].Intent.Is(a.RecoveryID)) {
+			recoveries[i].Acknowledged, recoveries[i].HasNewLoss, marked = &ack, false, true
 		}
 	}
 	if !marked {
@@ -286,7 +319,7 @@ func (a *Acknowledge) checkOne(c *Cluster) Result {
 		return c.refuseRunning()
 	case old == nil:
 		return refuse(RuleUnknown, "cluster %s has no recovery with the ID %s", c.Name, a.RecoveryID)
-	case old.Acknowledged != nil:
+	case old.Acknowledged != nil && !old.HasNewLoss:
 		return refuse(RuleDone, "%s already acknowledged recovery %s at %s", old.Acknowledged.By, a.RecoveryID,
 			formatTime(old.Acknowledged.At))
 	}

@@ -52,6 +52,9 @@ func (s *State) setSite(c *Cluster, e entry, site failover.Site) Result {
 			c.Records = c.Records.With(a, func(r *failover.Record) { r.Acks, r.Identity.History = failover.Acks{}, gtid.Set{} })
 		}
 	}
+	if site.Takeover.Generation != old.Takeover.Generation || site.Takeover.IsCompared != old.Takeover.IsCompared {
+		s.recordTakeover(c, e)
+	}
 	if !isNew {
 		return Result{}
 	}
@@ -64,6 +67,28 @@ func (s *State) setSite(c *Cluster, e entry, site failover.Site) Result {
 	x.Details = map[string]string{"state": string(site.State), "generation": strconv.FormatUint(site.Generation, 10)}
 	s.note(e, x)
 	return Result{}
+}
+
+// recordTakeover adds the takeover of the site's record to the history, or corrects its loss there.
+// Both sites give it the same ID.
+func (s *State) recordTakeover(c *Cluster, e entry) {
+	t := c.Site.Takeover
+	id := fmt.Sprintf("%s-takeover%d", c.Name, t.Generation)
+	if c.Ended(id) == nil {
+		c.Recoveries = withRecovery(c.Recoveries, failover.Recovery{Outcome: failover.Succeeded, To: t.To, EndedAt: e.at,
+			Intent: failover.Intent{ID: id, Cluster: c.Name, Kind: failover.KindTakeover, From: t.From, To: t.To, At: e.at,
+				Reason: c.Site.Message, By: e.by},
+			Lost: []failover.LostPart{{Precision: failover.LossPossible,
+				Message: "the replaced site may have committed writes that the other one has not received"}}})
+	}
+	if !t.IsCompared {
+		return
+	}
+	c.Recoveries = slices.Clone(c.Recoveries)
+	rec := c.Ended(id)
+	*rec = rec.WithLoss(t.Lost, true)
+	s.note(e, event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Recovery: id,
+		Message: fmt.Sprintf("The sites were compared. The takeover lost %s.", rec.Loss().Summary)})
 }
 
 // movesEvents says that the scheduled events of a site must stop or start with its next state.

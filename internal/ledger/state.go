@@ -138,7 +138,7 @@ func (c Cluster) Routed() bool { return c.Intent != nil && c.Route.Epoch > c.Int
 // Last returns the last ended recovery that was not stopped before its start; nil without one.
 func (c Cluster) Last() *failover.Recovery {
 	for i := len(c.Recoveries) - 1; i >= 0; i-- {
-		if r := c.Recoveries[i]; r.Outcome != failover.Aborted {
+		if r := c.Recoveries[i]; r.Outcome != failover.Aborted && r.Intent.Kind != failover.KindTakeover {
 			return &r
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
@@ -49,8 +48,11 @@ var createHeartbeatTable = []string{
 		" PRIMARY KEY (cluster, sequence, epoch)) ENGINE=InnoDB",
 }
 
-// ErrCannotCommit is the error of a heartbeat that failed because of the server's storage.
+// ErrCannotCommit says that commits hang or fail on the whole server.
 var ErrCannotCommit = errors.New("the server cannot commit")
+
+// ErrStorage is an [ErrCannotCommit] with which the server reports a failure of its storage.
+var ErrStorage = fmt.Errorf("%w: error", ErrCannotCommit)
 
 // ErrReadOnly is the error of a heartbeat on a server that has become read-only.
 var ErrReadOnly = errors.New("the server is read-only")
@@ -263,7 +265,10 @@ func (s *Servers) CheckCommits(ctx context.Context, addr topology.Addr) (locked 
 				locked++
 			}
 		}
-		if err == nil && (slices.ContainsFunc(list, isStuckInCommit) || slices.ContainsFunc(list, isWriteBehindBackup)) {
+		hangs := func(line sqltext.Row) bool {
+			return isStuckInCommit(line) || isWriteBehindBackup(line) || waitsForGroup(line)
+		}
+		if err == nil && slices.ContainsFunc(list, hangs) {
 			return fmt.Errorf("%w: client writes are hanging", ErrCannotCommit)
 		}
 		return err
@@ -292,9 +297,12 @@ func isWriteBehindBackup(line sqltext.Row) bool {
 // isStuckInCommit says that a statement has been committing for seconds, by its line in the process
 // list.
 func isStuckInCommit(line sqltext.Row) bool {
+	return isSlow(line) && isCommitting(line)
+}
+
+func isCommitting(line sqltext.Row) bool {
 	state := strings.ToLower(line["State"])
-	return isSlow(line) && !waitsForLock(line) &&
-		(strings.Contains(state, "commit") || state == "query end" || strings.Contains(state, "free space"))
+	return !waitsForLock(line) && (strings.Contains(state, "commit") || state == "query end" || waitsForSpace(line))
 }
 
 func classifyHeartbeatError(err error) error {
@@ -302,7 +310,7 @@ func classifyHeartbeatError(err error) error {
 	case n == client.ServerReadOnly:
 		return ErrReadOnly
 	case slices.Contains(storageErrors, n):
-		return fmt.Errorf("%w: error %d", ErrCannotCommit, n)
+		return fmt.Errorf("%w %d", ErrStorage, n)
 	case client.LacksPrivilege(err):
 		return fmt.Errorf("%w: Remora's account lacks a required privilege (error %d)", ErrNoHeartbeatTable, n)
 	case n == client.NoSuchColumn, n == client.WrongValueCount:
@@ -361,62 +369,6 @@ func (s *Servers) QueryLag(ctx context.Context, addr topology.Addr, query string
 		return a.failed("heartbeat.lag_query must return a single row with the lag in seconds")
 	})
 	return lag, err
-}
-
-// StalledServer is what a server shows while a heartbeat does not commit.
-type StalledServer struct {
-	// IsWaiting says that the server is executing a heartbeat. Otherwise the network may have lost
-	// it, or it waits for a lock on its own table, which stops no application.
-	IsWaiting bool
-	Cause     topology.CauseKind
-	Executed  gtid.Set
-}
-
-// largeTransactions finds transactions whose commit can block the binary log for long. A
-// transaction takes longer to write its rows than to log them, so it has many rows or began well
-// before the stall.
-const largeTransactions = "SELECT trx_mysql_thread_id AS id FROM information_schema.INNODB_TRX WHERE" +
-	" trx_rows_modified >= 100000 OR trx_rows_modified > 0 AND trx_started < NOW() - INTERVAL %d SECOND"
-
-// ExplainStall reads why a heartbeat has not committed for some time. It changes nothing.
-func (s *Servers) ExplainStall(ctx context.Context, addr topology.Addr, lasts time.Duration) (found StalledServer,
-	err error) {
-	const wellBefore = 5 * time.Second
-	err = s.as(ctx, "explain a stall", addr, func(ctx context.Context, a *actor) error {
-		r, err := a.read(ctx)
-		if err != nil {
-			return err
-		}
-		list, err := a.processes(ctx, a.session)
-		if err != nil {
-			return err
-		}
-		found = StalledServer{Executed: r.State.Executed, IsWaiting: slices.ContainsFunc(list, func(line sqltext.Row) bool {
-			return a.isHeartbeat(line) && !waitsForTableLock(line)
-		})}
-		switch {
-		case r.State.SemiSync.Waiting > 0:
-			found.Cause = topology.CauseAcknowledgement
-		case slices.ContainsFunc(list, func(line sqltext.Row) bool { return a.isHeartbeat(line) && waitsForLock(line) }),
-			!found.IsWaiting && slices.ContainsFunc(list, isWriteBehindBackup):
-			found.Cause = topology.CauseLock
-		default:
-			large, err := a.ask(ctx, fmt.Sprintf(largeTransactions, sqltext.WholeSeconds(lasts+wellBefore)))
-			if err != nil {
-				return err
-			}
-			found.Cause = topology.CauseStorage
-			if slices.ContainsFunc(list, func(line sqltext.Row) bool {
-				return line["Command"] != "Sleep" && slices.ContainsFunc(large, func(t sqltext.Row) bool {
-					return t["id"] == line["Id"]
-				})
-			}) {
-				found.Cause = topology.CauseLargeTransaction
-			}
-		}
-		return nil
-	})
-	return found, err
 }
 
 func waitsForTableLock(line sqltext.Row) bool {

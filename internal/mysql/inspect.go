@@ -108,13 +108,12 @@ var (
 )
 
 func changesSchema(line sqltext.Row) bool {
-	return slices.Contains([]string{"ALTER", "CREATE", "DROP", "RENAME", "TRUNCATE", "OPTIMIZE"},
-		statementKind(line["Info"])) &&
-		strings.Contains(line["State"], "metadata lock")
+	return slices.Contains(schemaStatements, statementKind(line["Info"])) && strings.Contains(line["State"], "metadata lock")
 }
 
 func describeSession(p process) *failover.ServerSession {
-	return &failover.ServerSession{ID: p.id, Description: phrase.Clip(p.String(), 200)}
+	return &failover.ServerSession{ID: p.id, Description: phrase.Clip(p.String(), 200),
+		ChangesSchema: !p.waits && slices.Contains(schemaStatements, statementKind(p.statement))}
 }
 
 func (x *inspection) transaction(line sqltext.Row) sqltext.Row {

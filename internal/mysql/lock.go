@@ -2,10 +2,12 @@ package mysql
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/mysql/client"
@@ -135,4 +137,21 @@ func (s *Servers) borrow(ctx context.Context, a *actor) (mayLock bool, end func(
 		a.session.prelude = resetSession
 	}
 	return true, end
+}
+
+// foreignLockHolder returns the session of another account that has the leader's lock; nil if there
+// is none, or if that cannot be read.
+func (a *actor) foreignLockHolder(ctx context.Context) *failover.ServerSession {
+	rows, err := a.session.QueryOne(ctx, "SELECT IS_USED_LOCK('remora.leader') AS holder")
+	id := rows.First().Integer("holder")
+	if err != nil || id == 0 {
+		return nil
+	}
+	rows, err = a.session.QueryOne(ctx, fmt.Sprintf("SELECT USER AS user, HOST AS host FROM information_schema.PROCESSLIST"+
+		" WHERE ID = %d AND USER <> %s", id, sqltext.Quote(a.cfg.User)))
+	if err != nil || len(rows) == 0 {
+		return nil
+	}
+	return &failover.ServerSession{ID: uint64(id),
+		Description: phrase.Clip(fmt.Sprintf("session %d from %s@%s", id, rows[0]["user"], rows[0]["host"]), 200)}
 }

@@ -77,7 +77,8 @@ func (a *actor) testReplicationAccount(ctx context.Context, passwords []password
 
 // rehearse checks what the steps of a failover need on this server, apart from the logins.
 func (a *actor) rehearse(ctx context.Context, began time.Time, passwords []password) failover.Rehearsed {
-	found := failover.Rehearsed{At: began, Expiries: a.cfg.TLS.expiries(), Rights: a.rights(ctx)}
+	found := failover.Rehearsed{At: began, Expiries: a.cfg.TLS.expiries(), Rights: a.rights(ctx),
+		HasOneApplier: a.hasOneApplier(ctx)}
 	obstacle := func(remedy, format string, args ...any) {
 		found.Obstacles = append(found.Obstacles, failover.Refusal{Rule: "rehearsal", Subject: a.addr, Remedy: remedy,
 			Message: fmt.Sprintf(format, args...)})
@@ -192,4 +193,11 @@ func (t TLS) expiries() (list []failover.Expiry) {
 		list = append(list, failover.Expiry{Subject: "the certificate in mysql.tls." + file.key, At: end})
 	}
 	return list
+}
+
+// hasOneApplier says that parallel replication is known to be off.
+func (a *actor) hasOneApplier(ctx context.Context) bool {
+	rows, err := a.session.QueryOne(ctx, "SHOW GLOBAL VARIABLES WHERE Variable_name IN"+
+		" ('replica_parallel_workers', 'slave_parallel_workers', 'slave_parallel_threads')")
+	return err == nil && len(rows) > 0 && rows.First().Integer("Value") < 2
 }

@@ -45,6 +45,7 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 			found.Rehearsed = a.rehearse(ctx, found.At, passwords)
 		}
 		found.Accounts, found.GetsNoPassword = a.usableAccounts(ctx), !a.mayReceivePasswords()
+		found.LockHolder = a.foreignLockHolder(ctx)
 		if writes {
 			found.Privileged = a.privilegedSessions(ctx)
 			found.Databases = a.databases(ctx)

@@ -84,7 +84,7 @@ func (c *call) recover() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if last := cl.Last; last != nil && last.Intent.From == i.addr && last.Outcome == failover.Succeeded &&
+	if last := cl.Last; last != nil && last.Intent.From == i.addr && last.Outcome.HasPromoted() &&
 		i.addr != cl.PrimaryAddr && !i.IsLastCheckValid {
 		return ok(keyOf(last.To), "%s has already been replaced", i.addr), nil
 	}
@@ -121,7 +121,7 @@ func (c *call) changePrimary(cl *cluster, r failover.Request) (*failover.Recover
 		return c.await(in.ID)
 	}
 	if last := cl.Last; last != nil && strings.HasPrefix(last.Intent.Request, prefix) &&
-		last.Outcome == failover.Succeeded && cl.Snapshot.TakenAt.Sub(last.EndedAt) < repeatedWithin {
+		last.Outcome.HasPromoted() && cl.Snapshot.TakenAt.Sub(last.EndedAt) < repeatedWithin {
 		return last, nil
 	}
 	r.ID, r.By = prefix+rand.Text(), by
@@ -144,7 +144,7 @@ func (c *call) await(id string) (*failover.Recovery, error) {
 		switch rec, err := c.client.Recovery(ctx, id); {
 		case err != nil && !errors.Is(err, api.ErrNoLeader) && ctx.Err() == nil:
 			return nil, err
-		case rec.Outcome == failover.Succeeded:
+		case rec.Outcome.HasPromoted():
 			return &rec, nil
 		case err == nil && rec.Outcome != failover.InProgress:
 			return nil, fmt.Errorf("%s %s was %s: %s", rec.Intent.Kind, id, rec.Outcome, rec.Error)

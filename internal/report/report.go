@@ -105,8 +105,9 @@ func (in *Incident) summary() []string {
 		list = []string{fmt.Sprintf("At %s UTC, primary %s in cluster %s failed. Reason for not failing over: "+
 			"%s.", clock(i.At),
 			i.From, i.Cluster, strings.TrimSuffix(r.Error, "."))}
-	case r.Outcome == failover.Succeeded:
-		list = append(list, fmt.Sprintf("Remora promoted %s.", r.To))
+	case r.Outcome.HasPromoted():
+		list = append(list, fmt.Sprintf("Remora promoted %s%s.", r.To,
+			phrase.When(r.Outcome == failover.NoCommit, ", but has seen no commit there")))
 	case r.Outcome == failover.InProgress:
 		list = append(list, "The recovery is still in progress.")
 	default:
@@ -128,15 +129,7 @@ func (in *Incident) writes() string {
 	if w == nil {
 		return ""
 	}
-	bound := ""
-	if w.AtMost && w.AtLeast {
-		bound = "about "
-	} else if w.AtMost {
-		bound = "at most "
-	} else if w.AtLeast {
-		bound = "at least "
-	}
-	text := fmt.Sprintf("%s%s (%s to %s UTC)", bound, phrase.Duration(w.Took.D()), clock(w.From), clock(w.To))
+	text := fmt.Sprintf("%s (%s to %s UTC)", w, clock(w.From), clock(w.To))
 	if len(in.Proxies) > 0 {
 		text += " through the proxies on " + strings.Join(in.Proxies, ", ")
 	}

@@ -62,6 +62,7 @@ type report struct {
 	withoutLeader      time.Duration     // according to its first heartbeat of this term
 	cleanedAt          time.Time         // when removeOldViews last ran
 	fenced             bool              // an operator confirmed this after the last heartbeat
+	isStopping         bool
 	hasProxy           bool
 	id, passwordDigest string
 	undefined          int
@@ -247,6 +248,7 @@ func (e *Evidence) Proxies(cluster string, state *ledger.State, now time.Duratio
 			if len(r.trouble) > 0 && time.Since(r.heard) < e.lease.TTL.D() {
 				p.SidecarProblem = r.trouble[0]
 			}
+			p.IsStarting, p.IsLeaving = r.isStarting(&p), r.isStopping
 			t := r.writeChanges[cluster]
 			p.Seen, p.WritesHeldAt, p.WritesOpenedAt, p.FencedAt = r.heard, t.stopped, t.started, t.fenced
 		}
@@ -256,10 +258,19 @@ func (e *Evidence) Proxies(cluster string, state *ledger.State, now time.Duratio
 		p.OutlastsLease = !fenced && (isStuck || !isObserved && slices.Contains(n.Holds, cluster))
 		p.Node, p.LeaseExpired = n.Name, left <= 0 && !p.OutlastsLease
 		p.Silent, p.CanConfirm, p.Agent = e.IsSilent(n.Name, now), !fenced, n.Role == ledger.Agent
-		p.Absent = n.Role == ledger.Absent
+		p.Absent, p.IsLeaving = n.Role == ledger.Absent, p.IsLeaving || n.Phase == ledger.Draining
 		list = append(list, p)
 	}
 	return list
+}
+
+// isStarting says that a sidecar has just started, and still waits for its proxy or its first route.
+// `remora supervise` starts both programs at once.
+func (r *report) isStarting(p *topology.Proxy) bool {
+	const startTime = 30 * time.Second
+	isYoung := r.clock.Sub(r.started) < startTime && !r.clock.IsZero()
+	hasNoRoute := p.Epoch == 0 && p.LastReadEpoch == 0
+	return isYoung && hasNoRoute && (p.NeverReached || p.Error == "")
 }
 
 // cannotFence says that a node has last reported a proxy that it cannot fence.

@@ -144,20 +144,33 @@ func (t *Accounts) refusedLong(now time.Time, eachTries func(topology.Addr) bool
 // t.mu.
 func (t *Accounts) refusals(servers, replication func(topology.Addr, refusal) bool) topology.LoginFailures {
 	sum := func(refused map[topology.Addr]refusal, counts func(topology.Addr, refusal) bool,
-		why func(failover.ServerTest) string) (r topology.Refusals) {
+		why func(failover.ServerTest) (string, topology.CauseKind)) (r topology.Refusals) {
 		for _, a := range slices.Sorted(maps.Keys(refused)) {
-			if !counts(a, refused[a]) {
+			text, cause := why(t.last[a])
+			if !counts(a, refused[a]) || !slices.Contains(ownFailures, cause) {
 				continue
 			}
 			if r.Count++; r.Count == 1 {
-				r.First, r.Error = a, why(t.last[a])
+				r.First, r.Error, r.Cause = a, text, cause
 			}
 		}
 		return r
 	}
 	return topology.LoginFailures{
-		Servers:     sum(t.refused, servers, func(f failover.ServerTest) string { return cmp.Or(f.Login, f.Failure) }),
-		Replication: sum(t.refusedReplication, replication, func(f failover.ServerTest) string { return f.Replication }),
+		Servers:     sum(t.refused, servers, loginFailure),
+		Replication: sum(t.refusedReplication, replication, replicationFailure),
 		Proxy:       t.proxy,
 	}
+}
+
+// ownFailures can be caused by the configuration or the host of this sidecar. A server that is dead,
+// slow or full says nothing about a sidecar.
+var ownFailures = []topology.CauseKind{topology.CauseLoginRefused, topology.CauseTLS, topology.CauseNameResolution}
+
+func loginFailure(t failover.ServerTest) (string, topology.CauseKind) {
+	return cmp.Or(t.Login, t.Failure), t.Cause.Kind
+}
+
+func replicationFailure(t failover.ServerTest) (string, topology.CauseKind) {
+	return t.Replication, topology.CauseLoginRefused
 }

@@ -336,6 +336,9 @@ func (t *Accounts) isConclusive(found *failover.ServerTest, isLate, isShort bool
 	if len(views) == 0 || views[0].Reach != topology.Answered {
 		found.Failure = ""
 	}
+	if found.Cause.Kind == topology.CauseNameResolution && !isShort {
+		return true
+	}
 	if !isLate || found.Failure == "" {
 		t.late.Delete(found.Instance)
 		return !isLate

@@ -18,6 +18,7 @@ import (
 
 // WithLeaderState adds to a case what only the leader remembers, such as earlier attempts.
 func (ctl *Controller) WithLeaderState(c failover.Case) failover.Case {
+	c = ctl.WithHeartbeats(c)
 	ctl.memory.remember(&c, time.Now())
 	ctl.site.facts(&c)
 	c.Operations = ctl.operations.withProgress(c.Operations)
@@ -30,7 +31,7 @@ func (ctl *Controller) WithLeaderState(c failover.Case) failover.Case {
 			return c.Records.Of(a).HasOldPassword && isUntrusted(ctl.cluster, a)
 		})
 	}
-	return ctl.WithHeartbeats(c)
+	return c
 }
 
 // WithHeartbeats adds to a case what the leader has measured with heartbeats.

@@ -52,9 +52,10 @@ type Controller struct {
 	// replicatesSince is since when replicas with a manual state have been seen replicating.
 	replicatesSince map[topology.Addr]time.Time
 
-	mu       sync.Mutex
-	verdict  failover.Verdict // of the last cycle, for the status
-	Examined async.Signal     // notifies after each cycle
+	mu        sync.Mutex
+	verdict   failover.Verdict // of the last cycle, for the status
+	verdictAt time.Time
+	Examined  async.Signal // notifies after each cycle
 
 	sentence       string         // describes the last decision
 	loggedSentence string         // the last logged sentence, without durations
@@ -228,8 +229,7 @@ func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *failov
 // act does what a state requires. It returns whether the next cycle must follow at once.
 func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Cluster, v *failover.Verdict) bool {
 	// With a route and no open recovery, the ledger gets the facts first that decisions depend on.
-	if state > stateUnadopted && (ctl.updateRecords(ctx, c) || ctl.correctLosses(ctx, c) || ctl.expireRescues(ctx, c) ||
-		ctl.follow(ctx, c)) {
+	if state > stateUnadopted && (ctl.recordFacts(ctx, c) || ctl.follow(ctx, c)) {
 		return true
 	}
 	switch state {
@@ -237,6 +237,9 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 		ctl.refresher.expectAnswer()
 		return ctl.refresher.readAgain(ctx, c.Case) // otherwise the answers start the next cycle
 	case stateRecovering:
+		if c.Routed() {
+			ctl.heartbeats.follow(c.PrimaryAddr)
+		}
 		if ctl.isCostly(c.Case) && onlyAwaitsProxies(c, v.Plan) {
 			ctl.awaitedEpoch = max(c.Intent.Epoch, c.Snapshot.Route.Epoch)
 		}

@@ -4,9 +4,11 @@ import (
 	"context"
 	"log/slog"
 	"reflect"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -19,7 +21,7 @@ func (ctl *Controller) publish(v failover.Verdict, c *assess.Cluster) {
 	ctl.unreachable.note(ctl.cluster, c.UnreachableBySidecar())
 	ctl.mu.Lock()
 	before, isFirst := ctl.verdict.State, ctl.verdict.Cluster == ""
-	ctl.verdict = v
+	ctl.verdict, ctl.verdictAt = v, c.Snapshot.TakenAt
 	ctl.mu.Unlock()
 	ctl.memory.noteServers(&c.Snapshot, c.NextClaims())
 	if now := (rehearsed{c.PrimaryAddr, c.Policy, xslices.Map(c.Servers, (*assess.Server).Run)}); !reflect.DeepEqual(now,
@@ -92,4 +94,16 @@ func (ctl *Controller) LastVerdict() failover.Verdict {
 	ctl.mu.Lock()
 	defer ctl.mu.Unlock()
 	return ctl.verdict
+}
+
+// VerdictFor returns the verdict to show beside the readings of a case. A step of a recovery can
+// delay the next cycle by seconds, so the case is then examined again.
+func (ctl *Controller) VerdictFor(c failover.Case) failover.Verdict {
+	ctl.mu.Lock()
+	v, age := ctl.verdict, time.Since(ctl.verdictAt)
+	ctl.mu.Unlock()
+	if c.Intent == nil || age < IdleCycle {
+		return v
+	}
+	return kind.Examine(assess.Of(new(ctl.WithLeaderState(c))))
 }

@@ -2,12 +2,15 @@ package leader
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -54,6 +57,14 @@ func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []f
 	}
 	if !slices.Equal(want.Readers, cl.Route.Readers) {
 		ctl.Log.Info("read replicas changed", "readers", want.Readers)
+	}
+	for _, r := range cl.Route.Readers {
+		nodes, _ := routing.NodesStillReading(&c.Snapshot, r.Addr)
+		if r.Stale && !want.Reads(r.Addr) && len(nodes) > 0 {
+			ctl.Recorder.Add(event.Event{Kind: event.ReadsEnded, Cluster: ctl.cluster, Instance: r.Addr,
+				Message: fmt.Sprintf("%s is stopped or exceeds readers.max_lag, so it was removed from the readers. ProxySQL "+
+					"on %s still used it, and ends the queries that are running there.", r.Addr, phrase.List(nodes))})
+		}
 	}
 	return true
 }

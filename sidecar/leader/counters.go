@@ -51,7 +51,7 @@ func NewCounters(started time.Time) *Counters {
 	}
 	// Prometheus can only notice the first increase of a counter that it has seen before.
 	for _, kind := range []failover.Kind{failover.KindFailover, failover.KindSwitchover} {
-		for _, outcome := range []failover.Outcome{failover.Succeeded, failover.RolledBack, failover.Aborted} {
+		for _, outcome := range []failover.Outcome{failover.Succeeded, failover.NoCommit, failover.RolledBack, failover.Aborted} {
 			c.recoveries.WithLabelValues(string(kind), label(outcome))
 		}
 	}
@@ -90,7 +90,7 @@ func (c *Counters) count(r *failover.Recovery) {
 	if w := r.Interruption(); w != nil {
 		c.outages.WithLabelValues(kind).Observe(w.Took.D().Seconds())
 	}
-	if r.Outcome != failover.Succeeded {
+	if !r.Outcome.HasPromoted() {
 		return
 	}
 	phase := func(name string, from, to time.Time) {

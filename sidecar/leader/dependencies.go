@@ -183,7 +183,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl.discovery = &discovery{cluster: cluster, cfg: deps.Config, log: deps.Log, observer: deps.Observer,
 		proposer: t.Proposer, evidence: t.Evidence, raft: deps.Ports.Consensus}
 	ctl.heartbeats = &heartbeats{cluster: cluster, cfg: deps.Config, log: deps.Log, survey: t.survey, wake: ctl.wake,
-		raft: deps.Ports.Consensus, servers: ctl.adapters.Heartbeater}
+		raft: deps.Ports.Consensus, servers: ctl.adapters.Heartbeater, asked: make(chan struct{}, 1)}
 	ctl.hooks = &hookRunner{cluster: cluster, cfg: deps.Config, log: deps.Log, counters: deps.Counters,
 		proposer: t.Proposer, evidence: t.Evidence, background: ctl.background, raft: deps.Ports.Consensus,
 		commands: deps.Ports.Commands, detected: map[topology.Addr]time.Time{}, detections: map[topology.Addr]detection{},

@@ -45,6 +45,9 @@ type heartbeats struct {
 
 	servers Heartbeater
 
+	// asked ends the pause before the next round.
+	asked chan struct{}
+
 	trend trend
 
 	mu     sync.Mutex
@@ -57,6 +60,7 @@ type heartbeats struct {
 	wroteAt     time.Time
 	executed    gtid.Set // of the primary, when a stall was last checked
 	committed   uint64   // the number of its transactions in the last round
+	reads       failover.ReadProgress
 	retryAt     time.Time
 	inspectedAt time.Time
 	failures    int // consecutive heartbeats that the server has refused
@@ -78,10 +82,23 @@ func (h *heartbeats) publish() {
 	changed := h.latest.Stall != h.now.Stall || h.latest.Unavailable != h.now.Unavailable ||
 		h.latest.LockedWrites != h.now.LockedWrites || len(h.latest.Blockages)+len(h.now.Blockages) > 0 ||
 		h.latest.Unexplained != h.now.Unexplained
+	hasResumed := h.now.CommittedAt.Sub(h.latest.CommittedAt) > failover.RecentCommit
 	h.latest = h.now
 	h.mu.Unlock()
-	if changed {
+	if changed || hasResumed {
 		h.wake()
+	}
+}
+
+// follow starts the next round at once if the route has a new primary, so that its first commit is
+// measured.
+func (h *heartbeats) follow(primary topology.Addr) {
+	if h.measured().Primary == primary {
+		return
+	}
+	select {
+	case h.asked <- struct{}{}:
+	default:
 	}
 }
 
@@ -98,7 +115,7 @@ func (h *heartbeats) period() time.Duration {
 // without lag has all earlier ones.
 func (h *heartbeats) run(ctx context.Context) {
 	defer h.servers.CloseHeartbeatSessions()
-	async.Sleep(ctx, rand.N(h.period())) //nolint:gosec // it only spreads the load
+	await(ctx, nil, h.asked, rand.N(h.period())) //nolint:gosec // it only spreads the load
 	for ctx.Err() == nil {
 		if p := h.raft.State().Spec(h.cluster).Policy.Heartbeat; p.Interval == 0 && p.LagQuery == "" {
 			h.now = failover.Heartbeats{}
@@ -130,10 +147,11 @@ func (h *heartbeats) run(ctx context.Context) {
 		}
 		h.publish()
 		h.servers.CloseHeartbeatSessions(c.Snapshot.Route.Instances...)
+		h.follow(h.raft.State().Clusters[h.cluster].Route.Writer)
 		if h.now.Stall != nil {
-			async.Sleep(ctx, min(measureEvery, h.period()))
+			await(ctx, nil, h.asked, min(measureEvery, h.period()))
 		} else {
-			async.Sleep(ctx, h.period())
+			await(ctx, nil, h.asked, h.period())
 		}
 	}
 }
@@ -245,6 +263,10 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 	defer check.Stop()
 	for {
 		select {
+		case <-h.asked:
+			if h.raft.State().Clusters[h.cluster].Route.Writer != plan.Primary {
+				cancel()
+			}
 		case <-check.C:
 			if !h.checkStall(ctx, began, nil) {
 				cancel()
@@ -256,6 +278,7 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 				h.checkStall(ctx, began, err)
 				return
 			case useTable && err == nil:
+				h.now.CommittedAt = time.Now()
 				h.trend.noteCommit(time.Now(), time.Since(began))
 				h.rows, h.beganAt, h.wroteAt, h.now.Unavailable, h.failures = rows, began, time.Now(), "", 0
 			case useTable && errors.Is(err, mysql.ErrNoHeartbeatTable):
@@ -300,7 +323,7 @@ func (h *heartbeats) checkStall(ctx context.Context, began time.Time, failure er
 	defer h.publish()
 	stall := failover.Stall{Since: began}
 	if h.now.Stall != nil {
-		stall.Since = h.now.Stall.Since
+		stall.Since, stall.ExcusedAt = h.now.Stall.Since, h.now.Stall.ExcusedAt
 	}
 	found, err := h.servers.ExplainStall(ctx, h.now.Primary, time.Since(stall.Since))
 	switch h.now.Unexplained = ""; {
@@ -315,11 +338,20 @@ func (h *heartbeats) checkStall(ctx context.Context, began time.Time, failure er
 		h.now.Stall = nil
 		return false
 	}
-	// Only the time in which the cause stayed the same and nothing was committed counts.
-	if old := h.now.Stall; old != nil && (!found.Executed.Equal(h.executed) || found.Cause != old.Cause) {
+	if h.now.Stall != nil && !found.Executed.Equal(h.executed) {
 		stall.Since = time.Now()
 	}
-	stall.Seen, stall.Cause = time.Now(), found.Cause
+	stall.Seen, stall.Cause, stall.IsProven, stall.Load = time.Now(), found.Cause, found.IsProven, found.Load
+	isOverloaded := h.reads.Note(found.Reads, stall.Seen)
+	switch {
+	case errors.Is(failure, mysql.ErrStorage) && !stall.IsExcused():
+		stall.Cause, stall.IsProven = topology.CauseStorage, true
+	case isOverloaded && stall.Cause == topology.CauseUnknown:
+		stall.Cause = topology.CauseOverload
+	}
+	if stall.IsExcused() {
+		stall.ExcusedAt = stall.Seen
+	}
 	h.now.Stall, h.executed = &stall, found.Executed
 	if found.Cause == topology.CauseLock {
 		h.inspect(ctx, []*assess.Server{{Addr: h.now.Primary}})

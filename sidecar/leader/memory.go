@@ -50,6 +50,7 @@ type seenSource struct {
 func (m *memory) remember(c *failover.Case, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.watch.Commits.Note(&c.Snapshot, &c.Heartbeats)
 	c.ActiveFindings, c.RepairAttempts, c.ObservedWriter = m.findings, m.tries, m.watch
 	c.Claims = m.claims
 	if c.Intent != nil && c.Intent.ID == m.recovery {

@@ -43,7 +43,7 @@ var (
 	lostTransactions = metric.Gauge("cluster_lost_transactions",
 		"Number of transactions that are known to have been lost during recoveries. `remora ack` resets this number.", "cluster")
 	losses = metric.Gauge("cluster_losses",
-		"Number of recoveries that may have lost transactions. `remora ack` resets this number.", "cluster")
+		"Number of recoveries with a known or possible loss. `remora ack` resets this number.", "cluster")
 
 	instanceUp = metric.Gauge("instance_up",
 		"1 if the sidecars can query the database server, otherwise 0.", "cluster", "address")
@@ -128,7 +128,7 @@ func (ctl *Controller) sendMetrics(send metric.Send, history []failover.Recovery
 		switch {
 		case inDowntime[f.Instance]:
 			maintenance = "downtime"
-		case ctl.Ports.Consensus.State().Nodes[f.Node].Phase != "":
+		case ctl.Ports.Consensus.State().Nodes[f.Node].Phase != "", f.IsPlanned:
 			maintenance = "drain"
 		case c.Paused.Lasts(c.Snapshot.TakenAt):
 			maintenance = "pause"
@@ -179,7 +179,7 @@ func sendRecoveries(send metric.Send, cluster string, history []failover.Recover
 		if r.Outcome != failover.Aborted || r.Intent.Kind == failover.KindOutage {
 			last[r.Intent.Kind] = r.EndedAt
 		}
-		if r.Acknowledged == nil && r.Loss().HasLoss {
+		if r.NeedsReview() {
 			lost, lossy = lost+r.KnownLoss(), lossy+1
 		}
 	}

@@ -204,7 +204,7 @@ func (o *operations) switchOver(ctx context.Context, r *failover.Request) error 
 	}
 	return o.awaitLedger(ctx, func(cl *ledger.Cluster) (bool, error) {
 		rec := cl.Ended(r.ID)
-		if rec != nil && rec.Outcome != failover.Succeeded {
+		if rec != nil && !rec.Outcome.HasPromoted() {
 			return true, fmt.Errorf("%s ended as %s: %s", rec.Intent.ID, rec.Outcome, rec.Error)
 		}
 		return cl.Intent == nil, nil

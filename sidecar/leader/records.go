@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -16,6 +17,11 @@ import (
 // largestRecord limits an encoded record, in bytes. A replica can report huge GTID sets, which must
 // not keep the records of the others out of the ledger.
 const largestRecord = 64 << 10
+
+// recordFacts returns whether the cycle must start again, because the ledger has a new fact.
+func (ctl *Controller) recordFacts(ctx context.Context, c *assess.Cluster) bool {
+	return ctl.updateRecords(ctx, c) || ctl.correctLosses(ctx, c) || ctl.noteFirstCommit(ctx, c) || ctl.expireRescues(ctx, c)
+}
 
 // updateRecords commits the records of the servers that the readings have changed. It returns
 // whether the cycle must start again, because its decisions did not know a doubt.
@@ -37,6 +43,17 @@ func (ctl *Controller) correctLosses(ctx context.Context, c *assess.Cluster) boo
 	list := c.Comparisons()
 	return len(list) > 0 && ctl.commit(ctx, "loss not corrected",
 		ledger.Command{CorrectLoss: &ledger.CorrectLoss{Cluster: ctl.cluster, Comparison: list[0]}})
+}
+
+// noteFirstCommit completes the record of the last recovery if that ended before its first commit.
+func (ctl *Controller) noteFirstCommit(ctx context.Context, c *assess.Cluster) bool {
+	last, first := c.Last, c.SeenCommits().First
+	if last == nil || !last.AwaitsCommit || last.To != c.PrimaryAddr {
+		return false
+	}
+	isNews := !first.IsZero() || (last.Outcome == failover.Succeeded && diagnosis.HasNoCommit(c))
+	return isNews && ctl.commit(ctx, "first commit not recorded",
+		ledger.Command{NoteCommit: &ledger.NoteCommit{Cluster: ctl.cluster, Recovery: last.Intent.ID, At: first}})
 }
 
 // recordAcknowledger commits that a server may acknowledge commits, before a step lets it do so. A

@@ -260,7 +260,11 @@ func (r *recovery) commandOf(c *assess.Cluster, step failover.Step, steps []fail
 			Cluster: r.cluster, IntentID: id, Outcome: failover.Succeeded, To: c.Intent.To, Steps: steps,
 			Lost:            c.LostTransactions(),
 			MissingReplicas: c.MissingReplicas(c.Intent.To), PendingHooks: dueHooks(c.Case, failover.Succeeded),
-			Error: plan.NewPrimaryDeath(c),
+			Error:       plan.NewPrimaryDeath(c),
+			CommittedAt: c.SeenCommits().First, AwaitsCommit: diagnosis.AwaitsCommit(c),
+		}
+		if diagnosis.HasNoCommit(c) {
+			cmd.Conclude.Outcome = failover.NoCommit
 		}
 	}
 	if cmd.Conclude != nil {

@@ -241,6 +241,7 @@ func (s *site) ask(ctx context.Context) {
 	defer stopNews()
 	var last failover.SiteReport
 	var lastAt time.Time
+	var refusal error // the last answer, if it has rejected the token
 	for ; ctx.Err() == nil; await(ctx, examined, news, sitePoll) {
 		c := s.assessed()
 		if c.Upstream.Site == "" || c.Site.State == "" || c.PrimaryAddr == "" || s.Ports.AskSite == nil {
@@ -256,6 +257,12 @@ func (s *site) ask(ctx context.Context) {
 		cancel()
 		if last, lastAt = now, time.Now(); err == nil {
 			err = reply.Validate(c.Upstream.Upstream)
+		}
+		switch {
+		case err == nil || errors.Is(err, api.ErrUnauthorized):
+			refusal = err
+		case refusal != nil: // a fleet delays its answers to a rejected token
+			err = fmt.Errorf("its last answer rejected sites.%s.token, and now: %w", c.Upstream.Site, err)
 		}
 		s.hear(&reply, err)
 	}

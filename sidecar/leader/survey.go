@@ -70,7 +70,7 @@ func (s *survey) caseOf(cluster string, request *failover.Request, rejoining []t
 		LeaseTime:    topology.Duration(s.evidence.Leases.LeaseTime()),
 	}
 	for _, r := range cl.Recoveries {
-		if r.Acknowledged == nil && r.MayHaveLost() {
+		if r.NeedsReview() {
 			r.Steps, r.Hooks, r.Intent.Evidence = nil, nil, nil
 			c.Losses = append(c.Losses, r)
 		}

@@ -32,6 +32,7 @@ type Proxy struct {
 func Of(c *failover.Case, v *failover.Verdict) Cluster {
 	s := &c.Snapshot
 	x := Cluster{Answer: failover.AvailabilityOf(s.Cluster, v.Writes, v.Decision.Activity, c.Intent)}
+	x.Answer.Work = v.Next.Work
 	x.Answer.Warnings, x.Answer.Losses = v.Warnings, v.Next.Losses
 	x.Row = api.ClusterRow{
 		Name: s.Cluster, State: v.State, Summary: diagnosis.Summary(v.State, v.Writes, v.Findings, c.Intent),

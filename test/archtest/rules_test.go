@@ -246,10 +246,11 @@ var rules = []rule{
 	{pkg: "test/cmd/bench", imports: "test/bench test/lab"},
 	{pkg: "test/cmd/suites", imports: "test/lab"},
 	{pkg: "test/demo", imports: "test/fleet test/lab golang.org/x/term"},
+	{pkg: "test/judge", imports: model + "api"},
 	{pkg: "test/endpoints", imports: "test/standin/wire"},
 	{
 		pkg: "test/explore",
-		imports: "failover failover/advice failover/topology test/lab github.com/go-mysql-org/go-mysql " +
+		imports: "api failover failover/advice failover/topology test/judge test/lab github.com/go-mysql-org/go-mysql " +
 			"github.com/go-sql-driver/mysql golang.org/x/sync gopkg.in/yaml.v3",
 	},
 	{pkg: "test/explore/cmd/explore", imports: "test/explore test/lab"},
@@ -296,7 +297,7 @@ var rules = []rule{
 	{
 		pkg: "test/world",
 		imports: model + "api internal/consensus internal/hooks internal/ledger internal/peer proxysql sidecar " +
-			"sidecar/config " +
+			"internal/mysql sidecar/config test/judge " +
 			"sidecar/leader sidecar/lease sidecar/monitor sidecar/proxy " +
 			"github.com/anishathalye/porcupine github.com/hashicorp/raft",
 	},

@@ -23,7 +23,8 @@ func (s *Sample) causes() []failover.Cause {
 }
 
 func (f *Fault) isNamedBy(x failover.Cause) bool {
-	isSubject := len(f.Subjects) == 0 || slices.Contains(f.Subjects, cmp.Or(string(x.Instance), x.Node))
+	node, _, _ := strings.Cut(x.Node, ".") // the name of an agent has a random end
+	isSubject := len(f.Subjects) == 0 || slices.Contains(f.Subjects, cmp.Or(string(x.Instance), node))
 	return isSubject && slices.Contains(f.Causes, x.Kind)
 }
 

@@ -220,7 +220,7 @@ func (m measurements) Inspect(ctx context.Context, a topology.Addr, _ bool) (b f
 	err = m.query(ctx, a, func(s *server) {
 		b = failover.Blockage{Instance: a, At: time.Now(), IsLocked: s.lock != nil || s.suffers(ChangeSchema)}
 		if b.IsLocked {
-			b.Holder, b.IsProven = &failover.ServerSession{ID: 7, Description: "session 7"}, true
+			b.Holder, b.IsProven = &failover.ServerSession{ID: 7, Description: "session 7", ChangesSchema: s.lock == nil}, true
 		}
 	})
 	return b, err
@@ -229,15 +229,35 @@ func (m measurements) Inspect(ctx context.Context, a topology.Addr, _ bool) (b f
 func (m measurements) ExplainStall(ctx context.Context, a topology.Addr, _ time.Duration) (found mysql.StalledServer,
 	err error) {
 	err = m.query(ctx, a, func(s *server) {
-		found = mysql.StalledServer{IsWaiting: s.heartbeats > 0, Executed: s.set(), Cause: topology.CauseStorage}
+		found = mysql.StalledServer{IsWaiting: s.heartbeats > 0, Executed: s.set(), Cause: topology.CauseUnknown,
+			Reads: s.reads()}
 		switch {
 		case len(s.commits) > 0:
 			found.Cause = topology.CauseAcknowledgement
 		case s.lock != nil:
 			found.Cause = topology.CauseLock
+		case s.suffers(StallDisk):
+			found.Cause = topology.CauseStorage
 		}
 	})
 	return found, err
+}
+
+// reads returns the slow reads on a server. They pile up in every stall. Under an overload they
+// finish, and behind a stalled disk those finish that need no disk.
+func (s *server) reads() failover.Reads {
+	const sessions, takes = 20, 6 * time.Second
+	reads := failover.Reads{}
+	for id := range uint64(sessions) {
+		age := time.Since(s.started) + time.Duration(id)*time.Second
+		if s.suffers(Overload) || s.suffers(StallDisk) {
+			age %= takes
+		}
+		if s.isStalled() {
+			reads[id] = age.Truncate(time.Second)
+		}
+	}
+	return reads
 }
 
 func (measurements) QueryLag(context.Context, topology.Addr, string) (time.Duration, error) {

@@ -43,6 +43,9 @@ func never(file, condition string) edit {
 	return edit{file, condition, "(!SABOTAGED && (" + condition + "))"}
 }
 
+// judged begins the failures that only the judge of statements finds.
+const judged = "statement about "
+
 const twoWriters = "invariant 1:|invariant 7"
 
 var (
@@ -185,6 +188,16 @@ var sabotages = []sabotage{
 	{"members: an agent confirms its route after its removal", twoWriters + "|invariant 10", 67, []edit{
 		never("sidecar/lease/confirm.go", "k.TTL-k.Lease.Left() > *k.Limit"),
 	}},
+	{"statements: guess a cause", judged + "cause", 17, []edit{
+		prefix("sidecar/leader/heartbeats.go", "case SABOTAGED && stall.Cause == topology.CauseUnknown:\n"+
+			"stall.Cause, stall.IsProven = topology.CauseStorage, true\n", "case errors.Is(failure, mysql.ErrStorage)"),
+	}},
+	{"statements: hide a loss", judged + "loss: hidden", 1, []edit{
+		never("failover/assess/loss.go", "r.Transactions > 0"),
+	}},
+	{"statements: invent a loss", judged + "loss: invented", 33, []edit{
+		always("failover/lost.go", "known > 0"),
+	}},
 }
 
 // envMistake contains the name of the sabotage that a simulator plays.
@@ -202,7 +215,7 @@ func TestSabotages(t *testing.T) {
 	for _, s := range sabotages {
 		t.Run(s.name, func(t *testing.T) {
 			r := run{bin: simulator{bin.path, s.name}, n: number(t, envN, 10000), from: number(t, envSeed, s.seed),
-				until: strings.Split(s.breaks, "|")}
+				until: strings.Split(s.breaks, "|"), isJudged: strings.HasPrefix(s.breaks, judged)}
 			r.play(t)
 			if r.failed == nil {
 				t.Fatalf("not found in %d schedules", r.n)

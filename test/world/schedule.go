@@ -122,6 +122,17 @@ func (d *drawer) directed(first time.Duration) {
 		d.s.Faults = d.unstoredRoute()
 	}
 	d.reconsidered(first)
+	if d.r = draws(d.s.Seed, 32); d.r.IntN(60) == 0 && d.s.Faulty == "" {
+		d.s.Faults = d.failingSwitchover()
+	}
+}
+
+// failingSwitchover is a switchover whose target fails its test write, when the old primary is
+// already read-only.
+func (d *drawer) failingSwitchover() []Fault {
+	at := d.between(3*time.Second, 5*time.Second)
+	return []Fault{{At: at, Kind: Switchover, Who: []string{"b"}},
+		{At: at, For: 16 * time.Second, Kind: KeepLock, Who: []string{"b"}}}
 }
 
 // unstoredRoute is a failover while one sidecar cannot store routes. Sometimes its host then

@@ -81,12 +81,13 @@ func number(t *testing.T, name string, otherwise uint64) uint64 {
 
 // run plays schedules until an invariant is violated.
 type run struct {
-	bin     simulator
-	n, from uint64
-	until   []string // not empty: only failures with one of these beginnings count
-	began   time.Time
-	next    atomic.Uint64
-	acked   atomic.Int64
+	bin      simulator
+	n, from  uint64
+	until    []string // not empty: only failures with one of these beginnings count
+	isJudged bool
+	began    time.Time
+	next     atomic.Uint64
+	acked    atomic.Int64
 
 	mu     sync.Mutex
 	failed *Schedule
@@ -115,6 +116,9 @@ func (r *run) work(ctx context.Context, t *testing.T, found func()) {
 			return
 		}
 		s := scheduleOf(r.from + i)
+		if r.isJudged {
+			s = s.WithJudge()
+		}
 		out := r.bin.play(ctx, s)
 		r.acked.Add(int64(out.Acked))
 		if why := wanted(out.Failures, r.until); why != "" {

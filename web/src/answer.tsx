@@ -49,7 +49,8 @@ export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief =
       </div>
     );
   }
-  const tone = answer.has_no_leader || answer.losses?.length ? 'bad' : toneOf(answer);
+  const hasLost = answer.losses?.some(({ certainty }) => certainty === 'known');
+  const tone = answer.has_no_leader || hasLost ? 'bad' : toneOf(answer);
   const waits = answer.possible === 'no' && !!forOperator(answer.actions); // nobody can write until a person acts
   const losses = answer.losses ?? [];
   const look = { ok: '', bad: waits ? 'is-bad is-all' : 'is-bad' }[tone as string] ?? 'is-unknown';
@@ -60,12 +61,15 @@ export function AnswerBand({ answer, live, path, advice, cluster, nodes, brief =
         <div role="status">
           <h1 class={`st ${tone}`}>
             {answer.headline}
-            {losses.length > 0 && answer.possible === 'yes' && ', but transactions were lost'}
+            {hasLost && answer.possible === 'yes' && ', but transactions were lost'}
           </h1>
         </div>
-        {losses.map(({ recovery, message }) => (
-          <p key={recovery} class="loss">
-            <b>{message}</b> <a href={recoveryLink(recovery)}>Review the loss</a>
+        {answer.reservation && <p class="muted">Not certain: {answer.reservation}.</p>}
+        {answer.work && <p>Planned work: {answer.work}.</p>}
+        {losses.map(({ recovery, message, certainty }) => (
+          <p key={recovery} class={certainty === 'known' ? 'loss' : 'warning'}>
+            {certainty === 'known' ? <b>{message}</b> : message}{' '}
+            <a href={recoveryLink(recovery)}>{certainty === 'known' ? 'Review the loss' : 'See the record'}</a>
           </p>
         ))}
         {answer.possible === 'yes' && !answer.cause ? (

@@ -132,6 +132,7 @@ const states: Record<string, string> = {
   Healthy: 'Healthy',
   NotReady: 'A failover would not work',
   Degraded: 'Degraded',
+  Maintenance: 'Planned work',
   SwitchingOver: 'Switching over',
   FailingOver: 'Failing over',
   WriterDown: 'The primary is down',

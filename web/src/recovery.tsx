@@ -21,6 +21,7 @@ export const kindOf = (recovery: Recovery): string =>
 export function outcomeOf({ intent, outcome }: Recovery): [Tone, string] {
   if (intent.kind === 'outage') return ['bad', 'No failover'];
   if (intent.kind === 'suppressed') return ['paused', 'Not started'];
+  if (outcome === 'no commit yet') return ['bad', 'No commit yet'];
   if (outcome === 'succeeded') return ['ok', 'Succeeded'];
   if (outcome === 'in progress') return ['warn', 'In progress'];
   return ['bad', capital(outcome)];
@@ -29,8 +30,7 @@ export function outcomeOf({ intent, outcome }: Recovery): [Tone, string] {
 /** How long writes were impossible: "0.9 s", "at most 1.2 s". */
 export function stopped({ writes, intent }: Recovery): string {
   if (!writes) return intent.is_unconfirmed ? 'not known' : '';
-  const bound =
-    writes.at_most && writes.at_least ? 'about ' : writes.at_most ? 'at most ' : writes.at_least ? 'at least ' : '';
+  const bound = writes.at_most ? 'at most ' : writes.at_least ? 'at least ' : '';
   return bound + duration(seconds(writes.took) ?? 0);
 }
 

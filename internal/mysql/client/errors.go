@@ -175,6 +175,8 @@ func Classify(err error) topology.CauseKind {
 		return topology.CauseTimeout
 	case isTLS(err), errors.Is(err, login.ErrNoTLS), errors.Is(err, mysqldriver.ErrNoTLS):
 		return topology.CauseTLS
+	case reach == topology.Denied: // client and server have no common method for the login
+		return topology.CauseLoginRefused
 	}
 	return topology.CauseUnknown
 }

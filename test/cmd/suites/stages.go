@@ -140,6 +140,8 @@ func longStages(unit []string, seed uint64) []stage {
 			env: []string{"RAPID_CHECKS=1000"}, packages: unit},
 		{name: "simulation", about: "2,000 random schedules of faults",
 			env: []string{"SIM_N=2000", fmt.Sprint("SIM_SEED=", seed)}, packages: simulation, flags: "-run ^TestSchedules$"},
+		{name: "statements", about: "2,000 random schedules with the judge of statements",
+			env: []string{"SIM_N=2000", fmt.Sprint("SIM_SEED=", seed)}, packages: simulation, flags: "-run ^TestStatements$"},
 		{name: "sabotage", about: "the simulation must find each deliberate mistake",
 			packages: simulation, flags: "-run ^TestSabotages$"},
 		{name: "model", about: "all configurations of the models", packages: model},
