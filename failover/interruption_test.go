@@ -5,17 +5,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/scene"
 )
 
 func TestInterruption(t *testing.T) {
 	after := func(ms int) time.Time { return scene.Noon.Add(time.Duration(ms) * time.Millisecond) }
-	closing := []failover.StepResult{{Step: failover.Step{Act: failover.CloseProxies}, Started: after(5)}}
-	move := func(isAwaited bool) []failover.StepResult {
-		return []failover.StepResult{{Step: failover.Step{Act: failover.Repoint, BlocksWrites: isAwaited}, Started: after(10),
-			Took: topology.Duration(time.Second)}}
-	}
 	for name, c := range map[string]struct {
 		r    failover.Recovery
 		took int // milliseconds; 0: not known
@@ -24,19 +18,18 @@ func TestInterruption(t *testing.T) {
 		least bool
 	}{
 		"switchover": {failover.Recovery{WritesHeldAt: after(10), RoutedAt: after(90),
-			WritesOpenedAt: after(110), Outcome: failover.Succeeded}, 100, false, false},
+			WritesOpenedAt: after(110), Outcome: failover.Succeeded}, 110, true, false},
 		"a proxy is closed": {failover.Recovery{WritesHeldAt: after(10), RoutedAt: after(90),
 			Outcome: failover.Succeeded}, 80, false, true},
 		"dead primary": {failover.Recovery{Intent: failover.Intent{LastWritable: after(-500)},
 			WritesHeldAt: after(10), WritesOpenedAt: after(110), Outcome: failover.Succeeded}, 610, true, false},
-		"recorded by an older version": {failover.Recovery{Steps: closing, RoutedAt: after(90),
-			Outcome: failover.Succeeded}, 85, true, true},
-		"commits wait for a move": {failover.Recovery{Steps: move(true), WritesHeldAt: after(10),
-			WritesOpenedAt: after(110), EndedAt: after(2000)}, 1000, true, false},
-		"they do not need that replica": {failover.Recovery{Steps: move(false), WritesHeldAt: after(10),
-			WritesOpenedAt: after(110), EndedAt: after(2000)}, 100, false, false},
-		"without steps": {failover.Recovery{RoutedAt: after(90), Outcome: failover.Succeeded},
-			90, true, true},
+		"commits wait for a replica": {failover.Recovery{WritesHeldAt: after(10), WritesOpenedAt: after(110),
+			CommittedAt: after(16000), Outcome: failover.Succeeded}, 16000, true, false},
+		"nothing has committed": {failover.Recovery{WritesHeldAt: after(10), WritesOpenedAt: after(110),
+			EndedAt: after(946), AwaitsCommit: true, Outcome: failover.NoCommit}, 936, false, true},
+		"the primary died before this leader began": {failover.Recovery{Intent: failover.Intent{WasDead: true},
+			WritesHeldAt: after(10), RoutedAt: after(90), WritesOpenedAt: after(110), Outcome: failover.Succeeded},
+			90, false, true},
 		"rolled back": {failover.Recovery{WritesHeldAt: after(10), EndedAt: after(60),
 			Outcome: failover.RolledBack}, 50, false, true},
 		"rolled back before writes were held": {failover.Recovery{EndedAt: after(60), Outcome: failover.RolledBack},

@@ -254,6 +254,7 @@ func (r *router) describe() peer.Heartbeat {
 	if stored.Fleet == state.Fleet {
 		h.SpecsVersion = stored.Specs.Version
 	}
+	h.IsStopping = r.isStopping.Load()
 	h.IsDrained = !h.Proxy || r.mustClose(state) && r.local.States.AreClosed(r.proxied.Load())
 	return h
 }

@@ -2,7 +2,6 @@ package assess_test
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -29,7 +28,7 @@ func TestTheLossAfterThePromotionOfAnIncompleteReplicaIsNeverExact(t *testing.T)
 	r := failover.Recovery{Intent: *b.Case.Intent, Outcome: failover.Succeeded,
 		Lost: append(b.Assessed().LostTransactions(),
 			failover.LostPart{Set: gtid.MustParse("0-1-30"), Precision: failover.LossExact})}
-	if got := r.Loss().Summary; !strings.HasPrefix(got, "an estimated 30") {
+	if got := r.Loss().Summary; got != "30 transactions, possibly more" {
 		t.Errorf("the loss is %q", got)
 	}
 }

@@ -163,7 +163,7 @@ func TestWarnings(t *testing.T) {
 			Precision: failover.LossEstimated}}}
 	for want, b := range map[string]*scene.Builder{
 		"": scene.Three(),
-		"Cluster main lost an estimated 4": scene.Three().With(func(c *failover.Case) {
+		"Cluster main may have lost about 4": scene.Three().With(func(c *failover.Case) {
 			c.Losses = []failover.Recovery{lost}
 		}),
 		"c:3306 of main is dead":          scene.Three().Kill("c"),
@@ -269,7 +269,7 @@ func TestAStallIsReportedWhileARecoveryStillMovesReplicas(t *testing.T) {
 	b := stalls(scene.Primary("b").Replica("c"), time.Minute, topology.CauseStorage)
 	b.Case.Intent = &failover.Intent{Kind: failover.KindFailover, From: scene.At("a"), To: scene.At("b"),
 		Epoch: scene.RouteEpoch - 1}
-	if plan := diagnosis.PlanHeartbeat(b.Assessed()); plan.Primary != scene.At("b") || plan.Replicated {
+	if plan := diagnosis.PlanHeartbeat(b.Assessed()); plan.Primary != scene.At("b") || !plan.Replicated {
 		t.Errorf("the leader measures %+v", plan)
 	}
 	if v := decision.Examine(b.Assessed()); v.Writes.Possible != failover.WritesImpossible ||

@@ -21,8 +21,8 @@ func TestTheInterruptionContinuesWhileNoReplicaConnects(t *testing.T) {
 		for i := range b.Case.Snapshot.Proxies {
 			b.Case.Snapshot.Proxies[i].WritesOpenedAt = b.Case.FirstSeen.Route
 		}
-		if _, opened := diagnosis.WriteInterruption(b.Assessed()); opened.IsZero() == hasEnded {
-			t.Errorf("%s after the route: opened %s", routed, opened)
+		if isBlocked := diagnosis.HasNoCommit(b.Assessed()); isBlocked == hasEnded {
+			t.Errorf("%s after the route: blocked is %t", routed, isBlocked)
 		}
 	}
 }

@@ -111,6 +111,12 @@ var replicaProblems = []Problem{
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
 			return []advice.Action{repairReplication(c, c.Server(h.instance))}
 		},
+		causes: func(c *assess.Cluster, h hit) []failover.Cause {
+			if i := c.Server(h.instance); isStoppedByPerson(i) {
+				return []failover.Cause{seenOn(i, topology.CauseStoppedByPerson)}
+			}
+			return nil
+		},
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				src, stops := i.StoppedChannel()
@@ -134,6 +140,12 @@ var replicaProblems = []Problem{
 			"promotion. If the lag exceeds readers.max_lag, Remora also stops routing reads to the replica.",
 		Remedy:  "Check the load on the replica.",
 		propose: reduceLag,
+		causes: func(c *assess.Cluster, h hit) []failover.Cause {
+			if b := c.BlockageOf(h.instance); b != nil && b.IsLocked {
+				return []failover.Cause{b.Cause()}
+			}
+			return nil
+		},
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				if !i.Fresh() || !i.IsReplica() {

@@ -13,8 +13,10 @@ import (
 )
 
 func TestObstaclesForWritesAndLoginsAreFound(t *testing.T) {
-	none, denied := &topology.LoginFailures{}, topology.Refusals{Count: 2, First: scene.At("a"), Error: "denied"}
-	byReplica := &topology.LoginFailures{Servers: topology.Refusals{Count: 1, First: scene.At("b")}}
+	none, denied := &topology.LoginFailures{}, topology.Refusals{Count: 2, Cause: topology.CauseLoginRefused,
+		First: scene.At("a"), Error: "denied"}
+	byReplica := &topology.LoginFailures{Servers: topology.Refusals{Count: 1, Cause: topology.CauseLoginRefused,
+		First: scene.At("b")}}
 	refused := &topology.LoginFailures{Servers: denied, Replication: denied}
 	tests := []struct {
 		name string

@@ -22,6 +22,8 @@ type Heartbeat struct {
 	API  string `json:"api,omitempty"`
 	// SpecsVersion is the version of the clusters' configuration that the sidecar has stored.
 	SpecsVersion uint64 `json:"specs_version,omitempty"`
+	// IsStopping says that the sidecar drains its proxy in order to leave the fleet.
+	IsStopping bool `json:"is_stopping,omitempty"`
 	// IsDrained says that the sidecar has fenced its proxy, and cannot open it without a leader.
 	IsDrained bool `json:"is_drained,omitempty"`
 	// PasswordDigest identifies all replication accounts of the sidecar.

@@ -139,7 +139,7 @@ func difference[V any](now, before map[string]V, same func(a, b V) bool) map[str
 // that change with each transaction, such as GTID sets and positions, and values that change with
 // time.
 func viewChanged(a, b topology.View) bool {
-	if a.Reach != b.Reach || a.Failures != b.Failures || a.Error != b.Error || a.Cause != b.Cause ||
+	if a.Reach != b.Reach || a.Failures != b.Failures || !hasSameError(&a, &b) ||
 		(a.State == nil) != (b.State == nil) {
 		return true
 	}
@@ -253,4 +253,8 @@ func merged[V any](before, changed map[string]V) map[string]V {
 	}
 	maps.Copy(all, changed)
 	return all
+}
+
+func hasSameError(a, b *topology.View) bool {
+	return a.Error == b.Error && a.Errno == b.Errno && a.Cause == b.Cause
 }

@@ -268,7 +268,7 @@ func (e *Evidence) Proxies(cluster string, state *ledger.State, now time.Duratio
 // `remora supervise` starts both programs at once.
 func (r *report) isStarting(p *topology.Proxy) bool {
 	const startTime = 30 * time.Second
-	isYoung := r.clock.Sub(r.started) < startTime && !r.clock.IsZero()
+	isYoung := r.heard.Sub(r.started).Abs() < startTime
 	hasNoRoute := p.Epoch == 0 && p.LastReadEpoch == 0
 	return isYoung && hasNoRoute && (p.NeverReached || p.Error == "")
 }

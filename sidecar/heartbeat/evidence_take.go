@@ -32,6 +32,7 @@ func (e *Evidence) Add(h peer.Heartbeat, now time.Time) bool {
 		!slices.Equal(h.Files, r.files) || !reflect.DeepEqual(h.LoginFailures, r.logIns)
 	r.files, r.trouble, r.notices, r.shares, r.fenced = h.Files, h.Problems, h.Notices, h.ProbeGroup, false
 	r.id, r.passwordDigest, r.undefined, r.index, r.silentAt = h.ID, h.PasswordDigest, h.Undefined, h.Index, 0
+	r.isStopping = h.IsStopping
 	r.ledgerVersion, r.logIns, r.hasProxy = h.LedgerVersion, h.LoginFailures, h.Proxy
 	e.Leases.NoteTimes(h.TTL.D(), h.FenceTime.D())
 	var clusters []string

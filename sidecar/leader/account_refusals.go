@@ -168,7 +168,10 @@ func (t *Accounts) refusals(servers, replication func(topology.Addr, refusal) bo
 var ownFailures = []topology.CauseKind{topology.CauseLoginRefused, topology.CauseTLS, topology.CauseNameResolution}
 
 func loginFailure(t failover.ServerTest) (string, topology.CauseKind) {
-	return cmp.Or(t.Login, t.Failure), t.Cause.Kind
+	if t.Login != "" {
+		return t.Login, cmp.Or(t.Cause.Kind, topology.CauseLoginRefused)
+	}
+	return t.Failure, t.Cause.Kind
 }
 
 func replicationFailure(t failover.ServerTest) (string, topology.CauseKind) {

@@ -85,8 +85,10 @@ func TestANodeSaysWhichOfItsPasswordsAreRefused(t *testing.T) {
 	found.keep(failover.ServerTest{Instance: fake.C, At: now, Login: "access denied"}, true, false)
 	found.completed()
 	want := topology.LoginFailures{
-		Servers:     topology.Refusals{Count: 2, First: fake.B, Error: "access denied"},
-		Replication: topology.Refusals{Count: 1, First: fake.A, Error: "wrong password"},
+		Servers: topology.Refusals{Count: 2, Cause: topology.CauseLoginRefused,
+			First: fake.B, Error: "access denied"},
+		Replication: topology.Refusals{Count: 1, Cause: topology.CauseLoginRefused,
+			First: fake.A, Error: "wrong password"},
 	}
 	if got := found.LoginFailures(); got == nil || *got != want {
 		t.Errorf("refused: %+v, want %+v", got, want)

@@ -160,6 +160,8 @@ func init() { // some of the functions read the table
 			holding("LOCK TABLES lab.writes READ")},
 		"long-read": {"a report leaves its transaction open", server, "", 0, true, disturbs | blocksPrimary,
 			holding("BEGIN", "SELECT COUNT(*) FROM lab.writes")},
+		"overload": {"slow reads leave no thread for a write (MySQL)", server, "", 0, true, disturbs | blocksPrimary,
+			overload},
 		"run": {"a session of root runs statements in the background", server, "statements", 0, true, damages | blocksPrimary,
 			runInBackground},
 		"flush": {"a log rotation runs FLUSH SLOW LOGS", server, "", 0, false,

@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -178,7 +176,8 @@ func (h *history) disagreements(to time.Time, length time.Duration) (list []Viol
 		}
 	}
 	isPartly := func(s sample) bool { return s.Writes.Possible == "partly" }
-	if count[failing] == h.nodes {
+	// "Partly" also stands for one closed proxy beside others that Remora cannot read.
+	if count[failing] == h.nodes && !h.any(from, to, func(e episode) bool { return e.isOnNode() && e.effect&unusable != 0 }) {
 		report("writes fail unreported", isPartly, "no write succeeded (%s)", h.lastError(write, -1, to))
 	}
 	if count[working] == h.nodes {
@@ -375,9 +374,6 @@ func warnsOfLoss(a advice.Action) bool {
 	return a.Kind == advice.ForceWritable || a.Kind == advice.PromoteByHand
 }
 
-// exactLoss matches the words of a recovery that knows the number of lost transactions.
-var exactLoss = regexp.MustCompile(`^(\d+) transactions?$`)
-
 // namesDeletedLoss reports whether a status warned of the loss in a recovery whose record is gone
 // at the end, because the fleet has lost its data.
 func (h *history) namesDeletedLoss(s sample) bool {
@@ -407,7 +403,7 @@ func (h *history) reportsLoss(o operation, holders []int) bool {
 		return f.Code == "PrimaryHistoryShortened" ||
 			slices.Contains(lossFindings, f.Code) && (f.server == o.server || slices.Contains(holders, f.server))
 	}
-	return slices.ContainsFunc(h.records, func(r record) bool { return r.Loss.Some && r.isAfter(o) }) ||
+	return slices.ContainsFunc(h.records, func(r record) bool { return r.Loss.HasLoss && r.isAfter(o) }) ||
 		slices.ContainsFunc(h.samples, func(s sample) bool {
 			return s.at.After(o.done) && (slices.ContainsFunc(s.Writes.Actions, warnsOfLoss) || h.namesDeletedLoss(s) ||
 				slices.ContainsFunc(s.Findings, namesHolder))
@@ -438,10 +434,9 @@ func (h *history) checkDurability(holder string, rows rowSet, others map[int]row
 	}
 	recorded, isExact, detail := 0, true, describe(lost[0])
 	for _, r := range h.records {
-		if m := exactLoss.FindStringSubmatch(r.Loss.Words); m != nil {
-			n, _ := strconv.Atoi(m[1])
-			recorded += n
-		} else if r.Loss.Some {
+		if _, precision := r.whole.LostSet(); precision == failover.LossExact {
+			recorded += int(r.whole.KnownLoss())
+		} else if r.Loss.HasLoss {
 			isExact = false
 		}
 	}

@@ -88,7 +88,7 @@ func recordsOutage(from, to float64) change {
 func recordsLoss(words string, some, forced bool) change {
 	return func(h *history) {
 		var r record
-		r.Loss.Words, r.Loss.Some, r.Intent.Forced = words, some, forced
+		r.Loss.Words, r.Loss.HasLoss, r.Intent.Forced = words, some, forced
 		r.Intent.Kind, r.EndedAt = "failover", at(30)
 		h.records = append(h.records, r)
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -76,16 +75,14 @@ func (s status) summary() string {
 // record is an element of `remora recoveries --json`.
 type record struct {
 	Intent struct {
-		ID, Kind, From string
-		Forced         bool
+		ID, Kind string
+		Forced   bool
 	}
 	EndedAt time.Time `json:"ended_at"`
 	from    int       // the number of the old primary
 	Writes  *outage
-	Loss    struct {
-		Words string
-		Some  bool
-	}
+	Loss    failover.Loss
+	whole   failover.Recovery
 }
 
 // isAfter reports whether the recovery ended after a write was sent. The time of a sidecar with a
@@ -94,35 +91,22 @@ func (r record) isAfter(o operation) bool {
 	return !r.EndedAt.Before(o.sent) || o.sent.Sub(r.EndedAt) > runTimeout
 }
 
-// readRecords returns the recoveries with their outages and losses. Only the output for a single
-// recovery has these.
+// readRecords returns the recoveries with their outages and losses.
 func (r *run) readRecords(ctx context.Context) (list []record, err error) {
-	if _, err := r.ask(ctx, &list, "recoveries"); err != nil {
+	var all []failover.Recovery
+	if _, err := r.ask(ctx, &all, "recoveries"); err != nil {
 		return nil, err
 	}
-	for i := range list {
-		var one struct {
-			Summary *struct {
-				Writes *outage
-				Lost   string
-			}
+	for _, rec := range all {
+		x := record{EndedAt: rec.EndedAt, from: r.numberOf(string(rec.Intent.From)), Loss: rec.Loss(), whole: rec}
+		x.Intent.ID, x.Intent.Kind, x.Intent.Forced = rec.Intent.ID, string(rec.Intent.Kind), rec.Intent.Forced
+		if w := rec.Interruption(); w != nil {
+			x.Writes = &outage{From: w.From, To: w.To, AtLeast: w.AtLeast}
 		}
-		out, err := r.ask(ctx, &one, "recoveries", list[i].Intent.ID)
-		if strings.Contains(out.String(), "does not exist") { // a longer outage has replaced it meanwhile
-			return r.readRecords(ctx)
-		}
-		if err != nil || one.Summary == nil {
-			return nil, fmt.Errorf("recovery %s has no summary: %s", list[i].Intent.ID, out)
-		}
-		list[i].Writes, list[i].from = one.Summary.Writes, r.numberOf(list[i].Intent.From)
-		list[i].Loss.Words, _, _ = strings.Cut(one.Summary.Lost, ":")
-		list[i].Loss.Some = someLoss.MatchString(one.Summary.Lost)
+		list = append(list, x)
 	}
 	return list, nil
 }
-
-// someLoss matches the words of a recovery that has lost transactions, or may have.
-var someLoss = regexp.MustCompile(`^(\d|an estimated|an unknown number)`)
 
 // outage is the time in which writes were impossible.
 type outage struct {

@@ -96,6 +96,7 @@ func (r *run) conclude(ctx context.Context) error {
 	}
 	r.apply(EqualData)
 	r.checkFailedWrites(h, rows)
+	r.checkStatements(h, rows)
 	r.checkOwnSemiSync(ctx, primary)
 	r.checkEqualData(ctx, primary)
 	r.checkReplicasFollow(ctx, h, primary)

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remora-ha/remora/test/judge"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -44,6 +45,8 @@ type Result struct {
 	Err error `json:"-"`
 	// Applied are the checks that had something to judge.
 	Applied []Check `json:"applied,omitempty"`
+	// Statements counts what Remora has said.
+	Statements judge.Report `json:"statements"`
 	// Writes is the number of acknowledged writes.
 	Writes int    `json:"writes"`
 	Logs   string `json:"logs,omitempty"` // the directory with the logs of a failed run
@@ -71,6 +74,7 @@ type run struct {
 	log        history // without the episodes
 	episodes   []*episode
 	roles      roles
+	statements judge.Report
 	applied    []Check
 	violations []Violation
 	timeline   []string
@@ -108,7 +112,7 @@ func (rn Runner) Run(ctx context.Context, s Scenario) (result Result) {
 		r.clients.stop()
 	}
 	r.background.Wait()
-	result.Violations, result.Applied = r.violations, r.applied
+	result.Violations, result.Applied, result.Statements = r.violations, r.applied, r.statements
 	for _, o := range r.log.operations {
 		if o.isAcknowledgedWrite() {
 			result.Writes++

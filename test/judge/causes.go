@@ -53,6 +53,8 @@ func (r *Run) judgeCauses(s *Sample) {
 			r.report.Skip(Cause)
 		case isTrue:
 			r.report.Confirm(Cause)
+		case slices.Contains(r.Noise, x.Kind):
+			r.report.Skip(Cause)
 		default:
 			r.report.Refute(Cause, string(x.Kind), "at %s this is named for %s%s, as seen at %s, but no fault has caused it. %s",
 				r.clock(s.At), x.Instance, x.Node, r.clock(x.SeenAt), cmp.Or(x.Error, s.Next.Cause))

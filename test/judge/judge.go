@@ -21,7 +21,9 @@ type Run struct {
 	// Delay is how long Remora may take to notice a change.
 	Delay time.Duration
 	// Retry is how long clients may take to notice that writes work again.
-	Retry   time.Duration
+	Retry time.Duration
+	// Noise are the causes that a busy machine can produce without a fault.
+	Noise   []topology.CauseKind
 	Faults  []Fault
 	Writes  []Write
 	Samples []Sample

@@ -136,7 +136,7 @@ type result struct {
 // play runs a schedule in a new process. Its environment is always the same: the addresses of
 // allocated memory, and with them the order of maps, depend on it.
 func (bin simulator) play(ctx context.Context, s Schedule) (r result) {
-	limit := 30 * time.Minute // `make test-all` gives it only idle time
+	limit := 5 * time.Minute
 	if bin.mistake != "" {
 		limit = 10 * time.Second // a mistake can cause an endless loop
 	}

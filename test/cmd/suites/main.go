@@ -7,7 +7,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -18,7 +17,6 @@ import (
 	"os/signal"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 )
@@ -115,55 +113,17 @@ func (o *options) run(stages []stage) bool {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	began := time.Now()
-	var background sync.WaitGroup
-	defer background.Wait()
-	results, outputs := make([]*result, len(stages)), make([]heldOutput, len(stages))
-	for i, s := range stages {
-		if s.usesIdleTime {
-			background.Go(func() { results[i] = o.runStage(ctx, &s, &outputs[i]) })
-		}
-	}
+	results := make([]*result, len(stages))
 	for i, s := range stages {
 		fmt.Printf("\n[%d/%d] %s: %s\n", i+1, len(stages), s.name, s.about)
 		if o.suite == longSuite {
 			fmt.Printf("  %s\n", o.commandFor(s.name))
 		}
-		if s.usesIdleTime {
-			outputs[i].release()
-			background.Wait()
-		} else {
-			results[i] = o.runStage(ctx, &s, os.Stdout)
-		}
+		results[i] = o.runStage(ctx, &s, os.Stdout)
 		if ctx.Err() != nil {
 			fmt.Printf("\nmake %s was interrupted.\n", o.suite)
 			return false
 		}
 	}
 	return o.summarize(os.Stdout, results, time.Since(began))
-}
-
-// heldOutput keeps the output of a stage until its turn comes, and then writes to standard output.
-type heldOutput struct {
-	mu         sync.Mutex
-	held       strings.Builder
-	isReleased bool
-}
-
-func (h *heldOutput) Write(text []byte) (int, error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.isReleased {
-		return os.Stdout.Write(text)
-	}
-	if bytes.HasPrefix(text, []byte(progressPrefix)) { // it would be out of date
-		return len(text), nil
-	}
-	return h.held.Write(text)
-}
-
-func (h *heldOutput) release() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.isReleased = true
-	fmt.Print(h.held.String())
 }

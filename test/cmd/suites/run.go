@@ -119,7 +119,7 @@ func (o *options) goTest(ctx context.Context, s *stage, env []string, r *result)
 	// Go's cache of results does not know the programs that tests start. The linters include vet.
 	args := slices.Concat([]string{"go", "test", "-json", "-count=1", "-vet=off", "-timeout=40m"},
 		strings.Fields(s.flags))
-	if o.suite == longSuite || s.usesIdleTime {
+	if o.suite == longSuite {
 		args = append(args, "-timeout=5h")
 	}
 	if o.filter != "" {
@@ -133,9 +133,6 @@ func (o *options) goTest(ctx context.Context, s *stage, env []string, r *result)
 		return err
 	}
 	defer log.Close()
-	if s.usesIdleTime {
-		args = append([]string{"nice", "-n", "19"}, args...)
-	}
 	cmd := command(ctx, env, args[0], slices.Concat(args[1:], s.packages)...)
 	events, err := cmd.StdoutPipe()
 	if err != nil {

@@ -26,9 +26,6 @@ type stage struct {
 	flags    string
 	// command is a shell command that runs instead of `go test`.
 	command string
-	// usesIdleTime lets the stage run beside the earlier ones, at the lowest priority. Its tests must
-	// not depend on real time.
-	usesIdleTime bool
 }
 
 // takesFilter reports whether the stage consists of Go tests, and does not select them itself.
@@ -124,7 +121,7 @@ func repeatableStages(unit []string) []stage {
 		versionStage("adapters-11.8", "mariadb-11.8"),
 		mainJobStage("main-job-11.8", "mariadb-11.8"),
 		{name: "simulation", about: "whole fleets in virtual time with fixed seeds, and the small models",
-			env: []string{rareGC}, packages: slices.Concat(simulation, model), usesIdleTime: true},
+			env: []string{rareGC}, packages: slices.Concat(simulation, model)},
 	}
 }
 
