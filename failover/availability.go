@@ -158,6 +158,8 @@ type Writes struct {
 	Certainty Certainty `json:"certainty,omitempty"`
 	// CommittedAt is when Remora last saw a commit on the primary. It is omitted if it has seen none.
 	CommittedAt time.Time `json:"committed_at,omitzero"`
+	// SilentAgents is the number of agents for whose proxies a "yes" is not confirmed.
+	SilentAgents int `json:"silent_agents,omitempty"`
 	// Causes are the observations that Cause describes. Programs must use them instead of that text.
 	Causes []Cause `json:"causes,omitempty"`
 	// Affected says which clients cannot write.

@@ -93,6 +93,8 @@ type Intent struct {
 	// LastWritable is the last time when clients were seen to write, if they could not write at the
 	// start of the failover.
 	LastWritable time.Time `json:"last_writable,omitzero"`
+	// LastBlocked is the last time at which an outage was still seen. Other kinds do not have it.
+	LastBlocked time.Time `json:"last_blocked,omitzero"`
 	// IsUnconfirmed says of an outage that only the sidecars noticed it. The primary did not restart,
 	// and no proxy reported an error, so clients may have written all the time.
 	IsUnconfirmed bool `json:"is_unconfirmed,omitempty"`

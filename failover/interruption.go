@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -96,7 +97,7 @@ func (r *Recovery) lastBlocked() time.Time {
 	if r.Outcome == Succeeded || r.Outcome == InProgress {
 		return r.RoutedAt
 	}
-	return r.EndedAt
+	return cmp.Or(r.Intent.LastBlocked, r.EndedAt)
 }
 
 // OpeningTime is how long the end of a recovery waits for proxies to open, so that the record is

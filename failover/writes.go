@@ -35,7 +35,7 @@ func (w Writes) At(now time.Time) Writes {
 	switch {
 	case w.Possible == WritesUnknown:
 		w.Certainty = CertaintyUnknown
-	case w.Possible == WritesPossible && now.Sub(w.CommittedAt) > RecentCommit:
+	case w.Possible == WritesPossible && (now.Sub(w.CommittedAt) > RecentCommit || w.SilentAgents > 0):
 		w.Certainty = CertaintyPossible
 	case w.Possible == WritesPossible || w.Certainty != CertaintyPossible:
 		w.Certainty = CertaintyKnown
@@ -48,6 +48,8 @@ func (w Writes) Reservation() string {
 	switch {
 	case w.Certainty != CertaintyPossible:
 		return ""
+	case w.SilentAgents > 0:
+		return "not confirmed for " + phrase.Count(w.SilentAgents, "silent agent")
 	case w.Possible == WritesPossible:
 		return "no recent commit seen"
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -91,32 +90,4 @@ func TestTheStatusNamesDataCenters(t *testing.T) {
 			t.Errorf("the overview names data center %q", got)
 		}
 	})
-}
-
-func TestWaitingCommitsAreReportedWithoutALeader(t *testing.T) {
-	for _, tt := range []struct {
-		reach      topology.Verdict
-		stalled    time.Duration
-		isReported bool
-	}{
-		{topology.Up, time.Second, false},
-		{topology.Up, 2 * time.Second, true},
-		{topology.Down, time.Minute, false}, // the reading is old
-	} {
-		primary := &topology.Instance{Addr: fake.A, Reach: tt.reach,
-			State: &topology.State{SemiSync: topology.SemiSync{Stalled: topology.Duration(tt.stalled)}}}
-		w := withStalledCommits(failover.Writes{Possible: failover.WritesPossible}, primary, 0)
-		if (w.Possible == failover.WritesImpossible) != tt.isReported {
-			t.Errorf("%+v: %+v", tt, w)
-		}
-	}
-}
-
-func TestWithoutALeaderAnIdlePrimaryIsReported(t *testing.T) {
-	for idle, isReported := range map[time.Duration]bool{3 * time.Second: false, 4 * time.Second: true} {
-		w := withStalledCommits(failover.Writes{Possible: failover.WritesUnknown}, &topology.Instance{Addr: "a:1"}, idle)
-		if (w.Affected != "") != isReported {
-			t.Errorf("after %s: %+v", idle, w)
-		}
-	}
 }

@@ -28,6 +28,9 @@ func (c *Cluster) RefusesWrites(i *Server) string {
 		c.Last != nil && t.At.Before(c.Last.EndedAt)) {
 		return ""
 	}
+	if t.IsLocked && i.Addr == c.PrimaryAddr && c.SeenCommits().Last.After(t.At) {
+		return "" // the lock has ended since the test
+	}
 	return t.Write
 }
 

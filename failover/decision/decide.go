@@ -139,7 +139,7 @@ func refuseReplacing(c *assess.Cluster) []failover.Refusal {
 // overrides them, and still gets every protection of an automatic failover.
 func postponements(c *assess.Cluster) []failover.Refusal {
 	return xslices.Filter(promotion.FailoverGuards(c), func(r failover.Refusal) bool {
-		return slices.Contains([]string{"paused", "downtime", "anti_flap"}, r.Rule)
+		return slices.Contains([]string{failover.RulePaused, failover.RuleDowntime, failover.RuleAntiFlap}, r.Rule)
 	})
 }
 

@@ -53,7 +53,7 @@ func rehearse(c *assess.Cluster, blockers []failover.Refusal) failover.Readiness
 
 // isIntended says that an operator has turned automatic failovers off.
 func isIntended(r failover.Refusal) bool {
-	return r.Rule == "manual" || r.Rule == "paused" || r.Rule == "observed"
+	return r.Rule == failover.RuleManual || r.Rule == failover.RulePaused || r.Rule == failover.RuleObserved
 }
 
 // rehearsal collects what a failover would meet.
@@ -102,7 +102,7 @@ func (x *rehearsal) tryPlan() {
 	}
 	x.target, x.testedAt = ch.Best.Addr, c.Snapshot.TakenAt
 	for _, r := range ch.Unusable(ch.Best) {
-		if t := c.Tested(x.target); r.Rule == "writes" && t != nil && t.IsLocked {
+		if t := c.Tested(x.target); r.Rule == failover.RuleWrites && t != nil && t.IsLocked {
 			x.warnings = append(x.warnings, fmt.Sprintf("a failover would end sessions on %s: %s", x.target, t.Write))
 		} else {
 			x.add(r)

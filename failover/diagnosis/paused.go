@@ -8,7 +8,7 @@ import (
 
 // RecordOf returns the sentence of a refusal for the history.
 func RecordOf(c *assess.Cluster, r failover.Refusal) string {
-	if r.Rule == "paused" {
+	if r.Rule == failover.RulePaused {
 		return c.Paused.Record(c.Snapshot.Cluster)
 	}
 	return r.Message

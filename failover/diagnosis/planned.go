@@ -53,7 +53,7 @@ func lacksOnlyPlanned(c *assess.Cluster) bool {
 
 // isPlannedObstacle says that a failover lacks only the servers that are out of service.
 func isPlannedObstacle(c *assess.Cluster, no failover.Refusal) bool {
-	lacksServers := no.Rule == "no_candidate" || no.Rule == "durability" || no.Rule == "group"
+	lacksServers := no.Rule == failover.RuleNoCandidate || no.Rule == failover.RuleDurability || no.Rule == failover.RuleGroup
 	return isOutOfService(c, no.Subject) || (lacksServers && lacksOnlyPlanned(c))
 }
 

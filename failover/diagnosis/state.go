@@ -165,7 +165,7 @@ func describeGroup(x failover.Finding, findings []failover.Finding) string {
 
 // MainObstacle describes the most useful of the reasons against a failover.
 func MainObstacle(list []failover.Refusal) string {
-	if MainReason(list).Rule == "anti_flap" { // this follows every failover; the refusal has the details
+	if MainReason(list).Rule == failover.RuleAntiFlap { // this follows every failover; the refusal has the details
 		return "the last failover was too recent"
 	}
 	return MainReason(list).Message

@@ -74,6 +74,11 @@ func Complete(c *assess.Cluster, w failover.Writes) failover.Writes {
 	if w.Possible == failover.WritesImpossible && mayWriteUnseen(c) {
 		w.Certainty = failover.CertaintyPossible
 	}
+	if w.Possible == failover.WritesPossible {
+		w.SilentAgents = len(xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool {
+			return p.Agent && p.LeaseExpired && !p.IsLeaving && !p.IsStartingAgent()
+		}))
+	}
 	w.CommittedAt = c.SeenCommits().Last
 	w = w.At(c.Snapshot.TakenAt)
 	switch {
@@ -271,16 +276,16 @@ func actionsInsteadOfFailover(c *assess.Cluster, first failover.Refusal, held []
 	switch {
 	case c.Observed:
 		return []advice.Action{advice.UseOtherTool.Now()}
-	case slices.ContainsFunc(held, func(r failover.Refusal) bool { return r.Rule == "silent_proxy" }):
+	case slices.ContainsFunc(held, func(r failover.Refusal) bool { return r.Rule == failover.RuleSilentProxy }):
 		nodes := c.ProxiesKeepingRoute()
 		return []advice.Action{advice.CheckSidecar.At(nodes...), advice.ConfirmFenced.At(nodes...)}
 	case first.Action != nil:
 		return append([]advice.Action{*first.Action}, failoverActions(c)...)
-	case first.Rule == "manual":
+	case first.Rule == failover.RuleManual:
 		return append(failoverActions(c), withoutCandidate(c, held)...)
-	case promotion.CheckOf(first.Rule) != "" && first.Rule != "durability":
+	case promotion.CheckOf(first.Rule) != "" && first.Rule != failover.RuleDurability:
 		return withoutCandidate(c, held)
-	case first.Rule == "durability" && c.Dead(c.PrimaryAddr):
+	case first.Rule == failover.RuleDurability && c.Dead(c.PrimaryAddr):
 		list := startServers(c)
 		if len(list) == 1 { // all replicas are readable
 			list = slices.Insert(list, 0, actionOf(first))
@@ -314,16 +319,16 @@ func withUsableCandidate(c *assess.Cluster, w failover.Writes) failover.Writes {
 
 // MainReason returns the most useful of several refusals.
 func MainReason(held []failover.Refusal) failover.Refusal {
-	if held[0].Rule == "anti_flap" && len(held) > 1 { // an acknowledgement alone would not help
+	if held[0].Rule == failover.RuleAntiFlap && len(held) > 1 { // an acknowledgement alone would not help
 		return MainReason(held[1:])
 	}
-	if held[0].Rule != "no_candidate" || len(held) == 1 {
+	if held[0].Rule != failover.RuleNoCandidate || len(held) == 1 {
 		return held[0]
 	}
 	// An instance that lacks only semi-sync replicas is closest to a promotion without force.
 	for _, r := range held[1:] {
 		isOther := func(o failover.Refusal) bool { return o.Subject == r.Subject && o.Rule != r.Rule }
-		if r.Rule == "durability" && !slices.ContainsFunc(held, isOther) {
+		if r.Rule == failover.RuleDurability && !slices.ContainsFunc(held, isOther) {
 			return r
 		}
 	}

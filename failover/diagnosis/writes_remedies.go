@@ -267,16 +267,16 @@ func repairWithoutPrimary(c *assess.Cluster, no failover.Refusal) []advice.Actio
 	const relax = "SET GLOBAL gtid_strict_mode=0"
 	i, a := c.Server(no.Subject), advice.Fix.On(no.Subject)
 	switch src := i.Channel(); {
-	case no.Rule == "log_bin":
+	case no.Rule == failover.RuleLogBin:
 		a = advice.EnableBinlog.On(no.Subject)
 	case !i.Fresh(), no.Remedy == "",
-		slices.Contains([]string{"clone", "purged", "indirect", "stopped"}, no.Rule): // these need the primary
+		slices.Contains([]string{failover.RuleClone, failover.RulePurged, failover.RuleIndirect, failover.RuleStopped}, no.Rule): // these need the primary
 		return nil
-	case no.Rule == "forgotten":
+	case no.Rule == failover.RuleForgotten:
 		return restoreHistory(c, i)
-	case no.Rule == "server_id":
+	case no.Rule == failover.RuleServerID:
 		a = newServerID(c, i)
-	case no.Rule != "sql_error" || src == nil:
+	case no.Rule != failover.RuleSQLError || src == nil:
 		a = a.Saying("make %s promotable: %s", no.Subject, no.Remedy)
 	case src.SQLErrno == topology.OutOfOrderGTID && src.IO == topology.ThreadNo:
 		a = advice.RelaxStrictMode.On(no.Subject).Running(relax).Saying("do not start replication there, because " +

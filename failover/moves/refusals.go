@@ -24,11 +24,13 @@ func refuse(rule string, subject topology.Addr, remedy, format string, args ...a
 
 // MayEnd says that a refusal may end by itself in a moment, for example after an election.
 func MayEnd(r *failover.Refusal) bool {
-	return IsAboutReading(r) || r.Rule == "stopped" || r.Rule == "acknowledgements"
+	return IsAboutReading(r) || r.Rule == failover.RuleStopped || r.Rule == failover.RuleAcknowledgements
 }
 
 // IsAboutReading says that the only cause of a refusal is a server without a current reading.
-func IsAboutReading(r *failover.Refusal) bool { return r.Rule == "stale" || r.Rule == "unread" }
+func IsAboutReading(r *failover.Refusal) bool {
+	return r.Rule == failover.RuleStale || r.Rule == failover.RuleUnread
+}
 
 // refuseCluster says why no replica of the cluster can be changed now.
 func refuseCluster(c *assess.Cluster) *failover.Refusal {

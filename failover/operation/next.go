@@ -342,7 +342,7 @@ func (t *turn) replaceData() Action {
 	}
 	steps, no := planRejoin(t.Cluster, &t.op)
 	switch {
-	case no != nil && no.Rule == "contained": // the last leader has completed the copy
+	case no != nil && no.Rule == failover.RuleContained: // the last leader has completed the copy
 		return t.enter(failover.PhaseAttaching)
 	case no != nil:
 		return t.blocked(no)

@@ -113,7 +113,7 @@ func planRestarts(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 			return no
 		} else if i == c.Primary {
 			// The versions of the replicas will have changed by then.
-			if no := refuseSwitchover(c, op); no != nil && no.Rule != "version" && no.Rule != "older" {
+			if no := refuseSwitchover(c, op); no != nil && no.Rule != failover.RuleVersion && no.Rule != failover.RuleOlder {
 				return no
 			}
 		}
@@ -156,7 +156,7 @@ func planRejoin(c *assess.Cluster, op *failover.Operation) ([]failover.Step, *fa
 	if isNew {
 		steps = xslices.Filter(steps, isClone)
 	}
-	if isNew && no != nil && no.Rule == "clone_command" {
+	if isNew && no != nil && no.Rule == failover.RuleCloneCommand {
 		no.Remedy = "define the command, and run `remora config reload` and `remora config apply`; see " +
 			"docs/how-to/servers.md#copy-a-server"
 	}

@@ -144,7 +144,7 @@ func (p *Planner) secureFence() {
 // undoes the promotion: the target has no transaction of its own, so the next plan can treat it as
 // a candidate again. The result says that the route must wait.
 func fenceAgain(p *Planner, ch *promotion.Choice) bool {
-	if p.Policy.Durability != policy.SemiSync || !p.Passed() || p.In.Overrides("durability") ||
+	if p.Policy.Durability != policy.SemiSync || !p.Passed() || p.In.Overrides(failover.RuleDurability) ||
 		slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool { return x.IsOpenedTo(p.target) }) {
 		return false
 	}
@@ -183,7 +183,7 @@ func whyTargetMayLack(p *Planner, ch *promotion.Choice) string {
 		}
 	}
 	q := p.QuorumFor(x.Server, nil)
-	return phrase.When(!x.Refused("errant") && len(q.Unseen) > q.All-q.Needed,
+	return phrase.When(!x.Refused(failover.RuleErrant) && len(q.Unseen) > q.All-q.Needed,
 		"%s cannot be reached, and may have returned to %s before all proxies were fenced", topology.JoinAddrs(q.Unseen),
 		p.In.From)
 }

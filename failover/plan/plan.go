@@ -362,7 +362,7 @@ func (p *Planner) staysStopped(i *assess.Server) bool {
 		return false
 	}
 	_, no := p.check(p.repoint(i.Addr, p.target))
-	return no != nil && no.Rule == "stopped_manually"
+	return no != nil && no.Rule == failover.RuleStoppedManually
 }
 
 // wasDetached says that an instance has lost its source since the recovery began, or that a

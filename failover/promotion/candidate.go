@@ -87,7 +87,7 @@ func (x *Candidate) Refused(rule string) bool {
 
 // foreign says that its transactions are not from this cluster.
 func (x *Candidate) foreign() bool {
-	return x.Refused("no_replica") || x.Refused("member") || x.Refused("flavor")
+	return x.Refused(failover.RuleNoReplica) || x.Refused(failover.RuleMember) || x.Refused(failover.RuleFlavor)
 }
 
 // newSelection evaluates every instance but the primary.
@@ -103,7 +103,7 @@ func newSelection(c *assess.Cluster, q Criteria) *selection {
 	}
 	for _, x := range s.All {
 		x.Refusals = s.refusalsOf(x, eligibility)
-		x.MustBeNamed = x.Refused("errant") && !s.isNamed(x)
+		x.MustBeNamed = x.Refused(failover.RuleErrant) && !s.isNamed(x)
 	}
 	return s
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/gtid"
 )
@@ -83,8 +84,8 @@ func (s *selection) PickDonor(x *Candidate, sources []*Candidate) *Candidate {
 // sends what it has applied, so it must be able to apply the rest. The donor's own positioning does
 // not matter if its log has GTIDs.
 func (s *selection) serves(donor *Candidate, x *Candidate) bool {
-	logs := donor.LogsReplicated && (donor.GTIDMode == "ON" || !donor.Refused("gtid"))
+	logs := donor.LogsReplicated && (donor.GTIDMode == "ON" || !donor.Refused(failover.RuleGTID))
 	return logs && !s.IsBelowRecordedFilter(donor.Server) && (!donor.Record.Held.Applier || donor.HasAppliedAll()) &&
-		!donor.Refused("sql_error") && !donor.Refused("filters") && !donor.Refused("binlog_filters") &&
+		!donor.Refused(failover.RuleSQLError) && !donor.Refused(failover.RuleFilters) && !donor.Refused(failover.RuleBinlogFilters) &&
 		!donor.IsDelayed() && donor.Errant.Empty() && x.Below(donor.Server).FollowsAfterApplying().Answer == assess.Yes
 }

@@ -144,7 +144,7 @@ func (ch *Choice) liftRefusals() {
 	ch.Overridden, ch.Wait = slices.Clone(ch.Best.Refusals), false
 	var remaining []failover.Refusal
 	for _, r := range ch.Refusals {
-		needsName := r.Rule == "divergent" && ch.Request.Target == ""
+		needsName := r.Rule == failover.RuleDivergent && ch.Request.Target == ""
 		if needsName || !ch.Request.mayOverride(r.Rule) {
 			remaining = append(remaining, r)
 		} else {

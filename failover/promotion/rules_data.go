@@ -114,7 +114,7 @@ func replicationStopped(s *selection, x *Candidate) string {
 // primary was alive, if no donor has the missing transactions.
 func outdated(s *selection, x *Candidate) string {
 	if s.Request.Kind != failover.KindFailover || s.Request.Open || !s.Primary.WasRead() ||
-		!x.Fresh() || x.foreign() || x.Refused("errant") {
+		!x.Fresh() || x.foreign() || x.Refused(failover.RuleErrant) {
 		return ""
 	}
 	held := x.Counted

@@ -1,5 +1,7 @@
 package promotion
 
+import "github.com/remora-ha/remora/failover"
+
 // otherRules are the reasons for refusals that do not depend on the candidate.
 var otherRules = []Rule{
 	{
@@ -16,31 +18,31 @@ var otherRules = []Rule{
 			"failover CLUSTER`",
 	},
 	{
-		Name: "anti_flap", Overridable: true, Title: "The last failover was too recent",
+		Name: failover.RuleAntiFlap, Overridable: true, Title: "The last failover was too recent",
 		Command: "remora ack CLUSTER",
 		Meaning: "Automatic failover is blocked for the `anti_flap` period after each failover.",
 		Remedy: "to allow the next automatic failover, run `remora ack CLUSTER`. To fail over now, run `remora " +
 			"failover CLUSTER`",
 	},
 	{
-		Name: "clone_command", Title: "The policy has no clone command",
+		Name: failover.RuleCloneCommand, Title: "The policy has no clone command",
 		Meaning: "MariaDB has no built-in clone feature, and the policy has no clone.command.",
 		Remedy:  "restore a backup of the primary to the instance, or set clone.command and use --clone",
 	},
 	{
-		Name: "contained", Title: "SUBJECT does not need a clone",
+		Name: failover.RuleContained, Title: "SUBJECT does not need a clone",
 		Command: "remora rejoin CLUSTER INSTANCE",
 		Meaning: "The primary already has all of this instance's transactions, so a clone is not needed.",
 		Remedy:  "run `remora rejoin CLUSTER INSTANCE` without --clone",
 	},
 	{
-		Name: "divergent", Overridable: true, Title: "The servers have diverged",
+		Name: failover.RuleDivergent, Overridable: true, Title: "The servers have diverged",
 		Meaning: "Two instances have diverged: each has transactions that the other does not have.",
 		Remedy: "if you are failing over, choose the new primary with `remora failover CLUSTER --to INSTANCE`. If you " +
 			"are rejoining an instance, use --discard or --clone",
 	},
 	{
-		Name: "hook", Overridable: true, Title: "A hook stopped the recovery",
+		Name: failover.RuleHook, Overridable: true, Title: "A hook stopped the recovery",
 		Command: "remora failover CLUSTER",
 		Meaning: "A hook stopped the recovery, or the recovery was no longer needed after the hooks ran.",
 		Remedy: "check the hook's output with `remora recoveries ID`. To fail over despite the hook, run `remora " +
@@ -60,24 +62,29 @@ var otherRules = []Rule{
 		Remedy:  "wait until the proxy routes to the new primary or the sidecar's lease expires. If the proxy hangs, stop it",
 	},
 	{
-		Name: "manual", Overridable: true, Title: "Automatic failover is turned off",
+		Name: failover.RuleManual, Overridable: true, Title: "Automatic failover is turned off",
 		Command: "remora failover CLUSTER",
 		Meaning: "The policy does not allow automatic failovers.",
 		Remedy: "to fail over now, run `remora failover CLUSTER`. To enable automatic failover, set `failover: " +
 			"automatic` in the policy",
 	},
 	{
-		Name: "no_candidate", Title: "No server can be promoted",
+		Name: failover.RuleNoCandidate, Title: "No server can be promoted",
 		Meaning: "No instance can be promoted. Remora lists the reasons for each instance.",
 		Remedy:  "fix the listed problems on at least one instance",
 	},
 	{
-		Name: "observed", Title: "The cluster is in observe mode",
+		Name: failover.RuleOlder, Title: "SUBJECT runs an older version than the primary",
+		Meaning: "An operation would make a server the primary that has not been upgraded yet.",
+		Remedy:  "upgrade that server first, or choose another one with --to",
+	},
+	{
+		Name: failover.RuleObserved, Title: "The cluster is in observe mode",
 		Meaning: "The cluster is in observe mode, so Remora does not change it.",
 		Remedy:  "stop any other failover tool, then run `remora manage CLUSTER`",
 	},
 	{
-		Name: "group", Title: "The state of the group does not allow this",
+		Name: failover.RuleGroup, Title: "The state of the group does not allow this",
 		Meaning: "A member of Galera or Group Replication cannot take the writes, or the command applies only to replication.",
 		Remedy:  "see docs/how-to/groups.md",
 	},
@@ -102,7 +109,7 @@ var otherRules = []Rule{
 		Remedy:  "repeat the command, and read the overridden rules again",
 	},
 	{
-		Name: "paused", Overridable: true, Title: "Automatic failover is paused",
+		Name: failover.RulePaused, Overridable: true, Title: "Automatic failover is paused",
 		Meaning: "An operator has paused automatic actions for this cluster or for all clusters.",
 		Remedy: "run `remora resume CLUSTER`, or `remora resume --all` if all clusters are paused. To fail over during " +
 			"the pause, run `remora failover CLUSTER`",
@@ -114,7 +121,7 @@ var otherRules = []Rule{
 		Remedy: "if the primary is read-only, make it writable. If it is dead, run `remora failover CLUSTER`",
 	},
 	{
-		Name: "proxies", Overridable: true, Title: "A proxy cannot pause writes",
+		Name: failover.RuleProxies, Overridable: true, Title: "A proxy cannot pause writes",
 		Meaning: "A proxy cannot pause writes because it is not responding, its routing is outdated, or its sidecar is not " +
 			"reporting.",
 		Remedy: "fix the proxy problem that `remora status` shows. If every ProxySQL is responding, you can also run " +
@@ -153,12 +160,12 @@ var otherRules = []Rule{
 		Remedy: "choose another source",
 	},
 	{
-		Name: "acknowledgements", Title: "Commits depend on semi-sync acknowledgements from SUBJECT",
+		Name: failover.RuleAcknowledgements, Title: "Commits depend on semi-sync acknowledgements from SUBJECT",
 		Meaning: "Without this replica, the primary would have too few semi-sync replicas, so commits would block.",
 		Remedy:  "first attach another semi-sync replica directly to the primary",
 	},
 	{
-		Name: "request", Title: "The request is not valid",
+		Name: failover.RuleRequest, Title: "The request is not valid",
 		Meaning: "The request is invalid or has conflicting options.",
 		Remedy:  "correct the request",
 	},
@@ -174,13 +181,13 @@ var otherRules = []Rule{
 			"new primary",
 	},
 	{
-		Name: "target", Title: "SUBJECT cannot be the target",
+		Name: failover.RuleTarget, Title: "SUBJECT cannot be the target",
 		Command: "remora topology CLUSTER",
 		Meaning: "The specified instance is not a replica or another member of this cluster, or the policy ignores it.",
 		Remedy:  "choose an instance listed by `remora topology`",
 	},
 	{
-		Name: "unread", Title: "The Raft leader has not checked all servers yet",
+		Name: failover.RuleUnread, Title: "The Raft leader has not checked all servers yet",
 		Meaning: "The Raft leader does not have the status of every instance yet.",
 		Remedy:  "try again in a few seconds",
 	},
@@ -190,18 +197,18 @@ var otherRules = []Rule{
 		Remedy:  "set the instance read-only first",
 	},
 	{
-		Name: "rehearsal", Title: "A step of a failover would fail",
+		Name: failover.RuleRehearsal, Title: "A step of a failover would fail",
 		Meaning: "Remora has tried what a failover needs, such as a new connection, and it has failed. Remora still " +
 			"attempts a real failover.",
 		Remedy: "fix the cause, and then run `remora doctor`, which tries again",
 	},
 	{
-		Name: "doctor", Overridable: true, Title: "The doctor reports an error",
+		Name: failover.RuleDoctor, Overridable: true, Title: "The doctor reports an error",
 		Meaning: "Remora does not take over a cluster whose failover may fail or lose transactions.",
 		Remedy:  "follow the advice of `remora doctor`, or use --force",
 	},
 	{
-		Name: "last_copy", Title: "SUBJECT may have the only copy of some rows",
+		Name: failover.RuleLastCopy, Title: "SUBJECT may have the only copy of some rows",
 		Meaning: "The instance may have the only copy of some rows, and --clone or --discard would delete those rows.",
 		Remedy: "if the primary has lost transactions, promote this instance. Otherwise back up the instance, and rejoin " +
 			"it with --clone --allow-data-loss",

@@ -1,11 +1,13 @@
 package promotion
 
+import "github.com/remora-ha/remora/failover"
+
 // PromotionRules contains every reason why an instance cannot become primary. Decisions and dry
 // runs use it. Refusals are listed in this order.
 var PromotionRules = []promotionRule{
 	{
 		Rule: Rule{
-			Name: "stale", Title: "Remora cannot read SUBJECT",
+			Name: failover.RuleStale, Title: "Remora cannot read SUBJECT",
 			Meaning: "Remora cannot read the current status of the instance.",
 			Remedy:  "if the server is down, start it read-only. Otherwise, make sure that the sidecars can connect to it",
 		},
@@ -13,7 +15,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "member", Title: "SUBJECT is a Group Replication or Galera member",
+			Name: failover.RuleMember, Title: "SUBJECT is a Group Replication or Galera member",
 			Meaning: "The server belongs to a Group Replication or Galera cluster, which handles its own failover.",
 			Remedy:  "configure the group as a cluster of its own",
 		},
@@ -21,7 +23,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "flavor", Overridable: true, Title: "SUBJECT runs a different database product",
+			Name: failover.RuleFlavor, Overridable: true, Title: "SUBJECT runs a different database product",
 			Meaning: "The server runs MariaDB in a MySQL cluster, or MySQL in a MariaDB cluster. The other servers would not " +
 				"be able to replicate from it.",
 			Remedy: "promote another instance",
@@ -30,7 +32,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "busy", Title: "SUBJECT is being rejoined",
+			Name: failover.RuleBusy, Title: "SUBJECT is being rejoined",
 			Meaning: "Remora is rejoining the instance to the cluster.",
 			Remedy:  "wait for the rejoin to finish",
 		},
@@ -38,7 +40,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "no_replica", Title: "SUBJECT does not replicate from the primary",
+			Name: failover.RuleNoReplica, Title: "SUBJECT does not replicate from the primary",
 			Meaning: "The instance does not replicate from the primary.",
 			Remedy:  "configure the instance as a replica of the primary, even if the primary is dead",
 		},
@@ -46,7 +48,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "gtid", Title: "SUBJECT does not use GTID positioning",
+			Name: failover.RuleGTID, Title: "SUBJECT does not use GTID positioning",
 			Meaning: "The instance does not use GTID positioning, but the cluster does.",
 			Remedy: "enable GTID positioning on the instance: use `SOURCE_AUTO_POSITION=1` on MySQL, or " +
 				"`MASTER_USE_GTID=slave_pos` on MariaDB",
@@ -55,7 +57,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "position", Title: "Without GTIDs, Remora cannot compare SUBJECT with the other replicas",
+			Name: failover.RulePosition, Title: "Without GTIDs, Remora cannot compare SUBJECT with the other replicas",
 			Meaning: "The cluster does not use GTID, and the instance's binary log position cannot be compared with those of " +
 				"the other replicas.",
 			Remedy: "make the instance replicate directly from the primary, or enable GTID positioning in the cluster",
@@ -64,7 +66,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "log_bin", Title: "SUBJECT does not log the transactions that it applies",
+			Name: failover.RuleLogBin, Title: "SUBJECT does not log the transactions that it applies",
 			Meaning: "The server does not write replicated transactions to its binary log, so other servers would not be able " +
 				"to replicate from it.",
 			Remedy: "enable log_bin and log_replica_updates in the server's option file, and restart the server. On " +
@@ -82,7 +84,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "sql_error", Title: "An error stopped the SQL thread on SUBJECT",
+			Name: failover.RuleSQLError, Title: "An error stopped the SQL thread on SUBJECT",
 			Meaning: "An error stopped replication, so the instance cannot apply its relay log.",
 			Remedy:  "fix the error shown by `SHOW REPLICA STATUS`",
 		},
@@ -90,7 +92,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "stopped_manually", Overridable: true, Title: "The SQL thread on SUBJECT was stopped manually",
+			Name: failover.RuleStoppedManually, Overridable: true, Title: "The SQL thread on SUBJECT was stopped manually",
 			Meaning: "A person has stopped the SQL thread, or has told it where to stop. The replica may have data that " +
 				"the next transaction deletes, so Remora does not start the thread.",
 			Remedy: "start the SQL thread, or choose the instance with --to",
@@ -107,7 +109,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "downtime", Overridable: true, Title: "SUBJECT is in downtime",
+			Name: failover.RuleDowntime, Overridable: true, Title: "SUBJECT is in downtime",
 			Command: "remora downtime end CLUSTER INSTANCE",
 			Meaning: "The instance is in downtime, so Remora does not promote it. If the primary is in downtime, Remora does " +
 				"not fail over automatically.",
@@ -117,7 +119,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "filters", Overridable: true, Title: "SUBJECT has replication filters",
+			Name: failover.RuleFilters, Overridable: true, Title: "SUBJECT has replication filters",
 			Meaning: "The instance has replication filters and may be missing data.",
 			Remedy:  "remove the replication filters, and rebuild the instance from a backup of the primary",
 		},
@@ -125,7 +127,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "binlog_filters", Overridable: true, Title: "SUBJECT has binary log filters",
+			Name: failover.RuleBinlogFilters, Overridable: true, Title: "SUBJECT has binary log filters",
 			Meaning: "The server uses binlog_do_db or binlog_ignore_db to exclude some databases from its binary log. " +
 				"Its replicas would not receive changes to those databases.",
 			Remedy: "remove the binary log filters from the option file, and restart the server",
@@ -142,7 +144,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "errant", Overridable: true, Title: "SUBJECT has errant transactions",
+			Name: failover.RuleErrant, Overridable: true, Title: "SUBJECT has errant transactions",
 			Command: "remora rejoin CLUSTER INSTANCE --discard --dry-run",
 			Meaning: "The instance has transactions that the primary did not write. It is never promoted " +
 				"unless you name it with --to.",
@@ -153,7 +155,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "clone", Title: "The clone to SUBJECT has not finished",
+			Name: failover.RuleClone, Title: "The clone to SUBJECT has not finished",
 			Command: "remora rejoin CLUSTER INSTANCE --clone",
 			Meaning: "A clone to this instance did not finish, so its data is incomplete.",
 			Remedy:  "run `remora rejoin CLUSTER INSTANCE --clone`",
@@ -171,7 +173,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "forgotten", Title: "SUBJECT has lost part of its GTID history",
+			Name: failover.RuleForgotten, Title: "SUBJECT has lost part of its GTID history",
 			Command: "remora rejoin CLUSTER INSTANCE --clone",
 			Meaning: "Some transactions that the instance applied are missing from its GTID set. The instance's data may have " +
 				"been deleted.",
@@ -181,7 +183,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "server_id", Title: "SUBJECT has the same server_id as another server",
+			Name: failover.RuleServerID, Title: "SUBJECT has the same server_id as another server",
 			Meaning: "The instance has the same server_id as the primary or another replica, so it cannot replicate correctly.",
 			Remedy:  "give the instance a unique server_id, both at runtime and in its option file",
 		},
@@ -197,7 +199,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "purged", Title: "SUBJECT needs binary logs that were purged",
+			Name: failover.RulePurged, Title: "SUBJECT needs binary logs that were purged",
 			Command: "remora rejoin CLUSTER INSTANCE --clone",
 			Meaning: "The instance is missing transactions that the primary has purged from its binary logs or has " +
 				"never logged, so it cannot catch up.",
@@ -223,7 +225,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "version", Overridable: true, Title: "SUBJECT runs a newer version than most replicas",
+			Name: failover.RuleVersion, Overridable: true, Title: "SUBJECT runs a newer version than most replicas",
 			Meaning: "The server runs a newer version than most replicas, so those replicas would not be able to replicate " +
 				"from it.",
 			Remedy: "upgrade the other servers first",
@@ -241,7 +243,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "durability", Overridable: true, Title: "Semi-sync durability cannot be guaranteed",
+			Name: failover.RuleDurability, Overridable: true, Title: "Semi-sync durability cannot be guaranteed",
 			Meaning: "Acknowledged transactions could be lost, or the new primary would have too few semi-sync replicas.",
 			Remedy: "start the missing replicas or the old primary. A cluster needs one replica more than " +
 				"wait_count. If it has fewer, add a replica, or change wait_count or durability in the policy",
@@ -260,7 +262,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "silent_proxy", Title: "A silent proxy may not notice the promotion of SUBJECT",
+			Name: failover.RuleSilentProxy, Title: "A silent proxy may not notice the promotion of SUBJECT",
 			Meaning: "A sidecar is not reporting. Its ProxySQL sends writes to the old primary while a majority of the " +
 				"servers confirms that route, and Remora cannot change enough replicas to prevent such a majority.",
 			Remedy: "start that sidecar (after `remora fleet recover`, first run `remora node reset` there). " +
@@ -270,7 +272,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "indirect", Title: "SUBJECT is not a direct replica of the primary",
+			Name: failover.RuleIndirect, Title: "SUBJECT is not a direct replica of the primary",
 			Meaning: "The instance replicates from another replica. A switchover requires a direct replica of the primary.",
 			Remedy:  "repoint the instance to the primary first",
 		},
@@ -278,7 +280,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "stopped", Title: "Replication is not running on SUBJECT",
+			Name: failover.RuleStopped, Title: "Replication is not running on SUBJECT",
 			Meaning: "A switchover requires both replication threads on the instance to be running.",
 			Remedy:  "start replication on the instance, or fix its connection to the primary",
 		},
@@ -295,7 +297,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "lag", Overridable: true, Title: "SUBJECT is lagging too much",
+			Name: failover.RuleLag, Overridable: true, Title: "SUBJECT is lagging too much",
 			Meaning: "The instance is lagging by more than the policy allows.",
 			Remedy: "wait until the instance has caught up, or raise the lag limit in the policy: lag.max for a " +
 				"failover, or switchover.max_lag for a switchover",
@@ -340,7 +342,7 @@ var PromotionRules = []promotionRule{
 	},
 	{
 		Rule: Rule{
-			Name: "writes", Overridable: true, Title: "SUBJECT would block writes",
+			Name: failover.RuleWrites, Overridable: true, Title: "SUBJECT would block writes",
 			Meaning: "Applications would be unable to write to the server because offline_mode or transaction_read_only " +
 				"is ON, a session holds a lock, or there are too many connections.",
 			Remedy: "fix the cause. If you force the promotion instead, Remora turns off offline_mode and " +

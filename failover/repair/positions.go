@@ -36,7 +36,7 @@ func WrongSourceReason(c *assess.Cluster, i *assess.Server) string {
 			"does not have. " + phrase.Capitalize(guard.KeepRelayLog(c, i))
 	}
 	move := failover.Step{Act: failover.Repoint, Target: i.Addr, Source: c.PrimaryAddr}
-	if _, no := guard.Check(c, move, guard.Consent{}); no != nil && no.Rule == "stopped_manually" {
+	if _, no := guard.Check(c, move, guard.Consent{}); no != nil && no.Rule == failover.RuleStoppedManually {
 		return ". Replication was stopped manually, so Remora will repoint the replica only after you have started it"
 	}
 	if c.Primary.Fresh() && i.Below(c.Primary).MustApplyFirst() {

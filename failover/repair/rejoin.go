@@ -116,7 +116,7 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r failover.RejoinRequest)
 			assess.ClipSet(gone), i.Addr)
 	}
 	if _, no := guard.Check(c, repoint, guard.Consent{Settings: true, Loss: r.AllowDataLoss}); no != nil &&
-		no.Rule == "last_copy" {
+		no.Rule == failover.RuleLastCopy {
 		return nil, no // before Remora changes any data
 	}
 	var steps []failover.Step

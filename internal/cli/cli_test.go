@@ -76,7 +76,7 @@ func TestExitCodes(t *testing.T) {
 		"forced dry run":             {node: func(n *fakeNode) { n.reply = possible() }, args: "switchover main --dry-run --force", code: exitOK, text: "--to b:3306 --force`"},
 		"dry run refused":            {node: func(n *fakeNode) { n.reply = refusedDryRun() }, args: "switchover main --dry-run --verbose", code: exitRefused, text: "✗ lag"},
 		"dry run refused as JSON":    {node: func(n *fakeNode) { n.reply = refusedDryRun() }, args: "switchover main --dry-run --json", code: exitRefused, text: `"rule": "anti_flap"`},
-		"switched over":              {node: func(n *fakeNode) { n.history = [][]failover.Recovery{{switchedOver()}} }, args: "switchover main", code: exitOK, text: "main: a:3306 → b:3306, writes impossible for 120 ms, recovery main-42"},
+		"switched over":              {node: func(n *fakeNode) { n.history = [][]failover.Recovery{{switchedOver()}} }, args: "switchover main", code: exitOK, text: "main: a:3306 → b:3306, writes impossible for at most 130 ms, recovery main-42"},
 		"rolled back": {node: func(n *fakeNode) { r := rolledBack(); n.history = [][]failover.Recovery{{r}} },
 			args: "switchover main", code: exitRolledBack, text: "b:3306 did not catch up within 1s"},
 		"stopped by a hook, after a lost answer": {node: func(n *fakeNode) { r := stopped(); r.Intent.Request = "S1"; n.history = [][]failover.Recovery{{r}} },

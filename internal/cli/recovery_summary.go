@@ -38,7 +38,7 @@ func nowWords(r *failover.Recovery, c *api.ClusterStatus) (list []string) {
 		list = append(list, oldPrimaryWords(&c.Instances[i], c))
 	}
 	for _, h := range c.FailoverBlockers {
-		if h.Rule == "anti_flap" {
+		if h.Rule == failover.RuleAntiFlap {
 			list = append(list, phrase.Sentence(h.Message)+" To lift this block, run `remora ack "+c.Name+"`.")
 		}
 	}

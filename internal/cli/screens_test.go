@@ -47,7 +47,8 @@ func TestScreens(t *testing.T) {
 			viewStatus(p, &x.Status, detail{columns: 100})
 			golden(t, "screens/"+name, p.b.String())
 			for n, line := range strings.Split(p.b.String(), "\n") {
-				if n >= 24 || utf8.RuneCountInString(line) > 100 {
+				canBeWrapped := len(strings.Fields(line)) > 1 // a long path is never cut
+				if n >= 24 || (canBeWrapped && utf8.RuneCountInString(line) > 100) {
 					t.Errorf("line %d does not fit 100 × 24: %s", n+1, line)
 				}
 			}

@@ -159,7 +159,7 @@ func clientsNotice(d *failover.Decision, plan []failover.Stage) string {
 	if !in.Deadline.IsZero() {
 		words += fmt.Sprintf(" for up to %s", phrase.Duration(in.Deadline.Sub(in.At)))
 	}
-	lags := func(r failover.Refusal) bool { return r.Rule == "lag" && r.Subject == in.To }
+	lags := func(r failover.Refusal) bool { return r.Rule == failover.RuleLag && r.Subject == in.To }
 	if slices.ContainsFunc(d.Overridden, lags) {
 		words += fmt.Sprintf(". %s is lagging and must catch up during that time. If it does not, the "+
 			"switchover is rolled back", in.To)

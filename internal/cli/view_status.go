@@ -282,7 +282,7 @@ func viewHeld(p *page, c *api.ClusterStatus) {
 	}
 	shown := map[string]bool{}
 	for _, r := range list {
-		if shown[r.Message] || r.Rule == "paused" || r.Rule == "observed" || r.Rule == "no_candidate" && len(list) > 1 ||
+		if shown[r.Message] || r.Rule == failover.RulePaused || r.Rule == failover.RuleObserved || r.Rule == failover.RuleNoCandidate && len(list) > 1 ||
 			strings.Contains(strings.ToLower(c.Writes.Cause), strings.ToLower(r.Message)) {
 			continue
 		}

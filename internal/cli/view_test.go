@@ -183,15 +183,11 @@ func TestANewFleetNamesTheSidecarThatItWaitsFor(t *testing.T) {
 }
 
 func TestWithoutALeaderAnOpenProxyIsNotEnough(t *testing.T) {
-	for want, change := range map[failover.Possible]func(*api.ClusterStatus){
-		failover.WritesPossible:   func(*api.ClusterStatus) {},
-		failover.WritesImpossible: func(c *api.ClusterStatus) { c.Writes.Possible = failover.WritesImpossible },
-		failover.WritesUnknown:    func(c *api.ClusterStatus) { c.Instances[0].ReadOnly = true },
-	} {
+	for _, want := range []failover.Possible{failover.WritesPossible, failover.WritesImpossible, failover.WritesUnknown} {
 		own := api.Status{Node: "r1",
 			Nodes:    []api.NodeStatus{{Name: "r1", WriterModes: map[string]topology.Mode{"main": topology.Open}}},
 			Clusters: []api.ClusterStatus{{Name: "main", Primary: "a:1", Instances: []api.InstanceStatus{{Addr: "a:1"}}}}}
-		change(&own.Clusters[0])
+		own.Clusters[0].PrimaryWrites.Possible = want
 		if s, _ := leaderless([]nodeAnswer{{status: own}}); s.Clusters[0].Writes.Possible != want {
 			t.Errorf("%+v, want %s", s.Clusters[0].Writes, want)
 		}
@@ -202,7 +198,7 @@ func TestWithoutALeaderAndWithoutCommitsWritesAreUnknown(t *testing.T) {
 	own := api.Status{Node: "r1",
 		Nodes: []api.NodeStatus{{Name: "r1", WriterModes: map[string]topology.Mode{"main": topology.Open}}},
 		Clusters: []api.ClusterStatus{{Name: "main",
-			Writes: failover.Writes{Possible: failover.WritesUnknown, Affected: "Perhaps all clients", Cause: "No commit."}}}}
+			PrimaryWrites: failover.Writes{Possible: failover.WritesUnknown, Cause: "No commit."}}}}
 	s, _ := leaderless([]nodeAnswer{{status: own}})
 	if w := s.Clusters[0].Writes; w.Possible != failover.WritesUnknown || !strings.HasPrefix(w.Cause, "No commit.") {
 		t.Error(w)

@@ -30,8 +30,8 @@ var replicationChecks = []Check{
 		look: func(f *Facts, found *hits) {
 			for _, c := range f.Clusters {
 				if list := c.Readiness.Obstacles; c.Readiness.Target == "" && c.Epoch > 0 &&
-					slices.ContainsFunc(list, func(r failover.Refusal) bool { return r.Rule == "no_candidate" }) {
-					n := slices.IndexFunc(list, func(r failover.Refusal) bool { return r.Rule == "no_candidate" })
+					slices.ContainsFunc(list, func(r failover.Refusal) bool { return r.Rule == failover.RuleNoCandidate }) {
+					n := slices.IndexFunc(list, func(r failover.Refusal) bool { return r.Rule == failover.RuleNoCandidate })
 					found.at(c.Name, "cluster "+c.Name)(diagnostics.Error,
 						"Run `remora status`. For details on each replica, run `remora snapshot "+c.Name+" | remora "+
 							"analyze -`.",
@@ -49,7 +49,7 @@ var replicationChecks = []Check{
 				add := found.at(c.Name, "cluster "+c.Name)
 				for _, r := range c.Readiness.Obstacles {
 					// The check for a candidate reports the others, and anti_flap follows every failover.
-					if r.Rule == "rehearsal" || c.Readiness.Target != "" && r.Rule != "anti_flap" {
+					if r.Rule == failover.RuleRehearsal || c.Readiness.Target != "" && r.Rule != failover.RuleAntiFlap {
 						add(diagnostics.Error, phrase.Sentence(r.Remedy), "%s", r.Message)
 					}
 				}

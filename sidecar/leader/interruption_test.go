@@ -57,7 +57,7 @@ func TestARecoveryRecordsWhenProxiesHeldWritesAndOpened(t *testing.T) {
 			t.Fatalf("the last recovery is %+v", r)
 		}
 		w := r.Interruption()
-		if w == nil || w.AtMost || w.AtLeast || r.WritesHeldAt.Sub(r.Intent.At) < 100*time.Millisecond ||
+		if w == nil || !w.AtMost || w.AtLeast || r.WritesHeldAt.Sub(r.Intent.At) < 100*time.Millisecond ||
 			r.WritesOpenedAt.Sub(r.RoutedAt) < 100*time.Millisecond {
 			t.Errorf("started %s, held %s, routed %s, opened %s: %+v", r.Intent.At, r.WritesHeldAt, r.RoutedAt,
 				r.WritesOpenedAt, w)

@@ -55,6 +55,9 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *failover.Verdi
 		}
 		o.open = nil
 	}
+	if in != nil && o.open != nil {
+		o.open.Intent.LastBlocked = c.Snapshot.TakenAt
+	}
 }
 
 // record commits an outage. If the last one ended shortly before, both become one entry. Otherwise

@@ -47,7 +47,8 @@ func TestTheHistoryContainsAnOutageWithoutAFailover(t *testing.T) {
 					!strings.Contains(r.Error, "failover: manual") {
 					t.Errorf("%+v", r)
 				}
-				if w := r.Interruption(); (w.Took.D()-took).Abs() > 3*time.Second || !w.AtMost || w.AtLeast != restarted {
+				if w := r.Interruption(); (w.Took.D()-took).Abs() > 3*time.Second || w.AtMost == restarted ||
+					w.AtLeast != restarted {
 					t.Errorf("writes were impossible for %s, the history says %+v", took, w)
 				}
 			})

@@ -145,7 +145,7 @@ func (p *preparer) awaitReady(ctx context.Context, r *failover.Request) failover
 		c := p.refresher.caseOf(r)
 		refusals := kind.Examine(assess.Of(&c)).Decision.Refusals
 		lasting := func(f failover.Refusal) bool {
-			return f.Rule != "proxies" && (f.Rule != "lag" || !mayCatchUp(&c, f.Subject))
+			return f.Rule != failover.RuleProxies && (f.Rule != failover.RuleLag || !mayCatchUp(&c, f.Subject))
 		}
 		if len(refusals) == 0 || slices.ContainsFunc(refusals, lasting) || time.Since(began) > maxBehind || ctx.Err() != nil {
 			return c

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/remora-ha/remora/test/judge"
 )
 
 // Batch runs several scenarios and prints their results.
@@ -166,7 +168,9 @@ func Summarize(w io.Writer, outcomes []Outcome, took time.Duration) (passed bool
 	verdicts, skipped, applied := map[Verdict]int{}, map[string]int{}, map[Check]int{}
 	fmt.Fprintln(w)
 	passed = true
+	var statements judge.Report
 	for _, o := range outcomes {
+		statements.Add(o.Statements)
 		verdicts[o.Verdict]++
 		for _, check := range o.Applied {
 			applied[check]++
@@ -194,6 +198,7 @@ func Summarize(w io.Writer, outcomes []Outcome, took time.Duration) (passed bool
 	for _, what := range slices.Sorted(maps.Keys(skipped)) {
 		fmt.Fprintf(w, "NOT TESTED in %d scenarios: %s\n", skipped[what], what)
 	}
+	fmt.Fprintln(w, statements)
 	var counts, totals []string
 	for _, check := range slices.Concat(Checks[:1], []Check{zeroLoss}, Checks[1:len(Checks)-1]) {
 		counts = append(counts, fmt.Sprint(check, " ", applied[check]))

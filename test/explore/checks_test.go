@@ -8,6 +8,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
+
+	"github.com/remora-ha/remora/failover"
 )
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -85,10 +88,14 @@ func recordsOutage(from, to float64) change {
 	}
 }
 
-func recordsLoss(words string, some, forced bool) change {
+// recordsLoss adds a failover. `exact` is the set of its lost transactions, if it knows them.
+func recordsLoss(exact string, some, forced bool) change {
 	return func(h *history) {
 		var r record
-		r.Loss.Words, r.Loss.HasLoss, r.Intent.Forced = words, some, forced
+		r.Loss.HasLoss, r.Intent.Forced = some, forced
+		if exact != "" {
+			r.whole.Lost = []failover.LostPart{{Set: gtid.MustParse(exact), Precision: failover.LossExact}}
+		}
 		r.Intent.Kind, r.EndedAt = "failover", at(30)
 		h.records = append(h.records, r)
 	}
@@ -183,34 +190,34 @@ func TestALossPassesOnlyIfItIsAllowedAndReported(t *testing.T) {
 		change     change
 		want       []string
 	}{
-		{"No data has been lost", 0, true, recordsLoss("nothing", false, false), nil},
-		{"semi_sync", 2, true, recordsLoss("2 transactions", true, false), []string{"loss under semi_sync"}},
-		{"semi_sync, forced and reported", 2, true, recordsLoss("2 transactions", true, true), nil},
-		{"semi_sync and forced", 2, true, recordsLoss("nothing known", false, true), []string{"unreported loss"}},
+		{"No data has been lost", 0, true, recordsLoss("", false, false), nil},
+		{"semi_sync", 2, true, recordsLoss("0-1-2", true, false), []string{"loss under semi_sync"}},
+		{"semi_sync, forced and reported", 2, true, recordsLoss("0-1-2", true, true), nil},
+		{"semi_sync and forced", 2, true, recordsLoss("", false, true), []string{"unreported loss"}},
 		{"a backup was restored", 2, true, fault("restore-backup", server, 0, 1, 2), []string{"unreported loss"}},
-		{"async and reported", 2, false, recordsLoss("an unknown number of transactions", true, false), nil},
-		{"async", 2, false, recordsLoss("nothing known", false, false), []string{"unreported loss"}},
+		{"async and reported", 2, false, recordsLoss("", true, false), nil},
+		{"async", 2, false, recordsLoss("", false, false), []string{"unreported loss"}},
 		{"async, and the record was deleted after a warning", 2, false, warns, nil},
 		{"async, and a warning contradicts its record", 2, false, func(h *history) {
 			warns(h)
-			recordsLoss("nothing known", false, false)(h)
+			recordsLoss("", false, false)(h)
 			h.records[0].Intent.ID = "main-2"
 		}, []string{"unreported loss"}},
 		{"async, and no primary has failed", 2, false, fault("kill", server, 1, 4, 5), []string{"loss without a failure"}},
 		{"a forced failover from another server", 2, true, func(h *history) {
-			recordsLoss("2 transactions", true, true)(h)
+			recordsLoss("0-1-2", true, true)(h)
 			h.records[0].from = 1
 		}, []string{"loss under semi_sync"}},
 		{"only an earlier loss was reported", 2, false, func(h *history) {
 			fault("kill", server, 0, 4, 5)(h)
-			recordsLoss("an unknown number of transactions", true, false)(h)
+			recordsLoss("", true, false)(h)
 			h.records[0].EndedAt = at(-5)
 		}, []string{"unreported loss"}},
 		{"an errant transaction on another server", 2, false, func(h *history) {
 			fault("kill", server, 0, 4, 5)(h)
 			h.samples[9].Findings = []finding{{Code: "ErrantGTIDStructureWarning", server: 2}}
 		}, []string{"unreported loss"}},
-		{"async and too few", 2, false, recordsLoss("1 transaction", true, false), []string{"loss recorded too small"}},
+		{"async and too few", 2, false, recordsLoss("0-1-1", true, false), []string{"loss recorded too small"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			h, rows := calmHistory(), rowSet{}
@@ -223,20 +230,5 @@ func TestALossPassesOnlyIfItIsAllowedAndReported(t *testing.T) {
 				t.Error(diff)
 			}
 		})
-	}
-}
-
-func TestTheWordsForALoss(t *testing.T) {
-	for words, isLoss := range map[string]bool{
-		"5 transactions": true,
-		"an estimated 19 transactions, possibly more":                true,
-		"an unknown number of transactions":                          true,
-		"nothing known, but a forced failover can lose transactions": false,
-		"no acknowledged transactions (durability: semi_sync)":       false,
-		"not known yet": false,
-	} {
-		if someLoss.MatchString(words) != isLoss {
-			t.Errorf("%q is misread", words)
-		}
 	}
 }

@@ -127,8 +127,10 @@ func expectNext(ctx context.Context, r *run, c call) (undo, error) {
 	screen := r.cli(ctx, commandTimeout, "status").stdout
 	r.note("%s", screen)
 	lines := strings.Split(screen, "\n")
-	if len(lines) > 24 || slices.ContainsFunc(lines,
-		func(line string) bool { return utf8.RuneCountInString(line) > 100 }) {
+	isTooLong := func(line string) bool { // a long path is never cut
+		return utf8.RuneCountInString(line) > 100 && len(strings.Fields(line)) > 1
+	}
+	if len(lines) > 24 || slices.ContainsFunc(lines, isTooLong) {
 		return nil, errors.New("the screen does not fit 100 × 24")
 	}
 	dir := os.Getenv("REMORA_SCREENS")

@@ -69,7 +69,7 @@ type Write struct {
 type Sample struct {
 	At time.Time
 	api.ClusterStatus
-	// Unused are the nodes that an operator has taken out of service.
+	// Unused are the nodes that are out of service, or have been removed from the fleet.
 	Unused []string
 }
 

@@ -60,7 +60,7 @@ func (r *Run) judgeWrites(s *Sample) {
 	case all == 0:
 	case s.Writes.Certainty != failover.CertaintyKnown || possible == failover.WritesUnknown:
 		r.report.Skip(Writes)
-	case possible == failover.WritesPossible && len(failing) > 0 && !r.hasNewFault(from, to):
+	case possible == failover.WritesPossible && len(failing) > 0 && !r.haveFaultsChanged(from, to):
 		r.report.Refute(Writes, "failing writes", "at %s clients can write, but no write through %v succeeded from %s to %s",
 			r.clock(s.At), failing, r.clock(from), r.clock(to))
 	case isFalseAlarm && r.hasLasted(s, 2*promptly):
@@ -75,6 +75,11 @@ func (r *Run) judgeWrites(s *Sample) {
 // no client has noticed that.
 func (r *Run) hasNewFault(from, to time.Time) bool {
 	return slices.ContainsFunc(r.Faults, func(f Fault) bool { return isBetween(f.Begin, from, to) })
+}
+
+// haveFaultsChanged also counts the end of a fault, which can uncover another one.
+func (r *Run) haveFaultsChanged(from, to time.Time) bool {
+	return r.hasNewFault(from, to) || slices.ContainsFunc(r.Faults, func(f Fault) bool { return isBetween(f.End, from, to) })
 }
 
 // hasLasted says that the status has given the same answer for some time.
@@ -123,8 +128,8 @@ func (r *Run) judgeOutage(rec *failover.Recovery) {
 		!r.hasOtherRecovery(rec, w.To, first)
 	beginsLate := r.hasTried(last, w.From.Add(-r.Retry)) && len(r.faultsDuring(last, w.From)) == 1 &&
 		!r.hasOtherRecovery(rec, last, w.From)
-	_, working, all := r.experiences(w.To.Add(-r.Retry), w.To, nil)
-	endsLate := w.Took.D() > r.Retry && all > 0 && len(working) == all
+	_, working, all := r.experiences(w.To.Add(-r.Retry-promptly), w.To.Add(-promptly), nil)
+	endsLate := w.Took.D() > r.Retry+promptly && all > 0 && len(working) == all
 	isOnlyLowerBound, isOnlyUpperBound := w.AtLeast && !w.AtMost, w.AtMost && !w.AtLeast
 	switch {
 	case (endsEarly || beginsLate) && !isOnlyLowerBound:

@@ -14,6 +14,8 @@ import (
 // checks verifies the invariants, with their numbers in docs/architecture.md, after every event.
 // The world's mutex guards its fields.
 type checks struct {
+	hasAgent bool // in the newest ledger
+
 	actor   *process // who executed the last step on a server
 	actedAt time.Time
 	w       *World
@@ -55,6 +57,10 @@ func (c *checks) follow(p *process) {
 func (c *checks) agreed(state *ledger.State) {
 	before, last, in := c.w.firstAddress(c.now.Route.Writer), c.now.Last(), c.now.Intent
 	c.index, c.now = state.Index, state.Clusters[Cluster]
+	c.hasAgent = false
+	for _, n := range state.Nodes {
+		c.hasAgent = c.hasAgent || n.Role == ledger.Agent
+	}
 	if c.now.Intent != nil && (in == nil || in.ID != c.now.Intent.ID) {
 		c.began = time.Now()
 	}

@@ -169,7 +169,7 @@ func (w *World) readStatus() {
 			w.mu.Lock()
 			sample := judge.Sample{At: time.Now(), ClusterStatus: s}
 			for _, n := range w.nodes {
-				if !n.isInService {
+				if !n.isInService || w.isDrained(n) || !w.isMember(n) {
 					sample.Unused = append(sample.Unused, n.name)
 				}
 			}
@@ -187,6 +187,16 @@ func (w *World) readStatus() {
 		}
 	}
 }
+
+// isDrained says that an operator has drained a node. The caller holds the mutex.
+func (w *World) isDrained(n *node) bool {
+	return slices.ContainsFunc(w.truth.Faults, func(f judge.Fault) bool {
+		return strings.HasPrefix(f.Name, string(Drain)) && f.End.IsZero() && slices.Contains(f.Subjects, n.name)
+	})
+}
+
+// isMember is false for an agent that the ledger does not have. The caller holds the mutex.
+func (w *World) isMember(n *node) bool { return n.name != spareAgent || w.checks.hasAgent }
 
 // judge compares all statements with the truth. Each class of false ones is a failure.
 func (w *World) judge() judge.Report {

@@ -34,7 +34,7 @@ export function stopped({ writes, intent }: Recovery): string {
   return bound + duration(seconds(writes.took) ?? 0);
 }
 
-/** "nothing", "an estimated 3 transactions, possibly more", or "–" if it never ran. */
+/** "nothing", "3 transactions", or "–" if it never ran. */
 export const lostWords = ({ loss }: Recovery): string => (loss ? loss.summary || '–' : 'not known yet');
 
 export function RecoveryPage({ id }: { id: string }): JSX.Element {
