@@ -72,7 +72,10 @@ func FleetAvailability(clusters []*Availability) Availability {
 			a.Reservation, a.Work = c.Reservation, c.Work
 		}
 	}
-	slices.SortStableFunc(a.Losses, func(x, y LossNotice) int { return cmp.Compare(x.Certainty, y.Certainty) }) // known first
+	slices.SortStableFunc(a.Losses, func(x, y LossNotice) int {
+		return cmp.Compare(x.Certainty,
+			y.Certainty)
+	}) // known first
 	a.Losses = a.Losses[:min(len(a.Losses), warningsShown)]
 	return a
 }

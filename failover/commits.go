@@ -7,8 +7,8 @@ import (
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// SeenCommits is the evidence that a primary commits. A time is zero while there is none, which does
-// not say that nothing was committed.
+// SeenCommits is the evidence that a primary commits. A time is zero while there is none, which
+// does not say that nothing was committed.
 type SeenCommits struct {
 	// Primary is the server that the evidence is about.
 	Primary topology.Addr `json:"primary,omitempty"`

@@ -48,8 +48,8 @@ func (s *Stall) CountsFrom() time.Time {
 // that each one runs. The age is zero if a session runs none, or waits for a lock.
 type Reads map[uint64]time.Duration
 
-// ReadProgress compares process lists to find an overload. Sessions also pile up behind a hung disk,
-// but their statements do not finish. The zero value is ready for use.
+// ReadProgress compares process lists to find an overload. Sessions also pile up behind a hung
+// disk, but their statements do not finish. The zero value is ready for use.
 type ReadProgress struct {
 	last     Reads
 	finished []time.Time // when each slow read was found to have ended

@@ -74,8 +74,9 @@ func (s *Sidecar) writesWithoutLeader(cluster string, w failover.Writes) failove
 	voters = cmp.Or(voters, len(s.cfg.Nodes))
 	w.Cause = strings.TrimSpace(w.Cause + " " + s.cfg.Node + " cannot reach a leader. Without a leader, Remora cannot " +
 		"fail over.")
-	w.Actions = advice.Describe(cluster, "", advice.Investigate.Now().Saying("make sure that at least %d of the %d voters "+
-		"are running and can reach each other. See docs/how-to/emergency.md", voters/2+1, voters))
+	w.Actions = advice.Describe(cluster, "", advice.Investigate.Now().Saying(
+		"make sure that at least %d of the %d voters "+
+			"are running and can reach each other. See docs/how-to/emergency.md", voters/2+1, voters))
 	paths := failover.ProxyPaths{Unknown: []string{"the other nodes"}}
 	switch p := s.local.States.Of(cluster); {
 	case p.Mode == "" || p.Hung || w.Possible == failover.WritesElsewhere:

@@ -174,7 +174,8 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		cs.PrimaryWrites.Actions = advice.Describe(name, "", cs.PrimaryWrites.Actions...)
 		cs.Writes = s.writesWithoutLeader(name, cs.PrimaryWrites)
 		if t != nil {
-			cs.Writes = failover.Writes{Possible: failover.WritesUnknown, Cause: "The cluster was just added or removed."}.At(now)
+			cs.Writes = failover.Writes{Possible: failover.WritesUnknown,
+				Cause: "The cluster was just added or removed."}.At(now)
 		}
 		cs.Message = name + ": " + cs.Writes.Cause
 		cs.Next = failover.NextStep{Cause: cs.Writes.Cause, Actions: cs.Writes.Actions}

@@ -100,8 +100,8 @@ func (c *Cluster) LagOf(i *topology.Instance) *topology.Duration {
 	return src.Lag
 }
 
-// SilentFor returns how long a replica has received nothing although it reports a connection; nil if
-// it receives, or is not connected.
+// SilentFor returns how long a replica has received nothing although it reports a connection; nil
+// if it receives, or is not connected.
 func (s *Server) SilentFor() *topology.Duration {
 	x := s.Channel()
 	if !s.Fresh() || x == nil || x.IO != topology.ThreadYes || s.Receives(x.Source) {

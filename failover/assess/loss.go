@@ -84,8 +84,9 @@ func (c *Cluster) discardedTransactions(to *Server) []failover.LostPart {
 	return lost
 }
 
-// hasForgottenHistory says that GTIDs disappeared from a running replica while the old primary still
-// worked, as they do when a person deletes a domain. If they named rows, that primary would list them.
+// hasForgottenHistory says that GTIDs disappeared from a running replica while the old primary
+// still worked, as they do when a person deletes a domain. If they named rows, that primary would
+// list them.
 func (c *Cluster) hasForgottenHistory(i *Server) bool {
 	from := c.Server(c.Intent.From)
 	hasCrashed := i.state.LostInRestart || from.state.LostInRestart
@@ -208,8 +209,8 @@ func (c *Cluster) Comparisons() (list []failover.Comparison) {
 	return list
 }
 
-// logsEveryCommit says that the binary log of an old primary has each transaction that succeeded. It
-// has neither restarted nor given up its log.
+// logsEveryCommit says that the binary log of an old primary has each transaction that succeeded.
+// It has neither restarted nor given up its log.
 func (s *Server) logsEveryCommit() bool {
 	h := s.Record.Handover
 	return h.FromRun != "" && !s.RestartedSince(h.FromRun) && !s.LogClosed

@@ -121,7 +121,8 @@ func (x *rehearsal) tryPlan() {
 		}
 	}
 	if nodes := c.SidecarsCutOff(ch.Best.Server); len(nodes) > 0 {
-		x.fail("connect to that server from there", "%s cannot reach %s, which would be promoted", phrase.List(nodes), x.target)
+		x.fail("connect to that server from there", "%s cannot reach %s, which would be promoted", phrase.List(nodes),
+			x.target)
 	}
 }
 

@@ -56,7 +56,7 @@ func (p *Problem) hits(c *assess.Cluster) []hit {
 
 // Common returns the problems that every kind of cluster can have.
 func Common() []Problem {
-	others := xslices.Filter(catalogue, func(p Problem) bool {
+	others := xslices.Filter(allProblems, func(p Problem) bool {
 		return p.Code == "LogInRefused" || p.Code == "OperationStopped" || p.Code == "ServerReplaced"
 	})
 	return slices.Concat(others, routingProblems, clientProblems, publicationProblems, strangerProblems, pauseProblems)
@@ -104,21 +104,21 @@ func PriorityMeaning(priority int) string {
 // Catalogue lists every problem that Analyze can find. The codes are those of orchestrator's
 // analysis where it has one. The definitions differ: they depend on what replicas receive, and
 // never on their SQL threads.
-func Catalogue() []Problem { return slices.Clone(catalogue) }
+func Catalogue() []Problem { return slices.Clone(allProblems) }
 
-var catalogue = slices.Concat(primaryProblems, heartbeatProblems, replicationProblems,
+var allProblems = slices.Concat(primaryProblems, heartbeatProblems, replicationProblems,
 	semiSyncProblems, intermediateProblems, writerProblems, identityProblems, replicaProblems, rejoinProblems,
 	routingProblems, clientProblems, publicationProblems, structureProblems, outsideProblems, upstreamProblems,
 	strangerProblems, pauseProblems)
 
 // Explain finds a problem of the catalogue by its code.
 func Explain(code failover.Code) (Problem, bool) {
-	return xslices.Find(catalogue, func(p Problem) bool { return p.Code == code || slices.Contains(p.Variants, code) })
+	return xslices.Find(allProblems, func(p Problem) bool { return p.Code == code || slices.Contains(p.Variants, code) })
 }
 
 // Analyze compares the catalogue with the case. The most urgent finding comes first. The order of
 // the lists in the case does not matter. The actions are only proposals.
-func Analyze(c *assess.Cluster) []failover.Finding { return Match(c, catalogue) }
+func Analyze(c *assess.Cluster) []failover.Finding { return Match(c, allProblems) }
 
 // Match is [Analyze] with other problems.
 func Match(c *assess.Cluster, problems []Problem) []failover.Finding {

@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
@@ -39,8 +40,7 @@ var clientProblems = []Problem{
 		Meaning: "A ProxySQL user can log in to the primary but not to one of the other servers. The server that " +
 			"rejects the login receives no reads, and Remora prefers other candidates for promotion. If Remora had to " +
 			"promote such a server, the finding names the new primary.",
-		Remedy: "Create or unlock the account on the server that rejects the login, or load the authentication plugin " +
-			"that the account uses.",
+		Remedy: catalogue.ApplicationLogin.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				words := c.DescribeRefusedUsers(i.Addr)

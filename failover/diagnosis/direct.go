@@ -26,15 +26,16 @@ func WritableInstances(c *assess.Cluster) (list []topology.Addr) {
 	return list
 }
 
-// LocalWrites says whether the primary commits, as far as the readings of one host show that. Only a
-// leader writes heartbeats, so a primary without commits may just be idle.
+// LocalWrites says whether the primary commits, as far as the readings of one host show that. Only
+// a leader writes heartbeats, so a primary without commits may just be idle.
 func LocalWrites(c *assess.Cluster) (w failover.Writes) {
 	const usualPause = 4 * time.Second
 	seen := c.SeenCommits()
 	idleSince := cmp.Or(seen.Last, seen.Since, c.Snapshot.TakenAt)
 	switch {
 	case c.Snapshot.Route.IsStandby && !c.Primary.IsOpen():
-		return failover.Writes{Possible: failover.WritesElsewhere, Cause: "This site was a standby when it last had a leader."}
+		return failover.Writes{Possible: failover.WritesElsewhere,
+			Cause: "This site was a standby when it last had a leader."}
 	case c.PrimaryAddr == "":
 		return failover.Writes{Possible: failover.WritesUnknown}
 	case !c.Primary.Fresh():

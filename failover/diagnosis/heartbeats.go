@@ -122,7 +122,8 @@ func DescribeStall(c *assess.Cluster, s *failover.Stall) string {
 	}
 	return fmt.Sprintf("primary %s has not committed anything for %s; %s%s%s", c.PrimaryAddr,
 		phrase.Duration(c.Snapshot.TakenAt.Sub(s.Since)), cause, phrase.Colon(s.Error),
-		phrase.When(namesLoad && len(s.Load) > 0, ". It is running %s", phrase.List(xslices.Map(s.Load, failover.Load.String))))
+		phrase.When(namesLoad && len(s.Load) > 0, ". It is running %s",
+			phrase.List(xslices.Map(s.Load, failover.Load.String))))
 }
 
 // writesThatStall is the answer during a stall.

@@ -4,6 +4,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/catalogue"
 )
 
 // RecordOf returns the sentence of a refusal for the history.
@@ -19,8 +20,7 @@ var pauseProblems = []Problem{{
 	Code: "Paused", Priority: Advice, Title: "Automatic failover is paused",
 	Meaning: "An operator has paused the cluster, so Remora does not start failovers, rejoins or repairs. Routing, " +
 		"fencing and switchovers still work.",
-	Remedy: "When the maintenance is finished, run `remora resume CLUSTER`. If all clusters are paused, run `remora " +
-		"resume --all`.",
+	Remedy: catalogue.Pause.Sentence(),
 	match: func(c *assess.Cluster) []hit {
 		r := c.RefuseInactive()
 		return hits(r != nil && !c.Observed, func() hit { return hitAt("", r.Message) })
@@ -30,7 +30,7 @@ var pauseProblems = []Problem{{
 	Actions: []advice.Kind{advice.Manage},
 	Meaning: "Another tool manages the cluster. Remora monitors the cluster and reports the actions it would take, but " +
 		"does not change servers, proxies or KV stores.",
-	Remedy: "To let Remora manage the cluster, stop the other tool while the cluster is healthy.",
+	Remedy: catalogue.ObserveMode.Sentence(),
 	match: func(c *assess.Cluster) []hit {
 		return hits(c.Observed, func() hit { return hitAt("", c.RefuseObserved().Message) })
 	},

@@ -25,9 +25,10 @@ func isOutOfService(c *assess.Cluster, a topology.Addr) bool {
 // isLeaving says that a proxy closes on purpose, and that nothing keeps it from doing so.
 func isLeaving(p topology.Proxy) bool { return p.IsLeaving && !p.Hung && !p.LeaseExpired }
 
-// expected are the findings that a stop and a start of a replica cause. A writable or damaged server
-// is a problem during planned work too.
-var expected = []failover.Code{"ReplicaDead", "ReplicaUnreadable", "ReplicationStopped", "ReplicaLagging", "SidecarAlone",
+// expected are the findings that a stop and a start of a replica cause. A writable or damaged
+// server is a problem during planned work too.
+var expected = []failover.Code{"ReplicaDead", "ReplicaUnreadable", "ReplicationStopped", "ReplicaLagging",
+	"SidecarAlone",
 	"LeaderCannotSee", "NewConnectionsFail", "PolicyMismatch", "ReplicaNotAcknowledging", "MemberUnavailable",
 	"MemberNotSynced", assess.CodeCannotConnectToPrimary, assess.CodeGroupReplicaStopped}
 
@@ -53,7 +54,8 @@ func lacksOnlyPlanned(c *assess.Cluster) bool {
 
 // isPlannedObstacle says that a failover lacks only the servers that are out of service.
 func isPlannedObstacle(c *assess.Cluster, no failover.Refusal) bool {
-	lacksServers := no.Rule == failover.RuleNoCandidate || no.Rule == failover.RuleDurability || no.Rule == failover.RuleGroup
+	lacksServers := no.Rule == failover.RuleNoCandidate || no.Rule == failover.RuleDurability ||
+		no.Rule == failover.RuleGroup
 	return isOutOfService(c, no.Subject) || (lacksServers && lacksOnlyPlanned(c))
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -13,8 +14,7 @@ var identityProblems = []Problem{
 		Code: "ServerReplaced", Priority: broken, Title: "An unexpected server is responding at SUBJECT",
 		Meaning: "The server at the address of a known instance is not the one that Remora saw there before. Remora " +
 			"does not change or use the new server until it becomes a replica in this cluster.",
-		Remedy: "Make the new server a replica of the primary. To stop monitoring the server instead, run `remora " +
-			"forget`. See docs/how-to/servers.md#a-server-was-replaced.",
+		Remedy: catalogue.ReplacedServer.Sentence(),
 		causes: byProbes,
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
@@ -30,8 +30,7 @@ var identityProblems = []Problem{
 		Code: "DuplicateServerID", Priority: broken, Title: "SUBJECT {has|have} a duplicate server ID",
 		Meaning: "Two servers have the same server_id or server_uuid. Replication between them either stops or silently " +
 			"skips transactions.",
-		Remedy: "If the server_id is duplicated, change it on one of the servers. If the server_uuid is duplicated, " +
-			"stop one of the servers, delete its auto.cnf, and start the server again.",
+		Remedy: catalogue.ServerID.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			ids, uuids := map[uint32]topology.Addr{}, map[string]topology.Addr{}
 			return each(c.Servers, func(i *assess.Server) (string, bool) {

@@ -23,7 +23,8 @@ func primaryLostTransactions(c *assess.Cluster) []hit {
 // MissingHistory returns the transactions that the primary once had, if no failover can restore
 // them.
 func MissingHistory(c *assess.Cluster) gtid.Set {
-	if holder, _ := c.LostByPrimary(); !c.Primary.Fresh() || holder != nil || c.IsResetHarmless() || !c.Site.Reverting.Empty() {
+	if holder, _ := c.LostByPrimary(); !c.Primary.Fresh() || holder != nil || c.IsResetHarmless() ||
+		!c.Site.Reverting.Empty() {
 		return gtid.Set{}
 	}
 	return c.Primary.Shortened().Union(c.LostUnobserved())

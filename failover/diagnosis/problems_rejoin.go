@@ -6,6 +6,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -18,7 +19,7 @@ var rejoinProblems = []Problem{
 		Code: "RejoinUnderWay", Priority: Advice, Title: "Rejoining SUBJECT",
 		Meaning: "Remora is reconfiguring an instance as a replica. The instance cannot be promoted until the rejoin " +
 			"finishes.",
-		Remedy: "Wait for the rejoin to finish. If mysqld shuts down after a clone, start it again.",
+		Remedy: catalogue.Rejoin.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
 			for _, op := range c.Operations {

@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
@@ -84,7 +85,7 @@ var replicaProblems = []Problem{
 		Code: "ReplicationBroken", Priority: broken, Repaired: true, Title: "An error stopped replication on SUBJECT",
 		Meaning: "An error stopped replication on a replica. Remora restarts replication after temporary errors, but not " +
 			"if the data has diverged.",
-		Remedy: "Fix the error, then start replication. See docs/how-to/replication.md#replication-that-stopped.",
+		Remedy: catalogue.BrokenReplication.Sentence(),
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
 			i := c.Server(h.instance)
 			if !needsClone(c, i) {

@@ -25,7 +25,7 @@ var replicationProblems = []Problem{
 		match: withoutFollowers,
 	},
 	{
-		Code: assess.CodeCannotConnectToPrimary, Priority: broken, Title: "SUBJECT cannot connect to the primary",
+		Code: assess.CodeCannotConnectToPrimary, Priority: broken, Title: "SUBJECT {is|are} not connected to the primary",
 		Meaning: "A replica cannot connect to the primary, but the sidecars can.",
 		Remedy:  "Remove the cause of the error that the replica reports.",
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
@@ -36,10 +36,13 @@ var replicationProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			return each(c.DirectReplicas, func(r *assess.Server) (string, bool) {
 				src := r.ChannelTo(c.PrimaryAddr)
-				return fmt.Sprintf("replica %s cannot connect to primary %s, although the sidecars can reach "+
-						"the primary%s",
-						r.Addr, c.PrimaryAddr, phrase.Colon(src.IOError)),
-					c.Primary.Fresh() && r.Fresh() && src.IO == topology.ThreadConnecting
+				isConnecting := c.Primary.Fresh() && r.Fresh() && src.IO == topology.ThreadConnecting
+				if src.IOErrno == 0 && src.IOError == "" {
+					return fmt.Sprintf("replica %s is connecting to primary %s, and has reported no error yet", r.Addr,
+						c.PrimaryAddr), isConnecting
+				}
+				return fmt.Sprintf("replica %s cannot connect to primary %s, although the sidecars can reach the primary%s",
+					r.Addr, c.PrimaryAddr, phrase.Colon(src.IOError)), isConnecting
 			})
 		},
 	},

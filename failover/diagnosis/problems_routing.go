@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -108,8 +109,7 @@ var routingProblems = []Problem{
 		Code: "SidecarLogInRefused", Priority: serious, Repaired: true, Title: "Logins from SUBJECT are refused",
 		Meaning: "A sidecar cannot run a failover because a server or its ProxySQL refuses its login. The servers " +
 			"accept other sidecars. If this sidecar is the leader, it transfers leadership.",
-		Remedy: "Correct the password in the configuration of the affected sidecar, and run `remora config reload`. If " +
-			"it is right, check that the account allows this host.",
+		Remedy: catalogue.SidecarLogin.Sentence(),
 		causes: shows(topology.CauseLoginRefused),
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
@@ -136,7 +136,7 @@ var routingProblems = []Problem{
 		Code: "SidecarSilent", Priority: weak, Title: "{Sidecar|Sidecars} SUBJECT {is|are} not reporting",
 		Meaning: "A sidecar is not reporting. With fewer sidecars, Remora may lose the majority that a failover " +
 			"requires.",
-		Remedy:  "Check that the sidecar is running, and that it can reach the others.",
+		Remedy:  catalogue.SilentSidecar.Sentence(),
 		Actions: []advice.Kind{advice.CheckSidecar},
 		causes:  shows(topology.CauseSidecarSilent),
 		match: func(c *assess.Cluster) []hit {
@@ -220,9 +220,7 @@ var routingProblems = []Problem{
 		Actions: []advice.Kind{advice.ApplyFixes},
 		Meaning: "ProxySQL kills a running statement when the client disconnects. On MariaDB, this also ends the semi-sync " +
 			"wait of other sessions, so a commit may be reported as successful before any replica has received it.",
-		Remedy: "Run `remora doctor --fix`, or run these statements in the ProxySQL admin interface: `SET " +
-			"mysql-kill_backend_connection_when_disconnect='false'; LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL " +
-			"VARIABLES TO DISK`.",
+		Remedy: catalogue.ProxyKills.Sentence(),
 		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
 			if !p.KillsOnDisconnect || c.Policy.Durability != policy.SemiSync || !c.Traits.KillEndsWaits {
 				return ""

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
@@ -23,14 +24,14 @@ var structureProblems = []Problem{
 			"MixedAndRowLoggingReplicasStructureWarning"},
 		Title:   "Replicas use different values of binlog_format",
 		Meaning: "The replicas use different binary log formats, so not all of them may be able to replicate from each other.",
-		Remedy:  "Set binlog_format to ROW everywhere.",
+		Remedy:  catalogue.BinlogFormat.Sentence(),
 		match:   differentFormats,
 	},
 	{
 		Code: "MultipleMajorVersionsLoggingReplicasStructureWarning", Priority: Advice,
 		Title:   "Replicas run different major versions",
 		Meaning: "Replicas run different major versions. An older server cannot replicate from a newer one.",
-		Remedy:  "Upgrade the replicas that run an older version. Upgrade the primary last.",
+		Remedy:  catalogue.Versions.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			groups := group(loggingReplicas(c), func(s *assess.Server) string { return s.Series })
 			return hits(len(groups) > 1, func() hit {
@@ -43,7 +44,7 @@ var structureProblems = []Problem{
 		Code: "NoLoggingReplicasStructureWarning", Priority: Advice,
 		Title:   "No replica writes replicated transactions to its binary log",
 		Meaning: "No replica writes replicated transactions to its own binary log, so none can be promoted.",
-		Remedy:  "Enable log_bin and log_replica_updates (log_slave_updates) on the replicas.",
+		Remedy:  catalogue.BinaryLog.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			return hits(c.Primary.Fresh() && slices.ContainsFunc(c.DirectReplicas, (*assess.Server).Fresh) &&
 				len(loggingReplicas(c)) == 0, func() hit {
@@ -53,7 +54,7 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "DifferentGTIDModesStructureWarning", Priority: Advice, Title: "Servers have different gtid_mode values",
-		Meaning: "Instances have different gtid_mode values.", Remedy: "Set gtid_mode to ON everywhere.",
+		Meaning: "Instances have different gtid_mode values.", Remedy: catalogue.GTIDMode.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			groups := group(c.Servers, func(s *assess.Server) string { return s.GTIDMode })
 			return hits(len(groups) > 1, func() hit {
@@ -65,8 +66,7 @@ var structureProblems = []Problem{
 		Code: "NoFailoverSupportStructureWarning", Priority: weak, Title: "SUBJECT {does|do} not use GTID positioning",
 		Meaning: "A replica does not use GTID positioning. If other replicas use GTID positioning, Remora does not promote " +
 			"this replica.",
-		Remedy: "Configure the replica with MASTER_USE_GTID=slave_pos (MariaDB) or SOURCE_AUTO_POSITION=1 (MySQL). See " +
-			"docs/how-to/replication.md#without-gtid.",
+		Remedy: catalogue.GTIDPositioning.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			words := "Remora will not promote it"
 			if !c.UsesGTID {
@@ -171,7 +171,7 @@ var structureProblems = []Problem{
 		Code: "BinlogFiltered", Priority: weak, Title: "SUBJECT {has|have} binary log filters",
 		Meaning: "The replica's binary log excludes databases that the primary logs, so Remora does not promote this " +
 			"replica.",
-		Remedy: "Remove binlog_do_db and binlog_ignore_db from the replica's option file, and restart the replica.",
+		Remedy: catalogue.BinlogFilters.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				words := c.DescribeBinlogFilters(i)
@@ -183,8 +183,7 @@ var structureProblems = []Problem{
 		Code: "OpenAtBoot", Priority: weak, Title: "SUBJECT will be writable after a restart",
 		Meaning: "A persisted variable makes the server writable at startup. After a crash, an old primary would accept " +
 			"writes alongside the new one.",
-		Remedy: "On the server, run `RESET PERSIST IF EXISTS read_only; RESET PERSIST IF EXISTS super_read_only` to " +
-			"remove both persisted values. Make sure that the option file enables read_only.",
+		Remedy: catalogue.ReadOnlyAtBoot.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				if !i.Fresh() || len(i.PersistedWritable) == 0 {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
@@ -61,9 +62,7 @@ var writerProblems = []Problem{
 		Actions: []advice.Kind{advice.RunDoctor},
 		Meaning: "A server rejects new connections from Remora's account. Existing connections still work, but Remora " +
 			"cannot promote or reconfigure this server.",
-		Remedy: "If the server is a new replica, wait until it has replicated the account. Otherwise fix the account, " +
-			"or correct mysql.password on the sidecars. Remora retries the login at " +
-			"least once every 5 minutes. To test the login now, run `remora doctor`.",
+		Remedy: catalogue.Login.Sentence(),
 		causes: byTest,
 		match: func(c *assess.Cluster) []hit {
 			if leaderIsWrong(c, ofServers) {
@@ -84,8 +83,7 @@ var writerProblems = []Problem{
 		Code: "ReplicationLogInRefused", Priority: serious, Title: "The replication user cannot log in to SUBJECT",
 		Meaning: "A server rejects the replication account that is set in Remora's configuration. Running replicas are " +
 			"not affected, but they would not be able to connect to this server if it became the primary.",
-		Remedy: "Fix the account on the server, or correct mysql.replication_user and mysql.replication_password on the " +
-			"sidecars.",
+		Remedy: catalogue.ReplicationAccount.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			if leaderIsWrong(c, ofReplication) {
 				return nil
@@ -122,7 +120,7 @@ var writerProblems = []Problem{
 	{
 		Code: "NewConnectionsFail", Priority: Advice, Title: "Remora cannot open a new connection to SUBJECT",
 		Meaning: "The open connections of the leader still work, but its last test of a new one has failed.",
-		Remedy:  "Remove the cause of the error. Then run `remora doctor`, which tries again.",
+		Remedy:  catalogue.Rehearsal.Sentence(),
 		causes:  byTest,
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
 			return []advice.Action{actionOf(c.WhyStepsFail(c.Server(h.instance))[0])}

@@ -15,13 +15,13 @@ import (
 
 func committed(ago time.Duration) func(*failover.Case) {
 	return func(c *failover.Case) {
-		c.Commits = failover.SeenCommits{Primary: scene.At("a"), Last: c.Snapshot.TakenAt.Add(-ago)}
+		c.ObservedWriter.Commits = failover.SeenCommits{Primary: scene.At("a"), Last: c.Snapshot.TakenAt.Add(-ago)}
 	}
 }
 
 func TestWritesWithoutALeader(t *testing.T) {
 	blocked := func() *scene.Builder {
-		return scene.BlockedFor(time.Minute, policy.Default().SemiSync.Blocked, "b", "c")
+		return scene.BlockedFor(time.Minute, policy.BlockedWait, "b", "c")
 	}
 	for name, tt := range map[string]struct {
 		b    *scene.Builder
@@ -66,7 +66,8 @@ func TestPlannedWorkNeedsNoRepair(t *testing.T) {
 }
 
 func TestAForeignHolderOfTheLeadersLockIsReported(t *testing.T) {
-	b := scene.Three().Tested("b", failover.ServerTest{LockHolder: &failover.ServerSession{ID: 7, Description: "session 7"}})
+	b := scene.Three().Tested("b", failover.ServerTest{LockHolder: &failover.ServerSession{ID: 7,
+		Description: "session 7"}})
 	if v := decision.Examine(b.Assessed()); !scene.HasFinding(&v, "LeaderLockTaken") {
 		t.Errorf("%+v", v.Findings)
 	}

@@ -347,7 +347,8 @@ func writesUnread(c *assess.Cluster) failover.Writes {
 		w.Actions = []advice.Action{stuckPrimaryAction(c)}
 	case hasCause(c.ProbeFailures(c.Primary), topology.CauseNameResolution):
 		w.Cause = fmt.Sprintf("The name of primary %s cannot be resolved%s.", c.PrimaryAddr, firstProbeError(c))
-		w.Actions = []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("%s", assess.RemedyFor(topology.CauseNameResolution))}
+		w.Actions = []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("%s",
+			assess.RemedyFor(topology.CauseNameResolution))}
 	case c.Primary != nil && c.Primary.Reach == topology.Down:
 		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s binary log events from it.",
 			c.PrimaryAddr, ReceiversWords(c.Receivers(c.PrimaryAddr)))
@@ -388,9 +389,9 @@ func withMeasuredFailure(c *assess.Cluster, w failover.Writes) failover.Writes {
 	return w
 }
 
-// proxiesInService leaves out proxies that start or leave, and silent agents, unless no others exist.
-// Agents come and go with their applications, and silent ones have their own finding. Those whose
-// proxies are probably closed remain.
+// proxiesInService leaves out proxies that start or leave, and silent agents, unless no others
+// exist. Agents come and go with their applications, and silent ones have their own finding. Those
+// whose proxies are probably closed remain.
 func proxiesInService(c *assess.Cluster) []topology.Proxy {
 	list := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 		return !p.IsStartingAgent() && !p.IsLeaving && (!p.Agent || !p.LeaseExpired || c.WhyClosed(p) != "")

@@ -270,7 +270,8 @@ func repairWithoutPrimary(c *assess.Cluster, no failover.Refusal) []advice.Actio
 	case no.Rule == failover.RuleLogBin:
 		a = advice.EnableBinlog.On(no.Subject)
 	case !i.Fresh(), no.Remedy == "",
-		slices.Contains([]string{failover.RuleClone, failover.RulePurged, failover.RuleIndirect, failover.RuleStopped}, no.Rule): // these need the primary
+		slices.Contains([]string{failover.RuleClone, failover.RulePurged, failover.RuleIndirect, failover.RuleStopped},
+			no.Rule): // these need the primary
 		return nil
 	case no.Rule == failover.RuleForgotten:
 		return restoreHistory(c, i)

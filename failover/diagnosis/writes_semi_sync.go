@@ -42,7 +42,8 @@ func writesThatWait(c *assess.Cluster) failover.Writes {
 	if len(actions) == 0 {
 		actions = append(actions, waitOrResume(c))
 	}
-	w := impossible(strings.Join(append(causes, wait), " "), actions...).Because(seenOn(c.Primary, topology.CauseAcknowledgement))
+	w := impossible(strings.Join(append(causes, wait), " "),
+		actions...).Because(seenOn(c.Primary, topology.CauseAcknowledgement))
 	for _, i := range c.Others() {
 		if isStoppedByPerson(i) {
 			w = w.Because(seenOn(i, topology.CauseStoppedByPerson))
@@ -136,7 +137,8 @@ func repairConnection(i *assess.Server, src *assess.Channel) advice.Action {
 	case unknownHost:
 		return advice.Fix.On(i.Addr).Saying("make the name %s resolvable on the host of the replica", src.Addr.Host())
 	case tlsFailure:
-		return advice.Fix.On(i.Addr).Saying("check the certificates and the TLS settings of the replica and of %s", src.Source)
+		return advice.Fix.On(i.Addr).Saying("check the certificates and the TLS settings of the replica and of %s",
+			src.Source)
 	}
 	return advice.Investigate.On(i.Addr).Saying("connect from the host of the replica to %s, and check which host answers",
 		src.Addr)

@@ -148,7 +148,8 @@ func choose(c *assess.Cluster, list []failover.Candidate, wanted topology.Addr) 
 // apply, because the change loses nothing. Remora always follows an election.
 func guards(c *assess.Cluster) []failover.Refusal {
 	return xslices.Filter(promotion.FailoverGuards(c), func(r failover.Refusal) bool {
-		return r.Rule == failover.RuleObserved || !elects(c) && slices.Contains([]string{failover.RuleHook, failover.RulePaused, failover.RuleManual, failover.RuleDowntime}, r.Rule)
+		return r.Rule == failover.RuleObserved || !elects(c) &&
+			slices.Contains([]string{failover.RuleHook, failover.RulePaused, failover.RuleManual, failover.RuleDowntime}, r.Rule)
 	})
 }
 
@@ -236,7 +237,8 @@ func overriddenBy(c *assess.Cluster, in *failover.Intent) []failover.Refusal {
 // postponements are the rules that only postpone an automatic failover. Any request overrides them.
 func postponements(c *assess.Cluster, kind failover.Kind) []failover.Refusal {
 	return xslices.Filter(guards(c), func(r failover.Refusal) bool {
-		return kind == failover.KindFailover && r.Rule != failover.RuleManual && r.Rule != failover.RuleHook // see CheckOverrides
+		return kind == failover.KindFailover && r.Rule != failover.RuleManual &&
+			r.Rule != failover.RuleHook // see CheckOverrides
 	})
 }
 

@@ -14,7 +14,8 @@ import (
 func (p *Planner) check(step failover.Step) (failover.Step, *failover.Refusal) {
 	i, isTarget := p.Server(step.Target), step.Target == p.target && !p.isRollingBack
 	return guard.Check(p.Cluster, step, guard.Consent{Settings: isTarget,
-		Loss: isTarget && p.In.Overrides(failover.RuleDurability), Receiver: i != nil && i.Record.Held.Any() && p.needsReceiver(i)})
+		Loss: isTarget && p.In.Overrides(failover.RuleDurability), Receiver: i != nil && i.Record.Held.Any() &&
+			p.needsReceiver(i)})
 }
 
 // guarded returns the stages with their effects. The first stage omits optional steps that the

@@ -86,6 +86,7 @@ func (s *selection) PickDonor(x *Candidate, sources []*Candidate) *Candidate {
 func (s *selection) serves(donor *Candidate, x *Candidate) bool {
 	logs := donor.LogsReplicated && (donor.GTIDMode == "ON" || !donor.Refused(failover.RuleGTID))
 	return logs && !s.IsBelowRecordedFilter(donor.Server) && (!donor.Record.Held.Applier || donor.HasAppliedAll()) &&
-		!donor.Refused(failover.RuleSQLError) && !donor.Refused(failover.RuleFilters) && !donor.Refused(failover.RuleBinlogFilters) &&
+		!donor.Refused(failover.RuleSQLError) && !donor.Refused(failover.RuleFilters) &&
+		!donor.Refused(failover.RuleBinlogFilters) &&
 		!donor.IsDelayed() && donor.Errant.Empty() && x.Below(donor.Server).FollowsAfterApplying().Answer == assess.Yes
 }

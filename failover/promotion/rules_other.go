@@ -1,6 +1,9 @@
 package promotion
 
-import "github.com/remora-ha/remora/failover"
+import (
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/catalogue"
+)
 
 // otherRules are the reasons for refusals that do not depend on the candidate.
 var otherRules = []Rule{
@@ -81,7 +84,7 @@ var otherRules = []Rule{
 	{
 		Name: failover.RuleObserved, Title: "The cluster is in observe mode",
 		Meaning: "The cluster is in observe mode, so Remora does not change it.",
-		Remedy:  "stop any other failover tool, then run `remora manage CLUSTER`",
+		Remedy:  catalogue.ObserveMode.Remedy,
 	},
 	{
 		Name: failover.RuleGroup, Title: "The state of the group does not allow this",
@@ -111,8 +114,7 @@ var otherRules = []Rule{
 	{
 		Name: failover.RulePaused, Overridable: true, Title: "Automatic failover is paused",
 		Meaning: "An operator has paused automatic actions for this cluster or for all clusters.",
-		Remedy: "run `remora resume CLUSTER`, or `remora resume --all` if all clusters are paused. To fail over during " +
-			"the pause, run `remora failover CLUSTER`",
+		Remedy:  catalogue.Pause.Remedy,
 	},
 	{
 		Name: "primary", Overridable: true, Title: "The primary is not ready for this operation",
@@ -135,7 +137,7 @@ var otherRules = []Rule{
 	{
 		Name: "replaced", Title: "The server at SUBJECT has been replaced",
 		Meaning: "The server at the instance's address is not the one that Remora saw there before.",
-		Remedy:  "if the replacement was intentional, configure the new server as a replica of the primary",
+		Remedy:  catalogue.ReplacedServer.Remedy,
 	},
 	{
 		Name: "replicas", Title: "Other servers replicate from SUBJECT",
@@ -200,7 +202,7 @@ var otherRules = []Rule{
 		Name: failover.RuleRehearsal, Title: "A step of a failover would fail",
 		Meaning: "Remora has tried what a failover needs, such as a new connection, and it has failed. Remora still " +
 			"attempts a real failover.",
-		Remedy: "fix the cause, and then run `remora doctor`, which tries again",
+		Remedy: catalogue.Rehearsal.Remedy,
 	},
 	{
 		Name: failover.RuleDoctor, Overridable: true, Title: "The doctor reports an error",
@@ -217,5 +219,70 @@ var otherRules = []Rule{
 		Name: "privileged_session", Overridable: true, Title: "A client of the primary can bypass read_only",
 		Meaning: "A client has an active session on the primary, and its account can write even when read_only is on.",
 		Remedy:  "stop that client, or revoke SUPER and READ_ONLY ADMIN from its account",
+	},
+	{
+		Name: "command", Title: "A command of the operation cannot run",
+		Meaning: "The operation needs a command that the configuration lacks or does not allow.",
+		Remedy:  "see docs/how-to/host-access.md",
+	},
+	{
+		Name: "donor", Title: "The chosen donor cannot provide the data",
+		Meaning: "A donor must be a healthy replica with all data and the same version.",
+		Remedy:  "choose another donor, or let Remora choose",
+	},
+	{
+		Name: "drained", Title: "SUBJECT is out of service",
+		Meaning: "The instance is drained or in downtime.",
+		Remedy:  "return the instance to service first",
+	},
+	{
+		Name: "ended", Title: "The operation has ended",
+		Meaning: "An operation that has ended cannot be changed.",
+		Remedy:  "start a new operation",
+	},
+	{
+		Name: "not_restarted", Title: "SUBJECT has not restarted",
+		Meaning: "The restart command has succeeded, but the server has not restarted within a minute.",
+		Remedy:  "restart the server yourself, or correct the command and use --repeat",
+	},
+	{
+		Name: "privileges", Title: "A privilege is missing on SUBJECT",
+		Meaning: "Remora's account may not list the tables of the server.",
+		Remedy:  "grant SELECT ON *.* to that account",
+	},
+	{
+		Name: "proxy", Title: "A proxy is not ready for the change",
+		Meaning: "Remora cannot confirm the state of a proxy.",
+		Remedy:  "see `remora status`, and try again",
+	},
+	{
+		Name: "readers", Title: "Reads would have no server",
+		Meaning: "No other server would answer reads, or the server gets no reads yet.",
+		Remedy:  "add another replica, or wait until the server gets reads",
+	},
+	{
+		Name: "report_host", Title: "SUBJECT has no report_host",
+		Meaning: "The primary could not name the server as its replica.",
+		Remedy:  "set report_host and report_port in the option file, and restart the server",
+	},
+	{
+		Name: "retention", Title: "The binary logs expire too soon",
+		Meaning: "The primary may purge its binary logs before a copy has ended.",
+		Remedy:  "raise binlog_expire_logs_seconds on all servers",
+	},
+	{
+		Name: "settings", Title: "A setting of SUBJECT prevents the copy",
+		Meaning: "The server or its donor has a setting with which a copy would fail.",
+		Remedy:  "correct the setting that the refusal names",
+	},
+	{
+		Name: "timeout", Title: "The operation has waited too long",
+		Meaning: "A step of an operation has not ended within the timeout.",
+		Remedy:  "follow the next step that `remora operation show` prints",
+	},
+	{
+		Name: "upgrade", Overridable: true, Title: "SUBJECT is not ready for the upgrade",
+		Meaning: "The server has a setting or an object that the upgrade does not support.",
+		Remedy:  "correct what the refusal names, or use --force",
 	},
 }

@@ -1,6 +1,9 @@
 package promotion
 
-import "github.com/remora-ha/remora/failover"
+import (
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/catalogue"
+)
 
 // PromotionRules contains every reason why an instance cannot become primary. Decisions and dry
 // runs use it. Refusals are listed in this order.
@@ -34,7 +37,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: failover.RuleBusy, Title: "SUBJECT is being rejoined",
 			Meaning: "Remora is rejoining the instance to the cluster.",
-			Remedy:  "wait for the rejoin to finish",
+			Remedy:  catalogue.Rejoin.Remedy,
 		},
 		Check: "candidate replicates directly", find: beingRejoined,
 	},
@@ -50,8 +53,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: failover.RuleGTID, Title: "SUBJECT does not use GTID positioning",
 			Meaning: "The instance does not use GTID positioning, but the cluster does.",
-			Remedy: "enable GTID positioning on the instance: use `SOURCE_AUTO_POSITION=1` on MySQL, or " +
-				"`MASTER_USE_GTID=slave_pos` on MariaDB",
+			Remedy:  catalogue.GTIDPositioning.Remedy,
 		},
 		Check: "GTID", find: withoutGTID,
 	},
@@ -69,8 +71,7 @@ var PromotionRules = []promotionRule{
 			Name: failover.RuleLogBin, Title: "SUBJECT does not log the transactions that it applies",
 			Meaning: "The server does not write replicated transactions to its binary log, so other servers would not be able " +
 				"to replicate from it.",
-			Remedy: "enable log_bin and log_replica_updates in the server's option file, and restart the server. On " +
-				"MariaDB, the second setting is called log_slave_updates",
+			Remedy: catalogue.BinaryLog.Remedy,
 		},
 		Check: "binary log", find: withoutLog,
 	},
@@ -86,7 +87,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: failover.RuleSQLError, Title: "An error stopped the SQL thread on SUBJECT",
 			Meaning: "An error stopped replication, so the instance cannot apply its relay log.",
-			Remedy:  "fix the error shown by `SHOW REPLICA STATUS`",
+			Remedy:  catalogue.BrokenReplication.Remedy,
 		},
 		Check: "candidate replicates directly", find: cannotApply,
 	},
@@ -130,7 +131,7 @@ var PromotionRules = []promotionRule{
 			Name: failover.RuleBinlogFilters, Overridable: true, Title: "SUBJECT has binary log filters",
 			Meaning: "The server uses binlog_do_db or binlog_ignore_db to exclude some databases from its binary log. " +
 				"Its replicas would not receive changes to those databases.",
-			Remedy: "remove the binary log filters from the option file, and restart the server",
+			Remedy: catalogue.BinlogFilters.Remedy,
 		},
 		Check: "binary log", find: logFiltered,
 	},
@@ -185,7 +186,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: failover.RuleServerID, Title: "SUBJECT has the same server_id as another server",
 			Meaning: "The instance has the same server_id as the primary or another replica, so it cannot replicate correctly.",
-			Remedy:  "give the instance a unique server_id, both at runtime and in its option file",
+			Remedy:  catalogue.ServerID.Remedy,
 		},
 		Check: "complete data", find: sharesServerID,
 	},
@@ -228,7 +229,7 @@ var PromotionRules = []promotionRule{
 			Name: failover.RuleVersion, Overridable: true, Title: "SUBJECT runs a newer version than most replicas",
 			Meaning: "The server runs a newer version than most replicas, so those replicas would not be able to replicate " +
 				"from it.",
-			Remedy: "upgrade the other servers first",
+			Remedy: catalogue.Versions.Remedy,
 		},
 		Check: "version", find: tooNew,
 	},
@@ -237,7 +238,7 @@ var PromotionRules = []promotionRule{
 			Name: "binlog_format", Overridable: true, Title: "Most replicas cannot replicate from SUBJECT because of binlog_format",
 			Meaning: "The server uses binlog_format ROW or MIXED. Most replicas use STATEMENT and would not be able to replicate from " +
 				"this server.",
-			Remedy: "set the same binlog_format on all servers",
+			Remedy: catalogue.BinlogFormat.Remedy,
 		},
 		Check: "binary log", find: logsRows,
 	},
@@ -255,8 +256,7 @@ var PromotionRules = []promotionRule{
 			Name: "semi_sync_plugin", Overridable: true, Title: "SUBJECT does not have the semi-sync plugin",
 			Command: "remora doctor CLUSTER",
 			Meaning: "The policy requires semi-sync, but the semi-sync source plugin is not installed on the server.",
-			Remedy: "install the plugin with the statement that `remora doctor` prints. If you force the promotion instead, " +
-				"commits will not wait for any replica",
+			Remedy:  catalogue.SemiSyncPlugin.Remedy,
 		},
 		Check: "wait count", find: withoutPlugin,
 	},
@@ -308,8 +308,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "log_in", Title: "Remora cannot log in to SUBJECT",
 			Meaning: "The server rejects Remora's login.",
-			Remedy: "if the credentials on the sidecars are wrong, correct mysql.user and mysql.password. Otherwise, " +
-				"fix the account on the server",
+			Remedy:  catalogue.Login.Remedy,
 		},
 		Check: "writes", phase: usability, find: refusesLogIn, remedy: fixLogIn,
 	},
@@ -326,8 +325,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "replication_account", Overridable: true, Title: "The replication user cannot log in to SUBJECT",
 			Meaning: "The server rejects the replication account, so replicas would not be able to connect to it.",
-			Remedy: "if the credentials on the sidecars are wrong, correct mysql.replication_user and " +
-				"mysql.replication_password. Otherwise, fix the account on the server",
+			Remedy:  catalogue.ReplicationAccount.Remedy,
 		},
 		Check: "writes", phase: usability, find: refusesReplication,
 	},
@@ -335,8 +333,7 @@ var PromotionRules = []promotionRule{
 		Rule: Rule{
 			Name: "users", Overridable: true, Title: "An application user cannot log in to SUBJECT",
 			Meaning: "A ProxySQL user can log in to the primary but not to this instance.",
-			Remedy: "if the account is missing or locked on the instance, create or unlock it. If the account's " +
-				"authentication plugin is not loaded, load the plugin",
+			Remedy:  catalogue.ApplicationLogin.Remedy,
 		},
 		Check: "writes", phase: usability, find: refusesUsers,
 	},

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -53,6 +54,9 @@ func TestEachRefusalHasARule(t *testing.T) {
 	found := 0
 	for _, file := range sources(t) {
 		ast.Inspect(file, func(n ast.Node) bool {
+			if call, ok := n.(*ast.CallExpr); ok && len(call.Args) > 3 && types.ExprString(call.Fun) == "refuse" {
+				check(call.Args[0], false)
+			}
 			lit, ok := n.(*ast.CompositeLit)
 			if !ok {
 				return true

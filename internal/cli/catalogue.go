@@ -11,6 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/promotion"
@@ -100,10 +101,27 @@ func (a *app) explainCommand() *cobra.Command {
 			}
 			return a.give(list, func(p *page) {
 				viewEntries(p, list, a.columns())
+				p.wrapped(4, "Also", strings.Join(otherCodes(list[0]), ", "), a.columns())
 				p.say(4, dim, "See  %sreference/%s.md#%s", documentation, list[0].page, strings.ToLower(list[0].Code))
 			})
 		},
 	}
+}
+
+// codesOf returns the codes of a subject by their pages.
+func codesOf(s catalogue.Subject) map[string]string {
+	return map[string]string{"findings": s.Finding, "checks": s.Check, "refusals": s.Rule}
+}
+
+// otherCodes returns the codes under which the subject of an entry also appears.
+func otherCodes(e entry) []string {
+	for _, s := range catalogue.Subjects() {
+		if codesOf(s)[e.page] == e.Code {
+			codes := slices.Compact([]string{s.Finding, s.Check, s.Rule})
+			return slices.DeleteFunc(codes, func(code string) bool { return code == "" || code == e.Code })
+		}
+	}
+	return nil
 }
 
 func (a *app) giveEntries(list []entry) error {

@@ -44,7 +44,8 @@ func viewBrief(p *page, s *api.Status, columns int) {
 	}
 	for n := range clusters {
 		c := &clusters[n]
-		if len(clusters) > 1 && c.Writes.Possible.IsNormal() && len(c.Next.Actions)+len(c.Operations)+len(c.Next.Losses) == 0 {
+		if len(clusters) > 1 && c.Writes.Possible.IsNormal() &&
+			len(c.Next.Actions)+len(c.Operations)+len(c.Next.Losses) == 0 {
 			quiet.add(c.Name, headline(c.Writes.Possible), c.Primary, failover.NewReadiness(c.Readiness.Level, "").Message)
 			continue
 		}

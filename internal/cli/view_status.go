@@ -47,7 +47,8 @@ func viewStatus(p *page, s *api.Status, d detail) {
 // viewAnswer shows the answer for the fleet. Its details are in the part about the cluster.
 func viewAnswer(p *page, s *api.Status) {
 	a := answerOf(s)
-	words := a.Headline + phrase.When(a.Reservation != "", " (%s)", a.Reservation) + phrase.When(a.Work != "", "; %s", a.Work) + "."
+	words := a.Headline + phrase.When(a.Reservation != "", " (%s)", a.Reservation) +
+		phrase.When(a.Work != "", "; %s", a.Work) + "."
 	if a.More > 0 {
 		words += " " + phrase.Plural(a.More, "more cluster has", "more clusters have") + " problems."
 	}
@@ -282,7 +283,8 @@ func viewHeld(p *page, c *api.ClusterStatus) {
 	}
 	shown := map[string]bool{}
 	for _, r := range list {
-		if shown[r.Message] || r.Rule == failover.RulePaused || r.Rule == failover.RuleObserved || r.Rule == failover.RuleNoCandidate && len(list) > 1 ||
+		if shown[r.Message] || r.Rule == failover.RulePaused || r.Rule == failover.RuleObserved ||
+			r.Rule == failover.RuleNoCandidate && len(list) > 1 ||
 			strings.Contains(strings.ToLower(c.Writes.Cause), strings.ToLower(r.Message)) {
 			continue
 		}
@@ -319,6 +321,9 @@ func parenthesis(parts ...string) string {
 func unhealthy(s *api.Status) bool {
 	return s.Leader == "" || len(s.Clusters) == 0 || slices.ContainsFunc(s.Clusters, func(c api.ClusterStatus) bool {
 		return c.Primary == "" || !c.Writes.Possible.IsNormal() ||
-			slices.ContainsFunc(c.Findings, func(f failover.Finding) bool { return f.Recovery != "" || f.Priority == diagnosis.Urgent })
+			slices.ContainsFunc(c.Findings, func(f failover.Finding) bool {
+				return f.Recovery != "" ||
+					f.Priority == diagnosis.Urgent
+			})
 	})
 }

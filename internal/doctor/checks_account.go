@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 )
@@ -65,8 +66,7 @@ var accountChecks = []Check{
 		Name:    "replication_account",
 		Meaning: "The replication account is not configured, has the wrong password, or is missing a privilege.",
 		Why:     "After a failover, servers use this account to replicate from the new primary.",
-		Remedy: "If the account does not exist or is missing a privilege, create the account or grant the privilege. " +
-			"Otherwise correct mysql.replication_user and mysql.replication_password.",
+		Remedy:  catalogue.ReplicationAccount.Sentence(),
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if c.Want.ReplicationUser == "" && s.Addr == c.Writer {
 				add(diagnostics.Error, "Set mysql.replication_user and mysql.replication_password in Remora's configuration.",

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -23,7 +24,7 @@ var nodeChecks = []Check{
 	{
 		Name: "node_unreachable", Meaning: "A sidecar is not responding.",
 		Why:    "If a sidecar does not respond, a failover must wait until that sidecar's lease expires.",
-		Remedy: "Start the sidecar, or check the network between the nodes.",
+		Remedy: catalogue.SilentSidecar.Sentence(),
 		look: func(f *Facts, found *hits) {
 			for _, n := range f.Nodes {
 				if n.Error != "" {
@@ -55,7 +56,7 @@ var nodeChecks = []Check{
 	{
 		Name: "node_login", Meaning: "A server rejects a sidecar's mysql.password or mysql.replication_password.",
 		Why:    "Each sidecar reads passwords from its own files. A leader with the wrong password cannot run a failover.",
-		Remedy: "Correct the file that holds the rejected password, and run `remora config reload`.",
+		Remedy: catalogue.SidecarLogin.Sentence(),
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			if n.LoginFailures == nil {
 				return

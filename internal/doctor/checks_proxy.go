@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -116,7 +117,7 @@ var proxyChecks = []Check{
 			"is unsafe with MariaDB semi-sync.",
 		Why: "On MariaDB, killing a session that is waiting for a semi-sync acknowledgement also ends the wait for other " +
 			"sessions. Their commits can then succeed before any replica has received them.",
-		Remedy: "Set mysql-kill_backend_connection_when_disconnect = false.",
+		Remedy: catalogue.ProxyKills.Sentence(),
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if w := c.writer(); c.Policy.Durability == policy.SemiSync && (w == nil || w.mariadb()) &&

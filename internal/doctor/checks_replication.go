@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -43,7 +44,7 @@ var replicationChecks = []Check{
 	{
 		Name: "rehearsal", Meaning: "A step of a failover would fail, or may fail soon.",
 		Why:    "A failover depends on new connections, on hooks and on every proxy. The probes test none of them.",
-		Remedy: "Follow the advice of the finding.",
+		Remedy: catalogue.Rehearsal.Sentence(),
 		look: func(f *Facts, found *hits) {
 			for _, c := range f.Clusters {
 				add := found.at(c.Name, "cluster "+c.Name)
@@ -142,7 +143,7 @@ var replicationChecks = []Check{
 	{
 		Name: "paused", Meaning: "A cluster is paused.",
 		Why:    "If the primary fails now, clients cannot write until someone starts a failover or resumes the cluster.",
-		Remedy: "When the maintenance is finished, run `remora resume`.",
+		Remedy: catalogue.Pause.Sentence(),
 		look: func(f *Facts, found *hits) {
 			for _, c := range f.Clusters {
 				if c.Paused != nil {
@@ -337,7 +338,7 @@ var replicationChecks = []Check{
 		Meaning: "The cluster uses `durability: semi_sync`, but a MySQL server is missing a semi-sync plugin.",
 		Why: "Every server needs both semi-sync plugins (source and replica), because any server can become the " +
 			"primary or a replica.",
-		Remedy: "Run the statement that `remora doctor` prints.",
+		Remedy: catalogue.SemiSyncPlugin.Sentence(),
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if c.Policy.Durability != policy.SemiSync || s.mariadb() {
 				return

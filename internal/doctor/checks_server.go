@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -35,7 +36,7 @@ var serverChecks = []Check{
 		Name: "binary_log", Meaning: "log_bin or log_slave_updates (log_replica_updates) is off.",
 		Why: "Remora can promote a replica only if the replica writes all replicated transactions to its binary " +
 			"log.",
-		Remedy: "Enable log_bin and log_replica_updates in the option file, and restart the server.",
+		Remedy: catalogue.BinaryLog.Sentence(),
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if !s.is.LogBin {
 				add(diagnostics.Error, "Enable log_bin in the option file and restart the server.", "log_bin is off")
@@ -50,7 +51,7 @@ var serverChecks = []Check{
 		Name: "binlog_format", Meaning: "binlog_format is not ROW, or binlog_row_image is not FULL.",
 		Why: "With statement-based logging, a statement can give a different result on a replica. Remora also needs " +
 			"row events to revert the transactions of a diverged server.",
-		Remedy: "Set binlog_format = ROW and binlog_row_image = FULL.",
+		Remedy: catalogue.BinlogFormat.Sentence(),
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if f := s.is.BinlogFormat; s.is.LogBin && f != "" && f != "ROW" {
 				add(diagnostics.Warning, "The change affects only new sessions. Also set `binlog_format = ROW` in the "+
@@ -91,9 +92,8 @@ var serverChecks = []Check{
 		Name: "read_only_at_boot", Fixable: true,
 		Meaning: "A server is writable at startup, or has a persisted read_only value.",
 		Why:     "If a server starts writable after a crash, it accepts writes before Remora can set it read-only.",
-		Remedy: "Set `read_only = ON` in the option file. If a value is persisted, remove it with `RESET PERSIST " +
-			"read_only`.",
-		look: servers(readOnlyAtBoot),
+		Remedy:  catalogue.ReadOnlyAtBoot.Sentence(),
+		look:    servers(readOnlyAtBoot),
 	},
 	{
 		Name: "super_read_only", Fixable: true, Meaning: "super_read_only is OFF on a read-only MySQL replica.",
@@ -110,15 +110,14 @@ var serverChecks = []Check{
 		Name:    "server_id",
 		Meaning: "Two servers have the same server_id or server_uuid.",
 		Why:     "A replica silently skips transactions that carry its own server_id.",
-		Remedy: "If the server_id is duplicated, change it on one server. If the server_uuid is duplicated, stop one " +
-			"server, delete its auto.cnf, and start the server again.",
-		look: duplicates,
+		Remedy:  catalogue.ServerID.Sentence(),
+		look:    duplicates,
 	},
 	{
 		Name: "gtid", Meaning: "gtid_mode, gtid_strict_mode or enforce_gtid_consistency is not ON.",
 		Why: "Remora uses GTIDs to compare servers. Without GTIDs, a replica may have to be rebuilt by cloning after a " +
 			"failover.",
-		Remedy: "Set the variable to ON. On MySQL, follow the procedure for enabling GTIDs in the MySQL manual.",
+		Remedy: catalogue.GTIDMode.Sentence(),
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			switch st := s.is; {
 			case s.mariadb() && !st.GTIDStrict:
@@ -155,7 +154,7 @@ var serverChecks = []Check{
 		Name: "versions", Meaning: "A replica runs an older version than the primary, or the cluster mixes MySQL and " +
 			"MariaDB.",
 		Why:    "An older server may be unable to replicate from a newer one.",
-		Remedy: "Upgrade replicas before the primary. Do not mix MySQL and MariaDB in one cluster.",
+		Remedy: catalogue.Versions.Sentence(),
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			w := c.writer()
 			if w == nil || w == s {

@@ -108,7 +108,8 @@ var (
 )
 
 func changesSchema(line sqltext.Row) bool {
-	return slices.Contains(schemaStatements, statementKind(line["Info"])) && strings.Contains(line["State"], "metadata lock")
+	return slices.Contains(schemaStatements, statementKind(line["Info"])) &&
+		strings.Contains(line["State"], "metadata lock")
 }
 
 func describeSession(p process) *failover.ServerSession {

@@ -147,8 +147,9 @@ func (a *actor) foreignLockHolder(ctx context.Context) *failover.ServerSession {
 	if err != nil || id == 0 {
 		return nil
 	}
-	rows, err = a.session.QueryOne(ctx, fmt.Sprintf("SELECT USER AS user, HOST AS host FROM information_schema.PROCESSLIST"+
-		" WHERE ID = %d AND USER <> %s", id, sqltext.Quote(a.cfg.User)))
+	rows, err = a.session.QueryOne(ctx,
+		fmt.Sprintf("SELECT USER AS user, HOST AS host FROM information_schema.PROCESSLIST"+
+			" WHERE ID = %d AND USER <> %s", id, sqltext.Quote(a.cfg.User)))
 	if err != nil || len(rows) == 0 {
 		return nil
 	}

@@ -53,7 +53,8 @@ func (s *Servers) ExplainStall(ctx context.Context, addr topology.Addr, lasts ti
 		}
 		large, err := a.ask(ctx, fmt.Sprintf(largeTransactions, sqltext.WholeSeconds(lasts+wellBefore)))
 		if slices.ContainsFunc(list, func(line sqltext.Row) bool {
-			return line["Command"] != "Sleep" && slices.ContainsFunc(large, func(t sqltext.Row) bool { return t["id"] == line["Id"] })
+			return line["Command"] != "Sleep" && slices.ContainsFunc(large,
+				func(t sqltext.Row) bool { return t["id"] == line["Id"] })
 		}) {
 			found.Cause = topology.CauseLargeTransaction
 		}

@@ -163,8 +163,8 @@ func (t *Accounts) refusals(servers, replication func(topology.Addr, refusal) bo
 	}
 }
 
-// ownFailures can be caused by the configuration or the host of this sidecar. A server that is dead,
-// slow or full says nothing about a sidecar.
+// ownFailures can be caused by the configuration or the host of this sidecar. A server that is
+// dead, slow or full says nothing about a sidecar.
 var ownFailures = []topology.CauseKind{topology.CauseLoginRefused, topology.CauseTLS, topology.CauseNameResolution}
 
 func loginFailure(t failover.ServerTest) (string, topology.CauseKind) {

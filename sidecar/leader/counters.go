@@ -51,7 +51,8 @@ func NewCounters(started time.Time) *Counters {
 	}
 	// Prometheus can only notice the first increase of a counter that it has seen before.
 	for _, kind := range []failover.Kind{failover.KindFailover, failover.KindSwitchover} {
-		for _, outcome := range []failover.Outcome{failover.Succeeded, failover.NoCommit, failover.RolledBack, failover.Aborted} {
+		for _, outcome := range []failover.Outcome{failover.Succeeded, failover.NoCommit, failover.RolledBack,
+			failover.Aborted} {
 			c.recoveries.WithLabelValues(string(kind), label(outcome))
 		}
 	}

@@ -20,7 +20,8 @@ const largestRecord = 64 << 10
 
 // recordFacts returns whether the cycle must start again, because the ledger has a new fact.
 func (ctl *Controller) recordFacts(ctx context.Context, c *assess.Cluster) bool {
-	return ctl.updateRecords(ctx, c) || ctl.correctLosses(ctx, c) || ctl.noteFirstCommit(ctx, c) || ctl.expireRescues(ctx, c)
+	return ctl.updateRecords(ctx, c) || ctl.correctLosses(ctx, c) || ctl.noteFirstCommit(ctx, c) ||
+		ctl.expireRescues(ctx, c)
 }
 
 // updateRecords commits the records of the servers that the readings have changed. It returns

@@ -100,7 +100,8 @@ func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (st
 func (ctl *Controller) acceptRestored(ctx context.Context, r api.RejoinRequest,
 	refusal *failover.Refusal) (words string,
 	err error) {
-	if !r.Restored || r.DryRun || refusal != nil && slices.Contains([]string{failover.RuleRequest, failover.RuleBusy}, refusal.Rule) {
+	if !r.Restored || r.DryRun || refusal != nil &&
+		slices.Contains([]string{failover.RuleRequest, failover.RuleBusy}, refusal.Rule) {
 		return "", nil
 	}
 	if ctl.Tests.forgetDropped(r.Instance); refusal != nil && refusal.Rule == failover.RuleTarget {

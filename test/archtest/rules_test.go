@@ -20,6 +20,7 @@ var rules = []rule{
 	{pkg: "failover/topology", pure: true, imports: "failover/gtid failover/phrase"},
 	{pkg: "failover/policy", pure: true, imports: "failover/topology",
 		tests: "failover/diagnosis test/scene"},
+	{pkg: "failover/catalogue", pure: true, imports: "failover/phrase"},
 	{pkg: "failover/advice", pure: true, imports: "failover/phrase failover/topology"},
 	{pkg: "failover", pure: true, imports: "failover/advice failover/gtid failover/phrase failover/policy failover/topology",
 		tests: "test/scene"},
@@ -252,6 +253,7 @@ var rules = []rule{
 		pkg: "test/explore",
 		imports: "api failover failover/advice failover/topology test/judge test/lab github.com/go-mysql-org/go-mysql " +
 			"github.com/go-sql-driver/mysql golang.org/x/sync gopkg.in/yaml.v3",
+		tests: "failover/gtid",
 	},
 	{pkg: "test/explore/cmd/explore", imports: "test/explore test/lab"},
 	{
@@ -304,7 +306,8 @@ var rules = []rule{
 }
 
 // model is the packages that define the data of a cluster.
-const model = "failover/advice failover/gtid failover/phrase failover/topology failover/policy failover "
+const model = "failover/advice failover/catalogue failover/gtid failover/phrase " +
+	"failover/topology failover/policy failover "
 
 // everywhere is what all packages may import besides.
 const everywhere = "internal/xslices"

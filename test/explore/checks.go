@@ -177,7 +177,8 @@ func (h *history) disagreements(to time.Time, length time.Duration) (list []Viol
 	}
 	isPartly := func(s sample) bool { return s.Writes.Possible == "partly" }
 	// "Partly" also stands for one closed proxy beside others that Remora cannot read.
-	if count[failing] == h.nodes && !h.any(from, to, func(e episode) bool { return e.isOnNode() && e.effect&unusable != 0 }) {
+	if count[failing] == h.nodes && !h.any(from, to,
+		func(e episode) bool { return e.isOnNode() && e.effect&unusable != 0 }) {
 		report("writes fail unreported", isPartly, "no write succeeded (%s)", h.lastError(write, -1, to))
 	}
 	if count[working] == h.nodes {

@@ -66,6 +66,11 @@ func faultOf(e *episode) (judge.Fault, bool) {
 func (h *history) judgeStatements(rows rowSet) judge.Report {
 	run := judge.Run{Start: h.start, End: h.end, Delay: h.deadline(truthTime), Retry: h.deadline(truthTime),
 		Noise: judge.Kinds("timeout sidecar_silent proxy_timeout")}
+	if h.isDurable { // Remora reconnects the replicas to enable semi-sync
+		before := h.start.Add(-time.Millisecond)
+		run.Faults = append(run.Faults, judge.Fault{Name: "the adoption", Begin: before, End: before,
+			Effects: judge.Kinds("not_receiving acknowledgement")})
+	}
 	for n := range h.episodes {
 		if f, ok := faultOf(&h.episodes[n]); ok {
 			run.Faults = append(run.Faults, f)

@@ -79,7 +79,8 @@ func (r *Run) hasNewFault(from, to time.Time) bool {
 
 // haveFaultsChanged also counts the end of a fault, which can uncover another one.
 func (r *Run) haveFaultsChanged(from, to time.Time) bool {
-	return r.hasNewFault(from, to) || slices.ContainsFunc(r.Faults, func(f Fault) bool { return isBetween(f.End, from, to) })
+	return r.hasNewFault(from, to) || slices.ContainsFunc(r.Faults,
+		func(f Fault) bool { return isBetween(f.End, from, to) })
 }
 
 // hasLasted says that the status has given the same answer for some time.

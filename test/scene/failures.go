@@ -126,7 +126,8 @@ func (b *Builder) Stuck(name, text string) *Builder {
 	for n := range i.Views {
 		i.Views[n].Reach, i.Views[n].Error = topology.Denied, text
 		_, _ = fmt.Sscanf(text, "Error %d", &i.Views[n].Errno)
-		i.Views[n].Cause = map[int]topology.CauseKind{1040: topology.CauseConnectionLimit, 1203: topology.CauseConnectionLimit,
+		i.Views[n].Cause = map[int]topology.CauseKind{1040: topology.CauseConnectionLimit,
+			1203: topology.CauseConnectionLimit,
 			1226: topology.CauseConnectionLimit, 1045: topology.CauseLoginRefused}[i.Views[n].Errno]
 	}
 	return b

@@ -46,7 +46,8 @@ func (s Schedule) WithJudge() Schedule {
 	return s
 }
 
-// truth is what Remora can observe of a kind of fault, see [judge.Fault]. The words are cause kinds.
+// truth is what Remora can observe of a kind of fault, see [judge.Fault]. The words are cause
+// kinds.
 type truth struct{ causes, effects string }
 
 const (
@@ -235,8 +236,8 @@ func (w *World) firstAdvice() advice.Action {
 	return advice.Action{}
 }
 
-// followFirstAdvice is an operator who needs some seconds to read the advice. Remora must not refuse
-// a command that it advises both before and after that.
+// followFirstAdvice is an operator who needs some seconds to read the advice. Remora must not
+// refuse a command that it advises both before and after that.
 func (w *World) followFirstAdvice() {
 	for {
 		a := w.firstAdvice()

@@ -9,8 +9,8 @@ import (
 	"github.com/remora-ha/remora/test/judge"
 )
 
-// TestStatements runs schedules with the judge, and checks the invariants too. It does not stop at a
-// failure, because it counts the statements.
+// TestStatements runs schedules with the judge, and checks the invariants too. It does not stop at
+// a failure, because it counts the statements.
 func TestStatements(t *testing.T) {
 	n, from, bin := number(t, envN, 60), number(t, envSeed, 1), newSimulator(t)
 	if os.Getenv(envSeed) != "" && os.Getenv(envN) == "" {

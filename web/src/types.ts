@@ -3082,6 +3082,10 @@ export interface components {
         Availability: {
             /** @description Possible says whether clients can write: "yes", "partly", "no", "unknown", or "standby" for a standby cluster. */
             possible: string;
+            /** @description Reservation says in a few words why the answer is only possible. It is omitted otherwise. */
+            reservation?: string;
+            /** @description Work is the planned work that is going on. */
+            work?: string;
             /** @description Headline is the answer in a few words. */
             headline: string;
             /**
@@ -3279,6 +3283,24 @@ export interface components {
              */
             pending_statements?: components["schemas"]["PendingStatement"][];
         };
+        /** @description Cause is the statement "this is the cause", with its evidence. */
+        Cause: {
+            /** @description Kind is what Remora has observed, such as "timeout" or "lock". */
+            kind: string;
+            /** @description Certainty is known, possible or unknown. */
+            certainty: string;
+            /** @description Instance is the address of the server, as host:port. */
+            instance?: string;
+            /** @description Node is set instead of Instance for a sidecar or its proxy. */
+            node?: string;
+            /**
+             * Format: date-time
+             * @description SeenAt is the time of the evidence.
+             */
+            seen_at?: string;
+            /** @description Error quotes the error that is the evidence, if there is one. */
+            error?: string;
+        };
         /** @description Check is the result of one precondition. */
         Check: {
             /** @description Name is the name of the precondition. */
@@ -3364,6 +3386,8 @@ export interface components {
             mode?: string;
             /** @description Writes says whether clients can write, and what to do if they cannot. */
             writes: components["schemas"]["Writes"];
+            /** @description PrimaryWrites is the answer for the primary alone. Only a sidecar without a leader sets it. */
+            primary_writes?: components["schemas"]["Writes"];
             /** @description Availability is the same answer for people, with what Remora is doing. */
             availability: components["schemas"]["Availability"];
             /** @description Next is the most urgent problem with the next step, also if clients can write. */
@@ -3711,10 +3735,14 @@ export interface components {
             cause?: string;
             /** @description Message contains the details. */
             message: string;
+            /** @description Causes are what Remora has observed of the reason. */
+            causes?: components["schemas"]["Cause"][];
             /** @description Evidence lists the observations behind the finding. */
             evidence?: string[];
             /** @description Actions are what an operator can do about it. The first one is the next step. */
             actions?: components["schemas"]["AdviceAction"][];
+            /** @description IsPlanned says that the problem is a part of planned work, and needs no repair. */
+            is_planned?: boolean;
             /** @description Recovery is what Remora starts because of the problem; empty: nothing. */
             recovery?: string;
         };
@@ -3844,6 +3872,10 @@ export interface components {
             positions?: boolean;
             /** @description Anchor is the position at which replicas without GTID can change between From and To. */
             anchor?: components["schemas"]["Anchor"];
+            /** @description FromRun is the last known run of From. */
+            from_run?: string;
+            /** @description HasHostSurvived says that only the process of From had ended. */
+            has_host_survived?: boolean;
             /**
              * @description AwaitsComparison says that this server is From, and that Remora has not yet compared it with the
              *     primary to correct the recorded loss.
@@ -3854,6 +3886,11 @@ export interface components {
         Heartbeats: {
             /** @description Primary is the server on which the heartbeats are written. */
             primary?: string;
+            /**
+             * Format: date-time
+             * @description CommittedAt is when the last heartbeat that is replicated was committed.
+             */
+            committed_at?: string;
             /** @description Stall is set while no heartbeat commits. */
             stall?: components["schemas"]["Stall"];
             /** @description Unexplained is the error that keeps the leader from checking why a heartbeat hangs. */
@@ -3939,6 +3976,8 @@ export interface components {
             serves_reads: boolean;
             /** @description Acknowledges says that the replica acknowledges the commits of the primary. */
             acknowledges?: boolean;
+            /** @description Silence is how long a connected replica has received nothing, if it has missed heartbeats. */
+            silence?: string;
             /** @description Unapplied is the number of transactions that it has received and not applied. */
             unapplied?: number;
             /** @description Version is the version of the server. */
@@ -4050,6 +4089,11 @@ export interface components {
              */
             last_writable?: string;
             /**
+             * Format: date-time
+             * @description LastBlocked is the last time at which an outage was still seen. Other kinds do not have it.
+             */
+            last_blocked?: string;
+            /**
              * @description IsUnconfirmed says of an outage that only the sidecars noticed it. The primary did not restart,
              *     and no proxy reported an error, so clients may have written all the time.
              */
@@ -4058,6 +4102,10 @@ export interface components {
             durability?: string;
             /** @description WasUnsynced says that From did not sync its commits to disk before a failover. */
             was_unsynced?: boolean;
+            /** @description FromRun is the last known run of From. */
+            from_run?: string;
+            /** @description HasHostSurvived says that only the process of From has ended, so its binary log is whole. */
+            has_host_survived?: boolean;
             /**
              * Format: date-time
              * @description Deadline is when a switchover is rolled back.
@@ -4070,7 +4118,7 @@ export interface components {
             /** @description CancelledBy is the operator who has cancelled the recovery. Nothing is promoted after that. */
             cancelled_by?: string;
         };
-        /** @description Interruption is how long writes were impossible because of a recovery: from the first proxy that held writes, or the last successful probe of a dead primary, until the last proxy opened. */
+        /** @description Interruption is how long writes were impossible: from the last time at which clients could write until all proxies were open and a commit had succeeded. */
         Interruption: {
             /**
              * Format: date-time
@@ -4084,12 +4132,9 @@ export interface components {
             to: string;
             /** @description Took is the length of the interruption. */
             took: string;
-            /**
-             * @description AtMost says that writes may have stopped after From, AtLeast that a proxy opened after To. For
-             *     an outage, AtLeast says that writes may have stopped before From.
-             */
+            /** @description AtMost says that Took is an upper bound: the readings do not show the exact moments. */
             at_most?: boolean;
-            /** @description AtLeast says that the interruption may have been longer than Took. */
+            /** @description AtLeast says that Took is a lower bound: Remora has not seen the beginning or the end. */
             at_least?: boolean;
         };
         /** @description KVReply is the content of the external stores for a cluster. */
@@ -4128,6 +4173,15 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
+        /** @description Load counts the running statements of one account and one kind. */
+        Load: {
+            /** @description Account is the name of the user. */
+            account: string;
+            /** @description Statement is the first word of the statements, such as SELECT. */
+            statement: string;
+            /** @description Sessions is their number. */
+            sessions: number;
+        };
         /** @description Login is an account of a database server. */
         Login: {
             /** @description User is the name of the account. */
@@ -4138,12 +4192,14 @@ export interface components {
         /** @description Loss says which transactions a recovery has lost, as far as it is known. */
         Loss: {
             /**
-             * @description Summary is a part of a sentence: "nothing", "5 transactions", or "an estimated 3 transactions,
-             *     possibly more". It is empty for a failover that never ran.
+             * @description Summary is a part of a sentence: "nothing", "5 transactions", or "possibly about 3
+             *     transactions". It is empty for a failover that never ran.
              */
             summary: string;
             /** @description HasLoss says that acknowledged transactions are lost, or may be. */
             has_loss?: boolean;
+            /** @description Certainty is known or possible for a loss. Without one, it is known or unknown. */
+            certainty?: string;
             /** @description Details name the transactions. */
             details?: string[];
         };
@@ -4151,6 +4207,8 @@ export interface components {
         LossNotice: {
             /** @description Recovery is the ID of the recovery. */
             recovery: string;
+            /** @description Certainty is known or possible. */
+            certainty: string;
             /** @description Message is a sentence with the cluster and the size of the loss. */
             message: string;
         };
@@ -4165,8 +4223,10 @@ export interface components {
             instance?: string;
             /** @description Set contains the GTIDs of the transactions, as far as they are known. */
             set?: string;
-            /** @description Certainty says how well Set describes the transactions. */
-            certainty: string;
+            /** @description Precision says how well Set describes the transactions. */
+            precision: string;
+            /** @description Within limits the time in which a possible loss was written. It is omitted without a bound. */
+            within?: string;
             /** @description IsUnacknowledged says that no client knows these transactions to be committed. */
             is_unacknowledged?: boolean;
         };
@@ -4270,6 +4330,8 @@ export interface components {
             cause?: string;
             /** @description Actions are the ways to end the problem. The first one is the next step. */
             actions?: components["schemas"]["AdviceAction"][];
+            /** @description Work says in a few words what Remora or an operator is doing on purpose. */
+            work?: string;
             /** @description Losses are the recoveries with lost transactions that nobody has acknowledged, the newest last. */
             losses?: components["schemas"]["LossNotice"][];
         };
@@ -4350,6 +4412,8 @@ export interface components {
              * @description Open is when the writer was last seen writable.
              */
             open?: string;
+            /** @description See the description of SeenCommits. */
+            commits?: components["schemas"]["SeenCommits"];
             /** @description See the description of Stopped. */
             writes?: components["schemas"]["Stopped"];
         };
@@ -4983,12 +5047,21 @@ export interface components {
              * @description WritesOpenedAt is when the last proxy opened for the new primary.
              */
             writes_opened_at?: string;
+            /**
+             * Format: date-time
+             * @description CommittedAt is when the first commit on the new primary had succeeded.
+             */
+            committed_at?: string;
+            /** @description AwaitsCommit says that Remora expects such a commit, and has not seen it yet. */
+            awaits_commit?: boolean;
             /** @description Error describes what went wrong, if anything. */
             error?: string;
             /** @description Lost describes the known lost transactions, and the replicas that could not follow. */
             lost?: components["schemas"]["LostPart"][];
             /** @description IsCompared says that the old primary has returned, and that Lost has all that only it had. */
             is_compared?: boolean;
+            /** @description HasNewLoss says that a loss became known after the last acknowledgement. */
+            has_new_loss?: boolean;
             /**
              * @description MissingReplicas are those of the intent's Replicas that did not replicate from the primary when
              *     the recovery ended.
@@ -5034,12 +5107,21 @@ export interface components {
              * @description WritesOpenedAt is when the last proxy opened for the new primary.
              */
             writes_opened_at?: string;
+            /**
+             * Format: date-time
+             * @description CommittedAt is when the first commit on the new primary had succeeded.
+             */
+            committed_at?: string;
+            /** @description AwaitsCommit says that Remora expects such a commit, and has not seen it yet. */
+            awaits_commit?: boolean;
             /** @description Error describes what went wrong, if anything. */
             error?: string;
             /** @description Lost describes the known lost transactions, and the replicas that could not follow. */
             lost?: components["schemas"]["LostPart"][];
             /** @description IsCompared says that the old primary has returned, and that Lost has all that only it had. */
             is_compared?: boolean;
+            /** @description HasNewLoss says that a loss became known after the last acknowledgement. */
+            has_new_loss?: boolean;
             /**
              * @description MissingReplicas are those of the intent's Replicas that did not replicate from the primary when
              *     the recovery ended.
@@ -5118,6 +5200,8 @@ export interface components {
             title: string;
             /** @description Message says what is refused and why, with the evidence. */
             message: string;
+            /** @description Causes are what Remora has observed of the reason. */
+            causes?: components["schemas"]["Cause"][];
             /** @description Remedy says what an operator can do about it. */
             remedy: string;
             /** @description Command is a shell command for Remedy. */
@@ -5136,6 +5220,8 @@ export interface components {
             at: string;
             /** @description Obstacles are the reasons why a step would fail on the server. */
             obstacles?: components["schemas"]["Refusal"][];
+            /** @description HasOneApplier says that replication applies one transaction at a time there. */
+            has_one_applier?: boolean;
             /** @description Expiries are the certificates and passwords with a limited lifetime. */
             expiries?: components["schemas"]["Expiry"][];
             /**
@@ -5335,6 +5421,8 @@ export interface components {
             changes: number;
             /** @description Note says what is missing in the file. It is empty if the file is complete. */
             note?: string;
+            /** @description LacksOnlyUnlogged says that the missing transactions are in no binary log, and were not purged. */
+            lacks_only_unlogged?: boolean;
             /**
              * Format: date-time
              * @description At is when they were saved.
@@ -5380,6 +5468,8 @@ export interface components {
             changes: number;
             /** @description Note says what is missing in the file. It is empty if the file is complete. */
             note?: string;
+            /** @description LacksOnlyUnlogged says that the missing transactions are in no binary log, and were not purged. */
+            lacks_only_unlogged?: boolean;
             /**
              * Format: date-time
              * @description At is when they were saved.
@@ -5423,6 +5513,26 @@ export interface components {
             reason?: string;
             /** @description IsReusedID says that the primary has given the AUTO_INCREMENT value of the row to another row. */
             is_reused_id?: boolean;
+        };
+        /** @description SeenCommits is the evidence that a primary commits. */
+        SeenCommits: {
+            /** @description Primary is the server that the evidence is about. */
+            primary?: string;
+            /**
+             * Format: date-time
+             * @description Since is the first reading in which it was writable.
+             */
+            since?: string;
+            /**
+             * Format: date-time
+             * @description First is when the first commit after that had certainly succeeded.
+             */
+            first?: string;
+            /**
+             * Format: date-time
+             * @description Last is the latest time after which a commit has certainly succeeded.
+             */
+            last?: string;
         };
         /** @description SemiSyncPlan contains the semi-sync settings for an instance. */
         SemiSyncPlan: {
@@ -5503,6 +5613,8 @@ export interface components {
             id: number;
             /** @description Description names its account and what it does: "session 7 from app@host (idle for 1m3s)". */
             description: string;
+            /** @description ChangesSchema says that it runs a statement such as ALTER, which waits for no lock. */
+            changes_schema?: boolean;
         };
         /** @description ServerSettings are the ManualSettings of one server. */
         ServerSettings: {
@@ -5530,6 +5642,8 @@ export interface components {
              *     prevents a recovery.
              */
             failure?: string;
+            /** @description Cause classifies Login or Failure. */
+            cause?: components["schemas"]["Cause"];
             /** @description Rehearsed is the part of the test that runs at the interval of rehearsals. */
             rehearsed?: components["schemas"]["Rehearsed"];
             /** @description Replication is the reason why it refuses a login of the replication account. */
@@ -5540,6 +5654,8 @@ export interface components {
             gets_no_password?: boolean;
             /** @description Write is the reason why writes would fail although the instance is not read-only: a lock. */
             write?: string;
+            /** @description LockHolder is a session of another account that has the named lock of the leader. */
+            lock_holder?: components["schemas"]["ServerSession"];
             /** @description IsLocked says that the cause of Write is the lock of a session. */
             is_locked?: boolean;
             /** @description Accounts are the names of the users that can log in, sorted. Empty: they were not read. */
@@ -5641,6 +5757,8 @@ export interface components {
             reverting?: string;
             /** @description Reverted are those of the last revert. */
             reverted?: string;
+            /** @description See the description of Takeover. */
+            takeover?: components["schemas"]["Takeover"];
             /** @description Witnesses identify the sidecar processes that have run while the site was active. */
             witnesses?: string[];
         };
@@ -5673,6 +5791,8 @@ export interface components {
             is_open?: boolean;
             /** @description IsClosed says that Primary is read-only. */
             is_closed?: boolean;
+            /** @description See the description of Takeover. */
+            takeover?: components["schemas"]["Takeover"];
             /** @description Obstacle says why a standby could not become active in a site switch now. */
             obstacle?: string;
         };
@@ -5707,6 +5827,18 @@ export interface components {
             seen: string;
             /** @description Cause is what the leader found on the server. */
             cause: string;
+            /**
+             * @description IsProven says that the server reports the failure of its storage. A commit that only hangs
+             *     makes that possible.
+             */
+            is_proven?: boolean;
+            /**
+             * Format: date-time
+             * @description ExcusedAt is when the stall last had a cause against which a failover does not help.
+             */
+            excused_at?: string;
+            /** @description Load lists the largest groups of running statements. */
+            load?: components["schemas"]["Load"][];
             /** @description Error is the error of the heartbeat. It is empty if the heartbeat hangs. */
             error?: string;
         };
@@ -5842,6 +5974,19 @@ export interface components {
             workers?: number;
             /** @description AckWait says that the server was a semi-sync source. */
             ack_wait?: boolean;
+        };
+        /** @description Takeover is what a site knows about the last takeover by either site. */
+        Takeover: {
+            /** @description Generation is the one that the takeover has begun. */
+            generation: number;
+            /** @description From is the primary of the replaced site, if it is known. */
+            from?: string;
+            /** @description To is the primary of the site that has taken over. */
+            to?: string;
+            /** @description IsCompared says that the replaced site has compared its primary with the new one. */
+            is_compared?: boolean;
+            /** @description Lost is the result of that comparison. */
+            lost?: components["schemas"]["LostPart"][];
         };
         /** @description Task is the part of an operation that concerns one server. */
         Task: {
@@ -6267,6 +6412,10 @@ export interface components {
              *     cannot reach it or would leave it alone.
              */
             outlasts_lease?: boolean;
+            /** @description IsStarting says that the sidecar has just started, and that its proxy has not been open yet. */
+            is_starting?: boolean;
+            /** @description IsLeaving says that the node is being drained or stopped on purpose. */
+            is_leaving?: boolean;
             /** @description Absent says that the node was a voter before the fleet was recovered, and has not joined since. */
             absent?: boolean;
             /**
@@ -6353,6 +6502,8 @@ export interface components {
             count: number;
             /** @description First is the first server by address. */
             first: string;
+            /** @description Cause is the class of Error. */
+            cause?: string;
             /** @description Error is the error of the first server. */
             error: string;
         };
@@ -6807,6 +6958,8 @@ export interface components {
             failures?: number;
             /** @description Error says why the probe failed. */
             error?: string;
+            /** @description Cause is the class of that error. */
+            cause?: string;
             /** @description Errno is the number of the error, if the server returned one. */
             errno?: number;
             /** @description Took is how long it ran. */
@@ -6925,6 +7078,17 @@ export interface components {
         Writes: {
             /** @description Possible says whether clients can write: "yes", "partly", "no", "unknown", or "standby" for a standby cluster. */
             possible: string;
+            /** @description Certainty is known if Remora has measured the answer. For "yes" that needs a recent commit. */
+            certainty?: string;
+            /**
+             * Format: date-time
+             * @description CommittedAt is when Remora last saw a commit on the primary. It is omitted if it has seen none.
+             */
+            committed_at?: string;
+            /** @description SilentAgents is the number of agents for whose proxies a "yes" is not confirmed. */
+            silent_agents?: number;
+            /** @description Causes are the observations that Cause describes. Programs must use them instead of that text. */
+            causes?: components["schemas"]["Cause"][];
             /** @description Affected says which clients cannot write. */
             affected?: string;
             /**
@@ -6963,6 +7127,7 @@ export type CancelReply = components['schemas']['CancelReply'];
 export type CancelRequest = components['schemas']['CancelRequest'];
 export type Candidate = components['schemas']['Candidate'];
 export type Case = components['schemas']['Case'];
+export type Cause = components['schemas']['Cause'];
 export type Check = components['schemas']['Check'];
 export type Claim = components['schemas']['Claim'];
 export type Cloning = components['schemas']['Cloning'];
@@ -7009,6 +7174,7 @@ export type KVReply = components['schemas']['KVReply'];
 export type LastRecovery = components['schemas']['LastRecovery'];
 export type LeaderReply = components['schemas']['LeaderReply'];
 export type LeaderRequest = components['schemas']['LeaderRequest'];
+export type Load = components['schemas']['Load'];
 export type Login = components['schemas']['Login'];
 export type Loss = components['schemas']['Loss'];
 export type LossNotice = components['schemas']['LossNotice'];
@@ -7079,6 +7245,7 @@ export type RescuedCheck = components['schemas']['RescuedCheck'];
 export type RescuedFile = components['schemas']['RescuedFile'];
 export type ResumeRequest = components['schemas']['ResumeRequest'];
 export type SavedTransaction = components['schemas']['SavedTransaction'];
+export type SeenCommits = components['schemas']['SeenCommits'];
 export type SemiSyncPlan = components['schemas']['SemiSyncPlan'];
 export type ServerRecord = components['schemas']['ServerRecord'];
 export type ServerSession = components['schemas']['ServerSession'];
@@ -7099,6 +7266,7 @@ export type StepResult = components['schemas']['StepResult'];
 export type Stopped = components['schemas']['Stopped'];
 export type Strangers = components['schemas']['Strangers'];
 export type Suspended = components['schemas']['Suspended'];
+export type Takeover = components['schemas']['Takeover'];
 export type Task = components['schemas']['Task'];
 export type TemporaryStop = components['schemas']['TemporaryStop'];
 export type Threads = components['schemas']['Threads'];
