@@ -105,8 +105,8 @@ func (t *Takeover) isTooLarge() bool {
 	const largest = 256 << 10
 	size := len(t.From) + len(t.To)
 	for _, x := range t.Lost {
-		const overhead = 100
-		size += overhead + len(x.Message) + len(x.Set.String()) + len(x.Instance) + len(x.Precision)
+		const overhead, longestEscape = 100, 6 // in JSON
+		size += overhead + len(x.Set.String()) + longestEscape*(len(x.Message)+len(x.Instance)+len(x.Precision))
 	}
 	return size > largest
 }

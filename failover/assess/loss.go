@@ -89,17 +89,29 @@ func (c *Cluster) discardedTransactions(to *Server) []failover.LostPart {
 // list them.
 func (c *Cluster) hasForgottenHistory(i *Server) bool {
 	from := c.Server(c.Intent.From)
-	hasCrashed := i.state.LostInRestart || from.state.LostInRestart
+	hasCrashed := i.state.LostInRestart || from.state.LostInRestart || from.RestartedSince(c.Intent.FromRun)
 	return !hasCrashed && i.state.LostFor > 0 && i.ReadAt.Add(-i.state.LostFor.D()).Before(from.ReadAt)
 }
 
-// HasHostSurvived says that the host of the primary has refused a connection so soon after its last
-// reading that it cannot have restarted. Its cache then still has all of the binary log.
+// HasHostSurvived says that the host of the primary has refused all connections so soon after its
+// last reading that it cannot have restarted. Its cache then still has all of the binary log.
 func (c *Cluster) HasHostSurvived() bool {
 	const shortestBoot = 5 * time.Second
-	return c.Primary.WasRead() && !c.Primary.Restarted && slices.ContainsFunc(c.Primary.Views, func(v topology.View) bool {
-		return v.Reach == topology.Refused && v.At.Sub(c.Primary.ReadAt) < shortestBoot
-	})
+	if !c.Primary.WasRead() || c.Primary.Restarted {
+		return false
+	}
+	hasRefused := false
+	for _, v := range c.Primary.Views {
+		after := v.At.Sub(c.Primary.ReadAt)
+		switch {
+		case after < 0:
+		case v.Reach == topology.TimedOut:
+			return false
+		case v.Reach == topology.Refused && after < shortestBoot:
+			hasRefused = true
+		}
+	}
+	return hasRefused
 }
 
 // MissingReplicas returns the replicas of the old primary that do not replicate from the new one at

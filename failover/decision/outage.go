@@ -3,6 +3,7 @@ package decision
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
@@ -21,12 +22,12 @@ func OutageOf(c *assess.Cluster, v *failover.Verdict) (in *failover.Intent, why 
 	if in := commitsStalled(c); in != nil {
 		return in, "the primary resumed committing before a failover started"
 	}
-	if i := slices.IndexFunc(v.Findings,
-		func(x failover.Finding) bool { return x.Code == "PrimaryTooManyConnections" }); i >= 0 &&
-		v.Writes.Possible == failover.WritesImpossible {
-		in = new(diagnosis.RecoveryForFinding(c, v.Findings[i]).Intent)
-		in.Kind, in.LastWritable = failover.KindOutage, v.Writes.Since
+	if in := blockedBy(c, v, "PrimaryTooManyConnections"); in != nil {
+		in.LastWritable = time.Time{} // heartbeats keep their connection, so they do not show the beginning
 		return in, "a failover does not help against a connection limit"
+	}
+	if in := blockedBy(c, v, "PrimaryStuck", "UnreachableMaster"); in != nil && v.State == failover.StateWritesBlocked {
+		return in, "Remora could not confirm that the primary was dead"
 	}
 	primary := c.Snapshot.Route.Writer
 	i := slices.IndexFunc(v.Findings, func(x failover.Finding) bool { return x.Instance == primary })
@@ -41,6 +42,17 @@ func OutageOf(c *assess.Cluster, v *failover.Verdict) (in *failover.Intent, why 
 		return in, diagnosis.RecordOf(c, diagnosis.MainReason(v.Decision.Refusals))
 	}
 	return in, "the primary recovered before a failover started"
+}
+
+// blockedBy returns an outage if no client can write and a finding has one of the codes.
+func blockedBy(c *assess.Cluster, v *failover.Verdict, codes ...failover.Code) *failover.Intent {
+	n := slices.IndexFunc(v.Findings, func(x failover.Finding) bool { return slices.Contains(codes, x.Problem()) })
+	if n < 0 || v.Writes.Possible != failover.WritesImpossible {
+		return nil
+	}
+	in := diagnosis.RecoveryForFinding(c, v.Findings[n]).Intent
+	in.Kind, in.LastWritable = failover.KindOutage, c.SeenCommits().Last
+	return &in
 }
 
 // onlyTimesOut says that the sidecars get no answer from the primary in time, and that nothing else

@@ -54,6 +54,9 @@ func lacksOnlyPlanned(c *assess.Cluster) bool {
 
 // isPlannedObstacle says that a failover lacks only the servers that are out of service.
 func isPlannedObstacle(c *assess.Cluster, no failover.Refusal) bool {
+	if no.Rule == failover.RuleDurability && len(c.Others()) <= c.Policy.WaitCount {
+		return false // it has too few replicas even with all of them
+	}
 	lacksServers := no.Rule == failover.RuleNoCandidate || no.Rule == failover.RuleDurability ||
 		no.Rule == failover.RuleGroup
 	return isOutOfService(c, no.Subject) || (lacksServers && lacksOnlyPlanned(c))

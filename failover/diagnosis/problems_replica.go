@@ -273,13 +273,25 @@ func isStoppedByRecovery(c *assess.Cluster, i *assess.Server, src *assess.Channe
 		in.Kind == failover.KindFailover && slices.Contains(in.Replicas, i.Addr) && !i.Record.Held.Any())
 }
 
+// hasWhatThePrimaryLost compares the readings only if the primary is read-only. Otherwise the
+// replica may just have been read later.
+func hasWhatThePrimaryLost(c *assess.Cluster, i *assess.Server) bool {
+	if !c.Primary.Fresh() {
+		return false
+	}
+	if c.Primary.Writable() {
+		return c.HasLostTransactions(i)
+	}
+	return !i.Below(c.Primary).Lost().Empty()
+}
+
 // repairReplication proposes what to do about a stopped replica.
 func repairReplication(c *assess.Cluster, i *assess.Server) advice.Action {
 	switch src, stops := i.StoppedChannel(); {
 	case c.StartMayDeleteLastCopy(i):
 		return advice.Fix.On(i.Addr).Saying("do not start replication on %s until you have copied its relay log files. "+
 			"They may hold the only copy of some transactions, and MariaDB deletes them when replication starts", i.Addr)
-	case c.Primary.Fresh() && !i.Below(c.Primary).Lost().Empty():
+	case hasWhatThePrimaryLost(c, i):
 		return advice.Fix.On(i.Addr).Saying("keep the data of %s, because it has transactions that the primary has lost",
 			i.Addr)
 	case len(stops) == 0:

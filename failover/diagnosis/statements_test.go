@@ -1,6 +1,7 @@
 package diagnosis_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -70,5 +71,14 @@ func TestAForeignHolderOfTheLeadersLockIsReported(t *testing.T) {
 		Description: "session 7"}})
 	if v := decision.Examine(b.Assessed()); !scene.HasFinding(&v, "LeaderLockTaken") {
 		t.Errorf("%+v", v.Findings)
+	}
+}
+
+func TestALaterReadingOfAReplicaShowsNoLoss(t *testing.T) {
+	b := scene.Primary("a").Replica("b", scene.Has("0-1-101", "0-1-90"), scene.SQLError("duplicate key")).Replica("c")
+	for _, x := range decision.Examine(b.Assessed()).Findings {
+		if text := scene.ActionText(x.Actions); strings.Contains(text, "has lost") {
+			t.Error(text)
+		}
 	}
 }

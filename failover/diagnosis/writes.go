@@ -225,7 +225,7 @@ func writesBehindLock(c *assess.Cluster, b *failover.Blockage) failover.Writes {
 // connections, so no client can rely on one. Only the proxies show whether writes still succeed.
 func writesWithoutConnections(c *assess.Cluster) failover.Writes {
 	w := impossible(fmt.Sprintf("Primary %s has reached its connection limit%s.", c.PrimaryAddr, firstProbeError(c)),
-		advice.Fix.On(c.PrimaryAddr).Saying("end the slow statements on %s, or increase max_connections or "+
+		advice.Fix.On(c.PrimaryAddr).Saying("end idle sessions or slow statements on %s, or increase max_connections or "+
 			"max_user_connections. A failover would not help", c.PrimaryAddr))
 	if b := c.BlockageOf(c.PrimaryAddr); b != nil && b.Busiest != "" {
 		w.Cause += " " + phrase.Sentence(b.Busiest)

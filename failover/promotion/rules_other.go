@@ -285,4 +285,14 @@ var otherRules = []Rule{
 		Meaning: "The server has a setting or an object that the upgrade does not support.",
 		Remedy:  "correct what the refusal names, or use --force",
 	},
+	{
+		Name: "mode", Title: "The cluster is already in that mode",
+		Meaning: "Remora already manages or observes the cluster, as requested.",
+		Remedy:  "no action is needed",
+	},
+	{
+		Name: "policy", Title: "The policy no longer asks for a copy",
+		Meaning: "The reason for an automatic copy has ended before the copy began.",
+		Remedy:  "check `remora status`",
+	},
 }

@@ -43,7 +43,7 @@ func TestEachRefusalHasARule(t *testing.T) {
 	}
 	check := func(e ast.Expr, overridable bool) {
 		lit, ok := e.(*ast.BasicLit)
-		if !ok || lit.Kind != token.STRING {
+		if !ok || lit.Kind != token.STRING || lit.Value == `""` { // an empty text is a subject
 			return
 		}
 		name, err := strconv.Unquote(lit.Value)

@@ -159,10 +159,16 @@ func (t *turn) noteLoss() {
 		own.IsCompared, own.Lost = true, t.other.Takeover.Lost
 	case !t.Site.WasReplaced:
 	case t.HasDiverged() && t.SavingsOf(t.PrimaryAddr, t.AheadOfUpstream()).Untried.Empty():
-		own.IsCompared, own.Lost = true, t.LostInTakeover()
-	case !t.next.WasReplaced && t.AheadOfUpstream().Empty() && !t.Primary.MayLoseCommits: // it follows without a revert
-		own.IsCompared = true
+		own.Lost = t.LostInTakeover()
+		own.IsCompared = len(own.Lost) > 0 || t.showsAllCommits()
+	case !t.next.WasReplaced && t.AheadOfUpstream().Empty(): // it follows without a revert
+		own.IsCompared = t.showsAllCommits()
 	}
+}
+
+// showsAllCommits says that the primary can prove that a takeover has lost nothing.
+func (t *turn) showsAllCommits() bool {
+	return t.PrimaryAddr == t.next.Takeover.From && !t.Primary.MayLoseCommits
 }
 
 func (t *turn) active() {

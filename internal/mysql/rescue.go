@@ -67,6 +67,7 @@ func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want
 			return err
 		}})
 		saved.Purged = purged
+		mayBeUnlogged := purged.Empty() && r.State.Executed.Contains(want.Ends()) // a failed commit uses up a GTID
 		if errors.Is(err, binlog.ErrTooLarge) {
 			saved.Truncated, err = true, nil
 		}
@@ -76,7 +77,7 @@ func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want
 		case saved.Transactions == 0 && saved.Truncated:
 			return a.failed("transactions %s were not saved, because the SQL for the first one exceeds the limit of %d bytes",
 				want, min(limit, binlog.TransactionLimit))
-		case found.Empty() && !r.State.Executed.Contains(want.Ends()):
+		case found.Empty() && !mayBeUnlogged:
 			return a.failed("its binary logs do not contain the transactions %s", want)
 		case !saved.Truncated:
 			saved.NotFound = missingFrom(r.State.Flavor, want.Subtract(purged), found)

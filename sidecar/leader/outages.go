@@ -63,15 +63,22 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *failover.Verdi
 // record commits an outage. If the last one ended shortly before, both become one entry. Otherwise
 // a server that crashes again and again would remove older recoveries from the history.
 func (o *outages) record(ctx context.Context, c *failover.Case, cmd *ledger.Decline) {
-	if last := o.lastOf(&cmd.Intent); last != nil && cmd.Intent.At.Sub(last.EndedAt) < detectAgain &&
-		!hidesLoss(&cmd.Intent, &last.Intent) && len(last.Lost) == 0 {
+	if last := o.lastOf(&cmd.Intent); last != nil && repeats(&cmd.Intent, last) {
 		cmd.Intent.IsUnconfirmed = cmd.Intent.IsUnconfirmed && last.Intent.IsUnconfirmed
-		cmd.Replaces, cmd.Intent.At, cmd.Intent.LastWritable = last.Intent.ID, last.Intent.At, last.Intent.LastWritable
+		cmd.Replaces, cmd.Intent.LastWritable = last.Intent.ID, last.Intent.LastWritable
+		if !last.Intent.LastWritable.IsZero() { // a lower bound must not contain the time between the two
+			cmd.Intent.At = last.Intent.At
+		}
 	}
 	cmd.Intent.ID = c.NextID
 	if _, err := o.proposer.Commit(ctx, ledger.Command{Decline: cmd}); err != nil {
 		o.log.Warn("outage not recorded", "primary", cmd.Intent.From, "error", err)
 	}
+}
+
+// repeats says that an outage follows a recorded one with the same cause, which has lost nothing.
+func repeats(in *failover.Intent, last *failover.Recovery) bool {
+	return in.Code == last.Intent.Code && in.At.Sub(last.EndedAt) < detectAgain && len(last.Lost) == 0
 }
 
 // hidesLoss says that only the earlier of two outages reports a possible loss of commits.

@@ -62,6 +62,7 @@ func TestAPrimaryThatCrashesAgainAndAgainIsOneOutage(t *testing.T) {
 		s := newStage(t, policy.Hooks{})
 		withoutFailovers(s)
 		s.lead(1)
+		fake.AdvanceTime(5 * time.Second)
 		began := time.Now()
 		for range 5 {
 			s.set(fake.A, true)

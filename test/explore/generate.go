@@ -78,6 +78,7 @@ var (
 		{2, "pause-host", "primary primary,leader primary,follower", ""},
 		{2, "cut-site", "primary,replica1,leader primary,replica1,follower primary,follower", ""},
 		{1, "block-incoming", "primary", "db"},
+		{2, "overload", "primary", ""},
 		{3, "switchover", "", ""},
 		{5, "switchover-to", "replica1 replica1 replica2 old-primary", ""},
 		{1, "failover", "", ""},

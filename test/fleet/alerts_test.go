@@ -201,8 +201,15 @@ func (p *alerts) losesTransactions(t *testing.T, ctx context.Context, f *fleet.F
 	}
 	_, err = primary.DB().ExecContext(ctx, "CREATE DATABASE only_on_the_old_primary")
 	must(t, err)
+	remora(t, ctx, f, "", "pause", fleet.Cluster, "--reason", "test").want(t, 0)
+	must(t, primary.Kill())
+	p.fires(t, ctx, "RemoraWritesBlocked", true)
 	remora(t, ctx, f, "", "failover", fleet.Cluster, "--yes").want(t, 0)
+	remora(t, ctx, f, "", "resume", fleet.Cluster).want(t, 0)
+	p.fires(t, ctx, "RemoraLossPossible", true)
+	must(t, primary.Start(ctx))
 	p.fires(t, ctx, "RemoraTransactionsLost", true)
+	p.fires(t, ctx, "RemoraLossPossible", false)
 	remora(t, ctx, f, "", "ack", fleet.Cluster).want(t, 0)
 	p.fires(t, ctx, "RemoraTransactionsLost", false)
 }
