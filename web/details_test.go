@@ -126,7 +126,7 @@ func TestTheFirstNumberOfLostTransactionsIsMarkedAsAnEstimate(t *testing.T) {
 	r.Lost = []failover.LostPart{{Message: "3 transactions on db1:3306 (last seen 90ms ago) that db2:3306 does not " +
 		"have: 0-1-(101..103)", Set: gtid.MustParse("0-1-(101..103)"), Precision: failover.LossEstimated}}
 	m := serve(t, s)
-	const estimate = "an estimated 3 transactions, possibly more"
+	const estimate = "possibly about 3 transactions"
 	open(t, m, "/ui/history", desktop).sees(estimate)
 	open(t, m, "/ui/clusters/orders", phone).sees(estimate)
 	p := open(t, m, "/ui/recoveries/orders-16", desktop)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -32,11 +33,7 @@ func (c *Cluster) LostTransactions() []failover.LostPart {
 		if i.Addr == c.Intent.To || i.state == nil || i.state.ManagedBy != "" || i.Record.Cloning != nil {
 			continue
 		}
-		// A replica that was read later can have newer writes of the new primary. They are not lost.
-		rest := dropOrigin(i.state.MissingFrom(i.state.Received(), to.state.Executed), to.state)
-		if i.Addr != c.Intent.From && i.IsReplica() { // no client of the cluster wrote its errant transactions
-			rest = rest.Subtract(keepOrigin(i.Errant, i.state).Subtract(c.stateOf(c.Intent.From).Received()))
-		}
+		rest := c.leftOn(i, to)
 		if rest.Empty() {
 			continue
 		}
@@ -57,6 +54,16 @@ func (c *Cluster) LostTransactions() []failover.LostPart {
 		lost = append(lost, unknown)
 	}
 	return lost
+}
+
+// leftOn returns the writes of clients that a server has and the new primary lacks.
+func (c *Cluster) leftOn(i, to *Server) gtid.Set {
+	// A replica that was read later can have newer writes of the new primary. They are not lost.
+	rest := dropOrigin(i.state.MissingFrom(i.state.Received(), to.state.Executed), to.state)
+	if i.Addr != c.Intent.From && i.IsReplica() { // no client of the cluster wrote its errant transactions
+		rest = rest.Subtract(keepOrigin(i.Errant, i.state).Subtract(c.stateOf(c.Intent.From).Received()))
+	}
+	return rest
 }
 
 // hasOtherCopies says that a group or an upstream has all transactions of the primary.

@@ -154,8 +154,8 @@ func proxyCauses(c *assess.Cluster, p topology.Proxy) []failover.Cause {
 	return nil
 }
 
-func hasCause(list []failover.Cause, kind topology.CauseKind) bool {
-	return slices.ContainsFunc(list, func(x failover.Cause) bool { return x.Kind == kind })
+func hasUnresolvedName(list []failover.Cause) bool {
+	return slices.ContainsFunc(list, func(x failover.Cause) bool { return x.Kind == topology.CauseNameResolution })
 }
 
 // byStall is the cause of a finding about a primary that does not commit.
@@ -174,7 +174,7 @@ func lockInTest(c *assess.Cluster) []failover.Cause {
 // restoreServer proposes what to do about a server that Remora cannot read.
 func restoreServer(c *assess.Cluster, i *assess.Server) advice.Action {
 	switch {
-	case hasCause(c.ProbeFailures(i), topology.CauseNameResolution):
+	case hasUnresolvedName(c.ProbeFailures(i)):
 		return advice.Investigate.On(i.Addr).Saying("the name of %s cannot be resolved; %s", i.Addr,
 			assess.RemedyFor(topology.CauseNameResolution))
 	case i.Reach == topology.Down:

@@ -84,8 +84,13 @@ func AwaitsWritableProxy(c *assess.Cluster, next failover.Stage) bool {
 		return true
 	}
 	return slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-		able := !p.Seen.IsZero() && !p.Silent && !p.LeaseExpired && !p.RoutesNothing() && !p.Hung && p.Conflict == "" &&
-			p.Error == ""
-		return able && (p.Mode != topology.Open || p.Writer != c.Intent.To)
+		return canOpen(p) && (p.Mode != topology.Open || p.Writer != c.Intent.To)
 	})
+}
+
+// canOpen says that nothing keeps a proxy from applying a route.
+func canOpen(p topology.Proxy) bool {
+	isReporting := !p.Seen.IsZero() && !p.Silent && !p.LeaseExpired
+	hasFailed := p.Hung || p.Conflict != "" || p.Error != ""
+	return isReporting && !hasFailed && !p.RoutesNothing()
 }

@@ -265,7 +265,7 @@ func describeDeath(c *assess.Cluster) string {
 	switch {
 	case c.Primary.HasEnded():
 		return fmt.Sprintf("Primary %s is dead.", c.PrimaryAddr)
-	case hasCause(c.ProbeFailures(c.Primary), topology.CauseNameResolution):
+	case hasUnresolvedName(c.ProbeFailures(c.Primary)):
 		return fmt.Sprintf("The name of primary %s cannot be resolved, and no replica receives from it.", c.PrimaryAddr)
 	}
 	return fmt.Sprintf("Primary %s does not answer, and no replica receives from it.", c.PrimaryAddr)
@@ -345,7 +345,7 @@ func writesUnread(c *assess.Cluster) failover.Writes {
 	case isStuck(c):
 		w.Cause = fmt.Sprintf("Primary %s is responding, but Remora cannot query it%s.", c.PrimaryAddr, firstProbeError(c))
 		w.Actions = []advice.Action{stuckPrimaryAction(c)}
-	case hasCause(c.ProbeFailures(c.Primary), topology.CauseNameResolution):
+	case hasUnresolvedName(c.ProbeFailures(c.Primary)):
 		w.Cause = fmt.Sprintf("The name of primary %s cannot be resolved%s.", c.PrimaryAddr, firstProbeError(c))
 		w.Actions = []advice.Action{advice.Investigate.On(c.PrimaryAddr).Saying("%s",
 			assess.RemedyFor(topology.CauseNameResolution))}

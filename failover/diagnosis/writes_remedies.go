@@ -188,7 +188,7 @@ func checkNetwork(from string, to topology.Addr) advice.Action {
 // restorePrimary proposes how to get a dead primary back. If another server responds at its
 // address, only a person can tell whether that is the primary, so there is no command.
 func restorePrimary(c *assess.Cluster) []advice.Action {
-	if hasCause(c.ProbeFailures(c.Primary), topology.CauseNameResolution) {
+	if hasUnresolvedName(c.ProbeFailures(c.Primary)) {
 		return []advice.Action{restoreServer(c, c.Primary)}
 	}
 	if c.Primary.ReplacedView() == nil {

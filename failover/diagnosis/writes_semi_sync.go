@@ -86,7 +86,7 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.
 			manual, actions = append(manual, i.Addr), append(actions, startReplication(c, i))
 		case src != nil && len(stops) == 0:
 			stopped, actions = append(stopped, i.Addr), append(actions, startReplication(c, i))
-		case src != nil && c.Downtime(i.Addr) != nil && !repair.NeedsRepairByHand(c, i, stops):
+		case src != nil && waitsForEndOfDowntime(c, i):
 			causes = append(causes, fmt.Sprintf("An error stopped replication on %s, which is in downtime.", i.Addr))
 			actions = append(actions, advice.EndDowntime.On(i.Addr))
 		case src != nil:
@@ -100,15 +100,9 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.
 			silent = append(silent, i.Addr)
 		}
 	}
-	add := func(list []topology.Addr, cause string) {
-		if len(list) > 0 {
-			causes = append(causes, fmt.Sprintf(cause, topology.JoinAddrs(list)))
-		}
-	}
-	add(manual, "Replication was stopped manually on %s.")
-	add(stopped, "Replication is stopped on %s.")
-	add(away, "Remora cannot reach %s.")
-	add(silent, "Binary log events from the primary are not reaching %s.")
+	causes = slices.Concat(causes, sentenceAbout(manual, "Replication was stopped manually on %s."),
+		sentenceAbout(stopped, "Replication is stopped on %s."), sentenceAbout(away, "Remora cannot reach %s."),
+		sentenceAbout(silent, "Binary log events from the primary are not reaching %s."))
 	actions = slices.Concat(actions, starts, repairs)
 	if len(silent) > 0 {
 		actions = append(actions, checkNetwork(topology.JoinAddrs(silent), c.PrimaryAddr))
@@ -283,4 +277,18 @@ func newServerID(c *assess.Cluster, i *assess.Server) advice.Action {
 	// Remora attaches a server without a source.
 	return advice.ChangeServerID.On(i.Addr).Running("SET GLOBAL server_id=%d%s", id,
 		phrase.When(i.IsReplica() && !c.StartMayDeleteLastCopy(i), "; %s", i.Traits.StartReplica))
+}
+
+// sentenceAbout returns one sentence about some servers, or none if there are no servers.
+func sentenceAbout(servers []topology.Addr, format string) []string {
+	if len(servers) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf(format, topology.JoinAddrs(servers))}
+}
+
+// waitsForEndOfDowntime says that only a downtime keeps Remora from repairing a stopped replica.
+func waitsForEndOfDowntime(c *assess.Cluster, i *assess.Server) bool {
+	_, stops := i.StoppedChannel()
+	return c.Downtime(i.Addr) != nil && !repair.NeedsRepairByHand(c, i, stops)
 }

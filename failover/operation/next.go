@@ -310,7 +310,7 @@ func (t *turn) starting() Action {
 	case isInSameRun && i.ReadAt.Sub(t.task.Since) > stopTime:
 		return t.fail(refuse("not_restarted", i.Addr, "restart the server yourself, or correct the command and use --repeat",
 			"the command has succeeded, but %s has not restarted within %s", i.Addr, phrase.Duration(stopTime)))
-	case t.task.Run != "" && !(i.Fresh() && i.RestartedSince(t.task.Run)), !i.Fresh():
+	case isInSameRun, !i.Fresh():
 		return t.await("start the server", "%s to %s", i.Addr, cmp.Or(phrase.When(i.Fresh(), "restart"), "start"))
 	case t.op.Series != "" && i.Series != t.op.Series:
 		return t.fail(refuse("version", i.Addr, "correct the command, and use --repeat",

@@ -58,7 +58,13 @@ func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []f
 	if !slices.Equal(want.Readers, cl.Route.Readers) {
 		ctl.Log.Info("read replicas changed", "readers", want.Readers)
 	}
-	for _, r := range cl.Route.Readers {
+	ctl.reportEndedReads(c, cl.Route, want)
+	return true
+}
+
+// reportEndedReads records the readers that a new route removes while proxies still use them.
+func (ctl *Controller) reportEndedReads(c *assess.Cluster, old, want topology.Route) {
+	for _, r := range old.Readers {
 		nodes, _ := routing.NodesStillReading(&c.Snapshot, r.Addr)
 		if r.Stale && !want.Reads(r.Addr) && len(nodes) > 0 {
 			ctl.Recorder.Add(event.Event{Kind: event.ReadsEnded, Cluster: ctl.cluster, Instance: r.Addr,
@@ -66,7 +72,6 @@ func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []f
 					"on %s still used it, and ends the queries that are running there.", r.Addr, phrase.List(nodes))})
 		}
 	}
-	return true
 }
 
 // AwaitEndOfReads waits for a few seconds at most, while the route contains a read replica that the

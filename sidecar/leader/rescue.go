@@ -20,6 +20,7 @@ import (
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/mysql"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -85,24 +86,7 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 		if err != nil {
 			return err
 		}
-		var notes []string
-		if saved.Truncated {
-			notes = append(notes,
-				fmt.Sprintf("TRUNCATED: the limit of %d MiB was reached, so all later transactions are missing", limit>>20))
-		}
-		if !saved.Purged.Empty() {
-			notes = append(notes, fmt.Sprintf("transactions %s were not saved, because their binary logs were purged",
-				saved.Purged))
-		}
-		if !saved.NotFound.Empty() {
-			notes = append(notes, fmt.Sprintf("transactions %s were not saved, because they are not in the "+
-				"server's binary logs", saved.NotFound))
-		}
-		if saved.Comments > 0 {
-			notes = append(notes, fmt.Sprintf("review the file before you run it, because %s could not be converted to "+
-				"exact SQL (for example: %s)",
-				phrase.Count(saved.Comments, "change"), saved.Why))
-		}
+		notes := notesAbout(saved, limit)
 		r.Transactions, r.Changes, r.Note = saved.Transactions, saved.Changes, strings.Join(notes, "; ")
 		r.LacksOnlyUnlogged = len(notes) == 1 && !saved.NotFound.Empty()
 		r.Heartbeats, r.Idle, r.Data = saved.Heartbeats, saved.Idle, unlessTooLarge(saved.Data)
@@ -124,6 +108,29 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 		return fmt.Errorf("the transactions are %s", r)
 	}
 	return nil
+}
+
+// notesAbout says what a saved file lacks. `limit` is its largest size in bytes.
+func notesAbout(saved mysql.Saved, limit int) []string {
+	var notes []string
+	if saved.Truncated {
+		notes = append(notes,
+			fmt.Sprintf("TRUNCATED: the limit of %d MiB was reached, so all later transactions are missing", limit>>20))
+	}
+	if !saved.Purged.Empty() {
+		notes = append(notes, fmt.Sprintf("transactions %s were not saved, because their binary logs were purged",
+			saved.Purged))
+	}
+	if !saved.NotFound.Empty() {
+		notes = append(notes, fmt.Sprintf("transactions %s were not saved, because they are not in the "+
+			"server's binary logs", saved.NotFound))
+	}
+	if saved.Comments > 0 {
+		notes = append(notes, fmt.Sprintf("review the file before you run it, because %s could not be converted to "+
+			"exact SQL (for example: %s)",
+			phrase.Count(saved.Comments, "change"), saved.Why))
+	}
+	return notes
 }
 
 func (e *extraTransactions) rescueHeader(step failover.Step) string {

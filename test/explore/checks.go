@@ -157,7 +157,7 @@ func (h *history) disagreements(to time.Time, length time.Duration) (list []Viol
 	}
 	count := map[experience]int{}
 	for node := range h.nodes {
-		if h.any(from, to, func(e episode) bool { return e.effect&outOfService != 0 && e.target.index == node }) {
+		if h.any(from, to, takesOutOfService(node)) {
 			continue
 		}
 		seen := h.experience(write, node, from, to)
@@ -177,8 +177,7 @@ func (h *history) disagreements(to time.Time, length time.Duration) (list []Viol
 	}
 	isPartly := func(s sample) bool { return s.Writes.Possible == "partly" }
 	// "Partly" also stands for one closed proxy beside others that Remora cannot read.
-	if count[failing] == h.nodes && !h.any(from, to,
-		func(e episode) bool { return e.isOnNode() && e.effect&unusable != 0 }) {
+	if count[failing] == h.nodes && !h.any(from, to, disablesNode) {
 		report("writes fail unreported", isPartly, "no write succeeded (%s)", h.lastError(write, -1, to))
 	}
 	if count[working] == h.nodes {
@@ -446,4 +445,10 @@ func (h *history) checkDurability(holder string, rows rowSet, others map[int]row
 			Detail: fmt.Sprintf("the recoveries record a loss of exactly %d transactions, but %s", recorded, detail)})
 	}
 	return list
+}
+
+func disablesNode(e episode) bool { return e.isOnNode() && e.effect&unusable != 0 }
+
+func takesOutOfService(node int) func(episode) bool {
+	return func(e episode) bool { return e.effect&outOfService != 0 && e.target.index == node }
 }

@@ -241,7 +241,7 @@ func sentences(t *testing.T) (list []string) {
 			add(m[1])
 		}
 	}
-	for _, dir := range []string{"failover", "failover/[adpr]*", "internal/cli", "internal/server", "api", "sidecar"} {
+	for _, dir := range []string{"failover", "failover/[acdpr]*", "internal/cli", "internal/server", "api", "sidecar"} {
 		files, err := filepath.Glob(filepath.Join("..", "..", dir, "*.go"))
 		must(t, err)
 		for _, file := range files {

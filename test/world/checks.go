@@ -57,10 +57,7 @@ func (c *checks) follow(p *process) {
 func (c *checks) agreed(state *ledger.State) {
 	before, last, in := c.w.firstAddress(c.now.Route.Writer), c.now.Last(), c.now.Intent
 	c.index, c.now = state.Index, state.Clusters[Cluster]
-	c.hasAgent = false
-	for _, n := range state.Nodes {
-		c.hasAgent = c.hasAgent || n.Role == ledger.Agent
-	}
+	c.hasAgent = hasAgent(state)
 	if c.now.Intent != nil && (in == nil || in.ID != c.now.Intent.ID) {
 		c.began = time.Now()
 	}
@@ -311,4 +308,13 @@ func (c *checks) acknowledged(id int, writer topology.Addr) {
 			c.w.failLocked("invariant 1: write %d was acknowledged by %s while %s is open", id, by.addr, s.addr)
 		}
 	}
+}
+
+func hasAgent(state *ledger.State) bool {
+	for _, n := range state.Nodes {
+		if n.Role == ledger.Agent {
+			return true
+		}
+	}
+	return false
 }

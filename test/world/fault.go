@@ -156,15 +156,7 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 	}
 	switch f.Kind {
 	case Crash, PowerLoss, LoseDisk:
-		// A primary that returns empty would be two faults, and its data is not guaranteed.
-		empty := f.Kind == LoseDisk && !w.checks.leads(s)
-		if f.Kind == PowerLoss && w.options.IsJudged { // a host without power refuses no connection
-			w.net.freeze(s.host, true)
-			s.crash(true)
-			return func() { s.restart(false); w.net.freeze(s.host, false) }
-		}
-		s.crash(f.Kind == PowerLoss)
-		return func() { s.restart(empty) }
+		return w.crashServer(f, s)
 	case ShutDown:
 		s.shutDown()
 		return func() { s.restart(false) }
@@ -204,6 +196,19 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 		s.touch(f.Kind)
 	}
 	return func() {}
+}
+
+// crashServer returns the function that starts the server again.
+func (w *World) crashServer(f Fault, s *server) func() {
+	// A primary that returns empty would be two faults, and its data is not guaranteed.
+	empty := f.Kind == LoseDisk && !w.checks.leads(s)
+	if f.Kind == PowerLoss && w.options.IsJudged { // a host without power refuses no connection
+		w.net.freeze(s.host, true)
+		s.crash(true)
+		return func() { s.restart(false); w.net.freeze(s.host, false) }
+	}
+	s.crash(f.Kind == PowerLoss)
+	return func() { s.restart(empty) }
 }
 
 // touch simulates a manual change of an operator on a server.

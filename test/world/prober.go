@@ -95,13 +95,8 @@ func (x *prober) read(ctx context.Context, light bool) (*topology.State, topolog
 	if err := x.p.enter(ctx); err != nil {
 		return nil, unreached(err), err
 	}
-	w.mu.Lock()
-	isConnected := s.probers[x]
-	w.mu.Unlock()
-	if !isConnected {
-		if err := x.p.connect(ctx, s); err != nil {
-			return nil, unreached(err), err
-		}
+	if err := x.connect(ctx); err != nil {
+		return nil, unreached(err), err
 	}
 	if err := w.net.pass(ctx, host, s.host, SQLPort); err != nil {
 		return nil, unreached(err), err
@@ -185,4 +180,16 @@ func (x *prober) Close() {
 	if x.server != nil {
 		delete(x.server.probers, x)
 	}
+}
+
+// connect opens a connection, unless the prober has one.
+func (x *prober) connect(ctx context.Context) error {
+	w := x.p.node.w
+	w.mu.Lock()
+	isConnected := x.server.probers[x]
+	w.mu.Unlock()
+	if isConnected {
+		return nil
+	}
+	return x.p.connect(ctx, x.server)
 }
