@@ -48,12 +48,25 @@ func (a *actor) queueStopOfBoth(ctx context.Context, r *dialect.Reading, c diale
 		if r, c, err = a.withoutReceiver(ctx, c); err != nil {
 			return err
 		}
+		for end := time.Now().Add(killWait); readsIncompleteTransaction(r, c) && time.Now().Before(end); {
+			async.Sleep(ctx, pollFirst)
+			if r, c, err = a.withoutReceiver(ctx, c); err != nil {
+				return err
+			}
+		}
 		if c.PartialTransaction && c.SQL == topology.ThreadYes && c.AppliedAll() {
 			a.killApplier(ctx, c)
 		}
 	}
 	a.queueStop(r, c, a.session.dialect.Stop(c.Channel), killedThreadTimeout)
 	return nil
+}
+
+// readsIncompleteTransaction says that the SQL thread has only the rest of such a transaction left
+// to read. killApplier can recognize the thread only after that.
+func readsIncompleteTransaction(r *dialect.Reading, c dialect.Channel) bool {
+	isReading := c.SQL == topology.ThreadYes && !c.AppliedAll()
+	return c.PartialTransaction && isReading && r.State.HasApplied(c.Received)
 }
 
 // queueIdleStop is queueStopOfBoth for a channel whose source is read-only. If everything is
