@@ -59,6 +59,8 @@ type Limits struct {
 	KeepsReceiver bool
 	// RoundTrip is that to the target. The time limits of the step grow with it.
 	RoundTrip topology.Duration
+	// Restart is what the assessment has concluded about the last start of the target.
+	Restart Restart
 }
 
 // Threads selects replication threads.

@@ -77,6 +77,14 @@ type EventsDue struct {
 	From topology.Addr `json:"from,omitempty"`
 }
 
+// Restart is a start of a server whose effect on acknowledged commits is known.
+type Restart struct {
+	// Run identifies the process, as in [Record.Run].
+	Run string `json:"run,omitempty"`
+	// Discarded is what the start may have removed from the relay log; nil: nothing.
+	Discarded *Bound `json:"discarded,omitempty"`
+}
+
 // Acks records the semi-sync acknowledgements of one server.
 type Acks struct {
 	// May says that the server may acknowledge commits, or may have done so. Remora sets it before it

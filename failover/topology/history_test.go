@@ -159,7 +159,8 @@ func TestAReadingDuringAResetDoesNotChangeWhatIsLost(t *testing.T) {
 		lostAfter := func(readings ...string) gtid.Set {
 			var h History
 			for n, executed := range readings {
-				h.Note(&State{ServerID: 1, Boot: "1", ReadOnly: true, GTIDStrict: true, LogEmpty: n > 0,
+				isEmpty := executed == tt.during || executed == uuid+"1-24" // MariaDB has a gtid_binlog_state again
+				h.Note(&State{ServerID: 1, Boot: "1", ReadOnly: true, GTIDStrict: true, LogEmpty: isEmpty,
 					Executed: gtid.MustParse(executed)}, time.Unix(int64(n), 0))
 			}
 			return h.last.Lost

@@ -92,6 +92,9 @@ func (u *UpdateRecords) change(_ *State, c *Cluster, _ entry) Result {
 type MayAcknowledge struct {
 	Cluster  string        `json:"cluster"`
 	Instance topology.Addr `json:"instance"`
+	// Restart is the run in which it begins to acknowledge. Records do not change while the primary is
+	// away, so an earlier restart would otherwise seem to have followed this command.
+	Restart failover.Restart `json:"restart,omitzero"`
 }
 
 func (m *MayAcknowledge) cluster() string { return m.Cluster }
@@ -100,7 +103,12 @@ func (m *MayAcknowledge) change(_ *State, c *Cluster, _ entry) Result {
 	if !c.knows(m.Instance) {
 		return c.refuseUnknown(m.Instance)
 	}
-	c.Records = c.Records.With(m.Instance, func(r *failover.Record) { r.Acks.May, r.Acks.Until = true, nil })
+	c.Records = c.Records.With(m.Instance, func(r *failover.Record) {
+		r.Acks.May, r.Acks.Until = true, nil
+		if m.Restart.Run != "" && m.Restart.Run != r.Run {
+			r.Run, r.Acks.Discarded = m.Restart.Run, cmp.Or(m.Restart.Discarded, r.Acks.Discarded)
+		}
+	})
 	return Result{}
 }
 

@@ -67,7 +67,7 @@ func (e *executor) recordAcknowledger(ctx context.Context, step failover.Step) e
 		return nil
 	}
 	_, err := e.proposer.Commit(ctx, ledger.Command{MayAcknowledge: &ledger.MayAcknowledge{Cluster: e.cluster,
-		Instance: step.Target}})
+		Instance: step.Target, Restart: step.Limits.Restart}})
 	if err != nil {
 		return fmt.Errorf("%s: nothing was changed: %w", step, err)
 	}

@@ -163,6 +163,37 @@ func cutFromPrimary(ctx context.Context, r *run, c call) (undo, error) {
 	return r.cut(ctx, lab.Partition(hostsOf(c.component), hostsOf(r.primary()))...)
 }
 
+func silenceDNS(_ context.Context, r *run, _ call) (undo, error) {
+	return func(context.Context) error { return r.network.RestoreNames() }, r.network.SilenceNames()
+}
+
+func changeAddress(ctx context.Context, r *run, c call) (undo, error) {
+	if c.kind != server { // the sidecar on its host keeps its address
+		return nil, nil
+	}
+	if err := r.network.MoveName(ctx, c.host, true); err != nil {
+		return nil, err
+	}
+	reconnect, err := r.cut(ctx, lab.Cut{From: r.network.Hosts, To: hostsOf(c.component), Ports: r.ports["db"],
+		FirstAddress: true})
+	return func(ctx context.Context) error {
+		return errors.Join(reconnect(ctx), r.network.MoveName(ctx, c.host, false))
+	}, err
+}
+
+func slowLogin(ctx context.Context, r *run, c call) (undo, error) {
+	return r.cut(ctx, lab.Cut{From: r.network.Hosts, To: hostsOf(c.component), Ports: r.ports["db"], SlowConnect: true})
+}
+
+// longAlter lets a schema change wait for a report. All later statements on the table wait for both.
+func longAlter(ctx context.Context, r *run, c call) (undo, error) {
+	end, err := session(ctx, c.component, "BEGIN", "SELECT COUNT(*) FROM lab.writes")
+	if err == nil {
+		_, err = alterTable(ctx, r, c)
+	}
+	return end, err
+}
+
 func shiftClock(_ context.Context, _ *run, c call) (undo, error) {
 	shift := c.ShiftClock
 	if c.kind == server {

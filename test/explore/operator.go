@@ -273,7 +273,7 @@ func (r *run) follow(ctx context.Context, a advice.Action) error {
 	}
 	for line := range strings.SplitSeq(a.Command, " && ") {
 		if args, isOwn := strings.CutPrefix(line, "remora "); isOwn {
-			if err := r.runAdvisedCommand(ctx, strings.Fields(args), a.Kind); err != nil {
+			if err := r.runAdvisedCommand(ctx, strings.Fields(args), a); err != nil {
 				return err
 			}
 		}
@@ -357,7 +357,8 @@ func (r *run) noteOperator(c *component) {
 
 // runAdvisedCommand runs a command of Remora and confirms its question. A command that replaces
 // data must not destroy the last copy of a row, unless the action asks for a backup first.
-func (r *run) runAdvisedCommand(ctx context.Context, args []string, kind advice.Kind) error {
+func (r *run) runAdvisedCommand(ctx context.Context, args []string, a advice.Action) error {
+	kind := a.Kind
 	if kind == advice.ConfirmFenced {
 		return errCannot // the scenarios do not stop a proxy for that
 	}
@@ -368,7 +369,9 @@ func (r *run) runAdvisedCommand(ctx context.Context, args []string, kind advice.
 	if args[0] == "rejoin" && kind != advice.ForceClone {
 		defer r.guardLastCopies(ctx, args)()
 	}
-	if out := r.remora(ctx, args...); out.code != 0 {
+	out := r.remora(ctx, args...)
+	r.judgeAdvice(ctx, a, out)
+	if out.code != 0 {
 		return fmt.Errorf("exit code %d", out.code)
 	}
 	return nil

@@ -253,7 +253,8 @@ func (r *run) step(ctx context.Context, step Step) error {
 		r.note("step: %s: no component has this role", step)
 		return errors.New("no component has this role")
 	}
-	if actions[step.Action].needs&network != 0 || step.Action == "repair" {
+	hitsHost := actions[step.Action].needs&network != 0 || step.Action == "repair"
+	if hitsHost && step.Target != "" {
 		targets = r.withHousemates(targets)
 	}
 	errs := make([]error, len(targets))

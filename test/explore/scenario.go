@@ -199,6 +199,9 @@ func (s Scenario) Validate() error {
 		if s.Environment.Group != "" && slices.Contains(needsReplication, step.Action) {
 			return fmt.Errorf("%s does not apply to a group", step.Action)
 		}
+		if !s.Environment.DNS && (step.Action == "silence-dns" || step.Action == "change-address") {
+			return fmt.Errorf("%s needs `dns: true`", step.Action)
+		}
 		if step.Target == "" {
 			continue
 		}

@@ -135,6 +135,9 @@ func (s *site) serverArgs(i int) []string {
 	if s.env.Group == lab.Galera {
 		args = append(args, "--wsrep-auto-increment-control=OFF")
 	}
+	if s.env.DNS && s.servers[i].host != nil { // a step can give the host a second address
+		args = append(args, "--bind-address=0.0.0.0")
+	}
 	if s.env.FastDisks {
 		args = append(args, "--sync-binlog=0", "--innodb-flush-log-at-trx-commit=2")
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/test/judge"
 	"github.com/remora-ha/remora/test/lab"
@@ -26,6 +27,10 @@ var truths = []struct{ actions, causes, effects string }{
 	{"reject", "connection_refused sidecar_silent", "connection_refused"},
 	{"lock lock-table", "lock", "flow_control connection_limit"},
 	{"long-read", "", "lock"},
+	{"long-alter", "lock schema_change", "connection_limit"},
+	{"silence-dns", "name_resolution timeout", ""},
+	{"change-address", "timeout not_receiving", ""},
+	{"slow-login", "timeout", ""},
 	{"overload", "overload", "connection_limit"},
 	{"stop-receiver stop-applier", "stopped_by_person", ""},
 	{"change-password", "", "login_refused"},
@@ -44,6 +49,9 @@ var truths = []struct{ actions, causes, effects string }{
 // unrepaired can be true after each action that a recovery or a repair may follow.
 const unrepaired = " read_only acknowledgement not_receiving no_majority"
 
+// keepPrimary are the actions that no failover would repair.
+var keepPrimary = []string{"overload", "long-alter", "slow-login", "silence-dns"}
+
 // faultOf returns the declaration of a step; false if its action has none.
 func faultOf(e *episode) (judge.Fault, bool) {
 	for _, t := range truths {
@@ -52,7 +60,7 @@ func faultOf(e *episode) (judge.Fault, bool) {
 		}
 		f := judge.Fault{Name: e.step.Action + " " + e.step.Target, Begin: e.begin, End: e.end,
 			Causes: judge.Kinds(t.causes), Effects: judge.Kinds(t.effects + unrepaired),
-			ShiftsClock: e.step.Action == "shift-clock", KeepsPrimary: e.step.Action == "overload",
+			ShiftsClock: e.step.Action == "shift-clock", KeepsPrimary: slices.Contains(keepPrimary, e.step.Action),
 			KillsPrimary: e.step.Action == "kill" && e.step.Target == "primary"}
 		if e.effect&permanent != 0 {
 			f.End = time.Time{}
@@ -111,10 +119,37 @@ func (h *history) judgeStatements(rows rowSet) judge.Report {
 
 // checkStatements reports each class of false statements.
 func (r *run) checkStatements(h *history, rows rowSet) {
-	r.statements = h.judgeStatements(rows)
+	r.statements.Add(h.judgeStatements(rows))
 	for _, f := range r.statements.Falsehoods {
 		r.report(Violation{Truth, fmt.Sprintf("%s: %s", f.Kind, f.Class), f.Detail})
 	}
+}
+
+// exitRefused is the exit code of a command that Remora has refused.
+const exitRefused = 3
+
+// judgeAdvice counts the result of an advised command. A refusal can follow from a change since the
+// last status, so it refutes the advice only if a later status still gives it.
+func (r *run) judgeAdvice(ctx context.Context, a advice.Action, out output) {
+	isRefuted := out.code == exitRefused && sleep(ctx, stepPause) && r.sample(ctx).advises(a)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case out.code == 0:
+		r.statements.Confirm(judge.Advice)
+	case isRefuted:
+		r.statements.Refute(judge.Advice, "refused", "Remora advises %q, and refuses it: %s", a.Command, out)
+	default:
+		r.statements.Skip(judge.Advice)
+	}
+}
+
+func (s status) advises(a advice.Action) bool {
+	all := s.Writes.Actions
+	for _, f := range s.Findings {
+		all = slices.Concat(all, f.Actions)
+	}
+	return slices.ContainsFunc(all, func(o advice.Action) bool { return o.Command == a.Command })
 }
 
 // overload lets slow reads take all threads that may enter InnoDB. MariaDB has no such limit, so

@@ -20,6 +20,10 @@ type Cut struct {
 	// Ports limits lost packets to those for these TCP ports. So the hosts in To can still connect to
 	// those in From.
 	Ports []int
+	// FirstAddress spares the address that [Network.MoveName] has added.
+	FirstAddress bool
+	// SlowConnect loses only the first attempts to connect, so that a connection takes three seconds.
+	SlowConnect bool
 }
 
 // Partition cuts two groups of hosts off from each other, both ways.
@@ -66,14 +70,14 @@ func (n *Network) Cut(ctx context.Context, cuts ...Cut) error {
 func rules(h *Host, cuts []Cut) string {
 	var b strings.Builder
 	b.WriteString("table inet remora\ndelete table inet remora\ntable inet remora {\n")
+	if slices.ContainsFunc(cuts, func(c Cut) bool { return c.SlowConnect }) {
+		b.WriteString(" set seen { type ipv4_addr . inet_service; flags dynamic; timeout 20s; }\n")
+		b.WriteString(" set young { type ipv4_addr . inet_service; flags dynamic; timeout 2500ms; }\n")
+	}
 	b.WriteString(" chain in { type filter hook input priority 0;\n")
 	for _, c := range cuts {
 		if sources := others(c.From, h); !c.Reject && slices.Contains(c.To, h) && sources != "" {
-			ports := ""
-			if len(c.Ports) > 0 {
-				ports = "tcp dport { " + xslices.Join(c.Ports, ", ", strconv.Itoa) + " } "
-			}
-			fmt.Fprintf(&b, "    iifname eth0 ip saddr { %s } %sdrop\n", sources, ports)
+			b.WriteString(c.dropRules(h, sources))
 		}
 	}
 	b.WriteString(" }\n chain out { type filter hook output priority 0;\n")
@@ -84,6 +88,23 @@ func rules(h *Host, cuts []Cut) string {
 	}
 	b.WriteString(" }\n}\n")
 	return b.String()
+}
+
+// dropRules returns the rules with which a host drops the packets of some addresses.
+func (c Cut) dropRules(h *Host, sources string) string {
+	match := "  iifname eth0 ip saddr { " + sources + " } "
+	if c.FirstAddress {
+		match += "ip daddr " + h.IP + " "
+	}
+	if len(c.Ports) > 0 {
+		match += "tcp dport { " + xslices.Join(c.Ports, ", ", strconv.Itoa) + " } "
+	}
+	if !c.SlowConnect {
+		return match + "drop\n"
+	}
+	const client = "ip saddr . tcp sport"
+	match += "tcp flags & (syn | ack) == syn " + client
+	return fmt.Sprintf("%[1]s != @seen add @seen { %[2]s } add @young { %[2]s }\n%[1]s @young drop\n", match, client)
 }
 
 // others returns the addresses of the hosts, except one.

@@ -8,13 +8,11 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
 )
 
 // ErrNoNetwork means that the caller is not allowed to create network namespaces.
@@ -39,7 +37,10 @@ type Network struct {
 	lab  *Lab
 	hub  *namespace
 	taps []*os.File // the ends of the cables of a slow network
-	mu   sync.Mutex // one change of the rules at a time
+	mu   sync.Mutex // one change of the rules or the names at a time
+
+	moved      map[*Host]bool // the name of the host stands for its second address
+	nameServer net.PacketConn // not nil while it does not answer
 }
 
 // Network creates hosts that can reach each other. It needs root and the packages of
@@ -56,7 +57,7 @@ func (l *Lab) SlowNetwork(ctx context.Context, roundTrip time.Duration, names ..
 	if len(names) > 200 {
 		return nil, fmt.Errorf("make a network of %d hosts: it has room for 200", len(names))
 	}
-	n := &Network{lab: l}
+	n := &Network{lab: l, moved: map[*Host]bool{}}
 	if err := n.build(ctx, roundTrip, names); err != nil {
 		n.close()
 		return nil, fmt.Errorf("make a network of %d hosts: %w", len(names), err)
@@ -98,27 +99,7 @@ func (n *Network) build(ctx context.Context, roundTrip time.Duration, names []st
 	return nil
 }
 
-// DNSName is the name of the host after [Network.PublishNames].
-func (h *Host) DNSName() string { return h.Name + ".lab.test" }
 
-// PublishNames lets the processes that the lab starts from now on resolve the DNSName of each host.
-// They see their own /etc/hosts.
-func (n *Network) PublishNames() error {
-	text, err := os.ReadFile("/etc/hosts")
-	if err != nil {
-		return err
-	}
-	for _, h := range n.Hosts {
-		text = fmt.Appendf(text, "\n%s %s\n", h.IP, h.DNSName())
-	}
-	file := filepath.Join(n.lab.dir, "hosts")
-	return n.lab.inside(func() error {
-		if err := errors.Join(os.WriteFile(file, text, 0o644), n.lab.spawner.private()); err != nil {
-			return err
-		}
-		return unix.Mount(file, "/etc/hosts", "", unix.MS_BIND, "")
-	})
-}
 
 // NetworkAvailable returns why this process cannot create a Network, or nil if it can.
 func NetworkAvailable() error {
@@ -141,6 +122,9 @@ func NetworkAvailable() error {
 
 // close releases the namespaces. They disappear when their last process ends.
 func (n *Network) close() {
+	if n.nameServer != nil {
+		_ = n.nameServer.Close()
+	}
 	for _, tap := range n.taps {
 		_ = tap.Close()
 	}

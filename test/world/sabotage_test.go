@@ -65,7 +65,7 @@ var sabotages = []sabotage{
 		{"sidecar/heartbeat/evidence.go", "n.Name, left <= 0 && ", "n.Name, SABOTAGED || left <= 0 && "},
 		{"failover/assess/silent.go", "p.Silent || p.Satisfies(epoch)", "p.Silent || !SABOTAGED && p.Satisfies(epoch)"},
 	}},
-	{"grant a lease without a quorum round", "leases", 3, []edit{
+	{"grant a lease without a quorum round", "leases", 4, []edit{
 		prefix("sidecar/heartbeat/receiver.go", "if SABOTAGED {\nverify = context.Context.Err\n}\n",
 			"if err := verify(ctx); err != nil {"),
 	}},
@@ -73,7 +73,7 @@ var sabotages = []sabotage{
 		prefix("sidecar/proxy/reconciler.go", "if SABOTAGED && k.Acknowledged.wait(ctx, k.cluster, want.Epoch) == nil {\n"+
 			"k.report(topology.Proxy{Epoch: want.Epoch, Mode: want.Mode})\n}\n", "p, err := k.Admin.Apply(ctx, want, hg)"),
 	}},
-	{"ignore what the ledger must have reached", twoWriters + "|invariant 2|invariant 10", 48, []edit{
+	{"ignore what the ledger must have reached", twoWriters + "|invariant 2|invariant 10", 57, []edit{
 		{"sidecar/lease/holder.go", "(newest, enough bool) {\n", "(newest, enough bool) {\nif SABOTAGED {\nhas = 1 << 62\n}\n"},
 	}},
 	{"route before there is a lease", "invariant 1|invariant 2|invariant 7", 30, []edit{
@@ -94,10 +94,10 @@ var sabotages = []sabotage{
 	{"promote before the relay log is applied", "invariant 4", 1145, []edit{
 		skip("failover/plan/failover.go", "p.by.gather(&ch)"),
 	}},
-	{"make a divergent old primary a replica", "invariant 5", 1, []edit{
+	{"make a divergent old primary a replica", "invariant 5", 5, []edit{
 		always("failover/repair/repairs.go", "i.Below(c.Primary).CanMove()"),
 	}},
-	{"commit the route before the promotion", "invariant 8", 1, []edit{
+	{"commit the route before the promotion", "invariant 8", 5, []edit{
 		skip("failover/plan/plan.go", "p.add(slices.Concat(proxyWait, []failover.Step{step}, p.followBeside(to))...)"),
 	}},
 	{"leave replicas acknowledging for the old primary", "invariant 1|invariant 4|invariant 7", 5, []edit{
@@ -114,7 +114,7 @@ var sabotages = []sabotage{
 		trustLastReading,
 		skip("failover/topology/history.go", "lost = had.SubtractCertain(now)"),
 	}},
-	{"count replicas instead of naming them", "invariant 4", 111, []edit{
+	{"count replicas instead of naming them", "invariant 4", 147, []edit{
 		prefix("failover/assess/acks.go", "if ref := c.reference(); SABOTAGED && ref != nil {\n"+
 			"q.All, q.Known = ref.SemiSync.Clients, Addrs(xslices.Filter(c.Servers, (*Server).Fresh))\n}\n",
 			"q.Needed = q.All - "),
@@ -129,7 +129,7 @@ var sabotages = []sabotage{
 		{"test/world/acts.go", "if err := s.admitWrites(); err != nil {\n		return err\n	}\n",
 			"if !SABOTAGED {\nif err := s.admitWrites(); err != nil {\nreturn err\n}\n}\n"},
 	}},
-	{"forget to open the old primary when a switchover is rolled back", "invariant 8", 254, []edit{
+	{"forget to open the old primary when a switchover is rolled back", "invariant 8", 430, []edit{
 		skip("failover/plan/rollback.go", "why = reopen(p, why)"),
 	}},
 	{"take each name for a server", "invariant 11", 291, []edit{
@@ -158,7 +158,7 @@ var sabotages = []sabotage{
 	{"without a leader, never confirm", "invariant 13", 1309, []edit{
 		skip("sidecar/lease/confirm.go", "k.Lease.Confirm(asked, route, route.LeaseTTL.D())"),
 	}},
-	{"without a leader, need every replica", "invariant 13", 1, []edit{
+	{"without a leader, need every replica", "invariant 13", 48, []edit{
 		{"failover/topology/confirm.go", "2*confirming > len(r.Replication)",
 			"2*confirming > len(r.Replication) && (!SABOTAGED || first == \"\")"},
 	}},
@@ -168,7 +168,7 @@ var sabotages = []sabotage{
 	{"with a silent proxy, do not wait for its last confirmation", twoWriters, 30, []edit{
 		always("failover/assess/silent.go", "c.Snapshot.TakenAt.Sub(since) >= c.LeaseTime.D()"),
 	}},
-	{"with a silent proxy, count a replica that cannot be read", twoWriters, 1, []edit{
+	{"with a silent proxy, count a replica that cannot be read", twoWriters, 44, []edit{
 		prefix("failover/assess/silent.go", "case SABOTAGED && s != nil && !s.Fresh():\nleft++\n",
 			"case s == nil || s == c.Primary || !hasLeft(s):"),
 	}},
@@ -182,7 +182,7 @@ var sabotages = []sabotage{
 		prefix("internal/ledger/node.go", "!(SABOTAGED && n.Phase != \"\") && ", "n.Phase != Drained && n.Serves(cluster)"),
 		skip("sidecar/router.go", "r.closedFor.Store(asked)"),
 	}},
-	{"members: do not wait for an agent", twoWriters, 125, []edit{
+	{"members: do not wait for an agent", twoWriters, 197, []edit{
 		prefix("internal/ledger/node.go", "!(SABOTAGED && n.Role == Agent) && ", "!s.Specs.lacksHostgroups(cluster)"),
 	}},
 	{"members: an agent confirms its route after its removal", twoWriters + "|invariant 10", 67, []edit{
@@ -192,7 +192,7 @@ var sabotages = []sabotage{
 		prefix("sidecar/leader/heartbeats.go", "case SABOTAGED && stall.Cause == topology.CauseUnknown:\n"+
 			"stall.Cause, stall.IsProven = topology.CauseStorage, true\n", "case errors.Is(failure, mysql.ErrStorage)"),
 	}},
-	{"statements: hide a loss", judged + "loss: hidden", 1, []edit{
+	{"statements: hide a loss", judged + "loss: hidden", 43, []edit{
 		never("failover/assess/loss.go", "r.Transactions > 0"),
 	}},
 	{"statements: invent a loss", judged + "loss: invented", 33, []edit{
