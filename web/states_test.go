@@ -298,14 +298,14 @@ func withFinding(p diagnosis.Problem) *state {
 	c.State = failover.StateDegraded
 	c.Findings = []failover.Finding{
 		{Code: p.Code, Instance: "db3:3306", Priority: p.Priority, Title: phrase.Title(p.Title, "db3:3306"),
-			Message: p.Meaning, Actions: toFix(p.Remedy),
+			Message: p.Subject().Meaning, Actions: toFix(p.Subject().Remedy),
 			Evidence: []string{"node1: evidence"}, Recovery: p.Recovery},
 	}
 	if p.Priority == 1 {
 		c.Availability = failover.AvailabilityOf("orders", failover.Writes{Possible: failover.WritesImpossible,
-			Affected: "All clients", Since: ago(time.Minute), Cause: p.Meaning, Actions: toFix(p.Remedy)}, "", nil)
+			Affected: "All clients", Since: ago(time.Minute), Cause: p.Subject().Meaning, Actions: toFix(p.Subject().Remedy)}, "", nil)
 	}
-	s.add(c, p.Meaning, nil)
+	s.add(c, p.Subject().Meaning, nil)
 	return s
 }
 

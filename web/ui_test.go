@@ -29,9 +29,9 @@ func TestEveryFindingIsDisplayed(t *testing.T) {
 	for _, problem := range diagnosis.Catalogue() {
 		m.set(func(s *state) { *s = *withFinding(problem) })
 		p.until(fmt.Sprintf("document.querySelector('.findings .code')?.innerText === %q", "Code "+problem.Code))
-		meaning := strings.ReplaceAll(strings.TrimSuffix(problem.Meaning, "."), "`", "") // commands look different
+		meaning := strings.ReplaceAll(strings.TrimSuffix(problem.Subject().Meaning, "."), "`", "") // commands look different
 		if text := p.text(); !strings.Contains(text, meaning[1:]) {
-			t.Errorf("%s: the page does not show %q:\n%s", problem.Code, problem.Meaning, text)
+			t.Errorf("%s: the page does not show %q:\n%s", problem.Code, problem.Subject().Meaning, text)
 		}
 	}
 }

@@ -286,7 +286,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		switch {
 		case seen[p.Code]:
 			t.Errorf("%s is listed twice", p.Code)
-		case !strings.HasSuffix(p.Meaning, ".") || !strings.HasSuffix(p.Remedy, "."):
+		case !strings.HasSuffix(p.Subject().Meaning, ".") || !strings.HasSuffix(p.Subject().Remedy, "."):
 			t.Errorf("%s needs a meaning and an action, in sentences", p.Code)
 		case diagnosis.PriorityMeaning(p.Priority) == "":
 			t.Errorf("%s has priority %d", p.Code, p.Priority)

@@ -10,13 +10,14 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// Problem is a row of the catalogue. The status, the API and `remora explain` show its texts.
+// Problem says when a finding exists, and which actions it proposes.
 type Problem struct {
 	Code failover.Code
 	// Variants are the codes with which orchestrator distinguishes forms of this problem.
@@ -24,11 +25,9 @@ type Problem struct {
 	Priority int // 1 is the most urgent
 	// Title has at most twelve words. SUBJECT stands for the servers or nodes, and {is|are} for the
 	// singular and the plural of a word.
-	Title   string
-	Meaning string
-	Remedy  string // what an operator has to do in general
+	Title string
 	// Actions are proposed for the subject of each finding. Without any, the action is to follow
-	// Remedy.
+	// the remedy of [Problem.Subject].
 	Actions []advice.Kind
 	causes  func(*assess.Cluster, hit) []failover.Cause // nil: the finding names no cause
 	propose func(*assess.Cluster, hit) []advice.Action  // replaces Actions
@@ -40,6 +39,9 @@ type Problem struct {
 	// Find replaces match in the problems of other packages.
 	Find func(*assess.Cluster) []Found
 }
+
+// Subject returns the meaning and the remedy of the problem.
+func (p *Problem) Subject() catalogue.Subject { return catalogue.OfFinding(string(p.Code)) }
 
 // Found is one place where [Problem.Find] has found its problem.
 type Found struct {
@@ -158,7 +160,10 @@ func Match(c *assess.Cluster, problems []Problem) []failover.Finding {
 
 // actionsFor proposes what to do about one finding.
 func (p *Problem) actionsFor(c *assess.Cluster, h hit) (list []advice.Action) {
-	remedy := strings.ReplaceAll(p.Remedy, " CLUSTER", " "+c.Snapshot.Cluster)
+	remedy := strings.ReplaceAll(p.Subject().Remedy, " CLUSTER", " "+c.Snapshot.Cluster)
+	if h.instance != "" {
+		remedy = strings.ReplaceAll(remedy, " INSTANCE", " "+h.instance.ShellWord())
+	}
 	if c.Observed && (p.Repaired || p.Recovery != "") {
 		remedy = "In observe mode, Remora changes nothing. " + remedy
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/promotion"
 	"github.com/remora-ha/remora/failover/topology"
@@ -19,9 +18,6 @@ import (
 var clientProblems = []Problem{
 	{
 		Code: "ProxyCannotUseServer", Priority: broken, Title: "ProxySQL cannot use SUBJECT",
-		Meaning: "ProxySQL cannot connect to a server or has shunned it, or most statements fail on that server. " +
-			"Clients get errors even if Remora itself can use the server.",
-		Remedy: "Check stats_mysql_errors and the ProxySQL error log.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				var words []string
@@ -37,10 +33,6 @@ var clientProblems = []Problem{
 	},
 	{
 		Code: "ApplicationCannotLogIn", Priority: broken, Title: "An application user cannot log in to SUBJECT",
-		Meaning: "A ProxySQL user can log in to the primary but not to one of the other servers. The server that " +
-			"rejects the login receives no reads, and Remora prefers other candidates for promotion. If Remora had to " +
-			"promote such a server, the finding names the new primary.",
-		Remedy: catalogue.ApplicationLogin.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				words := c.DescribeRefusedUsers(i.Addr)

@@ -159,21 +159,14 @@ func writesThatStall(c *assess.Cluster, s *failover.Stall) failover.Writes {
 var heartbeatProblems = []Problem{
 	{
 		Code: "PrimaryCannotCommit", Priority: Urgent, Recovery: failover.KindFailover,
-		Title: "Primary SUBJECT cannot commit",
-		Meaning: "The primary responds, but it has not committed anything for longer than heartbeat.failover_after. " +
-			"Its commits hang or fail, or Remora has not found the cause.",
+		Title:  "Primary SUBJECT cannot commit",
 		causes: byStall,
-		Remedy: "Remora fails over automatically if it can. Otherwise, `remora status` shows what to do. " +
-			"After the failover, check the error log and the disk of the old primary.",
 		match: func(c *assess.Cluster) []hit {
 			return hits(c.CannotCommit(), func() hit { return hitAt(c.PrimaryAddr, DescribeStall(c, c.StallOf())) })
 		},
 	},
 	{
 		Code: "PrimaryCommitsStalled", Priority: Urgent, Title: "Commits are stalled on primary SUBJECT",
-		Meaning: "The primary responds, but no transactions are committing, not even Remora's heartbeat writes.",
-		Remedy: "Depending on the cause, kill the session that holds the lock, wait for the large transaction to commit, " +
-			"limit the slow reads, or check the disk.",
 		causes: byStall,
 		match: func(c *assess.Cluster) []hit {
 			s := c.StallOf()
@@ -185,10 +178,6 @@ var heartbeatProblems = []Problem{
 	{
 		Code: "HeartbeatUnavailable", Priority: Advice, Title: "Remora cannot write heartbeat rows on SUBJECT",
 		Actions: []advice.Kind{advice.RunDoctor},
-		Meaning: "Remora cannot use its heartbeat table, so it cannot detect a full disk or a replica that skips " +
-			"transactions. To measure lag, Remora relies on the values that replicas report.",
-		Remedy: "If a privilege is missing, grant it. If the table remora.heartbeat has unexpected columns, rename the " +
-			"table so that Remora can create its own. See docs/reference/privileges.md#heartbeats.",
 		match: func(c *assess.Cluster) []hit {
 			h := &c.Heartbeats
 			return hits(h.Primary == c.PrimaryAddr && h.Unavailable != "", func() hit {

@@ -4,7 +4,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/catalogue"
 )
 
 // RecordOf returns the sentence of a refusal for the history.
@@ -18,9 +17,6 @@ func RecordOf(c *assess.Cluster, r failover.Refusal) string {
 // pauseProblems concern clusters in which Remora does nothing on its own.
 var pauseProblems = []Problem{{
 	Code: "Paused", Priority: Advice, Title: "Automatic failover is paused",
-	Meaning: "An operator has paused the cluster, so Remora does not start failovers, rejoins or repairs. Routing, " +
-		"fencing and switchovers still work.",
-	Remedy: catalogue.Pause.Sentence(),
 	match: func(c *assess.Cluster) []hit {
 		r := c.RefuseInactive()
 		return hits(r != nil && !c.Observed, func() hit { return hitAt("", r.Message) })
@@ -28,9 +24,6 @@ var pauseProblems = []Problem{{
 }, {
 	Code: "Observed", Priority: Advice, Title: "This cluster is in observe mode",
 	Actions: []advice.Kind{advice.Manage},
-	Meaning: "Another tool manages the cluster. Remora monitors the cluster and reports the actions it would take, but " +
-		"does not change servers, proxies or KV stores.",
-	Remedy: catalogue.ObserveMode.Sentence(),
 	match: func(c *assess.Cluster) []hit {
 		return hits(c.Observed, func() hit { return hitAt("", c.RefuseObserved().Message) })
 	},

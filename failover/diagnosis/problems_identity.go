@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -12,9 +11,6 @@ import (
 var identityProblems = []Problem{
 	{
 		Code: "ServerReplaced", Priority: broken, Title: "An unexpected server is responding at SUBJECT",
-		Meaning: "The server at the address of a known instance is not the one that Remora saw there before. Remora " +
-			"does not change or use the new server until it becomes a replica in this cluster.",
-		Remedy: catalogue.ReplacedServer.Sentence(),
 		causes: byProbes,
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
@@ -28,9 +24,6 @@ var identityProblems = []Problem{
 	},
 	{
 		Code: "DuplicateServerID", Priority: broken, Title: "SUBJECT {has|have} a duplicate server ID",
-		Meaning: "Two servers have the same server_id or server_uuid. Replication between them either stops or silently " +
-			"skips transactions.",
-		Remedy: catalogue.ServerID.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			ids, uuids := map[uint32]topology.Addr{}, map[string]topology.Addr{}
 			return each(c.Servers, func(i *assess.Server) (string, bool) {

@@ -14,9 +14,7 @@ var intermediateProblems = []Problem{
 		Code: "DeadIntermediateMaster", Priority: broken, Repaired: true,
 		Variants: []failover.Code{"DeadIntermediateMasterWithSingleReplica",
 			"DeadIntermediateMasterWithSingleReplicaFailingToConnect", "DeadIntermediateMasterAndSomeReplicas", "DeadIntermediateMasterAndReplicas"},
-		Title:   "SUBJECT {is|are} down, so {its|their} replicas cannot replicate",
-		Meaning: "An intermediate primary is dead.",
-		Remedy:  "Start the dead server. Meanwhile, Remora repoints its reachable replicas to the primary.",
+		Title: "SUBJECT {is|are} down, so {its|their} replicas cannot replicate",
 		match: intermediates(func(c *assess.Cluster, i *assess.Server, t tally) (hit, bool) {
 			h := hitf(i.Addr, "intermediate primary %s is dead, leaving %s without a source (reachable replicas: %d)%s",
 				i.Addr, phrase.Count(t.all, "replica"), t.valid, c.DowntimeNote(i.Addr))
@@ -30,10 +28,7 @@ var intermediateProblems = []Problem{
 		Code: "UnreachableIntermediateMaster", Priority: weak,
 		Variants: []failover.Code{"UnreachableIntermediateMasterWithLaggingReplicas"},
 		Title:    "Sidecars cannot reach SUBJECT",
-		Meaning: "The sidecars cannot reach an intermediate primary, but at least one of its replicas is still receiving " +
-			"events from it.",
-		Remedy: "Check the load on the intermediate primary, and the network between it and the sidecars.",
-		causes: byProbes,
+		causes:   byProbes,
 		match: intermediates(func(c *assess.Cluster, i *assess.Server, t tally) (hit, bool) {
 			h := hitf(i.Addr, "the sidecars cannot reach intermediate primary %s, but %s events from it", i.Addr,
 				ReceiversWords(c.Receivers(i.Addr)))
@@ -45,9 +40,6 @@ var intermediateProblems = []Problem{
 		Code: "AllIntermediateMasterReplicasNotReplicating", Priority: broken,
 		Variants: []failover.Code{"AllIntermediateMasterReplicasFailingToConnectOrDead"},
 		Title:    "No replica of SUBJECT is replicating",
-		Meaning:  "An intermediate primary is reachable, but none of its replicas is replicating.",
-		Remedy: "Run `SHOW REPLICA STATUS` on each of its replicas. If they cannot connect, check the replication " +
-			"account, the TLS settings, and the network between these servers.",
 		match: intermediates(func(c *assess.Cluster, i *assess.Server, t tally) (hit, bool) {
 			h := hitf(i.Addr, "intermediate primary %s is up, but no reachable replica is replicating from it (%d of %s "+
 				"reachable)%s", i.Addr, t.valid, phrase.Count(t.all, "replica"), c.DowntimeNote(i.Addr))

@@ -36,10 +36,7 @@ var primaryProblems = []Problem{
 		Code: "DeadMaster", Priority: Urgent, Recovery: failover.KindFailover,
 		Variants: []failover.Code{"DeadMasterAndSomeReplicas", "DeadMasterAndReplicas", "DeadMasterWithoutReplicas",
 			"DeadCoMaster", "DeadCoMasterAndSomeReplicas"},
-		Title: "Primary SUBJECT is down",
-		Meaning: "A majority of the sidecars cannot reach the primary, and no replica is receiving events from it. A " +
-			"failover needs at least one reachable replica.",
-		Remedy: "Remora normally fails over automatically. If it does not, run `remora status` to see what to do.",
+		Title:  "Primary SUBJECT is down",
 		causes: byProbes,
 		match:  deadPrimary,
 	},
@@ -47,27 +44,16 @@ var primaryProblems = []Problem{
 		Code: "UnreachableMaster", Priority: serious,
 		Variants: []failover.Code{"UnreachableMasterWithLaggingReplicas", "UnreachableCoMaster"},
 		Title:    "Sidecars cannot reach primary SUBJECT",
-		Meaning: "Some sidecars cannot reach the primary, but Remora cannot confirm that the primary is dead, so it " +
-			"does not fail over. Either too few sidecars report the failure, or a replica is still receiving events from " +
-			"the primary. If all replicas are lagging, these may be old events.",
-		Remedy: "Check the load on the primary, and the network between it and the sidecars.",
-		causes: byProbes,
-		match:  unreachable,
+		causes:   byProbes,
+		match:    unreachable,
 	},
 	{
 		Code: "PrimaryTooManyConnections", Priority: serious,
 		Title: "Primary SUBJECT has reached its connection limit",
-		Meaning: "The primary is running but has reached a connection limit. A failover would not help, because the same " +
-			"clients would connect to the new primary.",
-		Remedy: "Find the client that is using the most connections, or increase max_connections or " +
-			"max_user_connections.",
 		match: tooManyConnections,
 	},
 	{
 		Code: "PrimaryStuck", Priority: serious, Title: "Remora cannot read the status of primary SUBJECT",
-		Meaning: "A service responds at the primary's address, but no sidecar can query it. Remora does not fail over, " +
-			"because the primary may still be running.",
-		Remedy: "Remove the cause of the quoted error. If the answer is invalid, check which service uses the port.",
 		causes: byProbes,
 		match: func(c *assess.Cluster) []hit {
 			return hits(isStuck(c) && !outOfConnections(c), func() hit {
@@ -78,12 +64,6 @@ var primaryProblems = []Problem{
 	},
 	{
 		Code: "PrimaryLogClosed", Priority: serious, Title: "Primary SUBJECT has stopped writing its binary log",
-		Meaning: "The primary closed its binary log after an error and still accepts writes. Replicas do not receive " +
-			"these writes, and a failover would lose them.",
-		Remedy: "Find the error in the primary's error log and fix its cause, such as a full disk or too many open " +
-			"files. Run `remora pause` to prevent a failover. Then restart the primary, run `remora resume`, and " +
-			"clone each replica from the primary. See " +
-			"docs/reference/missing-rows.md.",
 		match: func(c *assess.Cluster) []hit {
 			return hits(c.Primary.Fresh() && c.Primary.LogClosed, func() hit {
 				return hitf(c.PrimaryAddr, "primary %s closed its binary log after an error, so replicas are not "+
@@ -94,19 +74,11 @@ var primaryProblems = []Problem{
 	{
 		Code: assess.CodePrimaryLostTransactions, Priority: Urgent, Recovery: failover.KindFailover,
 		Title: "Primary SUBJECT lost transactions when it restarted",
-		Meaning: "The primary lost its most recent transactions when it restarted, but a replica still has them. Remora " +
-			"keeps the primary read-only.",
-		Remedy: "Do not make the primary writable. Remora normally fails over automatically. If it does not, " +
-			"run `remora status` to see what to do.",
 		match: primaryLostTransactions,
 	},
 	{
 		Code: assess.CodePrimaryHistoryShortened, Priority: serious,
 		Title: "The GTID history of primary SUBJECT was reset",
-		Meaning: "Transactions have disappeared from the primary's GTID history, for example after `RESET MASTER`. " +
-			"Replicas silently skip new transactions that reuse these GTIDs.",
-		Remedy: "Back up a replica first, because the replicas may have rows that the primary is missing. Then follow " +
-			"docs/reference/missing-rows.md.",
 		match: func(c *assess.Cluster) []hit {
 			lost := MissingHistory(c)
 			return hits(!lost.Empty(), func() hit {
@@ -118,9 +90,7 @@ var primaryProblems = []Problem{
 	},
 	{
 		Code: "DeadReplicationGroupMemberWithReplicas", Priority: serious,
-		Title:   "Replicas depend on SUBJECT, which {is|are} down",
-		Meaning: "A member of a replication group is dead, and replicas outside the group replicate from it.",
-		Remedy:  "Repoint these replicas to another member. Remora does that only if the group is a cluster of its own.",
+		Title: "Replicas depend on SUBJECT, which {is|are} down",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				n := len(c.ReplicasOf(i.Addr))

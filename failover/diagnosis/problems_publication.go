@@ -18,10 +18,6 @@ const driftShown = time.Minute
 var publicationProblems = []Problem{
 	{
 		Code: "KVBehind", Priority: broken, Title: "A KV store may list an outdated primary",
-		Meaning: "Remora could not update a KV store such as Consul. Applications that look up the primary in that store " +
-			"may get the address of the old primary.",
-		Remedy: "Fix the cause of the error. To check whether the keys list the current primary, run " +
-			"`remora kv show`. See docs/how-to/consul.md.",
 		match: publications(func(c *assess.Cluster, p topology.Publication) string {
 			if p.Error == "" {
 				return ""
@@ -33,8 +29,6 @@ var publicationProblems = []Problem{
 	},
 	{
 		Code: "KVDrift", Priority: weak, Repaired: true, Title: "Another tool changed Remora's keys in a KV store",
-		Meaning: "Another tool changed or deleted keys that Remora manages in a KV store. Remora restored them.",
-		Remedy:  "Find and stop the tool that changes these keys.",
 		match: publications(func(c *assess.Cluster, p topology.Publication) string {
 			if len(p.Drift) == 0 || c.Snapshot.TakenAt.Sub(p.DriftAt) > driftShown {
 				return ""
@@ -45,10 +39,6 @@ var publicationProblems = []Problem{
 	},
 	{
 		Code: "RenderFailed", Priority: broken, Title: "A template failed on SUBJECT",
-		Meaning: "A sidecar could not update a generated file, such as the HAProxy configuration. The previous version " +
-			"of the file remains in use.",
-		Remedy: "Fix the template, or its `check` or `reload` command. `remora status --verbose` shows the " +
-			"command's output.",
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
 			for _, file := range c.Snapshot.Files {

@@ -6,7 +6,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -17,9 +16,6 @@ import (
 var rejoinProblems = []Problem{
 	{
 		Code: "RejoinUnderWay", Priority: Advice, Title: "Rejoining SUBJECT",
-		Meaning: "Remora is reconfiguring an instance as a replica. The instance cannot be promoted until the rejoin " +
-			"finishes.",
-		Remedy: catalogue.Rejoin.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
 			for _, op := range c.Operations {
@@ -33,11 +29,6 @@ var rejoinProblems = []Problem{
 	},
 	{
 		Code: "RejoinWaits", Priority: broken, Title: "The rejoin of SUBJECT is waiting for a proxy",
-		Meaning: "Remora is waiting to make the old primary a replica, because a proxy may still send writes to that " +
-			"server. These writes cannot commit at the moment, but they could commit after a rejoin if someone made the " +
-			"old primary writable.",
-		Remedy: "Do not make the old primary writable. Wait until the proxy's lease expires. If ProxySQL is not " +
-			"responding, see docs/how-to/sidecars.md#a-proxysql-that-does-not-answer.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				if c.Intent != nil || c.Policy.Rejoin == policy.RejoinManual || !c.Primary.Fresh() || !i.Fresh() ||
@@ -53,8 +44,6 @@ var rejoinProblems = []Problem{
 	},
 	{
 		Code: "RejoinFailed", Priority: broken, Title: "The rejoin of SUBJECT failed",
-		Meaning: "Remora could not rejoin an instance to the cluster as a replica.",
-		Remedy:  "Fix the cause of the error, and run `remora rejoin` again.",
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
 			for _, i := range c.Servers {
@@ -76,9 +65,6 @@ var rejoinProblems = []Problem{
 	},
 	{
 		Code: "OperationStopped", Priority: weak, Title: "Planned work on the cluster has stopped",
-		Meaning: "An addition, a rolling restart, a drain, an undrain or a scheduled switchover has failed, is paused, or " +
-			"has missed its time.",
-		Remedy: "Follow the next step that `remora operation show` prints, or cancel the operation.",
 		propose: func(_ *assess.Cluster, h hit) []advice.Action {
 			return []advice.Action{advice.ReviewOperation.Now().Using("remora operation show " + h.evidence[0])}
 		},

@@ -10,7 +10,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
@@ -22,9 +21,6 @@ var replicaProblems = []Problem{
 	{
 		Code: "ReplicaIncomplete", Priority: broken, Title: "SUBJECT may be missing rows",
 		Actions: []advice.Kind{advice.Clone, advice.ForceClone},
-		Meaning: "The instance may be missing rows that the primary has, even though the instance's GTID set looks " +
-			"complete. Remora does not route reads to the instance and does not promote it.",
-		Remedy: "Clone the instance to replace its data. See docs/reference/missing-rows.md.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				words := i.Trust.Why(assess.Incomplete, assess.Forgotten) // the other reasons have their own findings
@@ -34,8 +30,6 @@ var replicaProblems = []Problem{
 	},
 	{
 		Code: "ReplicaDead", Priority: weak, Title: "SUBJECT {is|are} down",
-		Meaning: "A majority of the sidecars cannot reach a replica.",
-		Remedy:  "Start the replica. If it no longer exists, run `remora forget`.",
 		propose: startDeadServer,
 		causes:  byProbes,
 		match: func(c *assess.Cluster) []hit {
@@ -48,9 +42,7 @@ var replicaProblems = []Problem{
 	},
 	{
 		Code: "ReplicaUnreadable", Priority: broken, Title: "Remora cannot read the status of SUBJECT",
-		Meaning: "A replica responds only with errors. It receives no reads, and Remora cannot promote it.",
-		Remedy:  "Remove the cause of the error. If the server is starting, wait.",
-		causes:  byProbes,
+		causes: byProbes,
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				return fmt.Sprintf("Remora cannot read the status of %s: %s", i.Addr, c.WhyUnreadable(i.Addr)),
@@ -61,9 +53,6 @@ var replicaProblems = []Problem{
 	{
 		Code: "ConnectedToWrongPrimary", Priority: broken, Repaired: true,
 		Title: "SUBJECT {replicates|replicate} from the wrong source",
-		Meaning: "The replica's source does not replicate from the primary, or the last recovery did not finish repointing " +
-			"the replica.",
-		Remedy: "Remora repoints the replica automatically, unless the replica has transactions that the primary lacks.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				if !i.Fresh() || c.Intent != nil || !i.IsReplica() {
@@ -83,9 +72,6 @@ var replicaProblems = []Problem{
 	},
 	{
 		Code: "ReplicationBroken", Priority: broken, Repaired: true, Title: "An error stopped replication on SUBJECT",
-		Meaning: "An error stopped replication on a replica. Remora restarts replication after temporary errors, but not " +
-			"if the data has diverged.",
-		Remedy: catalogue.BrokenReplication.Sentence(),
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
 			i := c.Server(h.instance)
 			if !needsClone(c, i) {
@@ -105,10 +91,6 @@ var replicaProblems = []Problem{
 	},
 	{
 		Code: "ReplicationStopped", Priority: weak, Repaired: true, Title: "Replication is stopped on SUBJECT",
-		Meaning: "Replication is stopped on a replica, but no error is reported. This usually means that someone stopped " +
-			"replication manually.",
-		Remedy: "Start replication. With `repair.stopped: start`, Remora does this automatically, unless someone " +
-			"stopped replication with `remora replica stop`.",
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
 			return []advice.Action{repairReplication(c, c.Server(h.instance))}
 		},
@@ -137,9 +119,6 @@ var replicaProblems = []Problem{
 	},
 	{
 		Code: "ReplicaLagging", Priority: weak, Title: "SUBJECT {is|are} lagging",
-		Meaning: "A replica is lagging by more than lag.max or readers.max_lag. Remora prefers other candidates for " +
-			"promotion. If the lag exceeds readers.max_lag, Remora also stops routing reads to the replica.",
-		Remedy:  "Check the load on the replica.",
 		propose: reduceLag,
 		causes: func(c *assess.Cluster, h hit) []failover.Cause {
 			if b := c.BlockageOf(h.instance); b != nil && b.IsLocked {
@@ -166,8 +145,6 @@ var replicaProblems = []Problem{
 	},
 	{
 		Code: assess.CodeCannotConnectToSource, Priority: broken, Title: "SUBJECT cannot connect to {its|their} source",
-		Meaning: "A replica cannot connect to its intermediate primary, although the sidecars can.",
-		Remedy:  "Remove the cause of the error that the replica reports.",
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
 			return []advice.Action{repairConnection(c.Server(h.instance), c.Server(h.instance).Channel())}
 		},
@@ -188,9 +165,6 @@ var replicaProblems = []Problem{
 	{
 		Code: "SourceHasPurged", Priority: broken, Title: "SUBJECT {needs|need} binary logs that were purged",
 		Actions: []advice.Kind{advice.Clone, advice.ForceClone},
-		Meaning: "A replica needs transactions that are not in the binary logs of the primary. The primary has " +
-			"purged them, or has never logged them, for example because they were part of a backup.",
-		Remedy: "Clone the replica. See docs/how-to/after-failover.md#clone-a-server.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				if !c.Primary.Fresh() || !i.Fresh() || !i.IsReplica() {
@@ -205,10 +179,6 @@ var replicaProblems = []Problem{
 	{
 		Code: "ErrantGTIDStructureWarning", Priority: broken, Repaired: true,
 		Title: "SUBJECT {has|have} errant transactions", Actions: divergedActions,
-		Meaning: "A replica has transactions that the primary does not have. By default, Remora saves them as SQL " +
-			"statements. If the policy sets `errant: refuse`, the replica cannot be promoted.",
-		Remedy: "Review the errant transactions first. If Remora has saved them, `remora rescued list` shows them. " +
-			"Then check whether they can be reverted. See docs/how-to/after-failover.md#a-diverged-server.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				if !i.Fresh() || !i.IsReplica() || i.MultiSource() ||

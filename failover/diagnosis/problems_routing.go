@@ -9,7 +9,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -63,17 +62,12 @@ func leaderIsWrong(c *assess.Cluster, refusals func(*topology.LoginFailures) top
 var routingProblems = []Problem{
 	{
 		Code: "SidecarAlone", Priority: weak,
-		Title:   "Some sidecars cannot reach SUBJECT",
-		Meaning: "Some sidecars cannot reach an instance that the other sidecars can reach. This never causes a failover.",
-		Remedy:  "Connect to the instance from the hosts of these sidecars. The evidence quotes their errors.",
-		causes:  byProbes,
-		match:   sidecarAlone,
+		Title:  "Some sidecars cannot reach SUBJECT",
+		causes: byProbes,
+		match:  sidecarAlone,
 	},
 	{
 		Code: "LeaderCannotSee", Priority: broken, Repaired: true, Title: "The leader cannot reach SUBJECT",
-		Meaning: "The leader cannot reach an instance that other sidecars can reach, so it cannot manage that instance. " +
-			"Remora transfers leadership to a sidecar with better connectivity.",
-		Remedy: "Check the network on the leader's host.",
 		causes: byProbes,
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
@@ -88,11 +82,6 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "SidecarDiskHung", Priority: broken, Repaired: true, Title: "Remora cannot use its data directory on SUBJECT",
-		Meaning: "A sidecar cannot use its data_dir, or the sidecar's version is too old to read the Raft log. If this " +
-			"sidecar is the leader, it transfers leadership. A failover treats it as silent, which can take longer.",
-		Remedy: "If the sidecar cannot use its data_dir, check that directory, and the free space and inodes of its " +
-			"disk. If the sidecar is too old to read the Raft log, upgrade it. See " +
-			"docs/how-to/sidecars.md#damaged-files.",
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
 			for _, s := range c.Snapshot.Sidecars {
@@ -107,9 +96,6 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "SidecarLogInRefused", Priority: serious, Repaired: true, Title: "Logins from SUBJECT are refused",
-		Meaning: "A sidecar cannot run a failover because a server or its ProxySQL refuses its login. The servers " +
-			"accept other sidecars. If this sidecar is the leader, it transfers leadership.",
-		Remedy: catalogue.SidecarLogin.Sentence(),
 		causes: shows(topology.CauseLoginRefused),
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
@@ -124,19 +110,12 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "QueryFailed", Priority: weak, Title: "A query in policy.queries is failing on SUBJECT",
-		Meaning: "A query in policy.queries has failed or has returned an invalid value. Remora continues to use the " +
-			"previous value for this server.",
-		Remedy: "If the query was denied, grant Remora's account SELECT on the tables that the query uses. Otherwise " +
-			"correct the query.",
 		match: func(c *assess.Cluster) []hit {
 			return xslices.Map(c.FailedQueries, func(q failover.FailedQuery) hit { return hitAt(q.Instance, q.Error) })
 		},
 	},
 	{
 		Code: "SidecarSilent", Priority: weak, Title: "{Sidecar|Sidecars} SUBJECT {is|are} not reporting",
-		Meaning: "A sidecar is not reporting. With fewer sidecars, Remora may lose the majority that a failover " +
-			"requires.",
-		Remedy:  catalogue.SilentSidecar.Sentence(),
 		Actions: []advice.Kind{advice.CheckSidecar},
 		causes:  shows(topology.CauseSidecarSilent),
 		match: func(c *assess.Cluster) []hit {
@@ -156,10 +135,6 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "ProxyConflict", Priority: serious, Title: "The ProxySQL configuration on SUBJECT conflicts with Remora",
-		Meaning: "Remora is not updating the hostgroups in this ProxySQL because of a conflicting setting, such as " +
-			"ProxySQL Cluster synchronization or a row in mysql_replication_hostgroups. During a failover, " +
-			"Remora fences this proxy but does not point it to the new primary. Clients of this proxy then cannot write.",
-		Remedy:  "Remove the conflicting setting from ProxySQL. See docs/reference/proxysql.md#conflicts.",
 		Actions: []advice.Kind{advice.RemoveConflict},
 		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
 			if p.Conflict == "" || c.Observed {
@@ -170,11 +145,6 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "ProxyBehind", Priority: broken, Title: "ProxySQL on SUBJECT has not applied the current routing",
-		Meaning: "ProxySQL has not applied the current routing. ProxySQL may be hung, stopped, fenced or still " +
-			"updating, or its sidecar may have stopped reporting.",
-		Remedy: "If ProxySQL is hung or stopped, restart it. If its sidecar is not reporting, start the sidecar. " +
-			"Otherwise check the address and password of the ProxySQL admin interface. See " +
-			"docs/how-to/sidecars.md#a-proxysql-that-does-not-answer.",
 		propose: proxyActions,
 		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
 			want := expectedEpoch(c)
@@ -218,9 +188,6 @@ var routingProblems = []Problem{
 	{
 		Code: "ProxyKills", Priority: serious, Title: "ProxySQL on SUBJECT can break semi-sync",
 		Actions: []advice.Kind{advice.ApplyFixes},
-		Meaning: "ProxySQL kills a running statement when the client disconnects. On MariaDB, this also ends the semi-sync " +
-			"wait of other sessions, so a commit may be reported as successful before any replica has received it.",
-		Remedy: catalogue.ProxyKills.Sentence(),
 		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
 			if !p.KillsOnDisconnect || c.Policy.Durability != policy.SemiSync || !c.Traits.KillEndsWaits {
 				return ""
@@ -232,8 +199,6 @@ var routingProblems = []Problem{
 	},
 	{
 		Code: "ProxyDrift", Priority: weak, Repaired: true, Title: "Another tool changed ProxySQL on SUBJECT",
-		Meaning: "Another tool changed rows that Remora manages in ProxySQL. Remora restored them.",
-		Remedy:  "Find and stop the tool that changes these rows. To take the reads from a server, use `remora downtime begin`.",
 		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
 			if len(p.Drift) == 0 || c.Observed {
 				return ""

@@ -8,7 +8,6 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
@@ -22,16 +21,12 @@ var structureProblems = []Problem{
 		Code: "StatementAndRowLoggingReplicasStructureWarning", Priority: Advice,
 		Variants: []failover.Code{"StatementAndMixedLoggingReplicasStructureWarning",
 			"MixedAndRowLoggingReplicasStructureWarning"},
-		Title:   "Replicas use different values of binlog_format",
-		Meaning: "The replicas use different binary log formats, so not all of them may be able to replicate from each other.",
-		Remedy:  catalogue.BinlogFormat.Sentence(),
-		match:   differentFormats,
+		Title: "Replicas use different values of binlog_format",
+		match: differentFormats,
 	},
 	{
 		Code: "MultipleMajorVersionsLoggingReplicasStructureWarning", Priority: Advice,
-		Title:   "Replicas run different major versions",
-		Meaning: "Replicas run different major versions. An older server cannot replicate from a newer one.",
-		Remedy:  catalogue.Versions.Sentence(),
+		Title: "Replicas run different major versions",
 		match: func(c *assess.Cluster) []hit {
 			groups := group(loggingReplicas(c), func(s *assess.Server) string { return s.Series })
 			return hits(len(groups) > 1, func() hit {
@@ -42,9 +37,7 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "NoLoggingReplicasStructureWarning", Priority: Advice,
-		Title:   "No replica writes replicated transactions to its binary log",
-		Meaning: "No replica writes replicated transactions to its own binary log, so none can be promoted.",
-		Remedy:  catalogue.BinaryLog.Sentence(),
+		Title: "No replica writes replicated transactions to its binary log",
 		match: func(c *assess.Cluster) []hit {
 			return hits(c.Primary.Fresh() && slices.ContainsFunc(c.DirectReplicas, (*assess.Server).Fresh) &&
 				len(loggingReplicas(c)) == 0, func() hit {
@@ -54,7 +47,6 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "DifferentGTIDModesStructureWarning", Priority: Advice, Title: "Servers have different gtid_mode values",
-		Meaning: "Instances have different gtid_mode values.", Remedy: catalogue.GTIDMode.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			groups := group(c.Servers, func(s *assess.Server) string { return s.GTIDMode })
 			return hits(len(groups) > 1, func() hit {
@@ -64,9 +56,6 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "NoFailoverSupportStructureWarning", Priority: weak, Title: "SUBJECT {does|do} not use GTID positioning",
-		Meaning: "A replica does not use GTID positioning. If other replicas use GTID positioning, Remora does not promote " +
-			"this replica.",
-		Remedy: catalogue.GTIDPositioning.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			words := "Remora will not promote it"
 			if !c.UsesGTID {
@@ -81,10 +70,6 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "MultiSourceReplica", Priority: Advice, Title: "SUBJECT {replicates|replicate} from several sources",
-		Meaning: "The instance replicates from several sources. Remora repoints only the channel that belongs to this " +
-			"cluster, and promotes the instance only in a forced failover.",
-		Remedy: "If replication stops on this instance, repair it manually. See " +
-			"docs/how-to/replication.md#a-replica-with-several-sources.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				if !i.Fresh() || !i.MultiSource() || i.ManagedBy() != "" {
@@ -96,9 +81,6 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "SettingNotRestored", Priority: weak, Repaired: true, Title: "Remora has changed a setting on SUBJECT",
-		Meaning: "A recovery had to change a setting that a person had made, because writes depended on it. Remora " +
-			"restores the setting as soon as commits can continue with it.",
-		Remedy: "Start a replica that acknowledges commits. Semi-sync must be enabled on that replica.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				words := i.DescribeChangedSettings()
@@ -108,11 +90,6 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "ReplicaFiltered", Priority: Advice, Title: "SUBJECT {has|have} replication filters",
-		Meaning: "A replica's filters can exclude data that the primary has. Remora does not route reads to this " +
-			"replica, and promotes it only in a forced failover. If this replica is the only one that received a " +
-			"transaction, either Remora refuses the failover or the transaction is lost.",
-		Remedy: "If the filters are intentional, add a rule with `ignore: true` for the replica to policy.servers, and " +
-			"disable semi-sync on the replica. Otherwise remove the filters and rebuild the replica by cloning.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				words := c.DescribeOwnFilters(i)
@@ -122,9 +99,6 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "PartlyUnreadable", Priority: Advice, Title: "Remora cannot read a part of the status of SUBJECT",
-		Meaning: "A query that Remora can do without fails on the server. Remora still uses the server. If the query " +
-			"reads the scheduled events, Remora cannot enable or disable them there.",
-		Remedy: "Fix the cause of the error. After an upgrade of MariaDB, run `mariadb-upgrade`.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				if !i.Fresh() {
@@ -136,8 +110,6 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "EventsNotListed", Priority: Advice, Title: "Remora cannot list the scheduled events of SUBJECT",
-		Meaning: "The list takes too long or is too large. Failovers still work, but they may leave events disabled.",
-		Remedy:  "Check the load of the server. Drop unused events, and move large bodies into stored procedures.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				if !i.Fresh() || i.EventsError == "" {
@@ -149,11 +121,6 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "EventsLeft", Priority: Advice, Title: "Scheduled events on SUBJECT do not fit the new role yet",
-		Meaning: "Writes do not wait for scheduled events. After a change of the primary, repairs enable the remaining " +
-			"events on the new primary, and disable those on the old one.",
-		Remedy: "Wait while Remora repairs this. If the repair fails, find the events whose status ends in " +
-			"SIDE_DISABLED in information_schema.EVENTS on the primary. Run `ALTER DEFINER=… EVENT … ENABLE` with the " +
-			"existing definer, or `DISABLE` for an event that must run nowhere.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				switch left := c.EventsLeft(i); {
@@ -169,9 +136,6 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "BinlogFiltered", Priority: weak, Title: "SUBJECT {has|have} binary log filters",
-		Meaning: "The replica's binary log excludes databases that the primary logs, so Remora does not promote this " +
-			"replica.",
-		Remedy: catalogue.BinlogFilters.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				words := c.DescribeBinlogFilters(i)
@@ -181,9 +145,6 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "OpenAtBoot", Priority: weak, Title: "SUBJECT will be writable after a restart",
-		Meaning: "A persisted variable makes the server writable at startup. After a crash, an old primary would accept " +
-			"writes alongside the new one.",
-		Remedy: catalogue.ReadOnlyAtBoot.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				if !i.Fresh() || len(i.PersistedWritable) == 0 {
@@ -196,10 +157,6 @@ var structureProblems = []Problem{
 	},
 	{
 		Code: "RingOfPrimaries", Priority: Advice, Repaired: true, Title: "Primary SUBJECT replicates from its own replica",
-		Meaning: "The primary replicates from one of its own replicas. Accidental writes on that replica would reach the " +
-			"primary. Remora does not support such a ring.",
-		Remedy: "Run `STOP REPLICA; RESET REPLICA ALL` on the primary, or set " +
-			"`repair.ring: break`.",
 		match: func(c *assess.Cluster) []hit {
 			return hits(c.RingPartner() != nil && c.Primary.Fresh() && c.Intent == nil, func() hit {
 				return hitf(c.PrimaryAddr, "primary %s and co-primary %s replicate from each other (repair.ring is `%s`)",
@@ -210,19 +167,13 @@ var structureProblems = []Problem{
 	{
 		Code: "RepairFailing", Priority: broken,
 		Title: "Remora cannot repair SUBJECT",
-		Meaning: "A repair has reached the maximum number of attempts (repair.attempts), or the problem requires manual " +
-			"action.",
-		Remedy: "Check the server's error log, and fix the cause.",
-		match:  failing,
+		match: failing,
 	},
 	{
 		Code: "PolicyMismatch", Priority: weak, Repaired: true,
 		Title:   "Settings on SUBJECT do not match the policy",
 		Actions: []advice.Kind{advice.RunDoctor},
-		Meaning: "A server's settings do not match the policy.",
-		Remedy: "Remora corrects semi-sync settings automatically. For other settings, `remora doctor` prints the " +
-			"statements to run.",
-		match: policyMismatch,
+		match:   policyMismatch,
 	},
 }
 

@@ -5,7 +5,6 @@ import (
 
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
@@ -16,9 +15,7 @@ import (
 var writerProblems = []Problem{
 	{
 		Code: "TwoWriters", Priority: Urgent, Repaired: true,
-		Title:   "SUBJECT {is|are} writable but {is|are} not the primary",
-		Meaning: "An instance other than the primary is writable and has no replication source.",
-		Remedy:  "Remora sets the instance read-only immediately. Find out who made it writable.",
+		Title: "SUBJECT {is|are} writable but {is|are} not the primary",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				words := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, c.PrimaryAddr)
@@ -32,10 +29,6 @@ var writerProblems = []Problem{
 	},
 	{
 		Code: "NoWriteableMaster", Priority: serious, Repaired: true, Title: "Primary SUBJECT is read-only",
-		Meaning: "The primary is reachable but read-only. By default, Remora makes the primary writable only if a " +
-			"restart made it read-only. See repair.read_only_primary in config.yaml.",
-		Remedy: "Follow the advice at the top of `remora status`. Run `SET GLOBAL read_only=0` on the primary only if " +
-			"nobody made it read-only on purpose, and if it has not lost transactions.",
 		causes: shows(topology.CauseReadOnly),
 		match: func(c *assess.Cluster) []hit {
 			return hits(c.Intent == nil && c.Primary.Fresh() && !c.Primary.Writable() && !c.IsSiteClosed(), func() hit {
@@ -45,10 +38,6 @@ var writerProblems = []Problem{
 	},
 	{
 		Code: "PrimaryBlocksWrites", Priority: Urgent, Title: "Primary SUBJECT is blocking writes",
-		Meaning: "The primary is not read-only, but applications cannot write. The cause can be offline_mode, " +
-			"transaction_read_only or a lock. A failover would not help.",
-		Remedy: "If offline_mode or transaction_read_only is enabled on the primary, disable it. If a lock is blocking " +
-			"writes, kill the session that holds the lock. Backups often hold such locks.",
 		match: func(c *assess.Cluster) []hit {
 			why := c.RefusesWrites(c.Primary)
 			return hits(c.Intent == nil && why != "" && c.Primary.Writable() &&
@@ -60,10 +49,7 @@ var writerProblems = []Problem{
 	{
 		Code: "LogInRefused", Priority: serious, Title: "Remora cannot log in to SUBJECT",
 		Actions: []advice.Kind{advice.RunDoctor},
-		Meaning: "A server rejects new connections from Remora's account. Existing connections still work, but Remora " +
-			"cannot promote or reconfigure this server.",
-		Remedy: catalogue.Login.Sentence(),
-		causes: byTest,
+		causes:  byTest,
 		match: func(c *assess.Cluster) []hit {
 			if leaderIsWrong(c, ofServers) {
 				return nil // SidecarLogInRefused
@@ -81,9 +67,6 @@ var writerProblems = []Problem{
 	},
 	{
 		Code: "ReplicationLogInRefused", Priority: serious, Title: "The replication user cannot log in to SUBJECT",
-		Meaning: "A server rejects the replication account that is set in Remora's configuration. Running replicas are " +
-			"not affected, but they would not be able to connect to this server if it became the primary.",
-		Remedy: catalogue.ReplicationAccount.Sentence(),
 		match: func(c *assess.Cluster) []hit {
 			if leaderIsWrong(c, ofReplication) {
 				return nil
@@ -104,9 +87,6 @@ var writerProblems = []Problem{
 	},
 	{
 		Code: "LeaderLockTaken", Priority: weak, Title: "Another program holds the lock remora.leader on SUBJECT",
-		Meaning: "A session of another account holds the named lock by which a leader stops the statements of the leader " +
-			"before it. Recoveries still work, but need more round trips.",
-		Remedy: "Stop that program, or give its lock another name.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				t := c.Tested(i.Addr)
@@ -119,9 +99,7 @@ var writerProblems = []Problem{
 	},
 	{
 		Code: "NewConnectionsFail", Priority: Advice, Title: "Remora cannot open a new connection to SUBJECT",
-		Meaning: "The open connections of the leader still work, but its last test of a new one has failed.",
-		Remedy:  catalogue.Rehearsal.Sentence(),
-		causes:  byTest,
+		causes: byTest,
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
 			return []advice.Action{actionOf(c.WhyStepsFail(c.Server(h.instance))[0])}
 		},
@@ -137,9 +115,6 @@ var writerProblems = []Problem{
 	},
 	{
 		Code: "ReplicaIsWritable", Priority: broken, Repaired: true, Title: "{Replica|Replicas} SUBJECT {is|are} writable",
-		Meaning: "A replica is writable, so clients can create errant transactions on it. Remora sets it read-only " +
-			"immediately, unless it might be the primary of another cluster.",
-		Remedy: "Enable read_only in the replica's option file.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				words := fmt.Sprintf("replica %s accepts writes", i.Addr)
@@ -155,10 +130,6 @@ var writerProblems = []Problem{
 	{
 		Code: "OldPrimaryDiverged", Priority: broken, Repaired: true, Title: "SUBJECT {has|have} diverged from the primary",
 		Actions: divergedActions,
-		Meaning: "An instance is not replicating from the primary and has transactions that the primary lacks. By " +
-			"default, Remora saves these transactions to an SQL file. The instance stays out of service.",
-		Remedy: "Review these transactions (`remora rescued list`), and apply the ones that you need on the primary. " +
-			"Then rejoin the instance with --discard or --clone. See docs/how-to/after-failover.md#a-diverged-server.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				if !c.Primary.Fresh() || !i.Fresh() || c.Promoting(i.Addr) || i.MultiSource() ||

@@ -16,10 +16,6 @@ import (
 var upstreamProblems = []Problem{
 	{
 		Code: "TwoActiveSites", Priority: Urgent, Title: "Both sites accept writes",
-		Meaning: "Both sites are active. One has not learned of a takeover, both were configured as active, or a person " +
-			"has started a takeover at each.",
-		Remedy: "Run `remora site takeover CLUSTER` at the site that must stay active. The other site then saves and " +
-			"reverts the transactions that this one lacks.",
 		propose: func(c *assess.Cluster, _ hit) []advice.Action {
 			if c.OtherSite().Generation == c.Site.Generation {
 				return nil
@@ -45,10 +41,6 @@ var upstreamProblems = []Problem{
 	{
 		Code: assess.CodeStandbyDiverged, Priority: broken, Repaired: true,
 		Title: "SUBJECT has transactions that its upstream lacks",
-		Meaning: "The upstream has lost these transactions, or the other site has taken over without them. Remora saves " +
-			"them as SQL. After a takeover, it also reverts them.",
-		Remedy: "Check that upstream.addresses is right, and review the transactions with `remora rescued list`. Then " +
-			"run `remora site rejoin CLUSTER`, or rebuild the servers. See docs/how-to/standby.md#a-diverged-standby.",
 		propose: func(c *assess.Cluster, _ hit) []advice.Action {
 			cannotSave := c.SavingsOf(c.PrimaryAddr, c.AheadOfUpstream()).HasGaps()
 			switch {
@@ -75,10 +67,6 @@ var upstreamProblems = []Problem{
 	{
 		Code: assess.CodeUpstreamStopped, Priority: broken, Repaired: true,
 		Title: "SUBJECT does not replicate from the upstream",
-		Meaning: "The channel from the upstream is missing, stopped, or not connected to the right source. Remora starts " +
-			"it again, unless a person has stopped it or its SQL thread has an error.",
-		Remedy: "Correct the cause. To start the channel yourself, run `START REPLICA FOR CHANNEL 'remora_upstream'`, " +
-			"or `START SLAVE 'remora_upstream'` on MariaDB.",
 		match: func(c *assess.Cluster) []hit {
 			why := whyUpstreamStopped(c)
 			return hits(why != "", func() hit {
@@ -88,9 +76,6 @@ var upstreamProblems = []Problem{
 	},
 	{
 		Code: "UpstreamRelayLogKept", Priority: broken, Title: "SUBJECT {has|have} an unapplied relay log of the upstream",
-		Meaning: "A former top server has received transactions that Remora finds nowhere else. Remora does not remove " +
-			"its channel from the upstream, so the server cannot become a replica.",
-		Remedy: "Apply the relay log, or give it up. See docs/how-to/standby.md#an-unapplied-relay-log.",
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				if !i.Fresh() || i.UpstreamChannel() == nil {
@@ -106,9 +91,6 @@ var upstreamProblems = []Problem{
 	},
 	{
 		Code: "UpstreamLagging", Priority: weak, Title: "SUBJECT is behind the upstream",
-		Meaning: "The primary is further behind its upstream than lag.max allows. Its reads are that old, and a takeover " +
-			"would lose the writes that it has not received.",
-		Remedy: "Check the network between the sites, and the load on this server. Parallel replication may help.",
 		match: func(c *assess.Cluster) []hit {
 			behind := c.Upstream.Behind
 			return hits(behind != nil && *behind > c.Policy.Lag.Max && c.FollowsUpstream(), func() hit {
@@ -118,9 +100,6 @@ var upstreamProblems = []Problem{
 	},
 	{
 		Code: "OtherSiteUnavailable", Priority: weak, Title: "A site switch is not possible",
-		Meaning: "The fleet of the other site does not answer, or its standby could not take the writes.",
-		Remedy: "Run `remora status` at the other site, and check `sites` in the configuration file. If the active site " +
-			"is lost, see docs/how-to/standby.md#take-over.",
 		match: func(c *assess.Cluster) []hit {
 			switch other := c.OtherSite(); {
 			case c.Upstream.Site == "":

@@ -222,9 +222,6 @@ func once(why func(*assess.Cluster) string) func(*assess.Cluster) []diagnosis.Fo
 var Problems = []diagnosis.Problem{
 	{
 		Code: "GroupHasNoMajority", Priority: 1, Title: "No reachable member is part of a majority",
-		Meaning: "No member of the Galera cluster or replication group that Remora can reach is able to commit.",
-		Remedy: "Start the missing members, or repair the network. Remora never forces a quorum; see " +
-			"docs/how-to/groups.md#the-group-has-lost-its-majority.",
 		Find: once(func(c *assess.Cluster) string {
 			cause, _ := withoutMajority(c)
 			return phrase.When(reachesNoMajority(c), "%s", cause)
@@ -232,19 +229,13 @@ var Problems = []diagnosis.Problem{
 	},
 	{
 		Code: codeWriterUnusable, Priority: 1, Recovery: failover.KindFailover,
-		Title:   "Writer SUBJECT cannot take the writes",
-		Meaning: "The writer of a group is dead, outside of the majority or read-only, or it rejects queries.",
-		Remedy:  "Remora chooses another member. If it does not, `remora status` says why.",
+		Title: "Writer SUBJECT cannot take the writes",
 		Find: each(func(c *assess.Cluster, s *assess.Server) string {
 			return phrase.When(s == c.Primary && c.IsUnusable(s), "%s", c.WhyNoWriter(s))
 		}),
 	},
 	{
 		Code: "ProxiesDisagree", Priority: 2, Title: "The proxies send writes to different members",
-		Meaning: "Each ProxySQL chooses the writer of an observed group alone. Concurrent writes on two members cause " +
-			"deadlocks.",
-		Remedy: "Compare the weights in the proxies, and check that each reaches all members. After " +
-			"`remora manage CLUSTER` they always agree.",
 		Find: once(func(c *assess.Cluster) string {
 			return phrase.When(c.Observed && disagreement(c) != nil, "the proxies have different writers: %s",
 				phrase.List(disagreement(c)))
@@ -252,8 +243,6 @@ var Problems = []diagnosis.Problem{
 	},
 	{
 		Code: "MemberUnavailable", Priority: 3, Title: "SUBJECT {is|are} not part of the group",
-		Meaning: "A member is down, or outside of the majority. The group tolerates fewer failures meanwhile.",
-		Remedy:  "Start the member, or check its error log and its network. Remora does not rejoin members.",
 		Find: each(func(c *assess.Cluster, s *assess.Server) string {
 			return phrase.When(c.IsMember(s) && s != c.Primary && s.Reach != topology.Unclear, "%s", c.WhyNotInMajority(s))
 		}),
@@ -261,23 +250,16 @@ var Problems = []diagnosis.Problem{
 	{
 		Code: assess.CodeGroupReplicaStopped, Priority: 3, Repaired: true,
 		Title: "SUBJECT {does|do} not replicate from the group",
-		Meaning: "An asynchronous replica of a member is down or stopped, or its source has left the group. Remora moves " +
-			"it to another member where GTIDs make that safe.",
-		Remedy: "Correct the cause that the finding names, or repoint the replica yourself.",
-		Find:   each(whyNotReplicating),
+		Find:  each(whyNotReplicating),
 	},
 	{
 		Code: "MemberNotSynced", Priority: 4, Title: "SUBJECT {is|are} not synced with the group",
-		Meaning: "A member is joining, a donor, desynced or too far behind. It gets no reads meanwhile.",
-		Remedy:  "Wait for the end of the state transfer or the backup. Otherwise check the load of that member.",
 		Find: each(func(c *assess.Cluster, s *assess.Server) string {
 			return phrase.When(c.WhyNotInMajority(s) == "", "%s", c.WhyNotSynced(s))
 		}),
 	},
 	{
 		Code: "MemberUnknown", Priority: diagnosis.Advice, Title: "The group has members that Remora does not know",
-		Meaning: "The group is larger than the list of its servers. The others may be arbitrators.",
-		Remedy:  "Add each member to the seeds, or to discovery.allow.",
 		Find: once(func(c *assess.Cluster) string {
 			m := cmp.Or(c.Primary.Member(), &topology.Member{})
 			return phrase.When(m.Size > len(c.Members()), "the group has %d members, and Remora knows %d", m.Size,

@@ -5,6 +5,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -18,11 +19,6 @@ func changeOf(q Criteria) string {
 	}
 	return "start the unavailable instance"
 }
-
-// RegisterReplica is the action for replicas that the cluster does not know.
-const RegisterReplica = "disable semi-sync on the unknown host, and restart its IO thread. Or make it a member: " +
-	"give it a unique report_host, and list it in discovery.allow. If the host is listed in another cluster, run " +
-	"`remora forget` for that cluster. To ignore the host, add a rule with `ignore: true` to policy.servers"
 
 // refuseLoss guarantees durability: semi_sync, which means that no acknowledged transaction is
 // lost. Each commit was acknowledged by WaitCount replicas. So of n replicas that may have
@@ -88,7 +84,7 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 	}
 	v := ch.QuorumFor(ch.Best.Server, donor)
 	if v.Strangers != "" && !ch.Request.Open {
-		refuse(v.Strangers, RegisterReplica)
+		refuse(v.Strangers, phrase.Clause(catalogue.OfFinding("UnlistedReplicaAcknowledges").Remedy))
 	}
 	if len(v.Known) >= v.Needed {
 		return

@@ -190,8 +190,8 @@ func TestTheAdviceForErrantTransactionsIsDiscardOrClone(t *testing.T) {
 		t.Errorf("the advice is %q", advice)
 	}
 	for _, r := range promotion.Rules() {
-		if strings.Contains(r.Remedy, "inject") {
-			t.Errorf("%s advises: %s", r.Name, r.Remedy)
+		if strings.Contains(r.Subject().Remedy, "inject") {
+			t.Errorf("%s advises: %s", r.Name, r.Subject().Remedy)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -18,10 +19,11 @@ type Rule struct {
 	Name        string `json:"name"`
 	Overridable bool   `json:"overridable,omitempty"` // a forced request continues in spite of it
 	Title       string `json:"title"`                 // at most twelve words; SUBJECT stands for a server
-	Meaning     string `json:"meaning"`
-	Remedy      string `json:"remedy"`            // what the operator can do; CLUSTER and INSTANCE stand for names
-	Command     string `json:"command,omitempty"` // the command for Remedy, with the same placeholders
+	Command     string `json:"command,omitempty"`     // of the remedy; CLUSTER and INSTANCE stand for names
 }
+
+// Subject returns the meaning and the remedy of the rule.
+func (r Rule) Subject() catalogue.Subject { return catalogue.OfRule(r.Name) }
 
 // WithNames replaces the placeholders CLUSTER and INSTANCE.
 func WithNames(text, cluster string, instance topology.Addr) string {
@@ -47,14 +49,11 @@ func CompleteRefusals(cluster string, list []failover.Refusal) {
 	}
 }
 
-// Rules lists all rules, sorted by name, with sentences for operators.
+// Rules lists all rules, sorted by name.
 func Rules() []Rule {
 	list := slices.Clone(otherRules)
 	for _, r := range PromotionRules {
 		list = append(list, r.Rule)
-	}
-	for i := range list {
-		list[i].Remedy = phrase.Sentence(list[i].Remedy)
 	}
 	slices.SortFunc(list, func(a, b Rule) int { return strings.Compare(a.Name, b.Name) })
 	return list
@@ -67,7 +66,7 @@ type promotionRule struct {
 	phase phase
 	// find returns the sentence of the refusal; empty: the rule allows the promotion.
 	find func(s *selection, x *Candidate) string
-	// remedy returns what helps if Remedy would not; nil or empty: Remedy helps.
+	// remedy returns what helps if the remedy of the catalogue would not; it can be nil or empty.
 	remedy func(s *selection, x *Candidate) string
 }
 
@@ -97,11 +96,12 @@ func (s *selection) refusalsOf(x *Candidate, p phase) []failover.Refusal {
 			continue
 		}
 		if sentence := r.find(s, x); sentence != "" {
+			remedy := phrase.Clause(r.Subject().Remedy)
 			if r.remedy != nil {
-				r.Remedy = cmp.Or(r.remedy(s, x), r.Remedy)
+				remedy = cmp.Or(r.remedy(s, x), remedy)
 			}
 			list = append(list, failover.Refusal{
-				Rule: r.Name, Subject: x.Addr, Message: sentence, Remedy: WithNames(r.Remedy, s.Snapshot.Cluster, x.Addr),
+				Rule: r.Name, Subject: x.Addr, Message: sentence, Remedy: WithNames(remedy, s.Snapshot.Cluster, x.Addr),
 				Overridable: r.Overridable && s.Request.mayOverride(r.Name),
 			})
 		}

@@ -27,7 +27,7 @@ func TestEachPromotionRuleBelongsToACheck(t *testing.T) {
 func TestEachRuleIsExplainedOnce(t *testing.T) {
 	seen := map[string]bool{}
 	for _, r := range promotion.Rules() {
-		if r.Name == "" || r.Remedy == "" || !strings.HasSuffix(r.Meaning, ".") || seen[r.Name] {
+		if r.Name == "" || r.Subject().Remedy == "" || !strings.HasSuffix(r.Subject().Meaning, ".") || seen[r.Name] {
 			t.Errorf("rule without name, meaning or action, or a duplicate: %+v", r)
 		}
 		seen[r.Name] = true

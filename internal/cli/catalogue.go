@@ -24,7 +24,7 @@ type entry struct {
 	Variants []failover.Code `json:"variants,omitempty"` // orchestrator's codes for forms of a finding
 	Priority int             `json:"priority,omitempty"` // of a finding; 1 is the most urgent
 	Meaning  string          `json:"meaning"`
-	Reason   string          `json:"reason,omitempty"` // why a check matters
+	Reason   string          `json:"reason,omitempty"` // why the problem matters
 	Remedy   string          `json:"remedy"`           // what the operator has to do
 	Recovery failover.Kind   `json:"recovery,omitempty"`
 	Repaired bool            `json:"repaired,omitempty"` // Remora corrects it, if the policy allows that
@@ -33,16 +33,26 @@ type entry struct {
 
 	group string // the heading of its group
 	page  string // its page in docs/reference
+	// otherCodes are those under which its subject also appears.
+	otherCodes []string
+}
+
+// about adds the texts of the catalogue.
+func (e entry) about(s catalogue.Subject) entry {
+	e.Meaning, e.Reason, e.Remedy = s.Meaning, s.Why, s.Remedy
+	codes := slices.Compact([]string{s.Finding, s.Check, s.Rule})
+	e.otherCodes = slices.DeleteFunc(codes, func(code string) bool { return code == "" || code == e.Code })
+	return e
 }
 
 // findingEntries explain the findings, the most urgent first.
 func findingEntries() (list []entry) {
 	for _, p := range kind.Catalogue() {
 		list = append(list, entry{
-			Code: string(p.Code), Variants: p.Variants, Priority: p.Priority, Meaning: p.Meaning, Remedy: p.Remedy,
+			Code: string(p.Code), Variants: p.Variants, Priority: p.Priority,
 			Recovery: p.Recovery, Repaired: p.Repaired, page: "findings",
 			group: fmt.Sprintf("Priority %d: %s", p.Priority, diagnosis.PriorityMeaning(p.Priority)),
-		})
+		}.about(p.Subject()))
 	}
 	slices.SortStableFunc(list, func(a, b entry) int { return cmp.Compare(a.Priority, b.Priority) })
 	return list
@@ -51,8 +61,7 @@ func findingEntries() (list []entry) {
 // checkEntries explain the checks of the doctor.
 func checkEntries() (list []entry) {
 	for _, c := range doctor.Catalogue() {
-		list = append(list, entry{Code: c.Name, Meaning: c.Meaning, Reason: c.Why, Remedy: c.Remedy, Fixable: c.Fixable,
-			group: c.Area, page: "checks"})
+		list = append(list, entry{Code: c.Name, Fixable: c.Fixable, group: c.Area, page: "checks"}.about(c.Subject()))
 	}
 	return list
 }
@@ -60,8 +69,7 @@ func checkEntries() (list []entry) {
 // refusalEntries explain the rules of refusals.
 func refusalEntries() (list []entry) {
 	for _, r := range promotion.Rules() {
-		list = append(list, entry{Code: r.Name, Meaning: r.Meaning, Remedy: r.Remedy, Forced: r.Overridable,
-			page: "refusals"})
+		list = append(list, entry{Code: r.Name, Forced: r.Overridable, page: "refusals"}.about(r.Subject()))
 	}
 	return list
 }
@@ -101,27 +109,11 @@ func (a *app) explainCommand() *cobra.Command {
 			}
 			return a.give(list, func(p *page) {
 				viewEntries(p, list, a.columns())
-				p.wrapped(4, "Also", strings.Join(otherCodes(list[0]), ", "), a.columns())
+				p.wrapped(4, "Also", strings.Join(list[0].otherCodes, ", "), a.columns())
 				p.say(4, dim, "See  %sreference/%s.md#%s", documentation, list[0].page, strings.ToLower(list[0].Code))
 			})
 		},
 	}
-}
-
-// codesOf returns the codes of a subject by their pages.
-func codesOf(s catalogue.Subject) map[string]string {
-	return map[string]string{"findings": s.Finding, "checks": s.Check, "refusals": s.Rule}
-}
-
-// otherCodes returns the codes under which the subject of an entry also appears.
-func otherCodes(e entry) []string {
-	for _, s := range catalogue.Subjects() {
-		if codesOf(s)[e.page] == e.Code {
-			codes := slices.Compact([]string{s.Finding, s.Check, s.Rule})
-			return slices.DeleteFunc(codes, func(code string) bool { return code == "" || code == e.Code })
-		}
-	}
-	return nil
 }
 
 func (a *app) giveEntries(list []entry) error {
@@ -154,7 +146,7 @@ func viewEntries(p *page, list []entry, columns int) {
 }
 
 // remora says what Remora can do about a problem or a refusal.
-func (e *entry) remora() string {
+func (e entry) remora() string {
 	switch {
 	case e.Recovery != "":
 		return fmt.Sprintf("(Remora starts a %s)", e.Recovery)

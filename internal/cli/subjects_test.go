@@ -2,19 +2,32 @@ package cli
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/remora-ha/remora/failover/catalogue"
 )
 
-func TestASubjectHasOneRemedy(t *testing.T) {
-	entries := slices.Concat(findingEntries(), checkEntries(), refusalEntries())
+func TestEachCodeHasExactlyOneSubject(t *testing.T) {
+	subjects := map[string]int{}
 	for _, s := range catalogue.Subjects() {
-		for page, code := range codesOf(s) {
-			isShared := func(e entry) bool { return e.page == page && e.Code == code && e.Remedy == s.Sentence() }
-			if code != "" && !slices.ContainsFunc(entries, isShared) {
-				t.Errorf("the %s lack %s with the remedy of its subject", page, code)
+		for page, code := range map[string]string{"findings": s.Finding, "checks": s.Check, "refusals": s.Rule} {
+			if code != "" {
+				subjects[page+" "+code]++
 			}
 		}
+		if !strings.HasSuffix(s.Meaning, ".") || !strings.HasSuffix(s.Remedy, ".") {
+			t.Errorf("%+v needs a meaning and a remedy in complete sentences", s)
+		}
+	}
+	for _, e := range slices.Concat(findingEntries(), checkEntries(), refusalEntries()) {
+		key := e.page + " " + e.Code
+		if subjects[key] != 1 {
+			t.Errorf("%s has %d subjects", key, subjects[key])
+		}
+		delete(subjects, key)
+	}
+	for key := range subjects {
+		t.Errorf("nothing reports %s", key)
 	}
 }

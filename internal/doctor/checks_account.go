@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
-	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 )
@@ -37,9 +36,7 @@ func loginAdvice(failure, key, where string) string {
 // accountChecks are the checks of logins, privileges and encryption.
 var accountChecks = []Check{
 	{
-		Name: "privileges", Meaning: "Remora's account is missing a privilege.",
-		Why:    "Failovers and repairs fail on servers where the account is missing a privilege.",
-		Remedy: "Run the GRANT statement that `remora doctor` prints. Run it only on the server that the output names.",
+		Name: "privileges",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			for _, need := range c.needs(s) {
 				if list := s.Account.Missing[need.use]; len(list) > 0 {
@@ -51,10 +48,7 @@ var accountChecks = []Check{
 		}),
 	},
 	{
-		Name: "execute_privilege", Meaning: "Remora's account has EXECUTE or ALL, which it does not need.",
-		Why: "Remora tests tables for locks. If an application replaces such a table with a view, a function of that " +
-			"application could run with Remora's privileges.",
-		Remedy: "Revoke EXECUTE from the account and its roles. See docs/reference/privileges.md for what it needs.",
+		Name: "execute_privilege",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if on := s.Account.Executes; len(on) > 0 {
 				add(diagnostics.Warning, "On the primary, revoke EXECUTE from the account and its roles.",
@@ -63,10 +57,7 @@ var accountChecks = []Check{
 		}),
 	},
 	{
-		Name:    "replication_account",
-		Meaning: "The replication account is not configured, has the wrong password, or is missing a privilege.",
-		Why:     "After a failover, servers use this account to replicate from the new primary.",
-		Remedy:  catalogue.ReplicationAccount.Sentence(),
+		Name: "replication_account",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if c.Want.ReplicationUser == "" && s.Addr == c.Writer {
 				add(diagnostics.Error, "Set mysql.replication_user and mysql.replication_password in Remora's configuration.",
@@ -100,9 +91,7 @@ var accountChecks = []Check{
 		}),
 	},
 	{
-		Name: "account_limits", Meaning: "max_user_connections is too low for Remora's account.",
-		Why:    "Each sidecar keeps one connection to each server, and a failover needs a few more.",
-		Remedy: "Run the statement that `remora doctor` prints.",
+		Name: "account_limits",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if need := c.Want.Sidecars + spareConnections; s.Account.Limit > 0 && s.Account.Limit < need {
 				add(diagnostics.Error, "",
@@ -114,10 +103,7 @@ var accountChecks = []Check{
 		}),
 	},
 	{
-		Name:    "password_protection",
-		Meaning: "Remora cannot verify a server's identity, so it does not send the password to that server.",
-		Why:     "An attacker could impersonate a server, so Remora sends passwords only to servers that it can verify.",
-		Remedy:  "Set `mysql.tls.mode: verify`. See docs/reference/privileges.md.",
+		Name: "password_protection",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if s.SessionsRefused != "" {
 				add(diagnostics.Error, verifyAdvice,
@@ -129,11 +115,7 @@ var accountChecks = []Check{
 		}),
 	},
 	{
-		Name: "discovery", Meaning: "A server's address does not match discovery.allow, or that list is empty.",
-		Why: "A client that registers as a replica can report a false address, so Remora contacts only addresses that " +
-			"match discovery.allow. It sends passwords only to these and to the seeds in its own file.",
-		Remedy: "If the address belongs to one of your servers, add it to discovery.allow. Otherwise stop the client " +
-			"that registers as a replica with this address.",
+		Name: "discovery",
 		look: func(f *Facts, found *hits) {
 			servers(func(_ *Cluster, s *Server, add adder) {
 				if s.WithholdPasswords {
@@ -160,13 +142,7 @@ var accountChecks = []Check{
 		},
 	},
 	{
-		Name:    "tls",
-		Meaning: "TLS is off, a certificate expires soon, or replication TLS options differ.",
-		Why: "Without TLS, passwords and data are sent unencrypted. After a certificate expires, replicas that " +
-			"verify it cannot reconnect.",
-		Remedy: "If a server does not offer TLS, set ssl_cert and ssl_key in its option file. If a certificate expires " +
-			"soon, replace it. If the replication TLS options differ, correct mysql.replication_tls or the replica's " +
-			"options.",
+		Name: "tls",
 		look: func(f *Facts, found *hits) {
 			servers(func(c *Cluster, s *Server, add adder) {
 				if c.Want.TLS == "preferred" && s.Cipher == "" {

@@ -30,9 +30,7 @@ func (f *Facts) isNotForGroup(check *Check, h *hit) bool {
 }
 
 var groupChecks = []Check{{
-	Name: "group_member", Meaning: "A member of Galera or Group Replication has a setting that prevents a failover.",
-	Why:    "Remora can only choose among the members that the group keeps writable.",
-	Remedy: "See docs/how-to/groups.md.",
+	Name: "group_member",
 	look: servers(func(c *Cluster, s *Server, add adder) {
 		if !s.isMember() {
 			return

@@ -22,9 +22,7 @@ const (
 // nodeChecks are the checks of the sidecars.
 var nodeChecks = []Check{
 	{
-		Name: "node_unreachable", Meaning: "A sidecar is not responding.",
-		Why:    "If a sidecar does not respond, a failover must wait until that sidecar's lease expires.",
-		Remedy: catalogue.SilentSidecar.Sentence(),
+		Name: "node_unreachable",
 		look: func(f *Facts, found *hits) {
 			for _, n := range f.Nodes {
 				if n.Error != "" {
@@ -35,9 +33,7 @@ var nodeChecks = []Check{
 		},
 	},
 	{
-		Name: "leader", Meaning: "The sidecars have no leader, or disagree about the leader.",
-		Why:    "Without a leader, Remora cannot fail over, and even a replica failure can block writes.",
-		Remedy: "Start a majority of the sidecars, and check the network between them.",
+		Name: "leader",
 		look: func(f *Facts, found *hits) {
 			if f.Leader == "" {
 				found.at("", "fleet")(diagnostics.Error, "Start a majority of the sidecars, and check the network between them.",
@@ -54,9 +50,7 @@ var nodeChecks = []Check{
 		},
 	},
 	{
-		Name: "node_login", Meaning: "A server rejects a sidecar's mysql.password or mysql.replication_password.",
-		Why:    "Each sidecar reads passwords from its own files. A leader with the wrong password cannot run a failover.",
-		Remedy: catalogue.SidecarLogin.Sentence(),
+		Name: "node_login",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			if n.LoginFailures == nil {
 				return
@@ -72,10 +66,7 @@ var nodeChecks = []Check{
 		}),
 	},
 	{
-		Name:    "raft_members",
-		Meaning: "A node cannot vote, a removed node can still vote, or the number of voters is even.",
-		Why:     "Only voters count toward the majority that every failover needs.",
-		Remedy:  "See docs/how-to/members.md.",
+		Name: "raft_members",
 		look: nodes(func(f *Facts, n *Node, add adder) {
 			if n.Raft.Halted != "" {
 				add(diagnostics.Error, "Check the sidecar's log.",
@@ -108,9 +99,7 @@ var nodeChecks = []Check{
 		}),
 	},
 	{
-		Name: "raft_peers", Meaning: "A sidecar cannot connect to another sidecar.",
-		Why:    "If sidecars cannot connect to each other, they can lose quorum. Without quorum, Remora cannot fail over.",
-		Remedy: "Check that the other sidecar is running, and check the firewalls.",
+		Name: "raft_peers",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			for _, p := range n.Peers {
 				if p.Error != "" {
@@ -121,10 +110,7 @@ var nodeChecks = []Check{
 		}),
 	},
 	{
-		Name: "raft_disk", Meaning: "data_dir is slow, not writable, or not set.",
-		Why: "A decision takes effect only after a majority of the sidecars have written it to disk, so slow disks " +
-			"delay failovers.",
-		Remedy: "Use a fast disk for data_dir.",
+		Name: "raft_disk",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			switch d := n.Disk; {
 			case d == nil:
@@ -141,10 +127,7 @@ var nodeChecks = []Check{
 		}),
 	},
 	{
-		Name: "raft_log", Meaning: "The Raft log is larger than 256 MiB.",
-		Why: "The Raft log contains only Remora's decisions, so it is normally small. A large log suggests that " +
-			"Remora keeps repeating an action.",
-		Remedy: "Look for repeated messages in the sidecar's log.",
+		Name: "raft_log",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			if n.Raft.Bytes > logMost {
 				add(diagnostics.Warning, "Look for repeated messages in this sidecar's "+
@@ -154,9 +137,7 @@ var nodeChecks = []Check{
 		}),
 	},
 	{
-		Name: "node_versions", Meaning: "The sidecars run different versions.",
-		Why:    "Different versions may make different decisions. Mix versions only during an upgrade.",
-		Remedy: "Install the same version everywhere.",
+		Name: "node_versions",
 		look: nodes(func(f *Facts, n *Node, add adder) {
 			if first := f.answered(); first != nil && n.Version != first.Version {
 				add(diagnostics.Warning, "Install the same version everywhere.", "this sidecar runs version %s, but %s "+
@@ -166,9 +147,7 @@ var nodeChecks = []Check{
 		}),
 	},
 	{
-		Name: "node_settings", Meaning: "The sidecars have different configurations.",
-		Why:    "Remora uses the leader's configuration, so Remora may behave differently after a leader change.",
-		Remedy: alignSettings,
+		Name: "node_settings",
 		look: nodes(func(f *Facts, n *Node, add adder) {
 			first := f.answered()
 			if first == nil || first.Settings == nil || n.Settings == nil {
@@ -186,16 +165,14 @@ var nodeChecks = []Check{
 				}
 			}
 			if slices.Sort(differ); len(differ) > 0 {
-				add(diagnostics.Warning, alignSettings,
+				add(diagnostics.Warning, catalogue.OfCheck("node_settings").Remedy,
 					"this sidecar and %s have different settings in these configuration sections: "+
 						"%s", first.Name, strings.Join(differ, ", "))
 			}
 		}),
 	},
 	{
-		Name: "node_clock", Meaning: "A node's clock is off by more than 500 ms.",
-		Why:    "Downtimes, anti_flap and history timestamps need accurate clocks. Leases are not affected.",
-		Remedy: "Run an NTP client on the affected host.",
+		Name: "node_clock",
 		look: nodes(func(_ *Facts, n *Node, add adder) {
 			if off, yes := n.Clock.off(); yes {
 				add(diagnostics.Warning, "Run an NTP client on this host.", "this host's clock is %s", off)
@@ -208,11 +185,7 @@ var nodeChecks = []Check{
 // leader.
 var storeChecks = []Check{
 	{
-		Name: "consul_access", Meaning: "A sidecar cannot read or write the cluster's keys in Consul.",
-		Why: "HAProxy and other tools look up the primary in Consul. Any sidecar can become the leader, so every " +
-			"sidecar needs write access to the cluster's keys.",
-		Remedy: "If Consul denies access, correct the token or its ACL policy. Otherwise check the Consul agent and " +
-			"the network. See docs/how-to/consul.md.",
+		Name: "consul_access",
 		look: stores(func(_ *Facts, s *Store, add adder) {
 			switch {
 			case s.Denied:
@@ -226,9 +199,7 @@ var storeChecks = []Check{
 		}),
 	},
 	{
-		Name: "consul_epoch", Meaning: "Consul has a newer epoch (routing version) than the sidecars.",
-		Why:    "Remora never overwrites keys that have a newer epoch, so Consul may point to the wrong primary.",
-		Remedy: "See docs/how-to/consul.md#every-update-is-refused-as-older.",
+		Name: "consul_epoch",
 		look: stores(func(f *Facts, s *Store, add adder) {
 			for _, c := range f.Clusters {
 				if have := s.Epochs[c.Name]; c.Epoch > 0 && have > c.Epoch {
@@ -280,6 +251,3 @@ func (f *Facts) answered() *Node {
 	}
 	return first
 }
-
-const alignSettings = "In the sections that differ, use the same values on all nodes. Then run `remora config " +
-	"reload` on each node. The command lists the changes that need a restart."

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
-	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -48,9 +47,7 @@ const (
 // proxyChecks are the checks of the ProxySQL of each node.
 var proxyChecks = []Check{
 	{
-		Name: "proxy_unreachable", Meaning: "A ProxySQL is not responding.",
-		Why:    "A failover may have to wait for a proxy that is not responding.",
-		Remedy: "Start ProxySQL, and check proxysql.admin.",
+		Name: "proxy_unreachable",
 		look: func(f *Facts, found *hits) {
 			for _, n := range f.Nodes {
 				if n.Proxy != nil && n.Proxy.Error != "" && n.Proxy.LoginError == "" {
@@ -62,10 +59,7 @@ var proxyChecks = []Check{
 		},
 	},
 	{
-		Name: "proxy_login", Meaning: "ProxySQL rejects Remora's password on new connections.",
-		Why: "Remora's existing connection keeps working. However, after the sidecar or ProxySQL restarts, Remora " +
-			"will be unable to configure this proxy, and the proxy's clients will be unable to write.",
-		Remedy: "Correct proxysql.password, and run `remora config reload`.",
+		Name: "proxy_login",
 		look: func(f *Facts, found *hits) {
 			for _, n := range f.Nodes {
 				if n.Proxy != nil && n.Proxy.LoginError != "" {
@@ -77,10 +71,7 @@ var proxyChecks = []Check{
 		},
 	},
 	{
-		Name: "proxy_monitor_tables", Meaning: "ProxySQL's own monitor moves servers between Remora's hostgroups.",
-		Why: "Rows in tables such as mysql_replication_hostgroups make ProxySQL move servers between hostgroups, " +
-			"which undoes Remora's changes.",
-		Remedy: "Run the statements that `remora doctor` prints, or set `hostgroups.remove_conflicts: true`.",
+		Name: "proxy_monitor_tables",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, claim := range p.HostgroupRules {
 				for _, c := range f.Clusters {
@@ -98,9 +89,7 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_cluster_sync", Fixable: true, Meaning: "ProxySQL Cluster overwrites mysql_servers.",
-		Why:    "ProxySQL Cluster would overwrite Remora's hostgroups with another proxy's server list.",
-		Remedy: "Set admin-cluster_mysql_servers_diffs_before_sync = 0.",
+		Name: "proxy_cluster_sync", Fixable: true,
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			isManaged := slices.ContainsFunc(f.Clusters, func(c Cluster) bool { return !c.Observed })
 			if isManaged && p.Peers > 0 && number(p.Runtime[varSync]) > 0 {
@@ -113,11 +102,6 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_kills", Fixable: true,
-		Meaning: "ProxySQL kills the running statement when a client disconnects, which " +
-			"is unsafe with MariaDB semi-sync.",
-		Why: "On MariaDB, killing a session that is waiting for a semi-sync acknowledgement also ends the wait for other " +
-			"sessions. Their commits can then succeed before any replica has received them.",
-		Remedy: catalogue.ProxyKills.Sentence(),
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if w := c.writer(); c.Policy.Durability == policy.SemiSync && (w == nil || w.mariadb()) &&
@@ -131,11 +115,6 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_hold_time", Fixable: true,
-		Meaning: "mysql-connect_timeout_server_max is below 20 s, or below switchover.timeout plus 5 s.",
-		Why: "This variable limits how long ProxySQL queues statements during a failover or switchover. When the " +
-			"limit is reached, clients get an error.",
-		Remedy: "Increase mysql-connect_timeout_server_max to 20 s or to switchover.timeout plus 5 s, whichever is " +
-			"longer. The variable is in milliseconds.",
 		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 			least := holdLeast
 			for _, c := range f.Clusters {
@@ -148,9 +127,7 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_connect_retries", Fixable: true, Meaning: "mysql-connect_retries_on_failure is below 10.",
-		Why:    "With fewer than 10 retries, clients can get an error right after a server fails.",
-		Remedy: "Set the variable to 10.",
+		Name: "proxy_connect_retries", Fixable: true,
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varConnectRetries]; ok && number(have) < 10 {
 				add(diagnostics.Warning, "", "", "%s is %s", varConnectRetries, have).
@@ -159,11 +136,7 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_query_retries", Meaning: "mysql-query_retries_on_failure is above 0.",
-		Why: "If a connection breaks during a write, ProxySQL retries the write. If the write was already committed, it is " +
-			"applied twice.",
-		Remedy: "Set the variable to 0. To keep retrying reads, set the `retries` column in the query rules that " +
-			"match reads.",
+		Name: "proxy_query_retries",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varQueryRetries]; ok && number(have) > 0 {
 				add(diagnostics.Warning, "",
@@ -176,11 +149,7 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name:    "proxy_insert_ids",
-		Meaning: "LAST_INSERT_ID() can return another client's ID, because mysql-auto_increment_delay_multiplex is 0.",
-		Why: "With `mysql-auto_increment_delay_multiplex = 0`, the statement after an INSERT may use a different " +
-			"backend connection. LAST_INSERT_ID() can then return the ID of another client's row.",
-		Remedy: "Set mysql-auto_increment_delay_multiplex = 5.",
+		Name: "proxy_insert_ids",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varInsertDelay]; ok && number(have) == 0 && len(p.InsertIDs) > 0 {
 				add(diagnostics.Error, "", "Alternatively, call LAST_INSERT_ID() only in the same transaction as the INSERT.",
@@ -190,9 +159,7 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_kept_sessions", Meaning: "A switchover would disconnect sessions.",
-		Why:    "These sessions are pinned to a backend connection. A switchover disconnects them even if they are idle.",
-		Remedy: "See docs/explanation/applications.md.",
+		Name: "proxy_kept_sessions",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				var names []string
@@ -210,9 +177,7 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_server_version", Meaning: "mysql-server_version does not match the version that the servers report.",
-		Why:    "Drivers rely on the version that ProxySQL reports. Some drivers cannot connect if this version is wrong.",
-		Remedy: "Set mysql-server_version to the primary's version. For MariaDB 10, add the prefix `5.5.5-`.",
+		Name: "proxy_server_version",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			have, ok := p.Runtime[varVersion]
 			var primary *Server
@@ -235,12 +200,6 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_one_writer",
-		Meaning: "The writer hostgroup's max_num_online_servers is not 1, or this ProxySQL version does not support " +
-			"the setting.",
-		Why: "`max_num_online_servers = 1` is a safeguard that stops ProxySQL from sending writes to two servers " +
-			"at once.",
-		Remedy: "If your ProxySQL version does not support the setting, install ProxySQL 3.0.11 or newer. Remora sets " +
-			"the value automatically when it next updates the hostgroups.",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				switch {
@@ -259,11 +218,6 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_monitor", Fixable: true,
-		Meaning: "ProxySQL's monitor cannot log in, or mysql-shun_recovery_time_sec is above 10.",
-		Why: "ProxySQL cannot check a server that rejects the monitor's login. A high " +
-			"mysql-shun_recovery_time_sec keeps a shunned server out of service for longer.",
-		Remedy: "If the monitor cannot log in, correct mysql-monitor_username and mysql-monitor_password. If " +
-			"mysql-shun_recovery_time_sec is above 10, set it to 10.",
 		look: proxies(func(_ *Facts, n *Node, p *Proxy, add proxyAdder) {
 			if p.Runtime[varMonitor] == "true" && len(p.MonitorLoginErrors) > 0 {
 				add(diagnostics.Warning, "",
@@ -277,9 +231,7 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_layers", Meaning: "A ProxySQL variable's runtime value differs from its value in memory or on disk.",
-		Why:    "The runtime value will change at the next LOAD statement or ProxySQL restart.",
-		Remedy: "Run the statement that `remora doctor` prints.",
+		Name: "proxy_layers",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, name := range slices.Sorted(maps.Keys(p.Runtime)) {
 				have, class := p.Runtime[name], diagnostics.Fix{Settings: []diagnostics.Setting{{Name: name}}}.Class()
@@ -299,9 +251,7 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_hostgroups", Meaning: "A writer hostgroup has no servers.",
-		Why:    "Clients that use an empty hostgroup get errors.",
-		Remedy: "Wait until Remora updates the hostgroups. If the hostgroup stays empty, check the sidecar's log.",
+		Name: "proxy_hostgroups",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if c.Epoch > 0 && !c.Observed && p.Groups[c.WriterGroup] == 0 {
@@ -314,17 +264,10 @@ var proxyChecks = []Check{
 	},
 	{
 		Name: "proxy_users",
-		Meaning: "A ProxySQL user has `transaction_persistent = 0`, or the user's default_hostgroup is a reader " +
-			"hostgroup or has no servers.",
-		Why:    "An application's writes must reach the primary, and a transaction must stay on one server.",
-		Remedy: "Correct the user's default_hostgroup and transaction_persistent.",
-		look:   proxies(proxyUsers),
+		look: proxies(proxyUsers),
 	},
 	{
-		Name: "proxy_admin", Meaning: "Other hosts can reach ProxySQL's admin interface.",
-		Why: "Anyone who can log in to the admin interface can redirect writes to any server.",
-		Remedy: "Set `admin-mysql_ifaces = '127.0.0.1:6032'`. In ProxySQL 3, also set `admin-pgsql_ifaces = " +
-			"'127.0.0.1:6132'`.",
+		Name: "proxy_admin",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, v := range []diagnostics.Setting{{Name: varAdmin, Value: "127.0.0.1:6032"}, {Name: varAdminPgSQL,
 				Value: "127.0.0.1:6132"}} {
@@ -340,10 +283,7 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_vulnerable", Meaning: "This ProxySQL version has known vulnerabilities.",
-		Why: "In ProxySQL 3.0.8 and older, an unauthenticated client can corrupt ProxySQL's memory " +
-			"(CVE-2026-48773). Version 3.0.9 is affected by CVE-2026-102664.",
-		Remedy: "Install ProxySQL 3.0.11 or newer.",
+		Name: "proxy_vulnerable",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if !older(p.Version, "2.6.3") && older(p.Version, "3.0.10") { // proxy_one_writer reports older ones
 				add(diagnostics.Hint, "", "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s has known vulnerabilities", p.Version)
@@ -351,10 +291,7 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_other_hostgroup", Meaning: "The primary is also in a hostgroup that Remora does not manage.",
-		Why: "After a failover or switchover, that hostgroup would still point to the old primary.",
-		Remedy: "Change your users and query rules to use the writer hostgroup instead, or add a hook that " +
-			"updates the unmanaged hostgroup.",
+		Name: "proxy_other_hostgroup",
 		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if w := c.writer(); w != nil {

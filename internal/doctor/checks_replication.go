@@ -8,7 +8,6 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
-	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
@@ -25,9 +24,7 @@ const (
 // replicationChecks are the checks of replication, from the current source and from a new one.
 var replicationChecks = []Check{
 	{
-		Name: "candidate", Meaning: "No replica can be promoted now.",
-		Why:    "If the primary fails now, clients cannot write until a replica can be promoted.",
-		Remedy: "Run `remora status` to see the reasons.",
+		Name: "candidate",
 		look: func(f *Facts, found *hits) {
 			for _, c := range f.Clusters {
 				if list := c.Readiness.Obstacles; c.Readiness.Target == "" && c.Epoch > 0 &&
@@ -42,9 +39,7 @@ var replicationChecks = []Check{
 		},
 	},
 	{
-		Name: "rehearsal", Meaning: "A step of a failover would fail, or may fail soon.",
-		Why:    "A failover depends on new connections, on hooks and on every proxy. The probes test none of them.",
-		Remedy: catalogue.Rehearsal.Sentence(),
+		Name: "rehearsal",
 		look: func(f *Facts, found *hits) {
 			for _, c := range f.Clusters {
 				add := found.at(c.Name, "cluster "+c.Name)
@@ -61,10 +56,7 @@ var replicationChecks = []Check{
 		},
 	},
 	{
-		Name: "own_semi_sync", Meaning: "The primary uses semi-sync, but the policy sets `durability: async`.",
-		Why: "With async, a failover does not check that it keeps every acknowledged transaction, and the new " +
-			"primary may commit without semi-sync for a while.",
-		Remedy: "Set `durability: semi_sync` in the policy. This needs two replicas.",
+		Name: "own_semi_sync",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if c.primary(s) && s.is.Commits.IsEnabled && c.Policy.Durability != policy.SemiSync {
 				add(diagnostics.Warning, "Set `durability: semi_sync` in the policy. This needs two replicas.",
@@ -73,9 +65,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "unstored_account", Meaning: "A replica has not stored its replication account.",
-		Why:    "The replica forgets the account when its IO thread stops, and then cannot connect.",
-		Remedy: "Store the account with CHANGE REPLICATION SOURCE, or set mysql.replication_user.",
+		Name: "unstored_account",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			severity := diagnostics.Warning
 			if c.Want.ReplicationUser == "" || s.WithholdPasswords {
@@ -88,11 +78,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "sequence", Meaning: "A MariaDB sequence is behind the values in a column that uses it as its default.",
-		Why: "MariaDB does not replicate such a sequence if the table has an insert trigger. After a promotion of this " +
-			"server, inserts fail with duplicate keys.",
-		Remedy: "Advance the sequence on the primary with SETVAL, which is replicated. Then let the application call " +
-			"NEXTVAL itself, or remove the trigger.",
+		Name: "sequence",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			for _, name := range s.LaggingSequences {
 				add(diagnostics.Error, "Advance the sequence on the primary with SETVAL. Then let the application call "+
@@ -101,11 +87,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "channel_password", Meaning: "A replica still uses an old replication password.",
-		Why: "The replica cannot reconnect to its source once the old password is no longer valid.",
-		Remedy: "Wait for Remora to update the replicas one at a time. If a replica " +
-			"keeps the old password, set the new password with " +
-			"`CHANGE REPLICATION SOURCE`, or with `CHANGE MASTER` on MariaDB.",
+		Name: "channel_password",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			src := s.is.Channel()
 			switch {
@@ -125,10 +107,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "channel_account", Meaning: "A replica uses an account other than mysql.replication_user.",
-		Why: "Remora tests only the account in mysql.replication_user. When Remora gives a replica another source, " +
-			"the replica switches to that account.",
-		Remedy: "Set mysql.replication_user to the account that the replicas use, or change the account on the replica.",
+		Name: "channel_account",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			for _, ch := range s.Channels {
 				if want := c.Want.ReplicationUser; ch.Name == "" && ch.User != "" && want != "" && ch.User != want {
@@ -141,9 +120,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "paused", Meaning: "A cluster is paused.",
-		Why:    "If the primary fails now, clients cannot write until someone starts a failover or resumes the cluster.",
-		Remedy: catalogue.Pause.Sentence(),
+		Name: "paused",
 		look: func(f *Facts, found *hits) {
 			for _, c := range f.Clusters {
 				if c.Paused != nil {
@@ -154,10 +131,7 @@ var replicationChecks = []Check{
 		},
 	},
 	{
-		Name:    "channel_retry",
-		Meaning: "A replica's retry interval is longer than mysql.connect_retry, or its retry count is too low.",
-		Why:     "A replica that loses its source must reconnect quickly and keep retrying.",
-		Remedy:  "Run the statements that `remora doctor` prints.",
+		Name: "channel_retry",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			for _, ch := range s.Channels {
 				want := c.Want.ConnectRetry
@@ -175,10 +149,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "channel_failover", Meaning: "Asynchronous connection failover is enabled on a replica.",
-		Why: "MySQL may connect this replica to a different source than the one Remora chose. The replica could then " +
-			"receive transactions that the new primary does not have.",
-		Remedy: "Set SOURCE_CONNECTION_AUTO_FAILOVER = 0 on the replica.",
+		Name: "channel_failover",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			for _, ch := range s.Channels {
 				if ch.AutoFailover {
@@ -190,10 +161,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "channel_heartbeat", Meaning: "Replication heartbeats are disabled or too infrequent.",
-		Why: "Heartbeats tell a replica that its source is alive. Without heartbeats, Remora detects a frozen primary late " +
-			"or not at all.",
-		Remedy: "Run the statements that `remora doctor` prints.",
+		Name: "channel_heartbeat",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			_, text, _ := s.either("replica_net_timeout", "slave_net_timeout")
 			limit, _ := strconv.Atoi(text)
@@ -218,10 +186,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "net_timeout", Fixable: true, Meaning: "slave_net_timeout (replica_net_timeout) is above 60 s.",
-		Why: "After a network failure, a replica waits for this timeout to expire before it reconnects. Until then, it " +
-			"cannot acknowledge transactions.",
-		Remedy: "Set the variable to 60.",
+		Name: "net_timeout", Fixable: true,
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			name, text, ok := s.either("replica_net_timeout", "slave_net_timeout")
 			if seconds, _ := strconv.Atoi(text); ok && time.Duration(seconds)*time.Second > netTimeoutMost {
@@ -231,10 +196,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "kill_timeout", Meaning: "rpl_semi_sync_slave_kill_conn_timeout is above 1 s on MariaDB 11.4 or newer.",
-		Why: "Before a semi-sync replica stops, it contacts its source. These versions cannot interrupt that, so a " +
-			"failover waits for this timeout if the primary is frozen or cut off.",
-		Remedy: "Set the variable to 1.",
+		Name: "kill_timeout",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			const name = "rpl_semi_sync_slave_kill_conn_timeout"
 			if text, ok := s.Variables[name]; ok && text != "1" && c.Policy.Durability == policy.SemiSync &&
@@ -245,10 +207,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name:    "appliers",
-		Meaning: "A replica is single-threaded, or does not preserve commit order.",
-		Why:     "A single applier thread may not keep up with concurrent writes. Parallel threads must preserve commit order.",
-		Remedy:  "Enable parallel replication, and configure it to preserve commit order.",
+		Name: "appliers",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			name, text, ok := s.either("replica_parallel_workers", "slave_parallel_threads", "slave_parallel_workers")
 			workers, _ := strconv.Atoi(text)
@@ -265,12 +224,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "relay_log", Meaning: "A MySQL server has an unsafe relay_log_recovery setting. With `durability: " +
-			"semi_sync`, it should be OFF. With `async`, it should be ON for replicas that do not use GTIDs.",
-		Why: "A replica acknowledges a transaction after writing it to the relay log. If the replica discards that log " +
-			"during a restart, it loses acknowledged transactions.",
-		Remedy: "In the option file, set relay_log_recovery to OFF if the cluster uses semi-sync, or to ON " +
-			"otherwise. See docs/how-to/doctor.md#relay_log_recovery-under-semi-sync.",
+		Name: "relay_log",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			recovers, known := s.Variables["relay_log_recovery"]
 			switch {
@@ -287,9 +241,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "skipped_errors", Meaning: "A replica ignores errors (slave_skip_errors, slave_exec_mode).",
-		Why:    "A replica that ignores errors diverges from its primary. After a failover, clients would see the wrong data.",
-		Remedy: "Remove the setting, and compare the replica's data with the primary's.",
+		Name: "skipped_errors",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if name, v, ok := s.either("replica_skip_errors", "slave_skip_errors"); ok && !off(v) {
 				add(diagnostics.Error, "Remove "+name+" from the option file and restart the server. Then compare the server's "+
@@ -302,9 +254,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "replica_start", Meaning: "skip_replica_start (skip_slave_start) is ON.",
-		Why:    "After a restart, the server does not replicate until someone starts replication.",
-		Remedy: "Remove the setting from the option file, or set `repair.stopped: start` in the policy.",
+		Name: "replica_start",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if name, v, ok := s.either("skip_replica_start", "skip_slave_start"); ok && !off(v) &&
 				c.Policy.Repair.Stopped != policy.StoppedStart {
@@ -316,12 +266,6 @@ var replicationChecks = []Check{
 	},
 	{
 		Name: "semi_sync_at_start",
-		Meaning: "A server acknowledges semi-sync commits as soon as it starts. The doctor cannot see that on a server " +
-			"where Remora has set the variable since.",
-		Why: "A replica that was stopped or down before a failover may start during it. If it then acknowledges writes " +
-			"of the old primary through a proxy that is not fenced yet, these writes are lost.",
-		Remedy: "Remove rpl_semi_sync_replica_enabled (rpl_semi_sync_slave_enabled) from the option file, and from the " +
-			"persisted variables. Remora enables it after each start.",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			name, value, ok := s.either("rpl_semi_sync_replica_enabled", "rpl_semi_sync_slave_enabled")
 			origin, persisted := strings.ToUpper(s.Origins[name]), s.Persisted[name]
@@ -334,11 +278,7 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name:    "semi_sync_plugin",
-		Meaning: "The cluster uses `durability: semi_sync`, but a MySQL server is missing a semi-sync plugin.",
-		Why: "Every server needs both semi-sync plugins (source and replica), because any server can become the " +
-			"primary or a replica.",
-		Remedy: catalogue.SemiSyncPlugin.Sentence(),
+		Name: "semi_sync_plugin",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if c.Policy.Durability != policy.SemiSync || s.mariadb() {
 				return

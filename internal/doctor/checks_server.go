@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
-	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -25,18 +24,10 @@ const (
 var serverChecks = []Check{
 	{
 		Name: "server_unreadable",
-		Meaning: "Remora cannot read a server's status: the login fails, the server does not respond, or a privilege is " +
-			"missing.",
-		Why: "Remora does not promote a server whose status it cannot read.",
-		Remedy: "If the server is down, start it. If the login fails or a privilege is missing, correct Remora's " +
-			"account on the server.",
 		look: unreadable,
 	},
 	{
-		Name: "binary_log", Meaning: "log_bin or log_slave_updates (log_replica_updates) is off.",
-		Why: "Remora can promote a replica only if the replica writes all replicated transactions to its binary " +
-			"log.",
-		Remedy: catalogue.BinaryLog.Sentence(),
+		Name: "binary_log",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if !s.is.LogBin {
 				add(diagnostics.Error, "Enable log_bin in the option file and restart the server.", "log_bin is off")
@@ -48,10 +39,7 @@ var serverChecks = []Check{
 		}),
 	},
 	{
-		Name: "binlog_format", Meaning: "binlog_format is not ROW, or binlog_row_image is not FULL.",
-		Why: "With statement-based logging, a statement can give a different result on a replica. Remora also needs " +
-			"row events to revert the transactions of a diverged server.",
-		Remedy: catalogue.BinlogFormat.Sentence(),
+		Name: "binlog_format",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if f := s.is.BinlogFormat; s.is.LogBin && f != "" && f != "ROW" {
 				add(diagnostics.Warning, "The change affects only new sessions. Also set `binlog_format = ROW` in the "+
@@ -67,10 +55,7 @@ var serverChecks = []Check{
 		}),
 	},
 	{
-		Name: "host_blocking", Meaning: "max_connect_errors is too low, so the server may block ProxySQL.",
-		Why: "While a server is hung, ProxySQL's connection attempts time out and count toward max_connect_errors. The " +
-			"server then blocks ProxySQL's host.",
-		Remedy: "If no account uses a host name, set `skip_name_resolve = ON`. Otherwise raise max_connect_errors.",
+		Name: "host_blocking",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			const enough = 10_000
 			if n, err := strconv.Atoi(s.Variables["max_connect_errors"]); err == nil && n < enough &&
@@ -82,23 +67,15 @@ var serverChecks = []Check{
 		}),
 	},
 	{
-		Name:    "report_host",
-		Meaning: "report_host is not set, or differs from the address Remora uses.",
-		Why:     "Remora discovers a new replica by the address that the replica reports to its source.",
-		Remedy:  "Set report_host in the option file and restart the server.",
-		look:    reportHost,
+		Name: "report_host",
+		look: reportHost,
 	},
 	{
 		Name: "read_only_at_boot", Fixable: true,
-		Meaning: "A server is writable at startup, or has a persisted read_only value.",
-		Why:     "If a server starts writable after a crash, it accepts writes before Remora can set it read-only.",
-		Remedy:  catalogue.ReadOnlyAtBoot.Sentence(),
-		look:    servers(readOnlyAtBoot),
+		look: servers(readOnlyAtBoot),
 	},
 	{
-		Name: "super_read_only", Fixable: true, Meaning: "super_read_only is OFF on a read-only MySQL replica.",
-		Why:    "With read_only alone, accounts with SUPER or CONNECTION_ADMIN can write to a replica.",
-		Remedy: "Set super_read_only = ON.",
+		Name: "super_read_only", Fixable: true,
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			if s.is.IsReplica() && !c.primary(s) && !s.is.Writable() && !s.is.IsFullyReadOnly() {
 				add(diagnostics.Warning, "", "read_only is ON on this replica, but super_read_only is OFF").
@@ -107,17 +84,11 @@ var serverChecks = []Check{
 		}),
 	},
 	{
-		Name:    "server_id",
-		Meaning: "Two servers have the same server_id or server_uuid.",
-		Why:     "A replica silently skips transactions that carry its own server_id.",
-		Remedy:  catalogue.ServerID.Sentence(),
-		look:    duplicates,
+		Name: "server_id",
+		look: duplicates,
 	},
 	{
-		Name: "gtid", Meaning: "gtid_mode, gtid_strict_mode or enforce_gtid_consistency is not ON.",
-		Why: "Remora uses GTIDs to compare servers. Without GTIDs, a replica may have to be rebuilt by cloning after a " +
-			"failover.",
-		Remedy: catalogue.GTIDMode.Sentence(),
+		Name: "gtid",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			switch st := s.is; {
 			case s.mariadb() && !st.GTIDStrict:
@@ -135,26 +106,14 @@ var serverChecks = []Check{
 	},
 	{
 		Name: "durability", Fixable: true,
-		Meaning: "sync_binlog or innodb_flush_log_at_trx_commit is not 1, although the cluster uses semi-sync.",
-		Why: "Unless sync_binlog and innodb_flush_log_at_trx_commit are both 1, a server can lose committed " +
-			"transactions in a crash, even with semi-sync.",
-		Remedy: "Set both to 1.",
-		look:   servers(durability),
+		look: servers(durability),
 	},
 	{
-		Name:    "event_scheduler",
-		Meaning: "Scheduled events run on a replica, or event_scheduler is ON on the primary but not on a replica.",
-		Why: "Scheduled events must run only on the primary. Otherwise a replica's data diverges. Replicas still " +
-			"need the event scheduler, so that the events run after a promotion.",
-		Remedy: "Make sure that each event is marked `DISABLE ON SLAVE` on the replicas. Then set `event_scheduler = " +
-			"ON` on every server, so that the events can run after a promotion.",
+		Name: "event_scheduler",
 		look: servers(eventScheduler),
 	},
 	{
-		Name: "versions", Meaning: "A replica runs an older version than the primary, or the cluster mixes MySQL and " +
-			"MariaDB.",
-		Why:    "An older server may be unable to replicate from a newer one.",
-		Remedy: catalogue.Versions.Sentence(),
+		Name: "versions",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			w := c.writer()
 			if w == nil || w == s {
@@ -176,9 +135,7 @@ var serverChecks = []Check{
 		}),
 	},
 	{
-		Name: "clone", Meaning: "`rejoin: clone` is set, but a server is not ready for cloning.",
-		Why:    "With `rejoin: clone`, Remora rebuilds a diverged server by cloning another server.",
-		Remedy: "On MariaDB, set clone.command. On MySQL, install the clone plugin.",
+		Name: "clone",
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			switch {
 			case c.Policy.Rejoin != policy.RejoinClone || c.Policy.Clone.Command != "":
@@ -195,9 +152,7 @@ var serverChecks = []Check{
 		}),
 	},
 	{
-		Name: "server_clock", Meaning: "A server's clock is off by more than 500 ms.",
-		Why:    "The reported replication lag is accurate only if the clocks of the source and the replica agree.",
-		Remedy: "Run an NTP client on the server's host.",
+		Name: "server_clock",
 		look: servers(func(_ *Cluster, s *Server, add adder) {
 			if off, yes := s.Clock.off(); yes {
 				add(diagnostics.Warning, "Run an NTP client on the server's host.", "this server's clock is %s", off)

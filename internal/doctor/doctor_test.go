@@ -273,7 +273,7 @@ func TestEachProblemIsReported(t *testing.T) {
 		if !seen[c.Name] {
 			t.Errorf("no test makes the check %s find anything", c.Name)
 		}
-		for _, text := range []string{c.Meaning, c.Why, c.Remedy} {
+		for _, text := range []string{c.Subject().Meaning, c.Subject().Why, c.Subject().Remedy} {
 			if !strings.HasSuffix(text, ".") {
 				t.Errorf("%s needs a meaning, a reason and an action, in sentences: %q", c.Name, text)
 			}

@@ -7,19 +7,20 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-// Check is a row of the catalogue.
+// Check looks for one problem.
 type Check struct {
 	Name    string
 	Area    string // what it checks, such as "ProxySQL"; set by [Catalogue]
-	Meaning string // what it finds
-	Why     string // why that matters, unless a finding has another reason
-	Remedy  string // what an operator has to do; the advice of a finding has the details
 	Fixable bool   // --fix can correct it, or a part of it
 	look    func(*Facts, *hits)
 }
+
+// Subject returns the meaning and the remedy of the problem.
+func (c *Check) Subject() catalogue.Subject { return catalogue.OfCheck(c.Name) }
 
 // hit is one place where a check found something.
 type hit struct {
@@ -82,7 +83,7 @@ func Examine(f *Facts) diagnostics.Report {
 		for _, h := range slices.DeleteFunc(found, func(h *hit) bool { return f.isNotForGroup(&c, h) }) {
 			r.Findings = append(r.Findings, diagnostics.Finding{
 				Check: c.Name, Severity: h.severity, Cluster: h.cluster, Location: h.where, Message: h.sentence,
-				Reason: cmp.Or(h.why, c.Why), Advice: h.advice, Fix: f.allowed(h),
+				Reason: cmp.Or(h.why, c.Subject().Why), Advice: h.advice, Fix: f.allowed(h),
 			})
 		}
 	}

@@ -20,7 +20,8 @@ var rules = []rule{
 	{pkg: "failover/topology", pure: true, imports: "failover/gtid failover/phrase"},
 	{pkg: "failover/policy", pure: true, imports: "failover/topology",
 		tests: "failover/diagnosis test/scene"},
-	{pkg: "failover/catalogue", pure: true, imports: "failover/phrase"},
+	{pkg: "failover/catalogue", pure: true},
+	{pkg: "failover/reason", pure: true},
 	{pkg: "failover/advice", pure: true, imports: "failover/phrase failover/topology"},
 	{pkg: "failover", pure: true, imports: "failover/advice failover/gtid failover/phrase failover/policy failover/topology",
 		tests: "test/scene"},
@@ -306,7 +307,7 @@ var rules = []rule{
 }
 
 // model is the packages that define the data of a cluster.
-const model = "failover/advice failover/catalogue failover/gtid failover/phrase " +
+const model = "failover/advice failover/catalogue failover/gtid failover/phrase failover/reason " +
 	"failover/topology failover/policy failover "
 
 // everywhere is what all packages may import besides.

@@ -125,9 +125,6 @@ func (r *run) checkStatements(h *history, rows rowSet) {
 	}
 }
 
-// exitRefused is the exit code of a command that Remora has refused.
-const exitRefused = 3
-
 // judgeAdvice counts the result of an advised command. A refusal can follow from a change since the
 // last status, so it refutes the advice only if a later status still gives it.
 func (r *run) judgeAdvice(ctx context.Context, a advice.Action, out output) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/phrase"
@@ -171,7 +172,7 @@ func commandsPage() *page {
 }
 
 func findingsPage() *page {
-	p := newPage("Findings", "the catalogue in failover/diagnosis", "A finding is a problem that exists now. `remora "+
+	p := newPage("Findings", "the catalogue in failover/catalogue", "A finding is a problem that exists now. `remora "+
 		"status` lists the findings, and `remora explain CODE` prints these texts. Priority 1 is the most urgent.")
 	list, priority := slices.Clone(kind.Catalogue()), 0
 	slices.SortStableFunc(list, func(a, b diagnosis.Problem) int { return cmp.Compare(a.Priority, b.Priority) })
@@ -181,9 +182,9 @@ func findingsPage() *page {
 			p.heading(2, fmt.Sprintf("Priority %d: %s", priority, diagnosis.PriorityMeaning(priority)))
 		}
 		p.heading(3, string(f.Code))
-		p.paragraph("%s %s %s", f.Meaning, phrase.When(f.Recovery != "", "Remora starts a %s.", f.Recovery),
+		p.paragraph("%s %s %s", explanation(f.Subject()), phrase.When(f.Recovery != "", "Remora starts a %s.", f.Recovery),
 			phrase.When(f.Repaired, "Remora repairs this if the policy allows it."))
-		p.paragraph("%s", phrase.When(f.Remedy != "", "**What to do:** %s", f.Remedy))
+		p.paragraph("**What to do:** %s", f.Subject().Remedy)
 		if len(f.Variants) > 0 {
 			p.paragraph("Like orchestrator, Remora uses these codes for forms of this problem: %s.",
 				xslices.Join(f.Variants, ", ", func(c failover.Code) string { return "`" + string(c) + "`" }))
@@ -208,7 +209,7 @@ func actionsPage() *page {
 }
 
 func checksPage() *page {
-	p := newPage("Checks of the doctor", "the catalogue in internal/doctor", "`remora doctor` finds settings that would "+
+	p := newPage("Checks of the doctor", "the catalogue in failover/catalogue", "`remora doctor` finds settings that would "+
 		"affect a failover. docs/how-to/doctor.md explains its report.")
 	area := ""
 	for _, c := range doctor.Catalogue() {
@@ -217,19 +218,19 @@ func checksPage() *page {
 			p.heading(2, area)
 		}
 		p.heading(3, c.Name)
-		p.paragraph("%s %s", c.Meaning, c.Why)
-		p.paragraph("**What to do:** %s %s", c.Remedy, phrase.When(c.Fixable, "`remora doctor --fix` can correct this."))
+		p.paragraph("%s %s", c.Subject().Meaning, c.Subject().Why)
+		p.paragraph("**What to do:** %s %s", c.Subject().Remedy, phrase.When(c.Fixable, "`remora doctor --fix` can correct this."))
 	}
 	return p
 }
 
 func refusalsPage() *page {
-	p := newPage("Refusals", "the rules in failover/promotion", "When Remora refuses a failover or a request, it names "+
+	p := newPage("Refusals", "the catalogue in failover/catalogue", "When Remora refuses a failover or a request, it names "+
 		"one of these rules.")
 	for _, r := range promotion.Rules() {
 		p.heading(2, r.Name)
-		p.paragraph("%s %s", r.Meaning, phrase.When(r.Overridable, "A forced switchover or failover overrides this rule."))
-		p.paragraph("%s", phrase.When(r.Remedy != "", "**What to do:** %s", r.Remedy))
+		p.paragraph("%s %s", explanation(r.Subject()), phrase.When(r.Overridable, "A forced switchover or failover overrides this rule."))
+		p.paragraph("**What to do:** %s", r.Subject().Remedy)
 	}
 	return p
 }
@@ -320,3 +321,5 @@ func routesPage(openAPI []byte) (*page, error) {
 	}
 	return p, errors.Join(faults...)
 }
+
+func explanation(s catalogue.Subject) string { return strings.TrimSpace(s.Meaning + " " + s.Why) }

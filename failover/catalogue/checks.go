@@ -1,0 +1,409 @@
+package catalogue
+
+// checks are the subjects that only the doctor checks.
+var checks = []Subject{
+	{
+		Check:   "account_limits",
+		Meaning: "max_user_connections is too low for Remora's account.",
+		Why:     "Each sidecar keeps one connection to each server, and a failover needs a few more.",
+		Remedy:  "Run the statement that `remora doctor` prints.",
+	},
+	{
+		Check:   "appliers",
+		Meaning: "A replica is single-threaded, or does not preserve commit order.",
+		Why: "A single applier thread may not keep up with concurrent writes. Parallel threads must preserve commit " +
+			"order.",
+		Remedy: "Enable parallel replication, and configure it to preserve commit order.",
+	},
+	{
+		Check:   "candidate",
+		Meaning: "No replica can be promoted now.",
+		Why:     "If the primary fails now, clients cannot write until a replica can be promoted.",
+		Remedy:  "Run `remora status` to see the reasons.",
+	},
+	{
+		Check:   "channel_account",
+		Meaning: "A replica uses an account other than mysql.replication_user.",
+		Why: "Remora tests only the account in mysql.replication_user. When Remora gives a replica another source, " +
+			"the replica switches to that account.",
+		Remedy: "Set mysql.replication_user to the account that the replicas use, or change the account on the " +
+			"replica.",
+	},
+	{
+		Check:   "channel_failover",
+		Meaning: "Asynchronous connection failover is enabled on a replica.",
+		Why: "MySQL may connect this replica to a different source than the one Remora chose. The replica could " +
+			"then receive transactions that the new primary does not have.",
+		Remedy: "Set SOURCE_CONNECTION_AUTO_FAILOVER = 0 on the replica.",
+	},
+	{
+		Check:   "channel_heartbeat",
+		Meaning: "Replication heartbeats are disabled or too infrequent.",
+		Why: "Heartbeats tell a replica that its source is alive. Without heartbeats, Remora detects a frozen " +
+			"primary late or not at all.",
+		Remedy: "Run the statements that `remora doctor` prints.",
+	},
+	{
+		Check:   "channel_password",
+		Meaning: "A replica still uses an old replication password.",
+		Why:     "The replica cannot reconnect to its source once the old password is no longer valid.",
+		Remedy: "Wait for Remora to update the replicas one at a time. If a replica keeps the old password, set the " +
+			"new password with `CHANGE REPLICATION SOURCE`, or with `CHANGE MASTER` on MariaDB.",
+	},
+	{
+		Check:   "channel_retry",
+		Meaning: "A replica's retry interval is longer than mysql.connect_retry, or its retry count is too low.",
+		Why:     "A replica that loses its source must reconnect quickly and keep retrying.",
+		Remedy:  "Run the statements that `remora doctor` prints.",
+	},
+	{
+		Check:   "clone",
+		Meaning: "`rejoin: clone` is set, but a server is not ready for cloning.",
+		Why:     "With `rejoin: clone`, Remora rebuilds a diverged server by cloning another server.",
+		Remedy:  "On MariaDB, set clone.command. On MySQL, install the clone plugin.",
+	},
+	{
+		Check:   "consul_access",
+		Meaning: "A sidecar cannot read or write the cluster's keys in Consul.",
+		Why: "HAProxy and other tools look up the primary in Consul. Any sidecar can become the leader, so every " +
+			"sidecar needs write access to the cluster's keys.",
+		Remedy: "If Consul denies access, correct the token or its ACL policy. Otherwise check the Consul agent and " +
+			"the network. See docs/how-to/consul.md.",
+	},
+	{
+		Check:   "consul_epoch",
+		Meaning: "Consul has a newer epoch (routing version) than the sidecars.",
+		Why:     "Remora never overwrites keys that have a newer epoch, so Consul may point to the wrong primary.",
+		Remedy:  "See docs/how-to/consul.md#every-update-is-refused-as-older.",
+	},
+	{
+		Check:   "discovery",
+		Meaning: "A server's address does not match discovery.allow, or that list is empty.",
+		Why: "A client that registers as a replica can report a false address, so Remora contacts only addresses " +
+			"that match discovery.allow. It sends passwords only to these and to the seeds in its own file.",
+		Remedy: "If the address belongs to one of your servers, add it to discovery.allow. Otherwise stop the " +
+			"client that registers as a replica with this address.",
+	},
+	{
+		Check:   "durability",
+		Meaning: "sync_binlog or innodb_flush_log_at_trx_commit is not 1, although the cluster uses semi-sync.",
+		Why: "Unless sync_binlog and innodb_flush_log_at_trx_commit are both 1, a server can lose committed " +
+			"transactions in a crash, even with semi-sync.",
+		Remedy: "Set both to 1.",
+	},
+	{
+		Check:   "event_scheduler",
+		Meaning: "Scheduled events run on a replica, or event_scheduler is ON on the primary but not on a replica.",
+		Why: "Scheduled events must run only on the primary. Otherwise a replica's data diverges. Replicas still " +
+			"need the event scheduler, so that the events run after a promotion.",
+		Remedy: "Make sure that each event is marked `DISABLE ON SLAVE` on the replicas. Then set `event_scheduler " +
+			"= ON` on every server, so that the events can run after a promotion.",
+	},
+	{
+		Check:   "execute_privilege",
+		Meaning: "Remora's account has EXECUTE or ALL, which it does not need.",
+		Why: "Remora tests tables for locks. If an application replaces such a table with a view, a function of " +
+			"that application could run with Remora's privileges.",
+		Remedy: "Revoke EXECUTE from the account and its roles. See docs/reference/privileges.md for what it needs.",
+	},
+	{
+		Check:   "group_member",
+		Meaning: "A member of Galera or Group Replication has a setting that prevents a failover.",
+		Why:     "Remora can only choose among the members that the group keeps writable.",
+		Remedy:  "See docs/how-to/groups.md.",
+	},
+	{
+		Check:   "host_blocking",
+		Meaning: "max_connect_errors is too low, so the server may block ProxySQL.",
+		Why: "While a server is hung, ProxySQL's connection attempts time out and count toward max_connect_errors. " +
+			"The server then blocks ProxySQL's host.",
+		Remedy: "If no account uses a host name, set `skip_name_resolve = ON`. Otherwise raise max_connect_errors.",
+	},
+	{
+		Check:   "kill_timeout",
+		Meaning: "rpl_semi_sync_slave_kill_conn_timeout is above 1 s on MariaDB 11.4 or newer.",
+		Why: "Before a semi-sync replica stops, it contacts its source. These versions cannot interrupt that, so a " +
+			"failover waits for this timeout if the primary is frozen or cut off.",
+		Remedy: "Set the variable to 1.",
+	},
+	{
+		Check:   "leader",
+		Meaning: "The sidecars have no leader, or disagree about the leader.",
+		Why:     "Without a leader, Remora cannot fail over, and even a replica failure can block writes.",
+		Remedy:  "Start a majority of the sidecars, and check the network between them.",
+	},
+	{
+		Check:   "net_timeout",
+		Meaning: "slave_net_timeout (replica_net_timeout) is above 60 s.",
+		Why: "After a network failure, a replica waits for this timeout to expire before it reconnects. Until then, " +
+			"it cannot acknowledge transactions.",
+		Remedy: "Set the variable to 60.",
+	},
+	{
+		Check:   "node_clock",
+		Meaning: "A node's clock is off by more than 500 ms.",
+		Why:     "Downtimes, anti_flap and history timestamps need accurate clocks. Leases are not affected.",
+		Remedy:  "Run an NTP client on the affected host.",
+	},
+	{
+		Check:   "node_settings",
+		Meaning: "The sidecars have different configurations.",
+		Why:     "Remora uses the leader's configuration, so Remora may behave differently after a leader change.",
+		Remedy: "In the sections that differ, use the same values on all nodes. Then run `remora config reload` on " +
+			"each node. The command lists the changes that need a restart.",
+	},
+	{
+		Check:   "node_versions",
+		Meaning: "The sidecars run different versions.",
+		Why:     "Different versions may make different decisions. Mix versions only during an upgrade.",
+		Remedy:  "Install the same version everywhere.",
+	},
+	{
+		Check:   "own_semi_sync",
+		Meaning: "The primary uses semi-sync, but the policy sets `durability: async`.",
+		Why: "With async, a failover does not check that it keeps every acknowledged transaction, and the new " +
+			"primary may commit without semi-sync for a while.",
+		Remedy: "Set `durability: semi_sync` in the policy. This needs two replicas.",
+	},
+	{
+		Check:   "password_protection",
+		Meaning: "Remora cannot verify a server's identity, so it does not send the password to that server.",
+		Why:     "An attacker could impersonate a server, so Remora sends passwords only to servers that it can verify.",
+		Remedy:  "Set `mysql.tls.mode: verify`. See docs/reference/privileges.md.",
+	},
+	{
+		Check:   "privileges",
+		Meaning: "Remora's account is missing a privilege.",
+		Why:     "Failovers and repairs fail on servers where the account is missing a privilege.",
+		Remedy: "Run the GRANT statement that `remora doctor` prints. Run it only on the server that the output " +
+			"names.",
+	},
+	{
+		Check:   "proxy_admin",
+		Meaning: "Other hosts can reach ProxySQL's admin interface.",
+		Why:     "Anyone who can log in to the admin interface can redirect writes to any server.",
+		Remedy: "Set `admin-mysql_ifaces = '127.0.0.1:6032'`. In ProxySQL 3, also set `admin-pgsql_ifaces = " +
+			"'127.0.0.1:6132'`.",
+	},
+	{
+		Check:   "proxy_cluster_sync",
+		Meaning: "ProxySQL Cluster overwrites mysql_servers.",
+		Why:     "ProxySQL Cluster would overwrite Remora's hostgroups with another proxy's server list.",
+		Remedy:  "Set admin-cluster_mysql_servers_diffs_before_sync = 0.",
+	},
+	{
+		Check:   "proxy_connect_retries",
+		Meaning: "mysql-connect_retries_on_failure is below 10.",
+		Why:     "With fewer than 10 retries, clients can get an error right after a server fails.",
+		Remedy:  "Set the variable to 10.",
+	},
+	{
+		Check:   "proxy_hold_time",
+		Meaning: "mysql-connect_timeout_server_max is below 20 s, or below switchover.timeout plus 5 s.",
+		Why: "This variable limits how long ProxySQL queues statements during a failover or switchover. When the " +
+			"limit is reached, clients get an error.",
+		Remedy: "Increase mysql-connect_timeout_server_max to 20 s or to switchover.timeout plus 5 s, whichever is " +
+			"longer. The variable is in milliseconds.",
+	},
+	{
+		Check:   "proxy_hostgroups",
+		Meaning: "A writer hostgroup has no servers.",
+		Why:     "Clients that use an empty hostgroup get errors.",
+		Remedy:  "Wait until Remora updates the hostgroups. If the hostgroup stays empty, check the sidecar's log.",
+	},
+	{
+		Check: "proxy_insert_ids",
+		Meaning: "LAST_INSERT_ID() can return another client's ID, because mysql-auto_increment_delay_multiplex is " +
+			"0.",
+		Why: "With `mysql-auto_increment_delay_multiplex = 0`, the statement after an INSERT may use a different " +
+			"backend connection. LAST_INSERT_ID() can then return the ID of another client's row.",
+		Remedy: "Set mysql-auto_increment_delay_multiplex = 5.",
+	},
+	{
+		Check:   "proxy_kept_sessions",
+		Meaning: "A switchover would disconnect sessions.",
+		Why: "These sessions are pinned to a backend connection. A switchover disconnects them even if they are " +
+			"idle.",
+		Remedy: "See docs/explanation/applications.md.",
+	},
+	{
+		Check:   "proxy_layers",
+		Meaning: "A ProxySQL variable's runtime value differs from its value in memory or on disk.",
+		Why:     "The runtime value will change at the next LOAD statement or ProxySQL restart.",
+		Remedy:  "Run the statement that `remora doctor` prints.",
+	},
+	{
+		Check:   "proxy_login",
+		Meaning: "ProxySQL rejects Remora's password on new connections.",
+		Why: "Remora's existing connection keeps working. However, after the sidecar or ProxySQL restarts, Remora " +
+			"will be unable to configure this proxy, and the proxy's clients will be unable to write.",
+		Remedy: "Correct proxysql.password, and run `remora config reload`.",
+	},
+	{
+		Check:   "proxy_monitor",
+		Meaning: "ProxySQL's monitor cannot log in, or mysql-shun_recovery_time_sec is above 10.",
+		Why: "ProxySQL cannot check a server that rejects the monitor's login. A high mysql-shun_recovery_time_sec " +
+			"keeps a shunned server out of service for longer.",
+		Remedy: "If the monitor cannot log in, correct mysql-monitor_username and mysql-monitor_password. If " +
+			"mysql-shun_recovery_time_sec is above 10, set it to 10.",
+	},
+	{
+		Check:   "proxy_monitor_tables",
+		Meaning: "ProxySQL's own monitor moves servers between Remora's hostgroups.",
+		Why: "Rows in tables such as mysql_replication_hostgroups make ProxySQL move servers between hostgroups, " +
+			"which undoes Remora's changes.",
+		Remedy: "Run the statements that `remora doctor` prints, or set `hostgroups.remove_conflicts: true`.",
+	},
+	{
+		Check: "proxy_one_writer",
+		Meaning: "The writer hostgroup's max_num_online_servers is not 1, or this ProxySQL version does not support " +
+			"the setting.",
+		Why: "`max_num_online_servers = 1` is a safeguard that stops ProxySQL from sending writes to two servers at " +
+			"once.",
+		Remedy: "If your ProxySQL version does not support the setting, install ProxySQL 3.0.11 or newer. Remora " +
+			"sets the value automatically when it next updates the hostgroups.",
+	},
+	{
+		Check:   "proxy_other_hostgroup",
+		Meaning: "The primary is also in a hostgroup that Remora does not manage.",
+		Why:     "After a failover or switchover, that hostgroup would still point to the old primary.",
+		Remedy: "Change your users and query rules to use the writer hostgroup instead, or add a hook that updates " +
+			"the unmanaged hostgroup.",
+	},
+	{
+		Check:   "proxy_query_retries",
+		Meaning: "mysql-query_retries_on_failure is above 0.",
+		Why: "If a connection breaks during a write, ProxySQL retries the write. If the write was already " +
+			"committed, it is applied twice.",
+		Remedy: "Set the variable to 0. To keep retrying reads, set the `retries` column in the query rules that " +
+			"match reads.",
+	},
+	{
+		Check:   "proxy_server_version",
+		Meaning: "mysql-server_version does not match the version that the servers report.",
+		Why: "Drivers rely on the version that ProxySQL reports. Some drivers cannot connect if this version is " +
+			"wrong.",
+		Remedy: "Set mysql-server_version to the primary's version. For MariaDB 10, add the prefix `5.5.5-`.",
+	},
+	{
+		Check:   "proxy_unreachable",
+		Meaning: "A ProxySQL is not responding.",
+		Why:     "A failover may have to wait for a proxy that is not responding.",
+		Remedy:  "Start ProxySQL, and check proxysql.admin.",
+	},
+	{
+		Check: "proxy_users",
+		Meaning: "A ProxySQL user has `transaction_persistent = 0`, or the user's default_hostgroup is a reader " +
+			"hostgroup or has no servers.",
+		Why:    "An application's writes must reach the primary, and a transaction must stay on one server.",
+		Remedy: "Correct the user's default_hostgroup and transaction_persistent.",
+	},
+	{
+		Check:   "proxy_vulnerable",
+		Meaning: "This ProxySQL version has known vulnerabilities.",
+		Why: "In ProxySQL 3.0.8 and older, an unauthenticated client can corrupt ProxySQL's memory " +
+			"(CVE-2026-48773). Version 3.0.9 is affected by CVE-2026-102664.",
+		Remedy: "Install ProxySQL 3.0.11 or newer.",
+	},
+	{
+		Check:   "raft_disk",
+		Meaning: "data_dir is slow, not writable, or not set.",
+		Why: "A decision takes effect only after a majority of the sidecars have written it to disk, so slow disks " +
+			"delay failovers.",
+		Remedy: "Use a fast disk for data_dir.",
+	},
+	{
+		Check:   "raft_log",
+		Meaning: "The Raft log is larger than 256 MiB.",
+		Why: "The Raft log contains only Remora's decisions, so it is normally small. A large log suggests that " +
+			"Remora keeps repeating an action.",
+		Remedy: "Look for repeated messages in the sidecar's log.",
+	},
+	{
+		Check:   "raft_members",
+		Meaning: "A node cannot vote, a removed node can still vote, or the number of voters is even.",
+		Why:     "Only voters count toward the majority that every failover needs.",
+		Remedy:  "See docs/how-to/members.md.",
+	},
+	{
+		Check:   "raft_peers",
+		Meaning: "A sidecar cannot connect to another sidecar.",
+		Why: "If sidecars cannot connect to each other, they can lose quorum. Without quorum, Remora cannot fail " +
+			"over.",
+		Remedy: "Check that the other sidecar is running, and check the firewalls.",
+	},
+	{
+		Check: "relay_log",
+		Meaning: "A MySQL server has an unsafe relay_log_recovery setting. With `durability: semi_sync`, it should " +
+			"be OFF. With `async`, it should be ON for replicas that do not use GTIDs.",
+		Why: "A replica acknowledges a transaction after writing it to the relay log. If the replica discards that " +
+			"log during a restart, it loses acknowledged transactions.",
+		Remedy: "In the option file, set relay_log_recovery to OFF if the cluster uses semi-sync, or to ON " +
+			"otherwise. See docs/how-to/doctor.md#relay_log_recovery-under-semi-sync.",
+	},
+	{
+		Check:   "replica_start",
+		Meaning: "skip_replica_start (skip_slave_start) is ON.",
+		Why:     "After a restart, the server does not replicate until someone starts replication.",
+		Remedy:  "Remove the setting from the option file, or set `repair.stopped: start` in the policy.",
+	},
+	{
+		Check: "semi_sync_at_start",
+		Meaning: "A server acknowledges semi-sync commits as soon as it starts. The doctor cannot see that on a " +
+			"server where Remora has set the variable since.",
+		Why: "A replica that was stopped or down before a failover may start during it. If it then acknowledges " +
+			"writes of the old primary through a proxy that is not fenced yet, these writes are lost.",
+		Remedy: "Remove rpl_semi_sync_replica_enabled (rpl_semi_sync_slave_enabled) from the option file, and from " +
+			"the persisted variables. Remora enables it after each start.",
+	},
+	{
+		Check:   "sequence",
+		Meaning: "A MariaDB sequence is behind the values in a column that uses it as its default.",
+		Why: "MariaDB does not replicate such a sequence if the table has an insert trigger. After a promotion of " +
+			"this server, inserts fail with duplicate keys.",
+		Remedy: "Advance the sequence on the primary with SETVAL, which is replicated. Then let the application " +
+			"call NEXTVAL itself, or remove the trigger.",
+	},
+	{
+		Check:   "server_clock",
+		Meaning: "A server's clock is off by more than 500 ms.",
+		Why:     "The reported replication lag is accurate only if the clocks of the source and the replica agree.",
+		Remedy:  "Run an NTP client on the server's host.",
+	},
+	{
+		Check: "server_unreadable",
+		Meaning: "Remora cannot read a server's status: the login fails, the server does not respond, or a " +
+			"privilege is missing.",
+		Why: "Remora does not promote a server whose status it cannot read.",
+		Remedy: "If the server is down, start it. If the login fails or a privilege is missing, correct Remora's " +
+			"account on the server.",
+	},
+	{
+		Check:   "skipped_errors",
+		Meaning: "A replica ignores errors (slave_skip_errors, slave_exec_mode).",
+		Why: "A replica that ignores errors diverges from its primary. After a failover, clients would see the " +
+			"wrong data.",
+		Remedy: "Remove the setting, and compare the replica's data with the primary's.",
+	},
+	{
+		Check:   "super_read_only",
+		Meaning: "super_read_only is OFF on a read-only MySQL replica.",
+		Why:     "With read_only alone, accounts with SUPER or CONNECTION_ADMIN can write to a replica.",
+		Remedy:  "Set super_read_only = ON.",
+	},
+	{
+		Check:   "tls",
+		Meaning: "TLS is off, a certificate expires soon, or replication TLS options differ.",
+		Why: "Without TLS, passwords and data are sent unencrypted. After a certificate expires, replicas that " +
+			"verify it cannot reconnect.",
+		Remedy: "If a server does not offer TLS, set ssl_cert and ssl_key in its option file. If a certificate " +
+			"expires soon, replace it. If the replication TLS options differ, correct mysql.replication_tls or the " +
+			"replica's options.",
+	},
+	{
+		Check:   "unstored_account",
+		Meaning: "A replica has not stored its replication account.",
+		Why:     "The replica forgets the account when its IO thread stops, and then cannot connect.",
+		Remedy:  "Store the account with CHANGE REPLICATION SOURCE, or set mysql.replication_user.",
+	},
+}

@@ -1,0 +1,482 @@
+package catalogue
+
+// findings are the subjects that only the status reports.
+var findings = []Subject{
+	{
+		Finding: "AllIntermediateMasterReplicasNotReplicating",
+		Meaning: "An intermediate primary is reachable, but none of its replicas is replicating.",
+		Remedy: "Run `SHOW REPLICA STATUS` on each of its replicas. If they cannot connect, check the replication " +
+			"account, the TLS settings, and the network between these servers.",
+	},
+	{
+		Finding: "AllMasterReplicasNotReplicating",
+		Meaning: "The primary is reachable, but its replicas are down or not replicating.",
+		Remedy: "Start the replicas that are down, and run `SHOW REPLICA STATUS` on the others. Look for a common " +
+			"cause, such as a failed statement, a problem with the replication account, or purged binary logs.",
+	},
+	{
+		Finding: "BinlogConsumer",
+		Meaning: "A program has registered as a replica but does not accept MySQL connections. When the program " +
+			"disconnects, Remora removes it from the list of instances.",
+		Remedy: "If the program is a tool such as gh-ost, no action is needed. If it is a replica, check its " +
+			"report_host and the network.",
+	},
+	{
+		Finding: "ConnectedToWrongPrimary",
+		Meaning: "The replica's source does not replicate from the primary, or the last recovery did not finish " +
+			"repointing the replica.",
+		Remedy: "Remora repoints the replica automatically, unless the replica has transactions that the primary " +
+			"lacks.",
+	},
+	{
+		Finding: "DeadIntermediateMaster",
+		Meaning: "An intermediate primary is dead.",
+		Remedy:  "Start the dead server. Meanwhile, Remora repoints its reachable replicas to the primary.",
+	},
+	{
+		Finding: "DeadMaster",
+		Meaning: "A majority of the sidecars cannot reach the primary, and no replica is receiving events from it. " +
+			"A failover needs at least one reachable replica.",
+		Remedy: "Remora normally fails over automatically. If it does not, run `remora status` to see what to do.",
+	},
+	{
+		Finding: "DeadReplicationGroupMemberWithReplicas",
+		Meaning: "A member of a replication group is dead, and replicas outside the group replicate from it.",
+		Remedy: "Repoint these replicas to another member. Remora does that only if the group is a cluster of its " +
+			"own.",
+	},
+	{
+		Finding: "EventsLeft",
+		Meaning: "Writes do not wait for scheduled events. After a change of the primary, repairs enable the " +
+			"remaining events on the new primary, and disable those on the old one.",
+		Remedy: "Wait while Remora repairs this. If the repair fails, find the events whose status ends in " +
+			"SIDE_DISABLED in information_schema.EVENTS on the primary. Run `ALTER DEFINER=… EVENT … ENABLE` with " +
+			"the existing definer, or `DISABLE` for an event that must run nowhere.",
+	},
+	{
+		Finding: "EventsNotListed",
+		Meaning: "The list takes too long or is too large. Failovers still work, but they may leave events " +
+			"disabled.",
+		Remedy: "Check the load of the server. Drop unused events, and move large bodies into stored procedures.",
+	},
+	{
+		Finding: "FirstTierReplicaFailingToConnectToMaster",
+		Meaning: "A replica cannot connect to the primary, but the sidecars can.",
+		Remedy:  "Remove the cause of the error that the replica reports.",
+	},
+	{
+		Finding: "GroupHasNoMajority",
+		Meaning: "No member of the Galera cluster or replication group that Remora can reach is able to commit.",
+		Remedy: "Start the missing members, or repair the network. Remora never forces a quorum; see " +
+			"docs/how-to/groups.md#the-group-has-lost-its-majority.",
+	},
+	{
+		Finding: "GroupReplicaStopped",
+		Meaning: "An asynchronous replica of a member is down or stopped, or its source has left the group. Remora " +
+			"moves it to another member where GTIDs make that safe.",
+		Remedy: "Correct the cause that the finding names, or repoint the replica yourself.",
+	},
+	{
+		Finding: "GroupWriterUnusable",
+		Meaning: "The writer of a group is dead, outside of the majority or read-only, or it rejects queries.",
+		Remedy:  "Remora chooses another member. If it does not, `remora status` says why.",
+	},
+	{
+		Finding: "HeartbeatUnavailable",
+		Meaning: "Remora cannot use its heartbeat table, so it cannot detect a full disk or a replica that skips " +
+			"transactions. To measure lag, Remora relies on the values that replicas report.",
+		Remedy: "If a privilege is missing, grant it. If the table remora.heartbeat has unexpected columns, rename " +
+			"the table so that Remora can create its own. See docs/reference/privileges.md#heartbeats.",
+	},
+	{
+		Finding: "KVBehind",
+		Meaning: "Remora could not update a KV store such as Consul. Applications that look up the primary in that " +
+			"store may get the address of the old primary.",
+		Remedy: "Fix the cause of the error. To check whether the keys list the current primary, run `remora kv " +
+			"show`. See docs/how-to/consul.md.",
+	},
+	{
+		Finding: "KVDrift",
+		Meaning: "Another tool changed or deleted keys that Remora manages in a KV store. Remora restored them.",
+		Remedy:  "Find and stop the tool that changes these keys.",
+	},
+	{
+		Finding: "LeaderCannotSee",
+		Meaning: "The leader cannot reach an instance that other sidecars can reach, so it cannot manage that " +
+			"instance. Remora transfers leadership to a sidecar with better connectivity.",
+		Remedy: "Check the network on the leader's host.",
+	},
+	{
+		Finding: "LeaderLockTaken",
+		Meaning: "A session of another account holds the named lock by which a leader stops the statements of the " +
+			"leader before it. Recoveries still work, but need more round trips.",
+		Remedy: "Stop that program, or give its lock another name.",
+	},
+	{
+		Finding: "MemberNotSynced",
+		Meaning: "A member is joining, a donor, desynced or too far behind. It gets no reads meanwhile.",
+		Remedy:  "Wait for the end of the state transfer or the backup. Otherwise check the load of that member.",
+	},
+	{
+		Finding: "MemberUnavailable",
+		Meaning: "A member is down, or outside of the majority. The group tolerates fewer failures meanwhile.",
+		Remedy:  "Start the member, or check its error log and its network. Remora does not rejoin members.",
+	},
+	{
+		Finding: "MemberUnknown",
+		Meaning: "The group is larger than the list of its servers. The others may be arbitrators.",
+		Remedy:  "Add each member to the seeds, or to discovery.allow.",
+	},
+	{
+		Finding: "NoWriteableMaster",
+		Meaning: "The primary is reachable but read-only. By default, Remora makes the primary writable only if a " +
+			"restart made it read-only. See repair.read_only_primary in config.yaml.",
+		Remedy: "Follow the advice at the top of `remora status`. Run `SET GLOBAL read_only=0` on the primary only " +
+			"if nobody made it read-only on purpose, and if it has not lost transactions.",
+	},
+	{
+		Finding: "NotEnoughValidSemiSyncReplicasStructureWarning",
+		Meaning: "Semi-sync has fallen back to asynchronous replication, or fewer semi-sync replicas are available " +
+			"than commits wait for, or than the policy requires.",
+		Remedy: "If replicas are down, start them. If semi-sync is disabled on a running replica, enable it.",
+	},
+	{
+		Finding: "OldPrimaryDiverged",
+		Meaning: "An instance is not replicating from the primary and has transactions that the primary lacks. By " +
+			"default, Remora saves these transactions to an SQL file. The instance stays out of service.",
+		Remedy: "Review these transactions (`remora rescued list`), and apply the ones that you need on the " +
+			"primary. Then rejoin the instance with --discard or --clone. See " +
+			"docs/how-to/after-failover.md#a-diverged-server.",
+	},
+	{
+		Finding: "OperationStopped",
+		Meaning: "An addition, a rolling restart, a drain, an undrain or a scheduled switchover has failed, is " +
+			"paused, or has missed its time.",
+		Remedy: "Follow the next step that `remora operation show` prints, or cancel the operation.",
+	},
+	{
+		Finding: "OtherSiteUnavailable",
+		Meaning: "The fleet of the other site does not answer, or its standby could not take the writes.",
+		Remedy: "Run `remora status` at the other site, and check `sites` in the configuration file. If the active " +
+			"site is lost, see docs/how-to/standby.md#take-over.",
+	},
+	{
+		Finding: "OutsideSourceStopped",
+		Meaning: "The old primary replicated from a server outside the cluster. The new primary does not replicate " +
+			"from that external source.",
+		Remedy: "Set up replication from the external source on the new primary. If you no longer need this " +
+			"replication, run `remora ack`.",
+	},
+	{
+		Finding: "PartlyUnreadable",
+		Meaning: "A query that Remora can do without fails on the server. Remora still uses the server. If the " +
+			"query reads the scheduled events, Remora cannot enable or disable them there.",
+		Remedy: "Fix the cause of the error. After an upgrade of MariaDB, run `mariadb-upgrade`.",
+	},
+	{
+		Finding: "PolicyMismatch",
+		Meaning: "A server's settings do not match the policy.",
+		Remedy: "Remora corrects semi-sync settings automatically. For other settings, `remora doctor` prints the " +
+			"statements to run.",
+	},
+	{
+		Finding: "PrimaryBlocksWrites",
+		Meaning: "The primary is not read-only, but applications cannot write. The cause can be offline_mode, " +
+			"transaction_read_only or a lock. A failover would not help.",
+		Remedy: "If offline_mode or transaction_read_only is enabled on the primary, disable it. If a lock is " +
+			"blocking writes, kill the session that holds the lock. Backups often hold such locks.",
+	},
+	{
+		Finding: "PrimaryCannotCommit",
+		Meaning: "The primary responds, but it has not committed anything for longer than heartbeat.failover_after. " +
+			"Its commits hang or fail, or Remora has not found the cause.",
+		Remedy: "Remora fails over automatically if it can. Otherwise, `remora status` shows what to do. After the " +
+			"failover, check the error log and the disk of the old primary.",
+	},
+	{
+		Finding: "PrimaryCommitsStalled",
+		Meaning: "The primary responds, but no transactions are committing, not even Remora's heartbeat writes.",
+		Remedy: "Depending on the cause, kill the session that holds the lock, wait for the large transaction to " +
+			"commit, limit the slow reads, or check the disk.",
+	},
+	{
+		Finding: "PrimaryHasOutsideSource",
+		Meaning: "The primary replicates from a server outside the cluster. A failover would stop that replication.",
+		Remedy: "Describe that source under `upstream` in the configuration of the cluster. Remora then carries the " +
+			"channel to each new primary. See docs/how-to/standby.md#an-outside-source.",
+	},
+	{
+		Finding: "PrimaryHistoryShortened",
+		Meaning: "Transactions have disappeared from the primary's GTID history, for example after `RESET MASTER`. " +
+			"Replicas silently skip new transactions that reuse these GTIDs.",
+		Remedy: "Back up a replica first, because the replicas may have rows that the primary is missing. Then " +
+			"follow docs/reference/missing-rows.md.",
+	},
+	{
+		Finding: "PrimaryLogClosed",
+		Meaning: "The primary closed its binary log after an error and still accepts writes. Replicas do not " +
+			"receive these writes, and a failover would lose them.",
+		Remedy: "Find the error in the primary's error log and fix its cause, such as a full disk or too many open " +
+			"files. Run `remora pause` to prevent a failover. Then restart the primary, run `remora resume`, and " +
+			"clone each replica from the primary. See docs/reference/missing-rows.md.",
+	},
+	{
+		Finding: "PrimaryLostTransactions",
+		Meaning: "The primary lost its most recent transactions when it restarted, but a replica still has them. " +
+			"Remora keeps the primary read-only.",
+		Remedy: "Do not make the primary writable. Remora normally fails over automatically. If it does not, run " +
+			"`remora status` to see what to do.",
+	},
+	{
+		Finding: "PrimarySemiSyncBlocked",
+		Meaning: "Commits are waiting for acknowledgements. Too few semi-sync replicas are connected, or they are " +
+			"not receiving events.",
+		Remedy: "If replicas are down, start them. If they are running, check their disks and the network. The " +
+			"semi_sync.blocked setting controls what Remora does while commits are blocked.",
+	},
+	{
+		Finding: "PrimarySemiSyncStalled",
+		Meaning: "No commit has succeeded for 2 s, although enough semi-sync replicas are connected. An " +
+			"acknowledgement may have been lost. Replicas do not resend acknowledgements after they reconnect.",
+		Remedy: "If the replicas have received the transactions, Remora unblocks the waiting commits automatically. " +
+			"Otherwise, check the disks on the replicas.",
+	},
+	{
+		Finding: "PrimaryStuck",
+		Meaning: "A service responds at the primary's address, but no sidecar can query it. Remora does not fail " +
+			"over, because the primary may still be running.",
+		Remedy: "Remove the cause of the quoted error. If the answer is invalid, check which service uses the port.",
+	},
+	{
+		Finding: "PrimaryTooManyConnections",
+		Meaning: "The primary is running but has reached a connection limit. A failover would not help, because the " +
+			"same clients would connect to the new primary.",
+		Remedy: "Find the client that is using the most connections, or increase max_connections or " +
+			"max_user_connections.",
+	},
+	{
+		Finding: "ProxiesDisagree",
+		Meaning: "Each ProxySQL chooses the writer of an observed group alone. Concurrent writes on two members " +
+			"cause deadlocks.",
+		Remedy: "Compare the weights in the proxies, and check that each reaches all members. After `remora manage " +
+			"CLUSTER` they always agree.",
+	},
+	{
+		Finding: "ProxyBehind",
+		Meaning: "ProxySQL has not applied the current routing. ProxySQL may be hung, stopped, fenced or still " +
+			"updating, or its sidecar may have stopped reporting.",
+		Remedy: "If ProxySQL is hung or stopped, restart it. If its sidecar is not reporting, start the sidecar. " +
+			"Otherwise check the address and password of the ProxySQL admin interface. See " +
+			"docs/how-to/sidecars.md#a-proxysql-that-does-not-answer.",
+	},
+	{
+		Finding: "ProxyCannotUseServer",
+		Meaning: "ProxySQL cannot connect to a server or has shunned it, or most statements fail on that server. " +
+			"Clients get errors even if Remora itself can use the server.",
+		Remedy: "Check stats_mysql_errors and the ProxySQL error log.",
+	},
+	{
+		Finding: "ProxyConflict",
+		Meaning: "Remora is not updating the hostgroups in this ProxySQL because of a conflicting setting, such as " +
+			"ProxySQL Cluster synchronization or a row in mysql_replication_hostgroups. During a failover, Remora " +
+			"fences this proxy but does not point it to the new primary. Clients of this proxy then cannot write.",
+		Remedy: "Remove the conflicting setting from ProxySQL. See docs/reference/proxysql.md#conflicts.",
+	},
+	{
+		Finding: "ProxyDrift",
+		Meaning: "Another tool changed rows that Remora manages in ProxySQL. Remora restored them.",
+		Remedy: "Find and stop the tool that changes these rows. To take the reads from a server, use `remora " +
+			"downtime begin`.",
+	},
+	{
+		Finding: "QueryFailed",
+		Meaning: "A query in policy.queries has failed or has returned an invalid value. Remora continues to use " +
+			"the previous value for this server.",
+		Remedy: "If the query was denied, grant Remora's account SELECT on the tables that the query uses. " +
+			"Otherwise correct the query.",
+	},
+	{
+		Finding: "RejoinFailed",
+		Meaning: "Remora could not rejoin an instance to the cluster as a replica.",
+		Remedy:  "Fix the cause of the error, and run `remora rejoin` again.",
+	},
+	{
+		Finding: "RejoinWaits",
+		Meaning: "Remora is waiting to make the old primary a replica, because a proxy may still send writes to " +
+			"that server. These writes cannot commit at the moment, but they could commit after a rejoin if someone " +
+			"made the old primary writable.",
+		Remedy: "Do not make the old primary writable. Wait until the proxy's lease expires. If ProxySQL is not " +
+			"responding, see docs/how-to/sidecars.md#a-proxysql-that-does-not-answer.",
+	},
+	{
+		Finding: "RenderFailed",
+		Meaning: "A sidecar could not update a generated file, such as the HAProxy configuration. The previous " +
+			"version of the file remains in use.",
+		Remedy: "Fix the template, or its `check` or `reload` command. `remora status --verbose` shows the " +
+			"command's output.",
+	},
+	{
+		Finding: "RepairFailing",
+		Meaning: "A repair has reached the maximum number of attempts (repair.attempts), or the problem requires " +
+			"manual action.",
+		Remedy: "Check the server's error log, and fix the cause.",
+	},
+	{
+		Finding: "ReplicaDead",
+		Meaning: "A majority of the sidecars cannot reach a replica.",
+		Remedy:  "Start the replica. If it no longer exists, run `remora forget`.",
+	},
+	{
+		Finding: "ReplicaFailingToConnect",
+		Meaning: "A replica cannot connect to its intermediate primary, although the sidecars can.",
+		Remedy:  "Remove the cause of the error that the replica reports.",
+	},
+	{
+		Finding: "ReplicaIsWritable",
+		Meaning: "A replica is writable, so clients can create errant transactions on it. Remora sets it read-only " +
+			"immediately, unless it might be the primary of another cluster.",
+		Remedy: "Enable read_only in the replica's option file.",
+	},
+	{
+		Finding: "ReplicaLagging",
+		Meaning: "A replica is lagging by more than lag.max or readers.max_lag. Remora prefers other candidates for " +
+			"promotion. If the lag exceeds readers.max_lag, Remora also stops routing reads to the replica.",
+		Remedy: "Check the load on the replica.",
+	},
+	{
+		Finding: "ReplicaNotAcknowledging",
+		Meaning: "Semi-sync is enabled on both the primary and the replica, but the replica is not acknowledging " +
+			"transactions.",
+		Remedy: "Restart the IO thread on the replica. With `durability: semi_sync`, Remora does this " +
+			"automatically.",
+	},
+	{
+		Finding: "ReplicaUnreadable",
+		Meaning: "A replica responds only with errors. It receives no reads, and Remora cannot promote it.",
+		Remedy:  "Remove the cause of the error. If the server is starting, wait.",
+	},
+	{
+		Finding: "ReplicaWaitsForAcknowledgement",
+		Meaning: "A replica is not applying transactions. Source-side semi-sync is enabled on the replica, so each " +
+			"commit on the replica waits for an acknowledgement.",
+		Remedy: "Run `SET GLOBAL rpl_semi_sync_source_enabled=0` on the replica. On MariaDB and with the older " +
+			"MySQL plugin, the variable is rpl_semi_sync_master_enabled.",
+	},
+	{
+		Finding: "ReplicationStopped",
+		Meaning: "Replication is stopped on a replica, but no error is reported. This usually means that someone " +
+			"stopped replication manually.",
+		Remedy: "Start replication. With `repair.stopped: start`, Remora does this automatically, unless someone " +
+			"stopped replication with `remora replica stop`.",
+	},
+	{
+		Finding: "RingOfPrimaries",
+		Meaning: "The primary replicates from one of its own replicas. Accidental writes on that replica would " +
+			"reach the primary. Remora does not support such a ring.",
+		Remedy: "Run `STOP REPLICA; RESET REPLICA ALL` on the primary, or set `repair.ring: break`.",
+	},
+	{
+		Finding: "SettingNotRestored",
+		Meaning: "A recovery had to change a setting that a person had made, because writes depended on it. Remora " +
+			"restores the setting as soon as commits can continue with it.",
+		Remedy: "Start a replica that acknowledges commits. Semi-sync must be enabled on that replica.",
+	},
+	{
+		Finding: "SidecarAlone",
+		Meaning: "Some sidecars cannot reach an instance that the other sidecars can reach. This never causes a " +
+			"failover.",
+		Remedy: "Connect to the instance from the hosts of these sidecars. The evidence quotes their errors.",
+	},
+	{
+		Finding: "SidecarDiskHung",
+		Meaning: "A sidecar cannot use its data_dir, or the sidecar's version is too old to read the Raft log. If " +
+			"this sidecar is the leader, it transfers leadership. A failover treats it as silent, which can take " +
+			"longer.",
+		Remedy: "If the sidecar cannot use its data_dir, check that directory, and the free space and inodes of its " +
+			"disk. If the sidecar is too old to read the Raft log, upgrade it. See " +
+			"docs/how-to/sidecars.md#damaged-files.",
+	},
+	{
+		Finding: "TwoActiveSites",
+		Meaning: "Both sites are active. One has not learned of a takeover, both were configured as active, or a " +
+			"person has started a takeover at each.",
+		Remedy: "Run `remora site takeover CLUSTER` at the site that must stay active. The other site then saves " +
+			"and reverts the transactions that this one lacks.",
+	},
+	{
+		Finding: "TwoWriters",
+		Meaning: "An instance other than the primary is writable and has no replication source.",
+		Remedy:  "Remora sets the instance read-only immediately. Find out who made it writable.",
+	},
+	{
+		Finding: "UnlistedReplica",
+		Meaning: "A server or a program has registered as a replica, but is not a member. Remora does not change " +
+			"it, sends it no reads, and does not move it in a failover.",
+		Remedy: "To make it a member, list it in discovery.allow. If that list is empty, run `remora server add`. " +
+			"To end this report, add a rule with `ignore: true` to policy.servers.",
+	},
+	{
+		Finding: "UnlistedReplicaAcknowledges",
+		Meaning: "The primary has more semi-sync clients than the members explain. Such a client may have the only " +
+			"copy of a commit, so Remora refuses an automatic failover.",
+		Remedy: "Disable semi-sync on the unknown host, and restart its IO thread. Or make it a member: give it a " +
+			"unique report_host, and list it in discovery.allow. If the host is listed in another cluster, run " +
+			"`remora forget` for that cluster. To ignore the host, add a rule with `ignore: true` to " +
+			"policy.servers.",
+	},
+	{
+		Finding: "UnlistedReplicaLeftBehind",
+		Meaning: "A replica of the old primary is not a member, so Remora did not move it. It is not connected to " +
+			"the new primary, or to a member that replicates from it.",
+		Remedy: "Check that it has no transactions of the old primary that the new one lacks, and point it to the " +
+			"new primary. If you no longer need it, run `remora ack CLUSTER`.",
+	},
+	{
+		Finding: "UnnamedReplica",
+		Meaning: "A replica that is not a member reports no address, or that of another replica. An old host does " +
+			"this after its name has moved to a new one. Remora does not change it, and does not move it in a " +
+			"failover.",
+		Remedy: "Find it with `SHOW PROCESSLIST` on its source. Stop its replication, or give it a unique " +
+			"report_host.",
+	},
+	{
+		Finding: "UnreachableIntermediateMaster",
+		Meaning: "The sidecars cannot reach an intermediate primary, but at least one of its replicas is still " +
+			"receiving events from it.",
+		Remedy: "Check the load on the intermediate primary, and the network between it and the sidecars.",
+	},
+	{
+		Finding: "UnreachableMaster",
+		Meaning: "Some sidecars cannot reach the primary, but Remora cannot confirm that the primary is dead, so it " +
+			"does not fail over. Either too few sidecars report the failure, or a replica is still receiving events " +
+			"from the primary. If all replicas are lagging, these may be old events.",
+		Remedy: "Check the load on the primary, and the network between it and the sidecars.",
+	},
+	{
+		Finding: "UpstreamDiverged",
+		Meaning: "The upstream has lost these transactions, or the other site has taken over without them. Remora " +
+			"saves them as SQL. After a takeover, it also reverts them.",
+		Remedy: "Check that upstream.addresses is right, and review the transactions with `remora rescued list`. " +
+			"Then run `remora site rejoin CLUSTER`, or rebuild the servers. See " +
+			"docs/how-to/standby.md#a-diverged-standby.",
+	},
+	{
+		Finding: "UpstreamLagging",
+		Meaning: "The primary is further behind its upstream than lag.max allows. Its reads are that old, and a " +
+			"takeover would lose the writes that it has not received.",
+		Remedy: "Check the network between the sites, and the load on this server. Parallel replication may help.",
+	},
+	{
+		Finding: "UpstreamRelayLogKept",
+		Meaning: "A former top server has received transactions that Remora finds nowhere else. Remora does not " +
+			"remove its channel from the upstream, so the server cannot become a replica.",
+		Remedy: "Apply the relay log, or give it up. See docs/how-to/standby.md#an-unapplied-relay-log.",
+	},
+	{
+		Finding: "UpstreamStopped",
+		Meaning: "The channel from the upstream is missing, stopped, or not connected to the right source. Remora " +
+			"starts it again, unless a person has stopped it or its SQL thread has an error.",
+		Remedy: "Correct the cause. To start the channel yourself, run `START REPLICA FOR CHANNEL " +
+			"'remora_upstream'`, or `START SLAVE 'remora_upstream'` on MariaDB.",
+	},
+}

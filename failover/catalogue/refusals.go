@@ -1,0 +1,392 @@
+package catalogue
+
+// refusals are the subjects that only a refusal names.
+var refusals = []Subject{
+	{
+		Rule:    "acknowledgements",
+		Meaning: "Without this replica, the primary would have too few semi-sync replicas, so commits would block.",
+		Remedy:  "First attach another semi-sync replica directly to the primary.",
+	},
+	{
+		Rule:    "adopt",
+		Meaning: "Remora cannot yet tell which instance is the primary.",
+		Remedy: "Make exactly one instance writable, and make all others replicate from it. If they have diverged, " +
+			"see docs/how-to/emergency.md#several-servers-may-be-the-primary.",
+	},
+	{
+		Rule:    "alive",
+		Meaning: "An operator requested a failover, but the primary is still running.",
+		Remedy: "To change the primary safely, run `remora switchover CLUSTER`. To fail over anyway, run `remora " +
+			"failover CLUSTER`.",
+	},
+	{
+		Rule:    "anti_flap",
+		Meaning: "Automatic failover is blocked for the `anti_flap` period after each failover.",
+		Remedy: "To allow the next automatic failover, run `remora ack CLUSTER`. To fail over now, run `remora " +
+			"failover CLUSTER`.",
+	},
+	{
+		Rule:    "cannot_cancel",
+		Meaning: "No recovery is running, or it has passed its point of no return.",
+		Remedy:  "To return to the old primary after a recovery, run `remora switchover CLUSTER`.",
+	},
+	{
+		Rule: "cannot_follow",
+		Meaning: "The source runs a newer version or a different product (MySQL or MariaDB), has the same server ID " +
+			"as the replica, or has purged binary logs that the replica needs.",
+		Remedy: "Choose another source.",
+	},
+	{
+		Rule:    "clone",
+		Meaning: "A clone to this instance did not finish, so its data is incomplete.",
+		Remedy:  "Run `remora rejoin CLUSTER INSTANCE --clone`.",
+	},
+	{
+		Rule:    "clone_command",
+		Meaning: "MariaDB has no built-in clone feature, and the policy has no clone.command.",
+		Remedy:  "Restore a backup of the primary to the instance, or set clone.command and use --clone.",
+	},
+	{
+		Rule:    "command",
+		Meaning: "The operation needs a command that the configuration lacks or does not allow.",
+		Remedy:  "See docs/how-to/host-access.md.",
+	},
+	{
+		Rule:    "contained",
+		Meaning: "The primary already has all of this instance's transactions, so a clone is not needed.",
+		Remedy:  "Run `remora rejoin CLUSTER INSTANCE` without --clone.",
+	},
+	{
+		Rule:    "cycle",
+		Meaning: "The requested source is the replica itself, or a server that replicates from it.",
+		Remedy:  "Choose another source.",
+	},
+	{
+		Rule:    "data_center",
+		Meaning: "The policy does not allow promoting a server in another data center.",
+		Remedy:  "Set data_center.cross to `last_resort` or `allow` in the policy.",
+	},
+	{
+		Rule:    "delayed",
+		Meaning: "The instance is configured with a replication delay.",
+		Remedy:  "Remove the replication delay.",
+	},
+	{
+		Rule:    "divergent",
+		Meaning: "Two instances have diverged: each has transactions that the other does not have.",
+		Remedy: "If you are failing over, choose the new primary with `remora failover CLUSTER --to INSTANCE`. If " +
+			"you are rejoining an instance, use --discard or --clone.",
+	},
+	{
+		Rule:    "doctor",
+		Meaning: "Remora does not take over a cluster whose failover may fail or lose transactions.",
+		Remedy:  "Follow the advice of `remora doctor`, or use --force.",
+	},
+	{
+		Rule:    "donor",
+		Meaning: "A donor must be a healthy replica with all data and the same version.",
+		Remedy:  "Choose another donor, or let Remora choose.",
+	},
+	{
+		Rule: "downtime",
+		Meaning: "The instance is in downtime, so Remora does not promote it. If the primary is in downtime, Remora " +
+			"does not fail over automatically.",
+		Remedy: "Run `remora downtime end CLUSTER INSTANCE`.",
+	},
+	{
+		Rule:    "drained",
+		Meaning: "The instance is drained or in downtime.",
+		Remedy:  "Return the instance to service first.",
+	},
+	{
+		Rule: "durability",
+		Meaning: "Acknowledged transactions could be lost, or the new primary would have too few semi-sync " +
+			"replicas.",
+		Remedy: "Start the missing replicas or the old primary. A cluster needs one replica more than wait_count. " +
+			"If it has fewer, add a replica, or change wait_count or durability in the policy.",
+	},
+	{
+		Rule:    "empty",
+		Meaning: "The instance has not received any transactions from the primary.",
+		Remedy:  "Wait until the instance has caught up, or replace its data by rejoining it with --clone.",
+	},
+	{
+		Rule:    "ended",
+		Meaning: "An operation that has ended cannot be changed.",
+		Remedy:  "Start a new operation.",
+	},
+	{
+		Rule: "flavor",
+		Meaning: "The server runs MariaDB in a MySQL cluster, or MySQL in a MariaDB cluster. The other servers " +
+			"would not be able to replicate from it.",
+		Remedy: "Promote another instance.",
+	},
+	{
+		Rule: "forgotten",
+		Meaning: "Some transactions that the instance applied are missing from its GTID set. The instance's data " +
+			"may have been deleted.",
+		Remedy: "Run `remora rejoin CLUSTER INSTANCE --clone`.",
+	},
+	{
+		Rule: "group",
+		Meaning: "A member of Galera or Group Replication cannot take the writes, or the command applies only to " +
+			"replication.",
+		Remedy: "See docs/how-to/groups.md.",
+	},
+	{
+		Rule:    "hook",
+		Meaning: "A hook stopped the recovery, or the recovery was no longer needed after the hooks ran.",
+		Remedy: "Check the hook's output with `remora recoveries ID`. To fail over despite the hook, run `remora " +
+			"failover CLUSTER`.",
+	},
+	{
+		Rule: "indirect",
+		Meaning: "The instance replicates from another replica. A switchover requires a direct replica of the " +
+			"primary.",
+		Remedy: "Repoint the instance to the primary first.",
+	},
+	{
+		Rule: "known_loss",
+		Meaning: "The best candidate has just restarted, and servers that are still down have more transactions. " +
+			"Remora waits up to lag.wait for these servers to come back. This rule also applies if the primary has " +
+			"lost transactions and a replica is unavailable.",
+		Remedy: "Start the servers that are down, or wait until they return. To accept the loss instead, run " +
+			"`remora failover CLUSTER`.",
+	},
+	{
+		Rule:    "lag",
+		Meaning: "The instance is lagging by more than the policy allows.",
+		Remedy: "Wait until the instance has caught up, or raise the lag limit in the policy: lag.max for a " +
+			"failover, or switchover.max_lag for a switchover.",
+	},
+	{
+		Rule: "last_copy",
+		Meaning: "The instance may have the only copy of some rows, and --clone or --discard would delete those " +
+			"rows.",
+		Remedy: "If the primary has lost transactions, promote this instance. Otherwise back up the instance, and " +
+			"rejoin it with --clone --allow-data-loss.",
+	},
+	{
+		Rule:    "left_behind",
+		Meaning: "A proxy missed the last failover and may still send writes to the instance.",
+		Remedy: "Wait until the proxy routes to the new primary or the sidecar's lease expires. If the proxy hangs, " +
+			"stop it.",
+	},
+	{
+		Rule:    "manual",
+		Meaning: "The policy does not allow automatic failovers.",
+		Remedy: "To fail over now, run `remora failover CLUSTER`. To enable automatic failover, set `failover: " +
+			"automatic` in the policy.",
+	},
+	{
+		Rule:    "member",
+		Meaning: "The server belongs to a Group Replication or Galera cluster, which handles its own failover.",
+		Remedy:  "Configure the group as a cluster of its own.",
+	},
+	{
+		Rule:    "mode",
+		Meaning: "Remora already manages or observes the cluster, as requested.",
+		Remedy:  "No action is needed.",
+	},
+	{
+		Rule:    "must_not",
+		Meaning: "A rule in policy.servers forbids the promotion.",
+		Remedy:  "Change the server's promotion rule in `policy.servers`.",
+	},
+	{
+		Rule:    "no_candidate",
+		Meaning: "No instance can be promoted. Remora lists the reasons for each instance.",
+		Remedy:  "Fix the listed problems on at least one instance.",
+	},
+	{
+		Rule:    "no_replica",
+		Meaning: "The instance does not replicate from the primary.",
+		Remedy:  "Configure the instance as a replica of the primary, even if the primary is dead.",
+	},
+	{
+		Rule:    "not_restarted",
+		Meaning: "The restart command has succeeded, but the server has not restarted within a minute.",
+		Remedy:  "Restart the server yourself, or correct the command and use --repeat.",
+	},
+	{
+		Rule:    "older",
+		Meaning: "An operation would make a server the primary that has not been upgraded yet.",
+		Remedy:  "Upgrade that server first, or choose another one with --to.",
+	},
+	{
+		Rule:    "open_intent",
+		Meaning: "A recovery is already running in this cluster.",
+		Remedy:  "Wait for the running recovery to finish, or cancel it with `remora cancel CLUSTER`.",
+	},
+	{
+		Rule: "outdated",
+		Meaning: "The instance is missing transactions from the primary and is more than lag.max behind. No other " +
+			"replica has these transactions.",
+		Remedy: "Start the old primary. If you force a failover instead, the missing transactions will be lost.",
+	},
+	{
+		Rule:    "policy",
+		Meaning: "The reason for an automatic copy has ended before the copy began.",
+		Remedy:  "Check `remora status`.",
+	},
+	{
+		Rule: "position",
+		Meaning: "The cluster does not use GTID, and the instance's binary log position cannot be compared with " +
+			"those of the other replicas.",
+		Remedy: "Make the instance replicate directly from the primary, or enable GTID positioning in the cluster.",
+	},
+	{
+		Rule: "primary",
+		Meaning: "A switchover requires a reachable, writable primary. With --force, the primary can be read-only, " +
+			"but it must still be reachable.",
+		Remedy: "If the primary is read-only, make it writable. If it is dead, run `remora failover CLUSTER`.",
+	},
+	{
+		Rule: "privileged_session",
+		Meaning: "A client has an active session on the primary, and its account can write even when read_only is " +
+			"on.",
+		Remedy: "Stop that client, or revoke SUPER and READ_ONLY ADMIN from its account.",
+	},
+	{
+		Rule:    "privileges",
+		Meaning: "Remora's account may not list the tables of the server.",
+		Remedy:  "Grant SELECT ON *.* to that account.",
+	},
+	{
+		Rule: "promotion",
+		Meaning: "This instance could not be promoted during the current recovery, so Remora tries another " +
+			"candidate.",
+		Remedy: "Fix the cause shown in the error.",
+	},
+	{
+		Rule: "proxies",
+		Meaning: "A proxy cannot pause writes because it is not responding, its routing is outdated, or its sidecar " +
+			"is not reporting.",
+		Remedy: "Fix the proxy problem that `remora status` shows. If every ProxySQL is responding, you can also " +
+			"run `remora switchover CLUSTER --force`.",
+	},
+	{
+		Rule:    "proxy",
+		Meaning: "Remora cannot confirm the state of a proxy.",
+		Remedy:  "See `remora status`, and try again.",
+	},
+	{
+		Rule:    "readers",
+		Meaning: "No other server would answer reads, or the server gets no reads yet.",
+		Remedy:  "Add another replica, or wait until the server gets reads.",
+	},
+	{
+		Rule:    "region",
+		Meaning: "The policy does not allow promoting a server in another region.",
+		Remedy:  "Set data_center.cross_region to `last_resort` or `allow` in the policy.",
+	},
+	{
+		Rule:    "repeated",
+		Meaning: "A request with this ID was already executed.",
+		Remedy:  "To run the operation again, send the request with a new ID.",
+	},
+	{
+		Rule:    "replicas",
+		Meaning: "Other instances replicate from this instance.",
+		Remedy:  "Repoint those replicas to another source first.",
+	},
+	{
+		Rule:    "reported_only",
+		Meaning: "Remora reports this finding, but does not fail over because of it.",
+		Remedy:  "Run `remora failover CLUSTER` if a failover is necessary.",
+	},
+	{
+		Rule:    "request",
+		Meaning: "The request is invalid or has conflicting options.",
+		Remedy:  "Correct the request.",
+	},
+	{
+		Rule:    "retention",
+		Meaning: "The primary may purge its binary logs before a copy has ended.",
+		Remedy:  "Raise binlog_expire_logs_seconds on all servers.",
+	},
+	{
+		Rule:    "route",
+		Meaning: "The primary is not known yet.",
+		Remedy:  "Make exactly one instance writable, and make all others replicate from it.",
+	},
+	{
+		Rule:    "settings",
+		Meaning: "The server or its donor has a setting with which a copy would fail.",
+		Remedy:  "Correct the setting that the refusal names.",
+	},
+	{
+		Rule: "silent_proxy",
+		Meaning: "A sidecar is not reporting. Its ProxySQL sends writes to the old primary while a majority of the " +
+			"servers confirms that route, and Remora cannot change enough replicas to prevent such a majority.",
+		Remedy: "Start that sidecar (after `remora fleet recover`, first run `remora node reset` there). If you " +
+			"cannot, stop its ProxySQL and run `remora node confirm-fenced NODE`.",
+	},
+	{
+		Rule:    "site",
+		Meaning: "The command needs another state of this site, or of the other one.",
+		Remedy:  "Run `remora status` at both sites, and see docs/how-to/standby.md.",
+	},
+	{
+		Rule: "sources",
+		Meaning: "The primary replicates from a server outside the cluster. A switchover would stop that " +
+			"replication.",
+		Remedy: "Remove that replication channel first. Alternatively, use --force, and then set up the channel on " +
+			"the new primary.",
+	},
+	{
+		Rule:    "stale",
+		Meaning: "Remora cannot read the current status of the instance.",
+		Remedy: "If the server is down, start it read-only. Otherwise, make sure that the sidecars can connect to " +
+			"it.",
+	},
+	{
+		Rule:    "stopped",
+		Meaning: "A switchover requires both replication threads on the instance to be running.",
+		Remedy:  "Start replication on the instance, or fix its connection to the primary.",
+	},
+	{
+		Rule: "stopped_manually",
+		Meaning: "A person has stopped the SQL thread, or has told it where to stop. The replica may have data that " +
+			"the next transaction deletes, so Remora does not start the thread.",
+		Remedy: "Start the SQL thread, or choose the instance with --to.",
+	},
+	{
+		Rule: "target",
+		Meaning: "The specified instance is not a replica or another member of this cluster, or the policy ignores " +
+			"it.",
+		Remedy: "Choose an instance listed by `remora topology`.",
+	},
+	{
+		Rule:    "timeout",
+		Meaning: "A step of an operation has not ended within the timeout.",
+		Remedy:  "Follow the next step that `remora operation show` prints.",
+	},
+	{
+		Rule:    "unconfirmed",
+		Meaning: "The request would now override a rule that its dry run did not list.",
+		Remedy:  "Repeat the command, and read the overridden rules again.",
+	},
+	{
+		Rule:    "unread",
+		Meaning: "The Raft leader does not have the status of every instance yet.",
+		Remedy:  "Try again in a few seconds.",
+	},
+	{
+		Rule:    "upgrade",
+		Meaning: "The server has a setting or an object that the upgrade does not support.",
+		Remedy:  "Correct what the refusal names, or use --force.",
+	},
+	{
+		Rule:    "writable",
+		Meaning: "The instance is writable.",
+		Remedy:  "Set the instance read-only first.",
+	},
+	{
+		Rule: "writes",
+		Meaning: "Applications would be unable to write to the server because offline_mode or transaction_read_only " +
+			"is ON, a session holds a lock, or there are too many connections.",
+		Remedy: "Fix the cause. If you force the promotion instead, Remora turns off offline_mode and " +
+			"transaction_read_only, and kills the sessions that block writes.",
+	},
+}

@@ -1,0 +1,210 @@
+package catalogue
+
+// shared are the subjects that appear in several forms.
+var shared = []Subject{
+	{
+		Finding: "NoLoggingReplicasStructureWarning", Check: "binary_log", Rule: "log_bin",
+		Meaning: "A server does not write replicated transactions to its binary log: log_bin or log_replica_updates " +
+			"is off.",
+		Why: "Remora can promote a replica only if the replica writes all replicated transactions to its binary " +
+			"log.",
+		Remedy: "Enable log_bin and log_replica_updates in the server's option file, and restart the server. On " +
+			"MariaDB, the second setting is called log_slave_updates.",
+	},
+	{
+		Finding: "StatementAndRowLoggingReplicasStructureWarning", Check: "binlog_format", Rule: "binlog_format",
+		Meaning: "A server does not log full rows, or the servers use different values of binlog_format. A replica " +
+			"with STATEMENT cannot replicate from a server with ROW or MIXED.",
+		Why: "With statement-based logging, a statement can give a different result on a replica. Remora also needs " +
+			"row events to revert the transactions of a diverged server.",
+		Remedy: "Set binlog_format = ROW and binlog_row_image = FULL on all servers.",
+	},
+	{
+		Finding: "BinlogFiltered", Rule: "binlog_filters",
+		Meaning: "A replica excludes databases from its binary log with binlog_do_db or binlog_ignore_db. Remora " +
+			"does not promote it, because its replicas would not receive changes to those databases.",
+		Remedy: "Remove binlog_do_db and binlog_ignore_db from the replica's option file, and restart the replica.",
+	},
+	{
+		Finding: "DuplicateServerID", Check: "server_id", Rule: "server_id",
+		Meaning: "Two servers have the same server_id or server_uuid. Replication between them either stops or " +
+			"silently skips transactions.",
+		Why: "A replica silently skips transactions that carry its own server_id.",
+		Remedy: "Give the server a unique server_id, both at runtime and in its option file. If its server_uuid is " +
+			"duplicated, stop it, delete auto.cnf, and start it again.",
+	},
+	{
+		Finding: "DifferentGTIDModesStructureWarning", Check: "gtid",
+		Meaning: "gtid_mode, gtid_strict_mode or enforce_gtid_consistency is not ON on every server.",
+		Why: "Remora uses GTIDs to compare servers. Without GTIDs, a replica may have to be rebuilt by cloning " +
+			"after a failover.",
+		Remedy: "Set the GTID variables to ON on all servers. On MySQL, follow the procedure for enabling GTIDs in " +
+			"the MySQL manual.",
+	},
+	{
+		Finding: "NoFailoverSupportStructureWarning", Rule: "gtid",
+		Meaning: "A replica does not use GTID positioning. If other replicas use GTID positioning, Remora does not " +
+			"promote this replica.",
+		Remedy: "Configure the replica with MASTER_USE_GTID=slave_pos (MariaDB) or SOURCE_AUTO_POSITION=1 (MySQL). " +
+			"See docs/how-to/replication.md#without-gtid.",
+	},
+	{
+		Finding: "MultipleMajorVersionsLoggingReplicasStructureWarning", Check: "versions", Rule: "version",
+		Meaning: "The servers run different major versions, or the cluster mixes MySQL and MariaDB. Remora does not " +
+			"promote a server that is newer than most replicas.",
+		Why: "An older server may be unable to replicate from a newer one.",
+		Remedy: "Upgrade the replicas that run an older version, and the primary last. Do not mix MySQL and MariaDB " +
+			"in one cluster.",
+	},
+	{
+		Finding: "OpenAtBoot", Check: "read_only_at_boot",
+		Meaning: "A server is writable at startup, or has a persisted read_only value.",
+		Why:     "If a server starts writable after a crash, it accepts writes before Remora can set it read-only.",
+		Remedy: "Set `read_only = ON` in the option file. On MySQL, also remove persisted values with `RESET " +
+			"PERSIST IF EXISTS read_only; RESET PERSIST IF EXISTS super_read_only`.",
+	},
+	{
+		Check: "semi_sync_plugin", Rule: "semi_sync_plugin",
+		Meaning: "The cluster uses `durability: semi_sync`, but a MySQL server is missing a semi-sync plugin.",
+		Why: "Every server needs both semi-sync plugins (source and replica), because any server can become the " +
+			"primary or a replica.",
+		Remedy: "Install the plugin with the statement that `remora doctor` prints. If you force the promotion " +
+			"instead, commits will not wait for any replica.",
+	},
+	{
+		Finding: "LogInRefused", Rule: "log_in",
+		Meaning: "A server rejects new connections from Remora's account. Existing connections still work, but " +
+			"Remora cannot promote or reconfigure this server.",
+		Remedy: "If the server is a new replica, wait until it has replicated the account. Otherwise fix the " +
+			"account, or correct mysql.password on the sidecars. Remora retries the login at least once every 5 " +
+			"minutes. To test the login now, run `remora doctor`.",
+	},
+	{
+		Finding: "SidecarLogInRefused", Check: "node_login",
+		Meaning: "A server or a ProxySQL refuses a password of one sidecar, so that sidecar cannot run a failover. " +
+			"If it is the leader, it transfers leadership.",
+		Why: "Each sidecar reads passwords from its own files. A leader with the wrong password cannot run a " +
+			"failover.",
+		Remedy: "Correct the password in the configuration of the affected sidecar, and run `remora config reload`. " +
+			"If it is right, check that the account allows this host.",
+	},
+	{
+		Finding: "ReplicationLogInRefused", Check: "replication_account", Rule: "replication_account",
+		Meaning: "The replication account in Remora's configuration is missing, has the wrong password, or lacks a " +
+			"privilege. Running replicas are not affected.",
+		Why: "After a failover, servers use this account to replicate from the new primary.",
+		Remedy: "If the credentials on the sidecars are wrong, correct mysql.replication_user and " +
+			"mysql.replication_password. Otherwise, fix the account on the server.",
+	},
+	{
+		Finding: "ApplicationCannotLogIn", Rule: "users",
+		Meaning: "A ProxySQL user can log in to the primary but not to one of the other servers. The server that " +
+			"rejects the login receives no reads, and Remora prefers other candidates for promotion. If Remora had " +
+			"to promote such a server, the finding names the new primary.",
+		Remedy: "If the account is missing or locked on the instance, create or unlock it. If the account's " +
+			"authentication plugin is not loaded, load the plugin.",
+	},
+	{
+		Finding: "NewConnectionsFail", Check: "rehearsal", Rule: "rehearsal",
+		Meaning: "Remora has tried what a failover needs, such as a new connection, and it has failed or may fail " +
+			"soon. Open connections can still work, and Remora still attempts a real failover.",
+		Why:    "A failover depends on new connections, on hooks and on every proxy. The probes test none of them.",
+		Remedy: "Fix the cause, and then run `remora doctor`, which tries again.",
+	},
+	{
+		Finding: "ProxyKills", Check: "proxy_kills",
+		Meaning: "ProxySQL kills the running statement when a client disconnects, which is unsafe with MariaDB " +
+			"semi-sync.",
+		Why: "On MariaDB, killing a session that is waiting for a semi-sync acknowledgement also ends the wait for " +
+			"other sessions. Their commits can then succeed before any replica has received them.",
+		Remedy: "Run `remora doctor --fix`, or run these statements in the ProxySQL admin interface: `SET " +
+			"mysql-kill_backend_connection_when_disconnect='false'; LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL " +
+			"VARIABLES TO DISK`.",
+	},
+	{
+		Finding: "SidecarSilent", Check: "node_unreachable",
+		Meaning: "A sidecar is not reporting. With fewer sidecars, Remora may lose the majority that a failover " +
+			"requires.",
+		Why:    "If a sidecar does not respond, a failover must wait until that sidecar's lease expires.",
+		Remedy: "Check that the sidecar is running, and that it can reach the others.",
+	},
+	{
+		Finding: "Paused", Check: "paused", Rule: "paused",
+		Meaning: "An operator has paused the cluster, so Remora does not start failovers, rejoins or repairs. " +
+			"Routing, fencing and switchovers still work.",
+		Why: "If the primary fails now, clients cannot write until someone starts a failover or resumes the " +
+			"cluster.",
+		Remedy: "When the maintenance is finished, run `remora resume CLUSTER`, or `remora resume --all` if all " +
+			"clusters are paused. A pause does not prevent `remora failover CLUSTER`.",
+	},
+	{
+		Finding: "Observed", Rule: "observed",
+		Meaning: "Another tool manages the cluster. Remora monitors the cluster and reports the actions it would " +
+			"take, but does not change servers, proxies or KV stores.",
+		Remedy: "Stop any other failover tool while the cluster is healthy, then run `remora manage CLUSTER`.",
+	},
+	{
+		Finding: "ServerReplaced", Rule: "replaced",
+		Meaning: "The server at the address of a known instance is not the one that Remora saw there before. Remora " +
+			"does not change or use the new server until it becomes a replica in this cluster.",
+		Remedy: "Make the new server a replica of the primary. To stop monitoring the server instead, run `remora " +
+			"forget`. See docs/how-to/servers.md#a-server-was-replaced.",
+	},
+	{
+		Finding: "ReplicationBroken", Rule: "sql_error",
+		Meaning: "An error stopped replication on a replica. Remora restarts replication after temporary errors, " +
+			"but not if the data has diverged.",
+		Remedy: "Fix the error shown by `SHOW REPLICA STATUS`, then start replication. See " +
+			"docs/how-to/replication.md#replication-that-stopped.",
+	},
+	{
+		Finding: "RejoinUnderWay", Rule: "busy",
+		Meaning: "Remora is reconfiguring an instance as a replica. The instance cannot be promoted until the " +
+			"rejoin finishes.",
+		Remedy: "Wait for the rejoin to finish. If mysqld shuts down after a clone, start it again.",
+	},
+	{
+		Finding: "ErrantGTIDStructureWarning", Rule: "errant",
+		Meaning: "A replica has transactions that the primary does not have. By default, Remora saves them as SQL " +
+			"statements. If the policy sets `errant: refuse`, the replica is promoted only if you force it and name " +
+			"it with --to.",
+		Remedy: "Review the errant transactions first. If Remora has saved them, `remora rescued list` shows them. " +
+			"Then run `remora rejoin CLUSTER INSTANCE --discard --dry-run` to see whether they can be reverted. If " +
+			"they cannot, use --clone to replace all data. See docs/how-to/after-failover.md#a-diverged-server.",
+	},
+	{
+		Finding: "ReplicaIncomplete", Rule: "incomplete",
+		Meaning: "The instance may be missing rows that the primary has, even though the instance's GTID set looks " +
+			"complete. Remora does not route reads to the instance and does not promote it.",
+		Remedy: "Run `remora rejoin CLUSTER INSTANCE --clone` to replace its data. See " +
+			"docs/reference/missing-rows.md.",
+	},
+	{
+		Finding: "SourceHasPurged", Rule: "purged",
+		Meaning: "A replica needs transactions that are not in the binary logs of the primary. The primary has " +
+			"purged them, or has never logged them, for example because they were part of a backup.",
+		Remedy: "Run `remora rejoin CLUSTER INSTANCE --clone`. See docs/how-to/after-failover.md#clone-a-server.",
+	},
+	{
+		Finding: "ReplicaFiltered", Rule: "filters",
+		Meaning: "A replica's filters can exclude data that the primary has. Remora does not route reads to this " +
+			"replica, and promotes it only in a forced failover. If this replica is the only one that received a " +
+			"transaction, either Remora refuses the failover or the transaction is lost.",
+		Remedy: "Remove the replication filters, and clone the replica. If the filters are intentional, add a rule " +
+			"with `ignore: true` for the replica to policy.servers, and disable semi-sync on it.",
+	},
+	{
+		Finding: "MultiSourceReplica", Rule: "channels",
+		Meaning: "The instance replicates from several sources. Remora repoints only the channel that belongs to " +
+			"this cluster, and promotes the instance only in a forced failover.",
+		Remedy: "Before a promotion, remove all replication channels except the one from the primary. If " +
+			"replication stops on this instance, repair it manually. See " +
+			"docs/how-to/replication.md#a-replica-with-several-sources.",
+	},
+	{
+		Check: "report_host", Rule: "report_host",
+		Meaning: "report_host is not set, or differs from the address Remora uses.",
+		Why:     "Remora discovers a new replica by the address that the replica reports to its source.",
+		Remedy:  "Set report_host and report_port in the option file, and restart the server.",
+	},
+}
