@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -67,21 +68,21 @@ func (b *Blockage) DescribeLock(waiter string) string {
 	return text
 }
 
-// DescribeApplier returns sentences about what delays an applier; empty if it makes progress.
-func (b *Blockage) DescribeApplier() string {
+// DescribeApplier returns sentences about what delays an applier; nil if it makes progress.
+func (b *Blockage) DescribeApplier() *reason.Reason {
 	const slow = 3 * time.Second
 	switch {
 	case b == nil:
-		return ""
+		return nil
 	case b.IsLocked:
-		return b.DescribeLock("Its applier is waiting")
+		return reason.New(b.DescribeLock("Its applier is waiting"))
 	case b.For.D() < slow:
-		return ""
+		return nil
 	}
 	what := "transaction"
 	if b.Statement != "" {
 		what = b.Statement
 	}
-	return fmt.Sprintf("It has worked for %s on one %s%s.", phrase.Duration(b.For.D()), what,
+	return reason.Newf("It has worked for %s on one %s%s.", phrase.Duration(b.For.D()), what,
 		phrase.When(b.Table != "", " in %s", b.Table))
 }

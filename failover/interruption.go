@@ -26,7 +26,10 @@ type Interruption struct {
 
 // String returns the length with its bound: "at most 120 ms".
 func (w *Interruption) String() string {
-	return phrase.When(w.AtMost, "at most ") + phrase.When(w.AtLeast, "at least ") + phrase.Duration(w.Took.D())
+	if w.AtMost {
+		return "at most " + phrase.UpperBound(w.Took.D())
+	}
+	return phrase.When(w.AtLeast, "at least ") + phrase.Duration(w.Took.D())
 }
 
 func between(from, to time.Time) *Interruption {

@@ -31,6 +31,9 @@ type LostPart struct {
 
 func (x LostPart) String() string { return x.Message }
 
+// IsZero says that the part describes no loss.
+func (p LostPart) IsZero() bool { return p.Precision == "" }
+
 // Loss says which transactions a recovery has lost, as far as it is known.
 type Loss struct {
 	// Summary is a part of a sentence: "nothing", "5 transactions", or "possibly about 3

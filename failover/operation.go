@@ -316,3 +316,6 @@ func (l Operations) Notable(now time.Time) Operations {
 			now.Sub(o.ChangedAt) < FailureReportedFor
 	})
 }
+
+// NeedsOperator says that the operation has left something for a person to do.
+func (o *Operation) NeedsOperator() bool { return o.Remedy != "" }

@@ -2,9 +2,9 @@ package failover
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -39,11 +39,11 @@ func (p *SemiSyncPlan) String() string {
 // acknowledged.
 const AfterSync = "AFTER_SYNC"
 
-// Unmet says which settings differ from the plan; empty if none do or without a plan. MariaDB has
+// Unmet says which settings differ from the plan; nil if none do or without a plan. MariaDB has
 // no wait count.
-func (p *SemiSyncPlan) Unmet(st *topology.State) string {
+func (p *SemiSyncPlan) Unmet(st *topology.State) *reason.Reason {
 	if p == nil || st == nil {
-		return ""
+		return nil
 	}
 	have, words := st.SemiSync, []string(nil)
 	add := func(format string, args ...any) { words = append(words, fmt.Sprintf(format, args...)) }
@@ -57,13 +57,13 @@ func (p *SemiSyncPlan) Unmet(st *topology.State) string {
 		add("it acknowledges until its IO thread restarts")
 	}
 	if !p.Source {
-		return strings.Join(words, ", ")
+		return reason.Join(words, ", ")
 	}
 	if p.WaitCount > 0 && st.Flavor != "mariadb" && have.WaitCount != p.WaitCount {
 		add("the semi-sync wait count is %d instead of %d", have.WaitCount, p.WaitCount)
 	}
 	if p.Timeout == 0 {
-		return strings.Join(words, ", ")
+		return reason.Join(words, ", ")
 	}
 	endless := p.Timeout == topology.Forever && have.Timeout.Endless()
 	if have.Timeout != p.Timeout && !endless {
@@ -75,7 +75,7 @@ func (p *SemiSyncPlan) Unmet(st *topology.State) string {
 	if !have.WaitsWithoutReplicas {
 		add("commits do not wait for acknowledgements when too few replicas are connected")
 	}
-	return strings.Join(words, ", ")
+	return reason.Join(words, ", ")
 }
 
 func onOff(on bool) string {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 )
 
 // change is one difference between what a table has and what is wanted.
@@ -47,8 +47,8 @@ func diff(have, want []row) []change {
 			changes = append(changes, change{Row: w, Why: fmt.Sprintf("missing, expected %s", w.Status)})
 			continue
 		}
-		if why := compare(h, w); why != "" {
-			changes = append(changes, change{Row: w, Have: &h, Why: why})
+		if why := compare(h, w); why != nil {
+			changes = append(changes, change{Row: w, Have: &h, Why: why.String()})
 		}
 	}
 	return changes
@@ -75,8 +75,8 @@ func diffRuntime(have, want []row, hg Hostgroups) []change {
 		if w.Status != online || w.Hostgroup != hg.Reader {
 			h.Weight = w.Weight
 		}
-		if why := compare(h, w); why != "" {
-			changes = append(changes, change{Row: w, Have: &h, Why: why})
+		if why := compare(h, w); why != nil {
+			changes = append(changes, change{Row: w, Have: &h, Why: why.String()})
 		}
 	}
 	for _, h := range have {
@@ -90,9 +90,9 @@ func diffRuntime(have, want []row, hg Hostgroups) []change {
 	return changes
 }
 
-func compare(have, want row) string {
+func compare(have, want row) *reason.Reason {
 	if have.Status != want.Status {
-		return fmt.Sprintf("status %s, expected %s", have.Status, want.Status)
+		return reason.Newf("status %s, expected %s", have.Status, want.Status)
 	}
-	return phrase.When(have.Weight != want.Weight, "weight %d, expected %d", have.Weight, want.Weight)
+	return reason.If(have.Weight != want.Weight, "weight %d, expected %d", have.Weight, want.Weight)
 }

@@ -176,9 +176,10 @@ func (a *Admin) examineUsers(ctx context.Context, p *doctor.Proxy) error {
 // them. A LOAD also publishes what others have changed in memory, so in that case ApplyFix changes
 // nothing.
 func (a *Admin) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
-	if why := fix.Refused(); why != "" || fix.Proxy == "" {
-		return fmt.Errorf("proxysql %s: nothing was changed: %s", a.cfg.Addr, cmp.Or(why, "the fix does not specify a "+
-			"proxy"))
+	if why := fix.Refused(); why != nil || fix.Proxy == "" {
+		return fmt.Errorf("proxysql %s: nothing was changed: %s", a.cfg.Addr,
+			cmp.Or(why.String(), "the fix does not specify a "+
+				"proxy"))
 	}
 	end, err := a.begin(ctx)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/mysql"
@@ -87,7 +88,7 @@ func checkCluster(ctx context.Context, c *config.Config, name string, servers le
 		next = nil
 		for _, s := range found {
 			all = append(all, LoginCheck{Cluster: name, Server: s.Addr, Refused: s.SessionsRefused, Error: s.Error,
-				Denied: s.Denied, Unsupported: whyUnsupported(s.State)})
+				Denied: s.Denied, Unsupported: whyUnsupported(s.State).String()})
 			for _, a := range reportedBy(s.State) {
 				if !known[a] && !slices.Contains(next, a) && c.Discovery.Allows(a) && !policy.Server(a).Ignore {
 					next = append(next, a)
@@ -98,11 +99,11 @@ func checkCluster(ctx context.Context, c *config.Config, name string, servers le
 	return all
 }
 
-func whyUnsupported(state *topology.State) string {
+func whyUnsupported(state *topology.State) *reason.Reason {
 	if state == nil || state.Member == nil || !state.Member.IsMultiPrimary {
-		return ""
+		return nil
 	}
-	return "its group is in multi-primary mode"
+	return reason.New("its group is in multi-primary mode")
 }
 
 // reportedBy returns the sources and replicas that a server reports.

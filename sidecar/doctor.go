@@ -235,7 +235,7 @@ func (s *Sidecar) ApplyFix(ctx context.Context, r api.FixRequest) (api.FixReply,
 // FixProxy changes a setting of this node's proxy if the doctor's table of fixes allows it.
 func (s *Sidecar) FixProxy(ctx context.Context, fix diagnostics.Fix) error {
 	switch why := fix.Refused(); {
-	case why != "":
+	case why != nil:
 		return fmt.Errorf("%w: %s", api.ErrBadInput, why)
 	case fix.Proxy != s.cfg.Node || s.ports.ProxyExaminer == nil:
 		return fmt.Errorf("%w: %s has no proxy named %q", api.ErrBadInput, s.cfg.Node, fix.Proxy)

@@ -47,7 +47,7 @@ func (s *Sidecar) commit(ctx context.Context, what string, cmd ledger.Command) e
 	switch res, err := t.Proposer.Commit(ctx, cmd); {
 	case res.Rule == ledger.RuleUnknown && cmd.RevokeToken != nil:
 		return fmt.Errorf("%w: %s", api.ErrNotFound, res.Refused)
-	case res.Refused != "":
+	case res.IsRefused():
 		return &api.RefusedError{Message: res.Refused}
 	case err != nil:
 		return fmt.Errorf("the request to %s failed: %w", what, err)

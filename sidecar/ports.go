@@ -5,6 +5,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/access"
 	"github.com/remora-ha/remora/internal/consensus"
@@ -41,7 +42,7 @@ type Ports struct {
 	// Adapters, Passwords and TestLogin are those of [leader.Ports].
 	Adapters  func(cluster string) leader.Adapters
 	Passwords func(cluster string) (own, all string)
-	TestLogin func(ctx context.Context, spec policy.Cluster, a topology.Addr) string
+	TestLogin func(ctx context.Context, spec policy.Cluster, a topology.Addr) *reason.Reason
 	Proxy     proxy.Admin  // nil on a witness
 	Cutoff    proxy.Cutoff // nil: Remora cannot cut off a ProxySQL that hangs
 	// ProxyExaminer and NodeClient collect the data for `remora doctor`. If one is nil, the report

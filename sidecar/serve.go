@@ -13,6 +13,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/access"
 	"github.com/remora-ha/remora/internal/consensus"
@@ -242,10 +243,10 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll func()) {
 	var all sync.Map // a *mysql.Servers for each cluster
 	ports.Commands, ports.Passwords = hooks.Runner{}, passwords.digests
-	ports.TestLogin = func(ctx context.Context, spec policy.Cluster, a topology.Addr) string {
+	ports.TestLogin = func(ctx context.Context, spec policy.Cluster, a topology.Addr) *reason.Reason {
 		servers := mysql.NewServers(passwords.current.Load().adapter("", spec), nil)
 		defer servers.Close()
-		return servers.Login(ctx, a, false).Login
+		return reason.Reported(servers.Login(ctx, a, false).Login)
 	}
 	ports.Adapters = func(cluster string) leader.Adapters {
 		known, ok := all.Load(cluster)

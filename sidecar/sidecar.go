@@ -99,7 +99,7 @@ func (s *Sidecar) build() {
 	s.observer = monitor.New(&s.cfg, s.router, s.ports.Prober, s.ports.Disk, &s.agreed, s.log)
 	s.local.ReadsManageable = func(cluster string) bool {
 		return slices.ContainsFunc(s.observer.Views(s.observer.Instances(cluster)), func(v topology.View) bool {
-			return v.State != nil && whyUnsupported(v.State) == ""
+			return v.State != nil && whyUnsupported(v.State) == nil
 		})
 	}
 	s.local.RoundTrip = func(a topology.Addr) time.Duration {

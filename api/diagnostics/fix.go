@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -123,32 +124,32 @@ var Safe = map[string]may{
 	"admin-cluster_mysql_servers_diffs_before_sync": {"", "0"},
 }
 
-// Refused returns the reason why --fix must not apply the fix; empty if it may.
-func (f Fix) Refused() string {
+// Refused returns the reason why --fix must not apply the fix; nil if it may.
+func (f Fix) Refused() *reason.Reason {
 	if (f.Server == "") == (f.Proxy == "") {
-		return "a fix must specify either a server or a proxy"
+		return reason.New("a fix must specify either a server or a proxy")
 	}
 	if len(f.Settings) == 0 {
-		return "the fix does not contain any settings"
+		return reason.New("the fix does not contain any settings")
 	}
 	for _, s := range f.Settings {
 		row, known := Safe[s.Name]
 		onProxy := strings.Contains(s.Name, "-")
 		switch {
 		case !known:
-			return s.Name + " must be set manually"
+			return reason.New(s.Name + " must be set manually")
 		case onProxy && f.Proxy == "":
-			return s.Name + " is a ProxySQL variable, not a MySQL variable"
+			return reason.New(s.Name + " is a ProxySQL variable, not a MySQL variable")
 		case !onProxy && f.Proxy != "":
-			return s.Name + " is a MySQL variable, not a ProxySQL variable"
+			return reason.New(s.Name + " is a MySQL variable, not a ProxySQL variable")
 		case onProxy && s.Method != "", !onProxy && !Listed(row.how, string(s.Method)):
-			return fmt.Sprintf("an automatic fix cannot set %s using the %q method", s.Name, s.Method)
+			return reason.Newf("an automatic fix cannot set %s using the %q method", s.Name, s.Method)
 		case s.Method == Reset && s.Value == "":
 		case !Listed(row.values, s.Value):
-			return fmt.Sprintf("%s cannot be set to %q automatically", s.Name, s.Value)
+			return reason.Newf("%s cannot be set to %q automatically", s.Name, s.Value)
 		}
 	}
-	return ""
+	return nil
 }
 
 // Listed says whether a list separated by spaces contains a word, or a range that includes it.

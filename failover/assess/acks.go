@@ -1,7 +1,6 @@
 package assess
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -9,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -186,7 +186,7 @@ type AckQuorum struct {
 	Unseen []topology.Addr
 	// Strangers describes semi-sync clients of the primary that are no known instance, if they can
 	// change the result.
-	Strangers string
+	Strangers *reason.Reason
 	// All is the number of the servers. Needed of them must be known: all but wait_count - 1.
 	All, Needed int
 }
@@ -227,11 +227,11 @@ func (c *Cluster) QuorumFor(promoted, donor *Server) (q AckQuorum) {
 }
 
 // describeStrangers names semi-sync clients that belong to another cluster or cannot be discovered,
-// if there are more than `spare`; otherwise it is empty.
-func (c *Cluster) describeStrangers(spare int) string {
+// if there are more than `spare`; otherwise it is nil.
+func (c *Cluster) describeStrangers(spare int) *reason.Reason {
 	ref := c.reference()
 	if ref == nil {
-		return ""
+		return nil
 	}
 	var list []string
 	for _, a := range ref.Replicas {
@@ -253,7 +253,7 @@ func (c *Cluster) describeStrangers(spare int) string {
 	if ref.SemiSync.Unlisted > 0 {
 		n, list = n+ref.SemiSync.Unlisted, append(list, "a semi-sync client")
 	}
-	return phrase.When(n > max(0, spare), "at least one replica is unknown to Remora: %s. An unknown replica may have "+
+	return reason.If(n > max(0, spare), "at least one replica is unknown to Remora: %s. An unknown replica may have "+
 		"the only copy of some acknowledged transactions from primary %s", strings.Join(slices.Compact(list), ", "),
 		c.PrimaryAddr)
 }
@@ -282,14 +282,14 @@ func (c *Cluster) hasLastWord(i *Server) bool {
 }
 
 // WhyMayCommit says why the old primary of the open recovery might still report commits to clients;
-// empty if the durability fence holds.
-func (c *Cluster) WhyMayCommit() string {
+// nil if the durability fence holds.
+func (c *Cluster) WhyMayCommit() *reason.Reason {
 	return c.whyMayCommit(c.Intent.From, c.HasLeft)
 }
 
 // WhyMayCommitLater is [Cluster.WhyMayCommit] after the replicas have started again that can return
 // to the old primary, see [Cluster.CanReturn].
-func (c *Cluster) WhyMayCommitLater() string {
+func (c *Cluster) WhyMayCommitLater() *reason.Reason {
 	return c.whyMayCommit(c.Intent.From, func(s *Server) bool { return c.HasLeft(s) && !c.CanReturn(s) })
 }
 
@@ -302,29 +302,29 @@ func (c *Cluster) CanReturn(s *Server) bool {
 
 // WhyNoDurabilityFence is [Cluster.WhyMayCommit] for a failover that would begin now, after it has
 // stopped the receivers that it can stop.
-func (c *Cluster) WhyNoDurabilityFence() string {
+func (c *Cluster) WhyNoDurabilityFence() *reason.Reason {
 	return c.whyMayCommit(c.PrimaryAddr, func(s *Server) bool { return !s.IsReplica() || s.Channel().SQLError == "" })
 }
 
-func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) string {
+func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) *reason.Reason {
 	if c.Policy.Durability != policy.SemiSync {
-		return "the policy does not require semi-sync"
+		return reason.New("the policy does not require semi-sync")
 	}
 	ref, want := c.reference(), c.WaitCount(c.Primary)
 	if ref == nil {
-		return "its semi-sync settings are unknown"
+		return reason.New("its semi-sync settings are unknown")
 	}
 	switch s := ref.SemiSync; {
 	case !s.SourceEnabled || !s.SourceActive:
-		return "semi-sync was not active when Remora last checked that server"
+		return reason.New("semi-sync was not active when Remora last checked that server")
 	case !s.Timeout.Endless():
-		return fmt.Sprintf("its semi-sync timeout is %s, after which it falls back to asynchronous replication", s.Timeout)
+		return reason.Newf("its semi-sync timeout is %s, after which it falls back to asynchronous replication", s.Timeout)
 	case !s.WaitsWithoutReplicas:
-		return "it does not wait for acknowledgements when too few replicas are connected"
+		return reason.New("it does not wait for acknowledgements when too few replicas are connected")
 	case c.Policy.SemiSync.Manage && c.Policy.SemiSync.Blocked == policy.BlockedDegrade:
-		return "Remora may have lowered its semi-sync wait count since the last check"
+		return reason.New("Remora may have lowered its semi-sync wait count since the last check")
 	case s.WaitCount < want:
-		return fmt.Sprintf("its semi-sync wait count is %d, but the policy requires %d", s.WaitCount, want)
+		return reason.Newf("its semi-sync wait count is %d, but the policy requires %d", s.WaitCount, want)
 	}
 	// A restart can enable semi-sync, so every server counts that has not certainly left.
 	might := Addrs(xslices.Filter(c.Servers, func(s *Server) bool {
@@ -334,11 +334,11 @@ func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) s
 	unknown += c.StrangersOf(c.Primary).Unnamed
 	unknown = max(unknown+ref.SemiSync.Unlisted, ref.SemiSync.Clients-(len(c.Servers)-1))
 	if len(might)+unknown < ref.SemiSync.WaitCount {
-		return ""
+		return nil
 	}
 	words := phrase.When(unknown > 0, "%s", phrase.Plural(unknown, "unknown replica", "unknown replicas"))
 	if len(might) > 0 {
 		words = topology.JoinAddrs(might) + phrase.When(unknown > 0, " and %s", words)
 	}
-	return words + " might acknowledge its transactions"
+	return reason.New(words + " might acknowledge its transactions")
 }

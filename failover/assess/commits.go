@@ -6,6 +6,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -203,10 +204,10 @@ func (s *Server) LacksReplicaPlugin() bool { return s.state.SemiSync.NoReplica }
 // IsSemiSyncReplica says that a server would acknowledge if it received from a source.
 func (s *Server) IsSemiSyncReplica() bool { return s.WasRead() && s.state.UsesSemiSync() }
 
-// Unmet says which semi-sync settings of a server differ from a plan; empty if none do.
-func (s *Server) Unmet(plan *failover.SemiSyncPlan) string {
+// Unmet says which semi-sync settings of a server differ from a plan; nil if none do.
+func (s *Server) Unmet(plan *failover.SemiSyncPlan) *reason.Reason {
 	if s == nil {
-		return ""
+		return nil
 	}
 	return plan.Unmet(s.state)
 }

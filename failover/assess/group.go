@@ -6,6 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -81,20 +82,20 @@ func (c *Cluster) IsMember(s *Server) bool {
 // Members returns the servers for which [Cluster.IsMember] is true.
 func (c *Cluster) Members() []*Server { return xslices.Filter(c.Servers, c.IsMember) }
 
-// WhyNotInMajority says why a server is not known to be in the majority of the group; empty if it
+// WhyNotInMajority says why a server is not known to be in the majority of the group; nil if it
 // is. The result continues a sentence that begins with the address.
-func (c *Cluster) WhyNotInMajority(s *Server) string {
+func (c *Cluster) WhyNotInMajority(s *Server) *reason.Reason {
 	switch {
 	case s == nil:
-		return "is not a server of the cluster"
+		return reason.New("is not a server of the cluster")
 	case !s.Fresh():
-		return fmt.Sprintf("is unavailable (%s)", c.WhyUnreadable(s.Addr))
+		return reason.Newf("is unavailable (%s)", c.WhyUnreadable(s.Addr))
 	case !c.claimsMajority(s):
 		return s.state.WhyNoWriter(c.Group.ID)
 	case c.isOutnumbered(s):
-		return "forms a separate group of " + phrase.Count(s.Member().Size, "member")
+		return reason.New("forms a separate group of " + phrase.Count(s.Member().Size, "member"))
 	case c.isAccepted(s):
-		return ""
+		return nil
 	}
 	return c.WhySeparated(s)
 }
@@ -140,22 +141,22 @@ func (c *Cluster) isAccepted(s *Server) bool {
 	return c.Promoting(s.Addr) && in.Kind == failover.KindFailover && in.Forced && in.Chosen
 }
 
-// WhySeparated says why a member that claims a majority may lack transactions of the group; empty
+// WhySeparated says why a member that claims a majority may lack transactions of the group; nil
 // if nothing shows that. Its size alone does not: a group also shrinks when members stop cleanly.
-func (c *Cluster) WhySeparated(s *Server) string {
+func (c *Cluster) WhySeparated(s *Server) *reason.Reason {
 	if !c.claimsMajority(s) || c.hasMostMembers(s) || c.isWithWriter(s) {
-		return ""
+		return nil
 	}
 	size, has := phrase.Count(s.Member().Size, "member"), c.GroupProgress(s)+s.Member().Queue
 	for _, o := range xslices.Filter(c.Servers, c.isOfGroup) {
 		// A member that is still with it may only have been read later.
 		isPeer := c.sees(s, o) || (c.claimsMajority(o) && (c.sees(o, s) || !c.sees(o, o)))
 		if !isPeer && !o.Record.IsSeparated && c.GroupProgress(o) > has {
-			return fmt.Sprintf("forms a separate group of %s, and lacks at least %s of %s", size,
+			return reason.Newf("forms a separate group of %s, and lacks at least %s of %s", size,
 				phrase.Count(c.GroupProgress(o)-has, "transaction"), o.Addr)
 		}
 	}
-	return phrase.When(s.Record.IsSeparated, "has formed a separate group of %s, and lacks what the others have "+
+	return reason.If(s.Record.IsSeparated, "has formed a separate group of %s, and lacks what the others have "+
 		"committed since", size)
 }
 
@@ -183,8 +184,8 @@ func (c *Cluster) updateSeparated(s *Server, r *failover.Record) {
 }
 
 // WhyNoWriter is [Cluster.WhyNotInMajority] for a member that must accept writes now.
-func (c *Cluster) WhyNoWriter(s *Server) string {
-	if why := c.WhyNotInMajority(s); why != "" {
+func (c *Cluster) WhyNoWriter(s *Server) *reason.Reason {
+	if why := c.WhyNotInMajority(s); why != nil {
 		return why
 	}
 	return s.state.WhyNoWriter(c.Group.ID)
@@ -192,8 +193,8 @@ func (c *Cluster) WhyNoWriter(s *Server) string {
 
 // WhyNotSynced is [Cluster.WhyNotInMajority] for a member that must have current data. A reader may
 // lag twice as much as a new one, so that a lag around the limit does not change the route often.
-func (c *Cluster) WhyNotSynced(s *Server) string {
-	if why := c.WhyNotInMajority(s); why != "" {
+func (c *Cluster) WhyNotSynced(s *Server) *reason.Reason {
+	if why := c.WhyNotInMajority(s); why != nil {
 		return why
 	}
 	limit := c.Policy.Readers.MaxLag
@@ -202,27 +203,27 @@ func (c *Cluster) WhyNotSynced(s *Server) string {
 	}
 	switch m := s.Member(); {
 	case m.State == topology.Donor:
-		return "is a donor"
+		return reason.New("is a donor")
 	case m.State == topology.Maintenance:
-		return "is in maintenance mode"
+		return reason.New("is in maintenance mode")
 	case !m.State.Answers():
 		return s.state.WhyNoWriter(c.Group.ID)
 	case m.State != topology.Synced:
-		return "is " + string(m.State)
+		return reason.New("is " + string(m.State))
 	case m.Lag > limit:
-		return fmt.Sprintf("is %s behind the group", phrase.Duration(m.Lag.D()))
+		return reason.Newf("is %s behind the group", phrase.Duration(m.Lag.D()))
 	}
-	return ""
+	return nil
 }
 
 // IsUnusable says that a member is known to be unable to take the writes.
 func (c *Cluster) IsUnusable(s *Server) bool {
-	return s != nil && (c.Dead(s.Addr) || s.Fresh() && c.WhyNoWriter(s) != "")
+	return s != nil && (c.Dead(s.Addr) || s.Fresh() && c.WhyNoWriter(s) != nil)
 }
 
 // CommitsAlone says that a server would commit writes that never reach the group.
 func (c *Cluster) CommitsAlone(s *Server) bool {
-	return s.Fresh() && s.Writable() && c.WhyNotInMajority(s) != "" && (s.Member() == nil || s.Member().State.Answers())
+	return s.Fresh() && s.Writable() && c.WhyNotInMajority(s) != nil && (s.Member() == nil || s.Member().State.Answers())
 }
 
 // FollowsElection says that an intent only records what Group Replication decides. Neither a pause

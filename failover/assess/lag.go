@@ -5,6 +5,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -110,9 +111,9 @@ func (s *Server) SilentFor() *topology.Duration {
 	return x.Silence
 }
 
-// DescribeBacklog says what a replica still lacks of a goal, or by how much it lags; empty if it
+// DescribeBacklog says what a replica still lacks of a goal, or by how much it lags; nil if it
 // has caught up. A delayed replica only has to receive the goal.
-func (c *Cluster) DescribeBacklog(s *Server, goal gtid.Set) string {
+func (c *Cluster) DescribeBacklog(s *Server, goal gtid.Set) *reason.Reason {
 	has := s.Executed
 	if s.IsDelayed() {
 		has = s.Received
@@ -120,13 +121,13 @@ func (c *Cluster) DescribeBacklog(s *Server, goal gtid.Set) string {
 	missing := c.CountMissing(has, goal)
 	switch lag, isKnown := c.staleness(s); {
 	case missing > 0:
-		return phrase.Count(missing, "transaction") + " left"
+		return reason.New(phrase.Count(missing, "transaction") + " left")
 	case !isKnown:
-		return "its lag is not known yet"
+		return reason.New("its lag is not known yet")
 	case !s.IsDelayed() && lag > c.Policy.Switchover.MaxLag.D():
-		return "its lag is " + phrase.Duration(lag)
+		return reason.New("its lag is " + phrase.Duration(lag))
 	}
-	return ""
+	return nil
 }
 
 // CountMissing counts the transactions of a goal that the primary has and a history lacks. It

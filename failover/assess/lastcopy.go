@@ -1,19 +1,19 @@
 package assess
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
 // WhyLastCopy returns the reason why an instance may have rows that the primary lacks and that no
-// GTID identifies; empty if there is none. It does not depend on a replication error, because a
+// GTID identifies; nil if there is none. It does not depend on a replication error, because a
 // crash can leave such rows without any symptom.
-func (c *Cluster) WhyLastCopy(i *Server) string {
+func (c *Cluster) WhyLastCopy(i *Server) *reason.Reason {
 	isRecorded := func(reason failover.DoubtReason) bool {
 		return slices.ContainsFunc(c.doubts, func(x failover.Doubt) bool {
 			return x.Instance == i.Addr && x.Reason == reason && !x.IsEnded && !x.Affects(c.doubts, c.PrimaryAddr)
@@ -21,27 +21,28 @@ func (c *Cluster) WhyLastCopy(i *Server) string {
 	}
 	switch lacking := c.lacksRowsOf(c.PrimaryAddr, i.Addr); {
 	case c.HasLostTransactions(i) || c.mayHoldLostHistory(i):
-		return "the primary lost transactions, or a GTID history was reset"
+		return reason.New("the primary lost transactions, or a GTID history was reset")
 	case hasReusedGTIDs(i.state):
-		return "it lost transactions and then reused their GTIDs for new transactions"
+		return reason.New("it lost transactions and then reused their GTIDs for new transactions")
 	case c.hasUnloggedRows(i.state) || isRecorded(failover.LogWasTruncated):
-		return failover.LogWasTruncated.String()
+		return reason.New(failover.LogWasTruncated.String())
 	case lacking != nil:
-		return fmt.Sprintf("primary %s may lack them. On %s, %s", c.PrimaryAddr, lacking.Origin(), lacking.Reason)
+		return reason.Newf("primary %s may lack them. On %s, %s", c.PrimaryAddr, lacking.Origin(), lacking.Reason)
 	case i.Record.Cloning == nil && // a clone deletes the history together with the data
 		(isRecorded(failover.OwnTransactionsSkipped) || skipsOwnTransactions(c.Primary.state, i.state)):
-		return "its GTID history lacks transactions that it wrote, for example after `RESET MASTER` or a crash, so " +
-			"the history does not show which rows it has"
+		return reason.New("its GTID history lacks transactions that it wrote, for example after `RESET MASTER` or a " +
+			"crash, so the history does not show which rows it has")
 	case c.wasUnsynced(i) && c.wasPrimary(i):
-		return "it is a former primary that did not flush every commit to disk, so a crash may have left rows that " +
-			"its GTID position does not show (see sync_binlog)"
+		return reason.New("it is a former primary that did not flush every commit to disk, so a crash may have left rows " +
+			"that its GTID position does not show (see sync_binlog)")
 	case c.wasAheadOfSource(i):
-		return "its source refused it because it had transactions that the source does not know, for example after a " +
-			"restore of the source"
+		return reason.New("its source refused it because it had transactions that the source does not know, for example " +
+			"after a restore of the source")
 	case c.hasUnexplainedRows(i):
-		return "it is a former primary whose data conflicts with new transactions, even though it has no errant GTIDs"
+		return reason.New("it is a former primary whose data conflicts with new transactions, even though it has no " +
+			"errant GTIDs")
 	}
-	return ""
+	return nil
 }
 
 // wasUnsynced says that an instance does not sync its commits to disk, or did not when it failed as

@@ -65,7 +65,7 @@ func (c *Cluster) KeepWaitingForReplicas(i *Server, nodes []string) (failover.St
 			ServedWords(nodes),
 			i.Addr,
 			unmet),
-	}, unmet != "" && c.Policy.SemiSync.Manage && !i.state.SemiSync.NoSource && !i.IsReplica()
+	}, unmet != nil && c.Policy.SemiSync.Manage && !i.state.SemiSync.NoSource && !i.IsReplica()
 }
 
 // lastChange is the newest change of the primary for which proxies had to drop a server; nil

@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -47,10 +48,10 @@ func (c *Cluster) LostTransactions() []failover.LostPart {
 		lost = append(lost, part)
 	}
 	lost = append(lost, c.discardedTransactions(to)...)
-	if words := c.DescribeMissingRows(to.Addr, c.Intent.From); words != "" {
-		lost = append(lost, failover.LostPart{Precision: failover.LossPossible, Message: words})
+	if words := c.DescribeMissingRows(to.Addr, c.Intent.From); words != nil {
+		lost = append(lost, failover.LostPart{Precision: failover.LossPossible, Message: words.String()})
 	}
-	if unknown := c.unknownLoss(c.Intent); unknown.Message != "" {
+	if unknown := c.unknownLoss(c.Intent); !unknown.IsZero() {
 		lost = append(lost, unknown)
 	}
 	return lost
@@ -140,7 +141,7 @@ func (c *Cluster) LostDespiteRollback() []failover.LostPart {
 	if !from.Fresh() || c.IsGroup() {
 		return nil
 	}
-	if part := c.lossByRestart(from, in); part.Message != "" {
+	if part := c.lossByRestart(from, in); !part.IsZero() {
 		return []failover.LostPart{part}
 	}
 	return nil
@@ -186,16 +187,16 @@ func (c *Cluster) handedOver(to *Server) bool {
 	return from != nil && from.IsFullyReadOnly() && to.state.Executed.Contains(from.state.Executed)
 }
 
-// MayHaveReleasedCommits says that only the primary may have commits that it has confirmed; empty
+// MayHaveReleasedCommits says that only the primary may have commits that it has confirmed; nil
 // if not. When MySQL shuts down, it confirms all commits that wait for an acknowledgement. From
 // outside, a shutdown looks like a crash.
-func (c *Cluster) MayHaveReleasedCommits() string {
+func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
 	ref := c.reference()
 	if ref == nil || !c.Traits.ConfirmsOnShutdown || c.Primary.Fresh() || !ref.Writable() || !ref.SemiSync.SourceActive ||
 		ref.SemiSync.Stalled == 0 && (ref.SemiSync.Waiting == 0 || ref.SemiSync.Clients >= ref.SemiSync.WaitCount) {
-		return ""
+		return nil
 	}
-	return phrase.When(c.Primary.HasEnded(), "primary %s stopped while commits were waiting for semi-sync "+
+	return reason.If(c.Primary.HasEnded(), "primary %s stopped while commits were waiting for semi-sync "+
 		"acknowledgements. During a "+
 		"shutdown, MySQL reports such commits as successful even if no replica has received them", c.PrimaryAddr)
 }
@@ -277,11 +278,11 @@ func (c *Cluster) hasWholeHistory(i *Server) bool {
 }
 
 // DescribeLacking says which transactions that clients may know of a candidate lacks, by the last
-// reading of the primary; empty: none. `final` is its history at the promotion. With semi-sync,
+// reading of the primary; nil: none. `final` is its history at the promotion. With semi-sync,
 // MariaDB logs a transaction before it is acknowledged, so the newest ones do not count there.
-func (c *Cluster) DescribeLacking(best *Server, final History) string {
+func (c *Cluster) DescribeLacking(best *Server, final History) *reason.Reason {
 	if !c.Primary.WasRead() {
-		return phrase.When(!c.Policy.Server(c.PrimaryAddr).Ignore, "no running sidecar has read primary %s, so Remora "+
+		return reason.If(!c.Policy.Server(c.PrimaryAddr).Ignore, "no running sidecar has read primary %s, so Remora "+
 			"cannot tell whether its commits waited for a replica", c.PrimaryAddr)
 	}
 	st, ref := c.Primary.state, c.reference()
@@ -293,16 +294,16 @@ func (c *Cluster) DescribeLacking(best *Server, final History) string {
 	known := c.history(st, told)
 	switch has := final.Contains(known); {
 	case has == Yes || !c.TrustsHistories():
-		return ""
+		return nil
 	case has == Unknown:
-		return phrase.When(ref != nil && !waits, "semi-sync was off when primary %s was last seen (%s). Without GTID, "+
+		return reason.If(ref != nil && !waits, "semi-sync was off when primary %s was last seen (%s). Without GTID, "+
 			"Remora cannot tell which transactions the primary had executed", c.PrimaryAddr, c.Ago(c.Primary.ReadAt))
 	// Two servers are never read at the same instant: a living primary sends what it executes.
 	case c.Primary.Fresh() && waits && best.Receives(c.PrimaryAddr), c.lacksOnlyUnacknowledged(final):
-		return ""
+		return nil
 	}
 	rest := final.Missing(known)
-	return fmt.Sprintf("%s is missing %s that primary %s (last seen %s) had executed: %s%s", best.Addr, rest.Amount(),
+	return reason.Newf("%s is missing %s that primary %s (last seen %s) had executed: %s%s", best.Addr, rest.Amount(),
 		c.PrimaryAddr, c.Ago(c.Primary.ReadAt), rest, phrase.When(ref != nil && !waits, "; semi-sync was off on the primary"))
 }
 
@@ -318,12 +319,12 @@ func (c *Cluster) lacksOnlyUnacknowledged(final History) bool {
 }
 
 // DescribeMissingRows says why the promotion of a server may lose rows of a primary that its GTIDs
-// do not show; empty if nothing suggests that.
-func (c *Cluster) DescribeMissingRows(a, primary topology.Addr) string {
+// do not show; nil if nothing suggests that.
+func (c *Cluster) DescribeMissingRows(a, primary topology.Addr) *reason.Reason {
 	if x := c.mayLackRowsOf(a, primary); x != nil {
-		return fmt.Sprintf("%s may be missing more rows than the GTID sets show: %s", x.Instance, x.Reason)
+		return reason.Newf("%s may be missing more rows than the GTID sets show: %s", x.Instance, x.Reason)
 	}
-	return ""
+	return nil
 }
 
 // Running returns how long a server has run, and when it was first read in this run.

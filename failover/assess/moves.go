@@ -2,11 +2,11 @@ package assess
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -16,14 +16,14 @@ func (c *Cluster) IsMoving(a topology.Addr) bool {
 	return m != nil && m.Instance == a
 }
 
-// DescribeHold says that an operator has stopped or detached a replica; empty if not.
-func (c *Cluster) DescribeHold(a topology.Addr) string {
+// DescribeHold says that an operator has stopped or detached a replica; nil if not.
+func (c *Cluster) DescribeHold(a topology.Addr) *reason.Reason {
 	m, done, undo := c.Record(a).Manual, "stopped", "remora replica start"
 	if m.Action == failover.MoveDetach {
 		done, undo = "detached", "remora replica attach"
 	}
-	return phrase.When(m.IsHold(), "%s", fmt.Sprintf("the replica was %s%s and will not replicate until you run `%s %s`",
-		done, phrase.When(m.By != "", " by %s", m.By), undo, a.ShellWord()))
+	return reason.If(m.IsHold(), "the replica was %s%s and will not replicate until you run `%s %s`",
+		done, phrase.When(m.By != "", " by %s", m.By), undo, a.ShellWord())
 }
 
 // After assesses the cluster as a move would leave it. For a detach, `source` is the one before it.

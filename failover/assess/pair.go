@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -21,14 +21,14 @@ func FalseFirst(a, b bool) int {
 	}
 }
 
-// DescribeBinlogFilters says that an instance logs less than the primary; empty if it does not.
-func (c *Cluster) DescribeBinlogFilters(i *Server) string {
+// DescribeBinlogFilters says that an instance logs less than the primary; nil if it does not.
+func (c *Cluster) DescribeBinlogFilters(i *Server) *reason.Reason {
 	if i.state == nil {
-		return ""
+		return nil
 	}
 	own := i.state.BinlogFilters
 	same := c.Primary != nil && c.Primary.state != nil && c.Primary.state.BinlogFilters == own // it never received them
-	return phrase.When(own != "" && !same, "%s has binary log filters (%s), so its replicas would be missing data",
+	return reason.If(own != "" && !same, "%s has binary log filters (%s), so its replicas would be missing data",
 		i.Addr, own)
 }
 
@@ -214,9 +214,9 @@ func (s *Server) StartDeletesRelayLogOf(x *Channel) bool {
 	return s.Traits.DropsRelayLog && x.IO == topology.ThreadNo && x.SQL != topology.ThreadYes
 }
 
-// DescribeUnavailable says that the source cannot send what the replica needs after a move; empty
+// DescribeUnavailable says that the source cannot send what the replica needs after a move; nil
 // if it can.
-func (p Pair) DescribeUnavailable() string { return p.canFetch().Message }
+func (p Pair) DescribeUnavailable() *reason.Reason { return p.canFetch().WhyNot() }
 
 // MustApplyFirst says that the replica can follow the source once it has applied its relay log.
 func (p Pair) MustApplyFirst() bool { return p.canFetch().Reason == MustApplyFirst }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
-	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -103,7 +103,7 @@ func (c *Cluster) lossWithoutGTID(in *failover.Intent) (lost []failover.LostPart
 	for _, message := range c.replicasLeftOut(in) {
 		lost = append(lost, failover.LostPart{Message: message, Precision: failover.LossPossible})
 	}
-	if unknown := c.unknownLoss(in); unknown.Message != "" && (in.Anchor == nil || !in.Anchor.Complete) {
+	if unknown := c.unknownLoss(in); !unknown.IsZero() && (in.Anchor == nil || !in.Anchor.Complete) {
 		lost = append(lost, unknown)
 	}
 	return lost
@@ -147,14 +147,14 @@ func (c *Cluster) lastAnchor() *failover.Handover {
 // JoinAtAnchor repoints an instance that is at the anchor of the last recovery. Otherwise it says
 // why that is impossible. Both are empty if the instance is where it belongs. For an instance
 // without a source, the executor checks the position in the binary log.
-func (c *Cluster) JoinAtAnchor(i *Server) (step failover.Step, why string) {
+func (c *Cluster) JoinAtAnchor(i *Server) (step failover.Step, why *reason.Reason) {
 	if c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && !c.LeftBehind(i.Addr, c.SourceOf(i.Addr)) {
-		return failover.Step{}, ""
+		return failover.Step{}, nil
 	}
 	in := c.lastAnchor()
 	if in == nil {
-		return failover.Step{}, "the replica does not use GTID positioning, and Remora does not know the binary log " +
-			"position from which to resume replication"
+		return failover.Step{}, reason.New("the replica does not use GTID positioning, and Remora does not know the " +
+			"binary log position from which to resume replication")
 	}
 	an := in.Anchor
 	other, at, stands := in.From, an.At, an.Source
@@ -164,16 +164,16 @@ func (c *Cluster) JoinAtAnchor(i *Server) (step failover.Step, why string) {
 	src := i.state.Source()
 	switch {
 	case src == nil && i.Addr != other || src != nil && c.SourceOf(i.Addr) != other:
-		return failover.Step{}, fmt.Sprintf(
+		return failover.Step{}, reason.Newf(
 			"the replica does not use GTID and is not at position %s in the binary log of %s, so the matching "+
 				"position on primary %s is unknown",
 			stands, other, c.PrimaryAddr)
 	case src != nil && src.AppliedTo != stands:
-		return failover.Step{}, DescribeMissedAnchor(other, src.AppliedTo, stands)
+		return failover.Step{}, reason.New(DescribeMissedAnchor(other, src.AppliedTo, stands))
 	case !i.Below(c.Primary).CanMove():
-		return failover.Step{}, fmt.Sprintf("the replica has transactions that primary %s does not have", c.PrimaryAddr)
+		return failover.Step{}, reason.Newf("the replica has transactions that primary %s does not have", c.PrimaryAddr)
 	}
-	return c.RepointAt(i.Addr, c.PrimaryAddr, at, stands), ""
+	return c.RepointAt(i.Addr, c.PrimaryAddr, at, stands), nil
 }
 
 // channelByPosition is the channel by which an instance replicates directly from another one
@@ -202,35 +202,35 @@ func (s *Server) PositionIn(source topology.Addr) *Position {
 }
 
 // DescribeIncomparable says why the position of a readable replica cannot be compared with those of
-// others; empty if it can.
-func (c *Cluster) DescribeIncomparable(s *Server) string {
+// others; nil if it can.
+func (c *Cluster) DescribeIncomparable(s *Server) *reason.Reason {
 	switch p := s.PositionIn(c.PrimaryAddr); {
 	case c.UsesGTID:
 	case !s.IsReplica():
-		return phrase.When(c.MayBeTarget(s.Addr) && c.heldLog(s).IsZero(),
+		return reason.If(c.MayBeTarget(s.Addr) && c.heldLog(s).IsZero(),
 			"%s no longer has a replication source, and its position in the binary log of %s is unknown", s.Addr, c.PrimaryAddr)
 	case p == nil:
-		return fmt.Sprintf("%s replicates from %s instead of primary %s, so its position cannot be compared without GTID",
+		return reason.Newf("%s replicates from %s instead of primary %s, so its position cannot be compared without GTID",
 			s.Addr, c.SourceOf(s.Addr), c.PrimaryAddr)
 	case !p.IsSameSource:
-		return fmt.Sprintf("%s last replicated from server ID %s, but primary %s has server ID %s. Without GTID, "+
+		return reason.Newf("%s last replicated from server ID %s, but primary %s has server ID %s. Without GTID, "+
 			"the positions cannot be compared", s.Addr, s.ChannelTo(c.PrimaryAddr).raw.SourceID, c.PrimaryAddr, c.Primary.state.ID())
 	case p.Received.Compare(p.Received) != gtid.Equal:
-		return fmt.Sprintf("%s does not use GTID and does not report its position in the binary log of %s", s.Addr,
+		return reason.Newf("%s does not use GTID and does not report its position in the binary log of %s", s.Addr,
 			c.PrimaryAddr)
 	}
-	return ""
+	return nil
 }
 
 // DescribeBehind says that the replica certainly lacks events that the source has applied, and
-// cannot fetch them without GTID; empty if it does not.
-func (p Pair) DescribeBehind() string {
+// cannot fetch them without GTID; nil if it does not.
+func (p Pair) DescribeBehind() *reason.Reason {
 	c := p.replica.cluster
 	at := p.source.PositionIn(c.PrimaryAddr)
 	if at == nil || c.heldLog(p.replica).Compare(at.Applied) != gtid.Behind {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s has received events only up to %s, but %s has applied them up to %s. Without GTID, the "+
+	return reason.Newf("%s has received events only up to %s, but %s has applied them up to %s. Without GTID, the "+
 		"missing events cannot be fetched", p.replica.Addr, p.replica.Progress(), p.source.Addr, at.Applied)
 }
 

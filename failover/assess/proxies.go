@@ -8,31 +8,32 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // DescribeRefusedUsers names the users of the proxies that can log in to the primary but not to an
-// instance; empty if there are none, or if the accounts were not read. The primary itself is
+// instance; nil if there are none, or if the accounts were not read. The primary itself is
 // compared with all others.
-func (c *Cluster) DescribeRefusedUsers(a topology.Addr) string {
+func (c *Cluster) DescribeRefusedUsers(a topology.Addr) *reason.Reason {
 	if a != c.PrimaryAddr {
 		return c.CompareAccounts(a, c.PrimaryAddr)
 	}
 	for _, t := range c.ServerTests {
-		if words := c.CompareAccounts(a, t.Instance); words != "" {
+		if words := c.CompareAccounts(a, t.Instance); words != nil {
 			return words
 		}
 	}
-	return ""
+	return nil
 }
 
 // CompareAccounts names the users of the proxies that can log in to the model but not to an
 // instance.
-func (c *Cluster) CompareAccounts(a, model topology.Addr) string {
+func (c *Cluster) CompareAccounts(a, model topology.Addr) *reason.Reason {
 	here, there := c.Tested(a), c.LastTest(model)
 	if here == nil || len(here.Accounts) == 0 || there == nil {
-		return ""
+		return nil
 	}
 	return describeRefusal(a, xslices.Filter(there.Accounts, func(user string) bool {
 		// Proxies report their users only when they have a route. Until then every account counts, if
@@ -45,7 +46,7 @@ func (c *Cluster) CompareAccounts(a, model topology.Addr) string {
 
 // DescribeUsersAtRisk names the users of the proxies that a change of the primary may have locked
 // out. If the accounts of the old primary are unknown, it assumes that all users worked there.
-func (c *Cluster) DescribeUsersAtRisk(from, to topology.Addr) string {
+func (c *Cluster) DescribeUsersAtRisk(from, to topology.Addr) *reason.Reason {
 	if old := c.LastTest(from); old != nil && len(old.Accounts) > 0 {
 		return c.CompareAccounts(to, from)
 	}
@@ -53,12 +54,12 @@ func (c *Cluster) DescribeUsersAtRisk(from, to topology.Addr) string {
 }
 
 // DescribeUsersWithoutAccount names the users of the proxies that have no usable account on an
-// instance; empty if there are none, or if that is unknown. Some of them may no longer be in use.
-func (c *Cluster) DescribeUsersWithoutAccount(a topology.Addr) string {
+// instance; nil if there are none, or if that is unknown. Some of them may no longer be in use.
+func (c *Cluster) DescribeUsersWithoutAccount(a topology.Addr) *reason.Reason {
 	t := c.Tested(a)
 	// The anonymous account matches every name, for example with PAM.
 	if t == nil || len(t.Accounts) == 0 || t.HasOldAccounts || slices.Contains(t.Accounts, "") {
-		return ""
+		return nil
 	}
 	users := map[string]bool{}
 	for _, p := range c.Snapshot.Proxies {
@@ -71,9 +72,9 @@ func (c *Cluster) DescribeUsersWithoutAccount(a topology.Addr) string {
 	return describeRefusal(a, refused)
 }
 
-func describeRefusal(a topology.Addr, users []string) string {
+func describeRefusal(a topology.Addr, users []string) *reason.Reason {
 	const maxLength = 200 // agents supply these names
-	return phrase.When(len(users) > 0, "ProxySQL cannot log in as %s on %s. The account may be missing, locked or "+
+	return reason.If(len(users) > 0, "ProxySQL cannot log in as %s on %s. The account may be missing, locked or "+
 		"expired, or its authentication plugin may not be loaded", phrase.Clip(phrase.List(users), maxLength), a)
 }
 

@@ -1,12 +1,12 @@
 package assess
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -15,20 +15,20 @@ import (
 // that nobody has changed read_only. It covers a power failure of the whole fleet.
 const unwatched = 10 * time.Minute
 
-// SetReadOnlyManually says why somebody may have set the writer read-only; empty if Remora did so,
+// SetReadOnlyManually says why somebody may have set the writer read-only; nil if Remora did so,
 // or its configuration at a restart.
-func (c *Cluster) SetReadOnlyManually() string {
+func (c *Cluster) SetReadOnlyManually() *reason.Reason {
 	r, term := c.Record(c.PrimaryAddr), c.ObservedWriter.Since
 	switch uptime := c.Primary.state.Uptime.D(); {
 	case r.ClosedBy != "" && term.Sub(c.endOf(r.Handover)) < lateFor:
-		return ""
+		return nil
 	case !c.Primary.Restarted:
-		return "this server has not restarted since it was last writable, so someone must have set it read-only"
+		return reason.New("this server has not restarted since it was last writable, so someone must have set it read-only")
 	case !term.IsZero() && uptime-c.Primary.ReadAt.Sub(term) > unwatched:
-		return fmt.Sprintf("this server restarted %s ago, long before the current leader began monitoring it, so "+
+		return reason.Newf("this server restarted %s ago, long before the current leader began monitoring it, so "+
 			"someone may have set it read-only on purpose in the meantime", phrase.Duration(uptime))
 	}
-	return ""
+	return nil
 }
 
 // hasFailedAndReturned says that the old primary of the open recovery has restarted since it was
@@ -38,8 +38,8 @@ func (c *Cluster) hasFailedAndReturned(from *Server) bool {
 }
 
 // WhyOthersKeepItReadOnly names an instance that may accept writes or has more than the read-only
-// primary; empty if there is none.
-func (c *Cluster) WhyOthersKeepItReadOnly() string {
+// primary; nil if there is none.
+func (c *Cluster) WhyOthersKeepItReadOnly() *reason.Reason {
 	for _, i := range c.Servers {
 		switch {
 		case i.Addr == c.PrimaryAddr:
@@ -51,44 +51,44 @@ func (c *Cluster) WhyOthersKeepItReadOnly() string {
 			// ledger would have a recovery or another route, and a restored ledger has no routes. And a
 			// primary that syncs each commit has all that it has sent.
 		case !i.Fresh():
-			return fmt.Sprintf("%s is unavailable (%s) and might be writable", i.Addr, i.Reach.Describe())
+			return reason.Newf("%s is unavailable (%s) and might be writable", i.Addr, i.Reach.Describe())
 		case i.Writable():
-			return fmt.Sprintf("%s accepts writes", i.Addr)
+			return reason.Newf("%s accepts writes", i.Addr)
 		}
 		if i.Addr == c.PrimaryAddr || i.state == nil {
 			continue
 		}
-		if why := c.HasMore(i); why != "" {
+		if why := c.HasMore(i); why != nil {
 			return why
 		}
 		if st := c.Primary.state; !st.Lost.Intersect(st.Executed).Intersect(i.state.Received()).Empty() {
-			return fmt.Sprintf("the primary lost transactions that %s still has, and has reused their GTIDs", i.Addr)
+			return reason.Newf("the primary lost transactions that %s still has, and has reused their GTIDs", i.Addr)
 		}
 	}
-	return ""
+	return nil
 }
 
 // HasMore says that another instance has, or may have, transactions that the primary may have lost;
-// empty if not. Transactions that the primary never had do not count if they are saved: errant
+// nil if not. Transactions that the primary never had do not count if they are saved: errant
 // transactions must not block all writes. Without GTID, a replica that receives has no more than
 // the primary, which sends nothing to a replica that asks for a position after the end of its
 // binary log.
-func (c *Cluster) HasMore(i *Server) string {
+func (c *Cluster) HasMore(i *Server) *reason.Reason {
 	if src := c.channelByPosition(i, c.PrimaryAddr); src != nil && i.Fresh() && src.IO != topology.ThreadYes {
-		return fmt.Sprintf("%s is not replicating from the primary. Without GTIDs, Remora cannot tell whether %s has "+
+		return reason.Newf("%s is not replicating from the primary. Without GTIDs, Remora cannot tell whether %s has "+
 			"transactions that the primary does not have",
 			i.Addr, i.Addr)
 	}
 	extra := beyond(i.state, c.Primary.state.Executed).Subtract(c.savedBetween(i.Addr, time.Time{}, c.lastServed()))
 	if extra = extra.Subtract(c.wroteOn(i, extra)); !extra.Empty() {
-		return fmt.Sprintf("%s has %s that the primary does not have: %s", i.Addr, phrase.Count(extra.Count(), "transaction"),
+		return reason.Newf("%s has %s that the primary does not have: %s", i.Addr, phrase.Count(extra.Count(), "transaction"),
 			ClipSet(extra))
 	}
 	if lost := c.Primary.StillLost(); !lost.Empty() && c.mayHaveAcknowledged(i) {
-		return fmt.Sprintf("%s is unavailable and may have acknowledged transactions that the primary has lost: %s",
+		return reason.Newf("%s is unavailable and may have acknowledged transactions that the primary has lost: %s",
 			i.Addr, ClipSet(lost))
 	}
-	return ""
+	return nil
 }
 
 // mayHaveAcknowledged says that an unreadable replica may have acknowledged commits that the

@@ -2,11 +2,11 @@ package assess
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -36,7 +36,7 @@ func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
 	case i.state == nil:
 		return serves
 	case c.IsMember(i):
-		return !i.Fresh() && serves || c.WhyNotInMajority(i) == "" && i.Member().State.Answers()
+		return !i.Fresh() && serves || c.WhyNotInMajority(i) == nil && i.Member().State.Answers()
 	}
 	return i.IsReplica() && (c.ReplicatesFrom(i.Addr, writer) || c.Related(i.Addr)) &&
 		!c.MayBeForeignPrimary(i)
@@ -56,7 +56,7 @@ func (c *Cluster) isStale(i *Server) bool {
 		return false
 	}
 	if c.IsMember(i) {
-		return i.Fresh() && c.WhyNotSynced(i) != ""
+		return i.Fresh() && c.WhyNotSynced(i) != nil
 	}
 	src := i.state.Source()
 	if src == nil { // the open recovery has detached it
@@ -76,19 +76,19 @@ func (c *Cluster) isStale(i *Server) bool {
 
 // wouldFailReads says that an instance lacks data or refuses applications.
 func (c *Cluster) wouldFailReads(i *Server, writer topology.Addr) bool {
-	return i.IsDoubted() || i.state != nil && i.state.OfflineMode || c.DescribeOwnFilters(i) != "" ||
-		i != c.Primary && c.CompareAccounts(i.Addr, cmp.Or(c.PrimaryAddr, writer)) != ""
+	return i.IsDoubted() || i.state != nil && i.state.OfflineMode || c.DescribeOwnFilters(i) != nil ||
+		i != c.Primary && c.CompareAccounts(i.Addr, cmp.Or(c.PrimaryAddr, writer)) != nil
 }
 
 // DescribeOwnFilters says that a replica filters what it receives from the cluster. Remora cannot
 // know whether applications read the data that it leaves out.
-func (c *Cluster) DescribeOwnFilters(i *Server) string {
+func (c *Cluster) DescribeOwnFilters(i *Server) *reason.Reason {
 	for _, x := range i.Channels {
 		if x.Filters != "" && c.Server(x.Source) != nil {
-			return fmt.Sprintf("%s replicates with filters%s", i.Addr, phrase.Colon(x.Filters))
+			return reason.Newf("%s replicates with filters%s", i.Addr, phrase.Colon(x.Filters))
 		}
 	}
-	return ""
+	return nil
 }
 
 // hasStoppedSource says that replication is stopped on an instance between the primary and a

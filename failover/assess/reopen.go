@@ -1,36 +1,36 @@
 package assess
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// WhyNotReopen says why the open failover must not make its old primary writable again; empty if it
+// WhyNotReopen says why the open failover must not make its old primary writable again; nil if it
 // may. The step that does so adds a test write.
-func (c *Cluster) WhyNotReopen() string {
+func (c *Cluster) WhyNotReopen() *reason.Reason {
 	from := c.Primary
 	switch {
 	case !from.Fresh():
-		return fmt.Sprintf("%s is unavailable (%s)", c.PrimaryAddr, c.WhyUnreadable(c.PrimaryAddr))
+		return reason.Newf("%s is unavailable (%s)", c.PrimaryAddr, c.WhyUnreadable(c.PrimaryAddr))
 	case c.Intent.Reopening == failover.ReopeningAbandoned:
-		return fmt.Sprintf("an attempt to reopen %s was abandoned", from.Addr)
-	case c.lossByRestart(from, c.Intent).Message != "":
-		return c.lossByRestart(from, c.Intent).Message
+		return reason.Newf("an attempt to reopen %s was abandoned", from.Addr)
+	case !c.lossByRestart(from, c.Intent).IsZero():
+		return reason.New(c.lossByRestart(from, c.Intent).Message)
 	case c.Server(c.SourceOf(from.Addr)) != nil:
-		return fmt.Sprintf("%s replicates from %s", from.Addr, c.SourceOf(from.Addr))
-	case from.Obstacle != "":
-		return fmt.Sprintf("applications cannot write to %s: %s", from.Addr, from.Obstacle)
+		return reason.Newf("%s replicates from %s", from.Addr, c.SourceOf(from.Addr))
+	case from.Obstacle != nil:
+		return reason.Newf("applications cannot write to %s: %s", from.Addr, from.Obstacle)
 	case !from.LogBin || from.LogClosed:
-		return fmt.Sprintf("%s does not write its binary log", from.Addr)
+		return reason.Newf("%s does not write its binary log", from.Addr)
 	}
 	if s, ok := xslices.Find(c.Servers, c.mayHaveBeenOpened); ok {
-		return fmt.Sprintf("%s may already have been promoted", s.Addr)
+		return reason.Newf("%s may already have been promoted", s.Addr)
 	}
-	if why := c.WhyOthersKeepItReadOnly(); why != "" {
+	if why := c.WhyOthersKeepItReadOnly(); why != nil {
 		return why
 	}
 	return c.whyCommitsWouldWait()
@@ -47,20 +47,20 @@ func (c *Cluster) mayHaveBeenOpened(s *Server) bool {
 }
 
 // whyCommitsWouldWait says why the old primary could not commit under semi-sync after its replicas
-// have returned to it; empty if it could.
-func (c *Cluster) whyCommitsWouldWait() string {
+// have returned to it; nil if it could.
+func (c *Cluster) whyCommitsWouldWait() *reason.Reason {
 	if c.Policy.Durability != policy.SemiSync {
-		return ""
+		return nil
 	}
 	if c.Primary.Commits.HasNoPlugin {
-		return fmt.Sprintf("%s does not have the semi-sync plugin", c.PrimaryAddr)
+		return reason.Newf("%s does not have the semi-sync plugin", c.PrimaryAddr)
 	}
 	able := xslices.Filter(c.Servers, func(s *Server) bool {
 		canReceive := s != c.Primary && s.Fresh() && !s.Record.Held.Receiver
 		return canReceive && s.Below(c.Primary).WouldAcknowledge()
 	})
 	if len(able) < c.WaitCount(c.Primary) {
-		return fmt.Sprintf("too few replicas can acknowledge the commits of %s", c.PrimaryAddr)
+		return reason.Newf("too few replicas can acknowledge the commits of %s", c.PrimaryAddr)
 	}
-	return ""
+	return nil
 }

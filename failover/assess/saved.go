@@ -69,6 +69,9 @@ func (s Savings) String() string {
 	return xslices.Join(s.files, " and ", (*failover.Rescued).String)
 }
 
+// HasFiles says that some of the transactions are saved.
+func (s Savings) HasFiles() bool { return len(s.files) > 0 }
+
 // HasGaps says that Remora has tried to save all transactions, and could not save some.
 func (s Savings) HasGaps() bool { return s.Untried.Empty() && !s.unsafe.Empty() }
 

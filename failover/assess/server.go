@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -60,7 +61,7 @@ type Settings struct {
 	Events                                    *topology.Events
 	Connections, MaxConnections               int
 	// Obstacle says why applications cannot write although the server is not read-only.
-	Obstacle string
+	Obstacle *reason.Reason
 	// Unread says which optional parts of the reading have failed.
 	Unread string
 	// EventsError says which limit the last listing of the events has exceeded.

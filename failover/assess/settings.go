@@ -1,11 +1,11 @@
 package assess
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -133,17 +133,17 @@ func (c *Cluster) UsesOwnSemiSync() bool {
 		(c.Primary.Commits.IsEnabled || c.Primary.Record.Restore.SemiSync)
 }
 
-// DescribeChangedSettings says what Remora still has to restore on a server; empty if nothing.
-func (s *Server) DescribeChangedSettings() string {
+// DescribeChangedSettings says what Remora still has to restore on a server; nil if nothing.
+func (s *Server) DescribeChangedSettings() *reason.Reason {
 	switch todo := s.Record.Restore; {
 	case !s.Fresh():
 	case todo.SemiSync && !s.Commits.IsEnabled:
-		return fmt.Sprintf("semi-sync is off on %s since the last recovery, so a failover can lose more transactions",
+		return reason.Newf("semi-sync is off on %s since the last recovery, so a failover can lose more transactions",
 			s.Addr)
 	case todo.Delay > 0 && !s.IsDelayed():
-		return fmt.Sprintf("the last recovery removed the replication delay of %s on %s", todo.Delay, s.Addr)
+		return reason.Newf("the last recovery removed the replication delay of %s on %s", todo.Delay, s.Addr)
 	case todo.Stopped.Receiver && s.IsReplica() && s.Channel().IO != topology.ThreadNo:
-		return fmt.Sprintf("the last recovery started the IO thread on %s, which was stopped manually", s.Addr)
+		return reason.Newf("the last recovery started the IO thread on %s, which was stopped manually", s.Addr)
 	}
-	return ""
+	return nil
 }

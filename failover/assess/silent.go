@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -54,17 +55,17 @@ func (c *Cluster) Confirmers(hasLeft func(*Server) bool) []topology.Addr {
 }
 
 // DescribeConfirmers says that a silent proxy could keep its route to the primary after the
-// replicas for which hasLeft is true have left; empty if there is no such proxy.
-func (c *Cluster) DescribeConfirmers(hasLeft func(*Server) bool) string {
+// replicas for which hasLeft is true have left; nil if there is no such proxy.
+func (c *Cluster) DescribeConfirmers(hasLeft func(*Server) bool) *reason.Reason {
 	nodes, may := c.ProxiesKeepingRoute(), c.Confirmers(hasLeft)
 	if len(nodes) == 0 || may == nil {
-		return ""
+		return nil
 	}
 	why := "its server list may lack the replicas that Remora can change"
 	if len(may) > 1 {
 		why = fmt.Sprintf("Remora cannot read or change %s, which may still confirm that route", topology.JoinAddrs(may[1:]))
 	}
-	return fmt.Sprintf("%s, and ProxySQL there could keep sending writes to %s, because %s",
+	return reason.Newf("%s, and ProxySQL there could keep sending writes to %s, because %s",
 		c.DescribeSilence(nodes), c.PrimaryAddr, why)
 }
 
@@ -123,17 +124,20 @@ func (c *Cluster) votes() map[topology.Addr]topology.Vote {
 	return votes
 }
 
-// Contradiction says why the current readings do not confirm the route; empty if they do, or if the
+// Contradiction says why the current readings do not confirm the route; nil if they do, or if the
 // route lists no servers.
-func (c *Cluster) Contradiction() string {
-	return phrase.When(len(c.Snapshot.Route.Replication) > 0, "%s", c.Snapshot.Route.Contradiction(c.votes()))
+func (c *Cluster) Contradiction() *reason.Reason {
+	if len(c.Snapshot.Route.Replication) == 0 {
+		return nil
+	}
+	return c.Snapshot.Route.Contradiction(c.votes())
 }
 
 // WhyClosed says why the servers probably do not confirm the route of a proxy whose sidecar is
-// silent; empty if they probably do.
-func (c *Cluster) WhyClosed(p topology.Proxy) string {
+// silent; nil if they probably do.
+func (c *Cluster) WhyClosed(p topology.Proxy) *reason.Reason {
 	if p.Writer != "" && c.Resolve(p.Writer) != c.PrimaryAddr {
-		return fmt.Sprintf("it does not know that %s has replaced %s", c.PrimaryAddr, p.Writer)
+		return reason.Newf("it does not know that %s has replaced %s", c.PrimaryAddr, p.Writer)
 	}
 	return c.Contradiction()
 }
@@ -142,7 +146,7 @@ func (c *Cluster) WhyClosed(p topology.Proxy) string {
 // server got another source, or none, or became the primary.
 func (c *Cluster) ProxiesClosedBy(s *Server, source topology.Addr, isPromoted bool) (nodes []string) {
 	for _, p := range c.Snapshot.Proxies {
-		if p.Silent && p.CanConfirm && !p.RoutesNothing() && (isPromoted || c.WhyClosed(p) == "") {
+		if p.Silent && p.CanConfirm && !p.RoutesNothing() && (isPromoted || c.WhyClosed(p) == nil) {
 			nodes = append(nodes, p.Node)
 		}
 	}
@@ -150,7 +154,7 @@ func (c *Cluster) ProxiesClosedBy(s *Server, source topology.Addr, isPromoted bo
 		return nodes
 	}
 	votes := c.votes()
-	if votes[s.Addr] = (topology.Vote{Source: c.Resolve(source)}); c.Snapshot.Route.Contradiction(votes) == "" {
+	if votes[s.Addr] = (topology.Vote{Source: c.Resolve(source)}); c.Snapshot.Route.Contradiction(votes) == nil {
 		return nil
 	}
 	return nodes

@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -25,16 +26,16 @@ func (c *Cluster) hasIDOfPrimary(i *Server) bool {
 func hasSameServerID(a, b *topology.State) bool { return a.ServerID != 0 && a.ServerID == b.ServerID }
 
 // WouldDisconnect says which replica would lose its connection if an instance connected to a
-// source; empty if none would. A source keeps one connection for each ID. The two replicas would
+// source; nil if none would. A source keeps one connection for each ID. The two replicas would
 // disconnect each other without end, and MariaDB can hang then.
-func (c *Cluster) WouldDisconnect(i *Server, source topology.Addr) string {
+func (c *Cluster) WouldDisconnect(i *Server, source topology.Addr) *reason.Reason {
 	for _, r := range c.ReplicasOf(source) {
 		if r != i && r.Fresh() && r.ChannelTo(source).IO != topology.ThreadNo && i.SharesID(r) {
-			return fmt.Sprintf("%s has the same server ID as replica %s, so the two servers would disconnect each other from "+
+			return reason.Newf("%s has the same server ID as replica %s, so the two servers would disconnect each other from "+
 				"the source", i.Addr, r.Addr)
 		}
 	}
-	return ""
+	return nil
 }
 
 // relatedDrops is how long after a drop on the primary the same drop on a replica may be
@@ -42,20 +43,20 @@ func (c *Cluster) WouldDisconnect(i *Server, source topology.Addr) string {
 const relatedDrops = 10 * time.Minute
 
 // describeDroppedDatabase names a database that has disappeared from a replica but not from the
-// primary; empty if there is none. This happens when a restore is interrupted. Both servers must
+// primary; nil if there is none. This happens when a restore is interrupted. Both servers must
 // have been tested again since, so that a replicated DROP DATABASE does not count.
-func (c *Cluster) describeDroppedDatabase(a topology.Addr) string {
+func (c *Cluster) describeDroppedDatabase(a topology.Addr) *reason.Reason {
 	here, primary := c.LastTest(a), c.LastTest(c.PrimaryAddr)
 	if here == nil || primary == nil {
-		return ""
+		return nil
 	}
 	for _, name := range primary.Databases {
 		if at, isDropped := here.Dropped[name]; isDropped && at.Sub(primary.Dropped[name]) > relatedDrops &&
 			at.Before(here.ListedAt) && at.Before(primary.ListedAt) && !slices.Contains(here.Databases, name) {
-			return fmt.Sprintf("database %s was dropped on %s, but not on primary %s", phrase.Quote(name), a, c.PrimaryAddr)
+			return reason.Newf("database %s was dropped on %s, but not on primary %s", phrase.Quote(name), a, c.PrimaryAddr)
 		}
 	}
-	return ""
+	return nil
 }
 
 // MissingDatabase names a database that `model` had at its last test and that instance `a` lacks;
@@ -69,15 +70,15 @@ func (c *Cluster) MissingDatabase(a, model topology.Addr) string {
 }
 
 // DescribeMissingDatabases says which databases of the primary an instance lacks, by the rule of
-// [Cluster.MissingDatabase]; empty if it lacks none.
-func (c *Cluster) DescribeMissingDatabases(a topology.Addr) string {
+// [Cluster.MissingDatabase]; nil if it lacks none.
+func (c *Cluster) DescribeMissingDatabases(a topology.Addr) *reason.Reason {
 	const most = 5
 	names, holders := c.missingDatabases(a, c.PrimaryAddr)
 	shown := xslices.Map(names[:min(len(names), most)], phrase.Quote)
 	if len(names) > most {
 		shown = append(shown, fmt.Sprintf("%d more", len(names)-most))
 	}
-	return phrase.When(len(names) > 0, "%s lacks %s of the databases on %s", a, phrase.List(shown), phrase.List(holders))
+	return reason.If(len(names) > 0, "%s lacks %s of the databases on %s", a, phrase.List(shown), phrase.List(holders))
 }
 
 // missingDatabases returns all names for [Cluster.MissingDatabase], and the instances that have
@@ -150,7 +151,7 @@ func hasReusedGTIDs(st *topology.State) bool {
 // restart, and these transactions; nil if there is none. Such a primary is still read-only.
 func (c *Cluster) LostByPrimary() (*Server, gtid.Set) {
 	if c.Intent != nil || !c.Primary.Fresh() || c.Primary.Writable() || c.Primary.IsReplica() ||
-		c.SetReadOnlyManually() != "" && !hasReusedGTIDs(c.Primary.state) {
+		c.SetReadOnlyManually() != nil && !hasReusedGTIDs(c.Primary.state) {
 		return nil, gtid.Set{}
 	}
 	for _, i := range c.Under(c.PrimaryAddr) {
@@ -263,8 +264,8 @@ func (c *Cluster) trust(s *Server, doubts []failover.Doubt) Verdict {
 		return verdict(No, Incomplete, "%s has skipped transactions. Its GTID set is complete, but its copy of Remora's "+
 			"heartbeat table is missing %s", a, phrase.Plural(int(min(h.Missing, 1<<30)), "update", "updates"))
 	}
-	if words := c.describeDroppedDatabase(a); words != "" {
-		return Verdict{No, Incomplete, words}
+	if words := c.describeDroppedDatabase(a); words != nil {
+		return Verdict{No, Incomplete, words.String()}
 	}
 	return yes
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -154,7 +155,7 @@ func (c *Cluster) ReadableUpstream() []failover.UpstreamReading {
 
 // UpstreamSource returns the server that the primary must follow. That is the primary of the other
 // site, or else the only writable server, or else the present source. Without one, it says why.
-func (c *Cluster) UpstreamSource() (_ *failover.UpstreamReading, why string) {
+func (c *Cluster) UpstreamSource() (_ *failover.UpstreamReading, why *reason.Reason) {
 	readable, present := c.ReadableUpstream(), c.Site.Source
 	if x := c.Primary.UpstreamChannel(); x != nil {
 		present = x.Addr
@@ -170,9 +171,9 @@ func (c *Cluster) UpstreamSource() (_ *failover.UpstreamReading, why string) {
 		wanted = c.Upstream.Addresses[0]
 	}
 	if r, ok := xslices.Find(readable, func(r failover.UpstreamReading) bool { return r.Addr == wanted }); ok {
-		return &r, ""
+		return &r, nil
 	}
-	return nil, c.whyNoSource(wanted, len(writable))
+	return nil, reason.New(c.whyNoSource(wanted, len(writable)))
 }
 
 func (c *Cluster) whyNoSource(wanted topology.Addr, writable int) string {
@@ -243,38 +244,38 @@ func (c *Cluster) isUpstreamHeld(x *Channel) bool {
 }
 
 // WhyNotFollow says why Remora does not point the channel of the readable primary to the right
-// source; empty if it may.
-func (c *Cluster) WhyNotFollow() string {
+// source; nil if it may.
+func (c *Cluster) WhyNotFollow() *reason.Reason {
 	source, why := c.UpstreamSource()
 	x := c.Primary.UpstreamChannel()
 	switch {
 	case x != nil && x.SQLErrno != 0:
-		return fmt.Sprintf("its SQL thread has stopped with error %d: %s", x.SQLErrno, x.SQLError)
+		return reason.Newf("its SQL thread has stopped with error %d: %s", x.SQLErrno, x.SQLError)
 	case x != nil && c.isUpstreamHeld(x):
-		return "somebody has stopped it"
+		return reason.New("somebody has stopped it")
 	case source == nil:
 		return why
 	case !c.sharedDomain(source).Empty():
-		return fmt.Sprintf("it writes in the GTID domain of %s; give this cluster another gtid_domain_id", source.Addr)
+		return reason.Newf("it writes in the GTID domain of %s; give this cluster another gtid_domain_id", source.Addr)
 	case !c.AheadOfUpstream().Empty():
-		return fmt.Sprintf("it has transactions that %s lacks", source.Addr)
+		return reason.Newf("it has transactions that %s lacks", source.Addr)
 	}
 	return c.WhyNotReplaceChannel()
 }
 
 // WhyNotReplaceChannel says why a new channel would apply other transactions than the present one,
-// or than the last one that has run; empty if it would not.
-func (c *Cluster) WhyNotReplaceChannel() string {
+// or than the last one that has run; nil if it would not.
+func (c *Cluster) WhyNotReplaceChannel() *reason.Reason {
 	switch x := c.Primary.UpstreamChannel(); {
 	case x == nil:
 	case x.Name != topology.UpstreamChannel && (!x.GTID || x.Filters != "" || x.Delay > 0):
-		return "the channel from the upstream has had a filter or a delay, or no GTIDs, which Remora cannot carry"
+		return reason.New("the channel from the upstream has had a filter or a delay, or no GTIDs, which Remora cannot carry")
 	case unknownToSource.MatchString(x.IOError):
-		return "its source has lost transactions that it has, and may have reused their GTIDs"
+		return reason.New("its source has lost transactions that it has, and may have reused their GTIDs")
 	case x.Runs():
-		return ""
+		return nil
 	}
-	return c.Site.Obstacle
+	return reason.Reported(c.Site.Obstacle)
 }
 
 // UnappliedFromUpstream returns what a server has received from the upstream and has not applied.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -15,23 +16,23 @@ const testedFor = time.Minute
 
 // RefusesWrites says why applications cannot write to an instance that is not read-only, or could
 // not if it were the primary.
-func (c *Cluster) RefusesWrites(i *Server) string {
+func (c *Cluster) RefusesWrites(i *Server) *reason.Reason {
 	if !i.Fresh() {
-		return ""
+		return nil
 	}
-	if why := i.state.Obstacle(); why != "" {
+	if why := i.state.Obstacle(); why != nil {
 		return why
 	}
 	t := c.Tested(i.Addr)
 	// Its promotion removed earlier causes, and a switchover that was rolled back was one itself.
 	if t == nil || i.Addr == c.PrimaryAddr && (t.At.Before(c.Snapshot.Route.Began()) ||
 		c.Last != nil && t.At.Before(c.Last.EndedAt)) {
-		return ""
+		return nil
 	}
 	if t.IsLocked && i.Addr == c.PrimaryAddr && c.SeenCommits().Last.After(t.At) {
-		return "" // the lock has ended since the test
+		return nil // the lock has ended since the test
 	}
-	return t.Write
+	return reason.Reported(t.Write)
 }
 
 // FailedPromotion is the last attempt of the open intent to promote an instance, if it failed;
@@ -99,7 +100,7 @@ func (c *Cluster) ReplicationAccount() []Precondition {
 // cluster. The new primary does not know that source.
 func (c *Cluster) ForeignSources() []Precondition {
 	foreign := c.OutsideSources()
-	if x := c.Primary.UpstreamChannel(); x != nil && (c.WhyNotReplaceChannel() != "" ||
+	if x := c.Primary.UpstreamChannel(); x != nil && (c.WhyNotReplaceChannel() != nil ||
 		!c.Primary.OnlyInUpstreamRelayLog().Empty()) {
 		foreign = append(foreign, x.Addr) // the new primary could not continue where this channel is
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 )
 
 // Answer is yes, no or unknown.
@@ -37,10 +37,13 @@ func verdict(a Answer, r Reason, format string, args ...any) Verdict {
 	return Verdict{a, r, fmt.Sprintf(format, args...)}
 }
 
-// Why returns the message if the verdict has one of the reasons; otherwise it is empty.
-func (v Verdict) Why(reasons ...Reason) string {
-	return phrase.When(slices.Contains(reasons, v.Reason), "%s", v.Message)
+// Why returns the message if the verdict has one of the reasons; otherwise nil.
+func (v Verdict) Why(reasons ...Reason) *reason.Reason {
+	return reason.If(slices.Contains(reasons, v.Reason), "%s", v.Message)
 }
+
+// WhyNot returns the message, or nil if the answer is yes.
+func (v Verdict) WhyNot() *reason.Reason { return reason.If(v.Answer != Yes, "%s", v.Message) }
 
 // Reason says why a verdict has its answer.
 type Reason string

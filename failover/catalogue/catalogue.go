@@ -1,6 +1,6 @@
-// Package catalogue explains every problem that Remora reports. A problem can appear as a finding of
-// the status, as a check of the doctor, and as the rule of a refusal. It has one entry for all of
-// them, so an operator gets the same meaning and the same remedy from each.
+// Package catalogue explains every problem that Remora reports. A problem can appear as a finding
+// of the status, as a check of the doctor, and as the rule of a refusal. It has one entry for all
+// of them, so an operator gets the same meaning and the same remedy from each.
 //
 // The packages diagnosis, doctor and promotion say when a problem exists.
 package catalogue

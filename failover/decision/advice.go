@@ -28,9 +28,7 @@ func addAdvice(c *assess.Cluster, v *failover.Verdict) {
 			x.Actions = advise(c, x.Actions)
 		}
 	}
-	if v.Next = diagnosis.NextStep(c, v); len(v.Next.Actions) > 0 && v.Next.Actions[0].Text == "" {
-		v.Next.Actions = advise(c, v.Next.Actions)
-	}
+	v.Next = diagnosis.NextStep(c, v, advise)
 }
 
 // advise drops the commands that Remora would refuse now, and sorts and describes the rest. If only
@@ -92,5 +90,5 @@ func describeApplying(c *assess.Cluster, i *assess.Server) string {
 	return fmt.Sprintf("%s is applying its relay log: %d of %s done%s%s", i.Addr, p.Done,
 		phrase.Plural(p.Total, "transaction is", "transactions are"),
 		phrase.When(p.Left > 0, ", about %s left", phrase.Duration(p.Left.D())),
-		phrase.When(why != "", ". %s", strings.TrimSuffix(why, ".")))
+		phrase.When(why != nil, ". %s", strings.TrimSuffix(why.String(), ".")))
 }

@@ -117,7 +117,7 @@ func decideRequestedFailover(c *assess.Cluster) failover.Decision {
 
 // keepsAcknowledged says that a failover which passes all rules loses no acknowledged transaction.
 func keepsAcknowledged(c *assess.Cluster) bool {
-	return c.Primary.WasRead() && (&rehearsal{Cluster: c}).whyLoss() == ""
+	return c.Primary.WasRead() && (&rehearsal{Cluster: c}).whyLoss() == nil
 }
 
 // refuseReplacing says why a failover of this primary needs force, whatever the candidate is.

@@ -86,7 +86,7 @@ func commitsStalled(c *assess.Cluster) *failover.Intent {
 func unsyncedRestart(c *assess.Cluster) *failover.Intent {
 	i := c.Server(c.Snapshot.Route.Writer)
 	if c.Intent != nil || !i.Fresh() || i.Writable() || !i.MayLoseCommits ||
-		c.SetReadOnlyManually() != "" {
+		c.SetReadOnlyManually() != nil {
 		return nil
 	}
 	outage := diagnosis.RecoveryForFinding(c,

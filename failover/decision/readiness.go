@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -72,8 +73,8 @@ func (x *rehearsal) result() failover.Readiness {
 		return failover.NewReadiness(failover.NotReady, diagnosis.MainObstacle(x.obstacles))
 	case x.testedAt.IsZero():
 		return failover.NewReadiness(failover.ReadinessUnknown, "the rehearsal has not finished")
-	case x.whyLoss() != "":
-		return failover.NewReadiness(failover.ReadyWithLoss, x.whyLoss())
+	case x.whyLoss() != nil:
+		return failover.NewReadiness(failover.ReadyWithLoss, x.whyLoss().String())
 	}
 	return failover.NewReadiness(failover.ReadyWithoutLoss, "")
 }
@@ -165,7 +166,7 @@ func (x *rehearsal) tryProxies() {
 		switch {
 		case p.RoutesNothing():
 		case p.OutlastsLease && (p.Silent || p.Hung):
-			if x.WhyNoDurabilityFence() != "" {
+			if x.WhyNoDurabilityFence() != nil {
 				x.fail(fmt.Sprintf("repair ProxySQL and the sidecar on %s. If that ProxySQL is stopped, run `remora node "+
 					"confirm-fenced %[1]s`", p.Node), "a failover would wait for ProxySQL on %s, which Remora cannot fence",
 					p.Node)
@@ -231,23 +232,23 @@ func (x *rehearsal) tryHooks() {
 	}
 }
 
-// whyLoss says why a failover can lose acknowledged transactions; empty if it cannot.
-func (x *rehearsal) whyLoss() string {
+// whyLoss says why a failover can lose acknowledged transactions; nil if it cannot.
+func (x *rehearsal) whyLoss() *reason.Reason {
 	switch {
 	case x.Policy.Durability != policy.SemiSync:
-		return "the policy sets `durability: async`"
+		return reason.New("the policy sets `durability: async`")
 	case !x.Primary.Commits.Wait:
-		return "semi-sync is not in effect on the primary"
+		return reason.New("semi-sync is not in effect on the primary")
 	case !x.Primary.Commits.WaitForever || x.Policy.SemiSync.Blocked == policy.BlockedDegrade:
-		return "commits continue without a replica after a timeout"
+		return reason.New("commits continue without a replica after a timeout")
 	case !x.TrustsHistories():
-		return "the `gtid` mode of the policy cannot prove that a replica has every transaction"
+		return reason.New("the `gtid` mode of the policy cannot prove that a replica has every transaction")
 	case x.Primary.BinlogFilters != "" || x.Primary.LogClosed:
-		return "the primary does not write every transaction to its binary log"
+		return reason.New("the primary does not write every transaction to its binary log")
 	case x.Primary.MayLoseCommits:
-		return "the primary does not sync its commits to disk"
+		return reason.New("the primary does not sync its commits to disk")
 	}
-	return ""
+	return nil
 }
 
 // expiries names the certificates and the passwords that have expired, or will soon.

@@ -108,7 +108,7 @@ func ProxyChecks(c *assess.Cluster) []assess.Precondition {
 			behind = append(behind, fmt.Sprintf("Remora cannot update the proxy on %s: %s", p.Node, p.Conflict))
 		case p.RoutesNothing(): // its writer is fenced after a restart
 			cause, _ := diagnosis.ClosedProxy(c, p)
-			off = append(off, phrase.Clause(cause))
+			off = append(off, phrase.Clause(cause.String()))
 		case p.SidecarProblem != "": // clients would wait until its lease has expired
 			behind = append(behind, p.DescribeProblem())
 		case p.LeaseExpired:
@@ -116,7 +116,7 @@ func ProxyChecks(c *assess.Cluster) []assess.Precondition {
 				c.Ago(p.Seen))), append(lost, p.Node)
 		case p.Hung:
 			cause, actions := diagnosis.ClosedProxy(c, p)
-			behind, hung = append(behind, phrase.Clause(cause)), append(hung, phrase.Clause(advise(c, actions)[0].Text))
+			behind, hung = append(behind, phrase.Clause(cause.String())), append(hung, phrase.Clause(advise(c, actions)[0].Text))
 		case p.Agent && p.Epoch == 0 && p.Error == "": // among hundreds, one is always starting
 			off = append(off, fmt.Sprintf("agent %s is starting", p.Node))
 		case p.Epoch < c.Snapshot.Route.Epoch:

@@ -127,11 +127,11 @@ func Match(c *assess.Cluster, problems []Problem) []failover.Finding {
 	var found []failover.Finding
 	for _, p := range problems {
 		for _, h := range p.hits(c) {
-			if words := promotion.DescribeDowntime(c, h.instance); words != "" {
-				h.sentence += "; " + words
+			if words := promotion.DescribeDowntime(c, h.instance); words != nil {
+				h.sentence += "; " + words.String()
 			}
-			if words := c.DescribeHold(h.instance); words != "" {
-				h.sentence += "; " + words
+			if words := c.DescribeHold(h.instance); words != nil {
+				h.sentence += "; " + words.String()
 			}
 			x := failover.Finding{
 				Code: p.Code, Instance: h.instance, Node: h.node, Priority: p.Priority,

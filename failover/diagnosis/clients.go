@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -39,19 +40,19 @@ var clientProblems = []Problem{
 				if i == c.Primary {
 					words = usersLeftBehind(c)
 				}
-				return words, words != "" && c.PrimaryAddr != "" && !c.Promoting(i.Addr)
+				return words.String(), words != nil && c.PrimaryAddr != "" && !c.Promoting(i.Addr)
 			})
 		},
 	},
 }
 
 // usersLeftBehind names the users of the proxies that could log in to the previous primary, but
-// cannot log in to the present one; empty if there are none.
-func usersLeftBehind(c *assess.Cluster) string {
+// cannot log in to the present one; nil if there are none.
+func usersLeftBehind(c *assess.Cluster) *reason.Reason {
 	if h := c.Promotion(); h != nil {
 		return c.CompareAccounts(h.To, h.From)
 	}
-	return ""
+	return nil
 }
 
 // writesBeforeMeasurement is the answer while no proxy has reported a failure. ProxySQL counts no
@@ -66,8 +67,8 @@ func writesBeforeMeasurement(c *assess.Cluster) failover.Writes {
 		from = last.Intent.From
 	}
 	if from != "" {
-		if users := c.DescribeUsersAtRisk(from, c.PrimaryAddr); users != "" {
-			return unknown("Clients that log in as one of the rejected users", phrase.Sentence(users),
+		if users := c.DescribeUsersAtRisk(from, c.PrimaryAddr); users != nil {
+			return unknown("Clients that log in as one of the rejected users", phrase.Sentence(users.String()),
 				advice.RepairAccount.On(c.PrimaryAddr))
 		}
 	}
@@ -123,27 +124,28 @@ func describeProxyFailure(p topology.Proxy, x *topology.ServerFailure) string {
 func isSchemaError(errno int) bool { return errno == 1049 || errno == 1146 }
 
 // writerFailure says why the clients of a proxy cannot use the primary, and proposes what to do.
-// The cause is empty if they can.
-func writerFailure(c *assess.Cluster, p topology.Proxy) (cause string, actions []advice.Action) {
+// The cause is nil if they can.
+func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, actions []advice.Action) {
 	x := failureAt(p, c.PrimaryAddr, true)
 	if x == nil {
-		return "", nil
+		return nil, nil
 	}
-	cause = phrase.Sentence(describeProxyFailure(p, x))
+	cause = reason.New(phrase.Sentence(describeProxyFailure(p, x)))
 	switch users := c.DescribeRefusedUsers(c.PrimaryAddr); {
 	case x.Lagged:
 		return cause, []advice.Action{advice.Fix.At(p.Node).Saying("set max_replication_lag to 0 for the writer " +
 			"hostgroup in ProxySQL")}
 	case isSchemaError(x.Errno):
 		actions, holders := switchBack(c)
-		return cause + holders, append(actions, advice.RestoreBackup.On(c.PrimaryAddr).
+		return reason.New(cause.String() + holders), append(actions, advice.RestoreBackup.On(c.PrimaryAddr).
 			Saying("restore the missing database or table on %s", c.PrimaryAddr))
-	case users != "":
-		return cause + " " + phrase.Sentence(users), []advice.Action{advice.RepairAccount.On(c.PrimaryAddr)}
+	case users != nil:
+		return reason.New(cause.String() + " " + phrase.Sentence(users.String())),
+			[]advice.Action{advice.RepairAccount.On(c.PrimaryAddr)}
 	}
 	// No server is known to accept these users. They may be obsolete, so the other actions stay.
-	if users := c.DescribeUsersWithoutAccount(c.PrimaryAddr); users != "" {
-		cause += " " + phrase.Sentence(users)
+	if users := c.DescribeUsersWithoutAccount(c.PrimaryAddr); users != nil {
+		cause = reason.Newf("%s %s", cause, phrase.Sentence(users.String()))
 		actions = append(actions, advice.RepairAccount.On(c.PrimaryAddr).Saying("check whether applications still need it"))
 	}
 	if x.Errno != 0 {

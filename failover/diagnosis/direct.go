@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -96,8 +97,8 @@ func ThroughOwnProxy(c *assess.Cluster, primary topology.Addr) failover.Writes {
 		return w.Through(failover.ProxyPaths{Open: []string{p.Node}})
 	}
 	w.Cause = fmt.Sprintf("%s accepts writes, but ProxySQL on %s does not send writes to that server.", primary, p.Node)
-	if why := c.Contradiction(); why != "" && p.Override == nil {
-		w.Cause += " Remora cannot confirm that the last known topology is still valid, because " + why + "."
+	if why := c.Contradiction(); why != nil && p.Override == nil {
+		w.Cause += " Remora cannot confirm that the last known topology is still valid, because " + why.String() + "."
 	}
 	w.Actions = []advice.Action{startFleet, advice.OpenProxy.On(primary)}
 	return w.Through(failover.ProxyPaths{Closed: []string{p.Node}, Unknown: []string{"the other nodes"}})
@@ -113,49 +114,49 @@ func DirectRoute(c *assess.Cluster, primary topology.Addr) topology.Route {
 // CheckPrimary says why a proxy must not be opened for an instance, and what else an
 // operator should
 // know. Without a leader, only what this host can read is checked.
-func CheckPrimary(c *assess.Cluster, primary topology.Addr) (refusal string, warnings []string) {
+func CheckPrimary(c *assess.Cluster, primary topology.Addr) (refusal *reason.Reason, warnings []string) {
 	s := &c.Snapshot
 	i, writable := c.Server(primary), WritableInstances(c)
 	switch {
 	case i == nil:
-		return fmt.Sprintf("%s is not an instance of cluster %s (instances: %s)", primary, s.Cluster,
+		return reason.Newf("%s is not an instance of cluster %s (instances: %s)", primary, s.Cluster,
 			topology.JoinAddrs(assess.Addrs(c.Servers))), nil
 	case !i.Fresh():
-		return fmt.Sprintf("%s cannot be queried from this host", primary), nil
+		return reason.Newf("%s cannot be queried from this host", primary), nil
 	case !i.IsOpen():
-		return fmt.Sprintf("%s is read-only; to promote a replica manually, see docs/how-to/emergency.md", primary), nil
+		return reason.Newf("%s is read-only; to promote a replica manually, see docs/how-to/emergency.md", primary), nil
 	case len(writable) > 1:
-		return fmt.Sprintf("more than one server is writable (%s); first run `SET GLOBAL read_only=1` on all of "+
+		return reason.Newf("more than one server is writable (%s); first run `SET GLOBAL read_only=1` on all of "+
 			"them except %s",
 			topology.JoinAddrs(writable), primary), nil
 	case c.Server(c.SourceOf(primary)) != nil && !c.ReplicatesFrom(c.SourceOf(primary), primary):
-		return fmt.Sprintf("%s still replicates from %s; first run `STOP REPLICA; RESET REPLICA ALL` on %s",
+		return reason.Newf("%s still replicates from %s; first run `STOP REPLICA; RESET REPLICA ALL` on %s",
 			primary, c.SourceOf(primary), primary), nil
 	}
 	if last := s.Route.Writer; last != "" && last != primary {
 		warnings = append(warnings, fmt.Sprintf("The last primary known to this node is %s.", last))
 	}
 	for _, other := range c.Servers {
-		if words := describeRisk(c, other, i); words != "" {
-			warnings = append(warnings, words)
+		if words := describeRisk(c, other, i); words != nil {
+			warnings = append(warnings, words.String())
 		}
 	}
-	return "", warnings
+	return nil, warnings
 }
 
 // describeRisk says why another instance may have, or may get, writes that the primary lacks.
-func describeRisk(c *assess.Cluster, other, primary *assess.Server) string {
+func describeRisk(c *assess.Cluster, other, primary *assess.Server) *reason.Reason {
 	switch {
 	case other == primary:
-		return ""
+		return nil
 	case !other.Fresh():
-		return fmt.Sprintf("%s cannot be queried from this host. Make sure that the server is stopped or "+
+		return reason.Newf("%s cannot be queried from this host. Make sure that the server is stopped or "+
 			"read-only.", other.Addr)
 	case c.ReplicatesFrom(other.Addr, primary.Addr):
-		return ""
+		return nil
 	case !other.Below(primary).IsContained():
-		return fmt.Sprintf("%s has transactions that %s lacks: %s.", other.Addr, primary.Addr,
+		return reason.Newf("%s has transactions that %s lacks: %s.", other.Addr, primary.Addr,
 			assess.ClipSet(other.Below(primary).Extra()))
 	}
-	return fmt.Sprintf("%s does not replicate from %s.", other.Addr, primary.Addr)
+	return reason.Newf("%s does not replicate from %s.", other.Addr, primary.Addr)
 }

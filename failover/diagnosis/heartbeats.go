@@ -57,7 +57,7 @@ func mayBeBlocked(c *assess.Cluster) (list []*assess.Server) {
 		switch lag, _ := i.Lag(); {
 		case !i.Fresh():
 		case i == c.Primary:
-			if c.Heartbeats.LockedWrites > 0 || c.Heartbeats.Stall != nil || c.RefusesWrites(i) != "" {
+			if c.Heartbeats.LockedWrites > 0 || c.Heartbeats.Stall != nil || c.RefusesWrites(i) != nil {
 				list = append(list, i)
 			}
 		case i.Channel() == nil || i.Channel().SQL != topology.ThreadYes || i.IsDelayed():

@@ -6,6 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -18,22 +19,22 @@ const driftShown = time.Minute
 var publicationProblems = []Problem{
 	{
 		Code: "KVBehind", Priority: broken, Title: "A KV store may list an outdated primary",
-		match: publications(func(c *assess.Cluster, p topology.Publication) string {
+		match: publications(func(c *assess.Cluster, p topology.Publication) *reason.Reason {
 			if p.Error == "" {
-				return ""
+				return nil
 			}
-			return fmt.Sprintf("Remora cannot update KV store %s: %s%s", p.Store, p.Error, phrase.When(
+			return reason.Newf("Remora cannot update KV store %s: %s%s", p.Store, p.Error, phrase.When(
 				p.Epoch != expectedEpoch(c), ". The store has outdated routing (epoch %d instead of %d)", p.Epoch,
 				expectedEpoch(c)))
 		}),
 	},
 	{
 		Code: "KVDrift", Priority: weak, Repaired: true, Title: "Another tool changed Remora's keys in a KV store",
-		match: publications(func(c *assess.Cluster, p topology.Publication) string {
+		match: publications(func(c *assess.Cluster, p topology.Publication) *reason.Reason {
 			if len(p.Drift) == 0 || c.Snapshot.TakenAt.Sub(p.DriftAt) > driftShown {
-				return ""
+				return nil
 			}
-			return fmt.Sprintf("another tool changed Remora's keys in KV store %s (detected %s): %s", p.Store,
+			return reason.Newf("another tool changed Remora's keys in KV store %s (detected %s): %s", p.Store,
 				c.Ago(p.DriftAt), phrase.List(p.Drift))
 		}),
 	},
@@ -56,12 +57,12 @@ var publicationProblems = []Problem{
 	},
 }
 
-func publications(words func(*assess.Cluster, topology.Publication) string) func(*assess.Cluster) []hit {
+func publications(words func(*assess.Cluster, topology.Publication) *reason.Reason) func(*assess.Cluster) []hit {
 	return func(c *assess.Cluster) []hit {
 		var found []hit
 		for _, p := range c.Snapshot.Publications {
-			if sentence := words(c, p); sentence != "" {
-				found = append(found, hit{sentence: sentence})
+			if sentence := words(c, p); sentence != nil {
+				found = append(found, hit{sentence: sentence.String()})
 			}
 		}
 		return found

@@ -70,7 +70,7 @@ var rejoinProblems = []Problem{
 		},
 		match: func(c *assess.Cluster) (found []hit) {
 			for _, op := range c.Operations {
-				if op.Kind != failover.RejoinServer && op.Remedy != "" {
+				if op.Kind != failover.RejoinServer && op.NeedsOperator() {
 					found = append(found, hitAt("", fmt.Sprintf("%s has stopped: %s", &op, op.Message), op.ID))
 				}
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -24,7 +25,7 @@ var replicaProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				words := i.Trust.Why(assess.Incomplete, assess.Forgotten) // the other reasons have their own findings
-				return words, words != ""
+				return words.String(), words != nil
 			})
 		},
 	},
@@ -110,8 +111,8 @@ var replicaProblems = []Problem{
 				switch why := repair.WhyNotRestart(c, i, src); {
 				case c.IsUnsettled(i):
 					words += "; Remora is reconfiguring it"
-				case why != "" && c.Intent == nil:
-					words += "; " + why
+				case why != nil && c.Intent == nil:
+					words += "; " + why.String()
 				}
 				return words, true
 			})
@@ -135,11 +136,12 @@ var replicaProblems = []Problem{
 				lag = max(lag, c.MeasuredLag(i.Addr)) - i.Channel().Delay.D()
 				why := c.BlockageOf(i.Addr).DescribeApplier()
 				if lag > c.Policy.Readers.MaxLag.D() && !i.IsDelayed() && !c.Observed && !c.Snapshot.Route.Reads(i.Addr) {
-					why = strings.TrimSpace(why + " It gets no reads, and ProxySQL has ended any query that was running there.")
+					why = reason.New(strings.TrimSpace(why.String() +
+						" It gets no reads, and ProxySQL has ended any query that was running there."))
 				}
 				return fmt.Sprintf("replica %s is lagging by %s (lag.max is %s, readers.max_lag is %s)%s", i.Addr,
 					phrase.Duration(lag), c.Policy.Lag.Max, c.Policy.Readers.MaxLag,
-					phrase.When(why != "", ". %s", strings.TrimSuffix(why, "."))), lag > lagLimit(c)
+					phrase.When(why != nil, ". %s", strings.TrimSuffix(why.String(), "."))), lag > lagLimit(c)
 			})
 		},
 	},
@@ -191,8 +193,8 @@ var replicaProblems = []Problem{
 				if c.Primary.Fresh() && !i.Writable() {
 					words += "; " + repair.DescribeSavedTransactions(c, i, extra)
 				}
-				if why := repair.WhyNotInject(c, i); c.Policy.Errant == policy.ErrantInject && why != "" {
-					words += "; Remora will not inject empty transactions: " + why
+				if why := repair.WhyNotInject(c, i); c.Policy.Errant == policy.ErrantInject && why != nil {
+					words += "; Remora will not inject empty transactions: " + why.String()
 				}
 				return words, !extra.Empty()
 			})
@@ -266,7 +268,7 @@ func repairReplication(c *assess.Cluster, i *assess.Server) advice.Action {
 			i.Addr)
 	case len(stops) == 0:
 		return startReplication(c, i)
-	case !repair.NeedsRepairByHand(c, i, stops) && repair.WhyNotRestart(c, i, src) == "":
+	case !repair.NeedsRepairByHand(c, i, stops) && repair.WhyNotRestart(c, i, src) == nil:
 		return advice.Wait.Now().Saying("Remora is restarting replication")
 	default:
 		return advice.Fix.On(i.Addr).Saying("%s", cmp.Or(stops[0].Advice, "fix the error, and start replication. See "+
@@ -294,8 +296,8 @@ func describeReplicationError(c *assess.Cluster, i *assess.Server, src *assess.C
 		return words + ". Remora will not restart replication"
 	case c.Intent != nil:
 		return words
-	case why != "":
-		return words + ". Remora is not restarting replication: " + why
+	case why != nil:
+		return words + ". Remora is not restarting replication: " + why.String()
 	}
 	return words + ". Remora is restarting replication"
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -89,8 +90,8 @@ var routingProblems = []Problem{
 					found = append(found, hit{node: s.Node, sentence: fmt.Sprintf("sidecar %s: %s", s.Node, phrase.List(s.Problems))})
 				}
 			}
-			return append(found, proxies(func(_ *assess.Cluster, p topology.Proxy) string {
-				return phrase.When(p.Agent && p.SidecarProblem != "", "agent %s: %s", p.Node, p.SidecarProblem)
+			return append(found, proxies(func(_ *assess.Cluster, p topology.Proxy) *reason.Reason {
+				return reason.If(p.Agent && p.SidecarProblem != "", "agent %s: %s", p.Node, p.SidecarProblem)
 			})(c)...)
 		},
 	},
@@ -126,9 +127,9 @@ var routingProblems = []Problem{
 						"(active sidecars: %d of %d)", name, observing(c), len(c.Snapshot.Observers))})
 				}
 			}
-			return append(found, proxies(func(_ *assess.Cluster, p topology.Proxy) string {
+			return append(found, proxies(func(_ *assess.Cluster, p topology.Proxy) *reason.Reason {
 				isSilent := p.LeaseExpired && p.SidecarProblem == ""
-				return phrase.When(p.Agent && isSilent, "agent %s is not reporting; if it is permanently gone, see "+
+				return reason.If(p.Agent && isSilent, "agent %s is not reporting; if it is permanently gone, see "+
 					"docs/how-to/agents.md#automatic-removal", p.Node)
 			})(c)...)
 		},
@@ -136,74 +137,74 @@ var routingProblems = []Problem{
 	{
 		Code: "ProxyConflict", Priority: serious, Title: "The ProxySQL configuration on SUBJECT conflicts with Remora",
 		Actions: []advice.Kind{advice.RemoveConflict},
-		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
+		match: proxies(func(c *assess.Cluster, p topology.Proxy) *reason.Reason {
 			if p.Conflict == "" || c.Observed {
-				return ""
+				return nil
 			}
-			return fmt.Sprintf("Remora cannot update the proxy on %s: %s", p.Node, p.Conflict)
+			return reason.Newf("Remora cannot update the proxy on %s: %s", p.Node, p.Conflict)
 		}),
 	},
 	{
 		Code: "ProxyBehind", Priority: broken, Title: "ProxySQL on SUBJECT has not applied the current routing",
 		propose: proxyActions,
-		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
+		match: proxies(func(c *assess.Cluster, p topology.Proxy) *reason.Reason {
 			want := expectedEpoch(c)
 			switch {
 			case p.Conflict != "", p.Epoch >= want && !p.RoutesNothing(), isApplying(c, p), p.IsStartingAgent(), isLeaving(p):
-				return ""
+				return nil
 			case p.Absent:
-				return fmt.Sprintf("%s has not joined since the fleet was recovered", p.Node)
+				return reason.Newf("%s has not joined since the fleet was recovered", p.Node)
 			case p.Override != nil:
-				return p.Override.String() + ". The leader has not recorded this manual override yet"
+				return reason.New(p.Override.String() + ". The leader has not recorded this manual override yet")
 			case p.CutoffMethod != "":
-				return fmt.Sprintf("the proxy on %s is not routing any traffic. Remora fenced it (method: %s) "+
+				return reason.Newf("the proxy on %s is not routing any traffic. Remora fenced it (method: %s) "+
 					"because it stopped responding%s",
 					p.Node, p.CutoffMethod, phrase.Colon(p.Error))
 			case p.ProcessEnded:
-				return fmt.Sprintf("the proxy on %s is not running", p.Node)
+				return reason.Newf("the proxy on %s is not running", p.Node)
 			case p.NeverReached:
-				return fmt.Sprintf("the proxy on %s is not responding%s. Remora does not know where this proxy sends "+
+				return reason.Newf("the proxy on %s is not responding%s. Remora does not know where this proxy sends "+
 					"writes. %s",
 					p.Node, phrase.Colon(p.Error), phrase.Capitalize(describeProxyWait(c)))
 			case p.Hung && c.Snapshot.TakenAt.Sub(p.Seen) > c.Policy.Detection.MaxAge.D() && !p.LeaseExpired:
-				return fmt.Sprintf("the proxy on %s was not responding when its sidecar last reported (%s), so it "+
+				return reason.Newf("the proxy on %s was not responding when its sidecar last reported (%s), so it "+
 					"may still route writes after the sidecar's lease expires. Stop the proxy, then run `remora node "+
 					"confirm-fenced %s`. Note that %s", p.Node, c.Ago(p.Seen), p.Node, describeProxyWait(c))
 			case p.Hung:
-				return fmt.Sprintf("the proxy on %s is not responding%s. Remora cannot fence the proxy. %s Configure "+
+				return reason.Newf("the proxy on %s is not responding%s. Remora cannot fence the proxy. %s Configure "+
 					"proxysql.fencing so that Remora can stop a proxy that does not "+
 					"respond", p.Node, phrase.Colon(p.Error), phrase.Sentence(describeProxyWait(c)))
 			case p.Seen.IsZero():
-				return fmt.Sprintf("the sidecar on %s has not reported to the current leader", p.Node)
+				return reason.Newf("the sidecar on %s has not reported to the current leader", p.Node)
 			case p.SidecarProblem != "":
-				return p.DescribeProblem()
+				return reason.New(p.DescribeProblem())
 			case p.LeaseExpired:
-				return fmt.Sprintf("the sidecar on %s is not reporting (last report %s). At that time, its proxy had "+
+				return reason.Newf("the sidecar on %s is not reporting (last report %s). At that time, its proxy had "+
 					"applied routing epoch %d; the current epoch is %d", p.Node, c.Ago(p.Seen), p.Epoch, want)
 			}
-			return fmt.Sprintf("the proxy on %s has outdated routing (epoch %d instead of %d, as reported %s)%s",
+			return reason.Newf("the proxy on %s has outdated routing (epoch %d instead of %d, as reported %s)%s",
 				p.Node, p.Epoch, want, c.Ago(p.Seen), phrase.Colon(p.Error))
 		}),
 	},
 	{
 		Code: "ProxyKills", Priority: serious, Title: "ProxySQL on SUBJECT can break semi-sync",
 		Actions: []advice.Kind{advice.ApplyFixes},
-		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
+		match: proxies(func(c *assess.Cluster, p topology.Proxy) *reason.Reason {
 			if !p.KillsOnDisconnect || c.Policy.Durability != policy.SemiSync || !c.Traits.KillEndsWaits {
-				return ""
+				return nil
 			}
-			return fmt.Sprintf("the proxy on %s kills statements when clients disconnect, which also ends the semi-sync "+
+			return reason.Newf("the proxy on %s kills statements when clients disconnect, which also ends the semi-sync "+
 				"wait of other sessions. MariaDB may then report a commit as successful before any replica has received it",
 				p.Node)
 		}),
 	},
 	{
 		Code: "ProxyDrift", Priority: weak, Repaired: true, Title: "Another tool changed ProxySQL on SUBJECT",
-		match: proxies(func(c *assess.Cluster, p topology.Proxy) string {
+		match: proxies(func(c *assess.Cluster, p topology.Proxy) *reason.Reason {
 			if len(p.Drift) == 0 || c.Observed {
-				return ""
+				return nil
 			}
-			return fmt.Sprintf("another tool changed the configuration of the proxy on %s, and Remora reverted these changes: "+
+			return reason.Newf("another tool changed the configuration of the proxy on %s, and Remora reverted these changes: "+
 				"%s", p.Node, phrase.List(p.Drift))
 		}),
 	},
@@ -251,12 +252,12 @@ func describeProxyWait(c *assess.Cluster) string {
 	return "a failover will wait until the proxy responds or is stopped"
 }
 
-func proxies(words func(*assess.Cluster, topology.Proxy) string) func(*assess.Cluster) []hit {
+func proxies(words func(*assess.Cluster, topology.Proxy) *reason.Reason) func(*assess.Cluster) []hit {
 	return func(c *assess.Cluster) []hit {
 		var found []hit
 		for _, p := range c.Snapshot.Proxies {
-			if sentence := words(c, p); sentence != "" {
-				found = append(found, hit{node: p.Node, sentence: sentence})
+			if sentence := words(c, p); sentence != nil {
+				found = append(found, hit{node: p.Node, sentence: sentence.String()})
 			}
 		}
 		return found

@@ -84,7 +84,7 @@ var structureProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Servers, func(i *assess.Server) (string, bool) {
 				words := i.DescribeChangedSettings()
-				return words, words != "" && c.Intent == nil
+				return words.String(), words != nil && c.Intent == nil
 			})
 		},
 	},
@@ -93,7 +93,7 @@ var structureProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				words := c.DescribeOwnFilters(i)
-				return words, i.Fresh() && words != ""
+				return words.String(), i.Fresh() && words != nil
 			})
 		},
 	},
@@ -139,7 +139,7 @@ var structureProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				words := c.DescribeBinlogFilters(i)
-				return words, i.Fresh() && words != ""
+				return words.String(), i.Fresh() && words != nil
 			})
 		},
 	},
@@ -223,7 +223,7 @@ func policyMismatch(c *assess.Cluster) []hit {
 		if r.IsDelayed() {
 			continue // it is not promoted, and a new period could delete its relay log
 		}
-		if slow := repair.WrongHeartbeat(c, r); slow != "" {
+		if slow := repair.WrongHeartbeat(c, r); slow != nil {
 			add(r.Addr, "%s", slow)
 		} else if r.Fresh() && r.ManagedBy() == "" && r.ChannelTo(c.PrimaryAddr).Heartbeat == 0 {
 			add(r.Addr, "Remora does not see replication heartbeats on replica %s, so detecting a hung primary will take "+
@@ -247,12 +247,12 @@ func semiSyncMismatch(c *assess.Cluster, add func(a topology.Addr, format string
 		add(c.PrimaryAddr, "primary %s fell back to asynchronous replication, so committed transactions can be lost",
 			c.PrimaryAddr)
 	default:
-		if unmet := c.Primary.Unmet(c.SourceSemiSync(want)); unmet != "" {
+		if unmet := c.Primary.Unmet(c.SourceSemiSync(want)); unmet != nil {
 			add(c.PrimaryAddr, "settings on primary %s do not match the policy: %s", c.PrimaryAddr, unmet)
 		}
 	}
 	for _, r := range c.DirectReplicas {
-		if why := repair.WhyNoAcknowledgements(c, r); why != "" {
+		if why := repair.WhyNoAcknowledgements(c, r); why != nil {
 			add(r.Addr, "%s", why)
 		} else if r.Fresh() && r.ManagedBy() == "" && r.LacksReplicaPlugin() {
 			add(r.Addr, "replica %s cannot acknowledge transactions, because the rpl_semi_sync_replica plugin is not "+

@@ -40,7 +40,7 @@ var writerProblems = []Problem{
 		Code: "PrimaryBlocksWrites", Priority: Urgent, Title: "Primary SUBJECT is blocking writes",
 		match: func(c *assess.Cluster) []hit {
 			why := c.RefusesWrites(c.Primary)
-			return hits(c.Intent == nil && why != "" && c.Primary.Writable() &&
+			return hits(c.Intent == nil && why != nil && c.Primary.Writable() &&
 				!c.Primary.HasTooManyConnections(), func() hit {
 				return hitf(c.PrimaryAddr, "clients cannot write to primary %s: %s", c.PrimaryAddr, why)
 			})
@@ -158,7 +158,7 @@ var writerProblems = []Problem{
 func ReadOnlyPrimary(c *assess.Cluster) string {
 	words := fmt.Sprintf("primary %s is read-only (%s), so clients cannot write", c.PrimaryAddr,
 		c.Primary.ReadOnlyWords())
-	if why := repair.WhyNotOpen(c); why != "" {
+	if why := repair.WhyNotOpen(c); why != nil {
 		return fmt.Sprintf("%s. Remora will not make the primary writable: %s", words, why)
 	}
 	return words + ". Remora is making the primary writable"

@@ -53,7 +53,7 @@ func Summary(state failover.State, w failover.Writes, findings []failover.Findin
 		return fmt.Sprintf("Switching over from %s to %s", open.From, open.To)
 	case open != nil:
 		return fmt.Sprintf("Failing over from %s to %s", open.From, open.To)
-	case !w.Possible.IsNormal() && w.Cause != "":
+	case !w.Possible.IsNormal():
 		first, _, _ := strings.Cut(w.Cause, ". ")
 		return strings.TrimSuffix(first, ".")
 	case slices.ContainsFunc(findings, needsWork):
@@ -103,8 +103,11 @@ func Warnings(c *assess.Cluster, v *failover.Verdict) (list []string) {
 	return list
 }
 
-// NextStep selects the most urgent problem. Its actions are those of the verdict, or proposals.
-func NextStep(c *assess.Cluster, v *failover.Verdict) (next failover.NextStep) {
+// Adviser checks and describes proposed actions.
+type Adviser func(*assess.Cluster, []advice.Action) []advice.Action
+
+// NextStep selects the most urgent problem. The actions of the verdict must have passed `advise`.
+func NextStep(c *assess.Cluster, v *failover.Verdict, advise Adviser) (next failover.NextStep) {
 	var review []advice.Action
 	hasKnownLoss := false
 	for n := range c.Losses {
@@ -123,16 +126,16 @@ func NextStep(c *assess.Cluster, v *failover.Verdict) (next failover.NextStep) {
 	case !v.Writes.Possible.IsNormal():
 		next.Cause, next.Actions = v.Writes.Cause, v.Writes.Actions
 	case c.Intent != nil:
-		next.Actions = []advice.Action{advice.Wait.Now().Saying("Remora is finishing the %s", c.Intent.Kind)}
+		next.Actions = advise(c, []advice.Action{advice.Wait.Now().Saying("Remora is finishing the %s", c.Intent.Kind)})
 	case hasFinding && (x.Priority <= broken || !hasKnownLoss):
 		next.Code, next.Cause, next.Actions = x.Code, describeGroup(x, v.Findings), x.Actions
 	case review != nil:
-		next.Actions = review
+		next.Actions = advise(c, review)
 	case v.Readiness.Level == failover.NotReady && len(obstacles) > 0:
 		no := MainReason(obstacles)
-		next.Cause, next.Actions = phrase.Sentence(no.Message), []advice.Action{actionOf(no)}
+		next.Cause, next.Actions = phrase.Sentence(no.Message), advise(c, []advice.Action{actionOf(no)})
 	case v.State == failover.StateMaintenance:
-		next.Actions = []advice.Action{awaitWork(c)}
+		next.Actions = advise(c, []advice.Action{awaitWork(c)})
 	}
 	return next
 }

@@ -39,7 +39,7 @@ var strangerProblems = []Problem{
 				return nil
 			}
 			words := c.QuorumFor(nil, nil).Strangers
-			return hits(words != "", func() hit {
+			return hits(words != nil, func() hit {
 				return hitf(c.PrimaryAddr, "automatic failover is not possible, because %s", words)
 			})
 		},

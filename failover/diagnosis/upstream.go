@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -69,7 +70,7 @@ var upstreamProblems = []Problem{
 		Title: "SUBJECT does not replicate from the upstream",
 		match: func(c *assess.Cluster) []hit {
 			why := whyUpstreamStopped(c)
-			return hits(why != "", func() hit {
+			return hits(why != nil, func() hit {
 				return hitf(c.PrimaryAddr, "%s does not follow the upstream as it should: %s", c.PrimaryAddr, why)
 			})
 		},
@@ -121,18 +122,19 @@ var upstreamProblems = []Problem{
 }
 
 // whyUpstreamStopped says why the primary does not replicate from the right source with Remora's
-// channel; empty if it does, or need not.
-func whyUpstreamStopped(c *assess.Cluster) string {
+// channel; nil if it does, or need not.
+func whyUpstreamStopped(c *assess.Cluster) *reason.Reason {
 	if !c.FollowsUpstream() || !c.Primary.Fresh() || c.Intent != nil || len(c.Upstream.Readings) == 0 ||
 		!c.AheadOfUpstream().Union(c.Site.Reverting).Empty() {
-		return ""
+		return nil
 	}
 	x := cmp.Or(c.Primary.UpstreamChannel(), &assess.Channel{})
 	if source, _ := c.UpstreamSource(); x.Runs() && x.Name == topology.UpstreamChannel &&
 		(source == nil || source.Addr == x.Addr) {
-		return ""
+		return nil
 	}
-	return cmp.Or(c.WhyNotFollow(), c.Upstream.StepError, x.IOError, "the channel is not running yet")
+	return cmp.Or(c.WhyNotFollow(), reason.Reported(c.Upstream.StepError), reason.Reported(x.IOError),
+		reason.New("the channel is not running yet"))
 }
 
 // writesOfSite is the answer to whether clients can write if the site is not active.

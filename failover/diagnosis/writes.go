@@ -65,7 +65,8 @@ func mayWriteUnseen(c *assess.Cluster) bool {
 	}
 	mayCommit := !c.Primary.Fresh() || (c.IsChangingPrimary() && c.Primary.Writable())
 	return mayCommit && slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-		return (p.Silent || p.Hung || p.Seen.IsZero()) && p.CanConfirm && !p.RoutesNothing()
+		isUnread := p.Silent || p.Hung || p.Seen.IsZero()
+		return isUnread && p.CanConfirm && !p.RoutesNothing()
 	})
 }
 
@@ -117,7 +118,7 @@ func explainWrites(c *assess.Cluster) failover.Writes {
 		return withDuplicateID(c, writesUnread(c).Because(c.ProbeFailures(c.Primary)...))
 	case !c.Primary.Writable():
 		why := repair.WhyNotOpen(c)
-		if why == "" {
+		if why == nil {
 			return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora is making it writable.", c.PrimaryAddr,
 				c.Primary.ReadOnlyWords()), advice.Wait.Now()).Because(seenOn(c.Primary, topology.CauseReadOnly))
 		}
@@ -174,13 +175,13 @@ func writesOnServer(c *assess.Cluster) failover.Writes {
 	isFull := c.Primary.HasTooManyConnections()
 	w := writesThatWait(c)
 	waits := w.Possible != failover.WritesPossible && c.Primary.Commits.Waiting > 0 &&
-		c.Primary.Obstacle == ""
+		c.Primary.Obstacle == nil
 	if b := c.BlockageOf(c.PrimaryAddr); b != nil && b.IsLocked && !waits && c.Primary.Commits.Waiting == 0 {
 		return writesBehindLock(c, b).Because(b.Cause())
 	}
-	if why := c.RefusesWrites(c.Primary); why != "" && !isFull && !waits {
+	if why := c.RefusesWrites(c.Primary); why != nil && !isFull && !waits {
 		return impossible(fmt.Sprintf("Primary %s is not read-only, but applications cannot write: %s.",
-			c.PrimaryAddr, strings.TrimSuffix(why, ".")), advice.Fix.On(c.PrimaryAddr).Saying(
+			c.PrimaryAddr, strings.TrimSuffix(why.String(), ".")), advice.Fix.On(c.PrimaryAddr).Saying(
 			"remove this setting or lock on %s. Remora does not do that, and a failover would not help", c.PrimaryAddr)).
 			Because(lockInTest(c)...)
 	}
@@ -198,7 +199,7 @@ func writesOnServer(c *assess.Cluster) failover.Writes {
 
 // withUnloggedWrites corrects the answer if the only commit that waits may be the heartbeat.
 func withUnloggedWrites(c *assess.Cluster, w failover.Writes) failover.Writes {
-	if c.Primary.BinlogFilters != "" && c.Primary.Commits.Waiting == 1 && c.RefusesWrites(c.Primary) == "" {
+	if c.Primary.BinlogFilters != "" && c.Primary.Commits.Waiting == 1 && c.RefusesWrites(c.Primary) == nil {
 		w.Possible, w.Affected = failover.WritesUnknown, "Clients whose writes go to the binary log"
 		w.Cause += " Writes that are excluded from the primary's binary log are not affected."
 	}
@@ -213,7 +214,7 @@ func writesBehindLock(c *assess.Cluster, b *failover.Blockage) failover.Writes {
 		w.Actions = append(w.Actions, advice.Investigate.On(c.PrimaryAddr).Saying("look for a dump or an old transaction "+
 			"in the process list of %s. A failover would not help", c.PrimaryAddr))
 	}
-	if s := c.StallOf(); s == nil && c.RefusesWrites(c.Primary) == "" &&
+	if s := c.StallOf(); s == nil && c.RefusesWrites(c.Primary) == nil &&
 		writesThroughProxies(c).Possible != failover.WritesImpossible {
 		w.Possible, w.Affected = failover.WritesUnknown, "Clients of the locked table, and all others once ProxySQL's "+
 			"pool is full"
@@ -394,7 +395,8 @@ func withMeasuredFailure(c *assess.Cluster, w failover.Writes) failover.Writes {
 // whose proxies are probably closed remain.
 func proxiesInService(c *assess.Cluster) []topology.Proxy {
 	list := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-		return !p.IsStartingAgent() && !p.IsLeaving && (!p.Agent || !p.LeaseExpired || c.WhyClosed(p) != "")
+		isOnlySilent := p.Agent && p.LeaseExpired && c.WhyClosed(p) == nil
+		return !p.IsStartingAgent() && !p.IsLeaving && !isOnlySilent
 	})
 	if len(list) == 0 {
 		return c.Snapshot.Proxies
@@ -415,12 +417,12 @@ func writesThroughProxies(c *assess.Cluster) failover.Writes {
 	var sentences []string
 	for _, p := range inService {
 		cause, actions := ClosedProxy(c, p)
-		if cause == "" {
+		if cause == nil {
 			cause, actions = writerFailure(c, p)
 		}
-		isProbablyClosed := !p.Agent && p.LeaseExpired && c.WhyClosed(p) != "" // an agent may have no clients
+		isProbablyClosed := !p.Agent && p.LeaseExpired && c.WhyClosed(p) != nil // an agent may have no clients
 		switch {
-		case cause == "":
+		case cause == nil:
 			paths.Open = append(paths.Open, p.Node)
 			continue
 		case !mayBeOpen(p):
@@ -430,7 +432,7 @@ func writesThroughProxies(c *assess.Cluster) failover.Writes {
 		default:
 			paths.Unknown = append(paths.Unknown, p.Node)
 		}
-		sentences, w.Actions = append(sentences, cause), append(w.Actions, actions...)
+		sentences, w.Actions = append(sentences, cause.String()), append(w.Actions, actions...)
 		w = w.Because(proxyCauses(c, p)...)
 	}
 	w.Cause = strings.Join(sentences, " ")

@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -82,7 +83,7 @@ func reversedActions(c *assess.Cluster) []advice.Action {
 
 // cancelActions proposes to cancel a failover if that would restore writes on the old primary.
 func cancelActions(c *assess.Cluster) []advice.Action {
-	if !c.Intent.WasDead || c.WhyNotReopen() != "" {
+	if !c.Intent.WasDead || c.WhyNotReopen() != nil {
 		return nil
 	}
 	return []advice.Action{advice.CancelRecovery.On(c.PrimaryAddr)}
@@ -109,7 +110,7 @@ func ProgressOf(c *assess.Cluster, i *assess.Server) *advice.Progress {
 	p := advice.Progress{Total: max(c.FirstSeen.Backlog[i.Addr], i.Unapplied())}
 	p.Done = p.Total - i.Unapplied()
 	if took := i.ReadAt.Sub(c.RecoveryStart()); p.Done > 0 && took >= measured &&
-		c.BlockageOf(i.Addr).DescribeApplier() == "" {
+		c.BlockageOf(i.Addr).DescribeApplier() == nil {
 		left := min(took.Seconds()*float64(i.Unapplied())/float64(p.Done), (1000 * time.Hour).Seconds())
 		p.Left = topology.Duration(time.Duration(left+1) * time.Second)
 	}
@@ -227,7 +228,7 @@ func failoverActions(c *assess.Cluster) []advice.Action {
 		}
 	}
 	switch lacks := c.DescribeMissingDatabases(to.Addr); {
-	case lacks != "":
+	case lacks != nil:
 		return []advice.Action{advice.Investigate.On(to.Addr).Saying("check why %s", lacks),
 			a.Saying("do this only if no application needs that data. %s", cost)}
 	case c.Policy.Durability == policy.SemiSync && len(ch.Overridden) == 0 && c.Dead(c.PrimaryAddr):
@@ -269,7 +270,7 @@ func repairWithoutPrimary(c *assess.Cluster, no failover.Refusal) []advice.Actio
 	switch src := i.Channel(); {
 	case no.Rule == failover.RuleLogBin:
 		a = advice.EnableBinlog.On(no.Subject)
-	case !i.Fresh(), no.Remedy == "",
+	case !i.Fresh(),
 		slices.Contains([]string{failover.RuleClone, failover.RulePurged, failover.RuleIndirect, failover.RuleStopped},
 			no.Rule): // these need the primary
 		return nil
@@ -342,10 +343,10 @@ func BlockingProxyActions(c *assess.Cluster) (list []advice.Action) {
 }
 
 // ClosedProxy says why a proxy does not send writes to the primary, or may not, and proposes what
-// to do. The cause is empty if it does.
-func ClosedProxy(c *assess.Cluster, p topology.Proxy) (cause string, _ []advice.Action) {
-	because := func(format string, actions ...advice.Action) (string, []advice.Action) {
-		return strings.Replace(format, "NODE", p.Node, 1), actions
+// to do. The cause is nil if it does.
+func ClosedProxy(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, _ []advice.Action) {
+	because := func(format string, actions ...advice.Action) (*reason.Reason, []advice.Action) {
+		return reason.New(strings.Replace(format, "NODE", p.Node, 1)), actions
 	}
 	failure := strings.TrimSuffix(p.Error, ".")
 	switch {
@@ -364,13 +365,13 @@ func ClosedProxy(c *assess.Cluster, p topology.Proxy) (cause string, _ []advice.
 		return because("The admin interface of ProxySQL on NODE is not responding, so Remora cannot tell whether that proxy "+
 			"serves clients.", advice.TestProxy.AtProxy(p), advice.RestartProxy.AtProxy(p).Saying("do this only if the query fails"))
 	case p.LeaseExpired && p.SidecarProblem != "":
-		return phrase.Sentence(p.DescribeProblem()), []advice.Action{advice.Fix.At(p.Node).
+		return reason.New(phrase.Sentence(p.DescribeProblem())), []advice.Action{advice.Fix.At(p.Node).
 			Saying("check data_dir and its disk on %s", p.Node)}
 	case p.LeaseExpired:
-		return because("The sidecar on NODE is not reporting"+phrase.When(c.WhyClosed(p) != "",
+		return because("The sidecar on NODE is not reporting"+phrase.When(c.WhyClosed(p) != nil,
 			", and its ProxySQL probably blocks writes, because %s", c.WhyClosed(p))+".", advice.CheckSidecar.AtProxy(p))
 	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == c.PrimaryAddr):
-		return "", nil
+		return nil, nil
 	case p.Conflict != "":
 		return because("Remora cannot manage ProxySQL on NODE: "+p.Conflict+".", advice.RemoveConflict.At(p.Node))
 	case p.Seen.IsZero():

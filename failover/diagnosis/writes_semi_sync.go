@@ -251,7 +251,7 @@ func withDuplicateID(c *assess.Cluster, w failover.Writes) failover.Writes {
 	}
 	for _, i := range slices.Backward(c.ReplicasOf(c.PrimaryAddr)) {
 		// The command must not start a thread that somebody has stopped.
-		if src, _ := i.StoppedChannel(); !i.Fresh() || src != nil || c.WouldDisconnect(i, c.PrimaryAddr) == "" {
+		if src, _ := i.StoppedChannel(); !i.Fresh() || src != nil || c.WouldDisconnect(i, c.PrimaryAddr) == nil {
 			continue
 		}
 		w.Cause += " Two replicas have the same server_id. They disconnect each other, which can make the primary hang."

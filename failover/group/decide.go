@@ -40,7 +40,7 @@ func elects(c *assess.Cluster) bool { return c.Group.Kind == topology.GroupRepli
 
 // inMajority returns the members that are known to be in the majority.
 func inMajority(c *assess.Cluster) []*assess.Server {
-	return xslices.Filter(c.Servers, func(s *assess.Server) bool { return c.WhyNotInMajority(s) == "" })
+	return xslices.Filter(c.Servers, func(s *assess.Server) bool { return c.WhyNotInMajority(s) == nil })
 }
 
 // elected returns the member that most members of the majority name as their primary; nil if there
@@ -60,9 +60,9 @@ func refuseMember(c *assess.Cluster, s *assess.Server, kind failover.Kind) (list
 	if elects(c) {
 		why = c.WhyNotInMajority(s)
 	}
-	if why != "" {
+	if why != nil {
 		remedy := seeStatus
-		if why == c.WhySeparated(s) {
+		if c.WhySeparated(s) != nil {
 			remedy = fmt.Sprintf("stop it, and bring back the other members. To give up their transactions, stop them "+
 				"instead, and run `remora failover %s --to %s`", c.Snapshot.Cluster, s.Addr.ShellWord())
 		}
@@ -81,7 +81,7 @@ func refuseMember(c *assess.Cluster, s *assess.Server, kind failover.Kind) (list
 	add(own.Promotion == policy.MustNot, "must_not", "change that rule", "%s has `promotion: must_not`", s.Addr)
 	if kind != failover.KindFailover {
 		m, users := s.Member(), c.DescribeRefusedUsers(s.Addr)
-		add(users != "", "users", "correct these accounts", "%s", users)
+		add(users != nil, "users", "correct these accounts", "%s", users)
 		add(m.State != topology.Synced, "group", "wait until it is synced", "%s %s", s.Addr, c.WhyNotSynced(s))
 		add(m.Lag > c.Policy.Switchover.MaxLag, "lag", "wait until it has caught up", "%s is %s behind the group", s.Addr,
 			phrase.Duration(m.Lag.D()))
@@ -97,7 +97,7 @@ func refuseMember(c *assess.Cluster, s *assess.Server, kind failover.Kind) (list
 // primary still has its role, the choice of a requested failover is Remora's.
 func groupChooses(c *assess.Cluster) bool {
 	isRequested := c.Request != nil || (c.Intent != nil && c.Intent.Forced)
-	keepsPrimary := elected(c) == c.Primary && c.WhyNotInMajority(c.Primary) == ""
+	keepsPrimary := elected(c) == c.Primary && c.WhyNotInMajority(c.Primary) == nil
 	return elects(c) && (!isRequested || !keepsPrimary)
 }
 
@@ -108,7 +108,7 @@ func candidates(c *assess.Cluster, kind failover.Kind, isForced bool) []failover
 	old, chosen := c.Policy.Server(c.PrimaryAddr), elected(c)
 	rank := func(s *assess.Server) []int {
 		own, bit := c.Policy.Server(s.Addr), map[bool]int{true: 1}
-		return []int{bit[s != chosen], bit[c.WhyNotSynced(s) != ""],
+		return []int{bit[s != chosen], bit[c.WhyNotSynced(s) != nil],
 			bit[promotion.Crosses(old.Region, own.Region)], bit[promotion.Crosses(old.DataCenter, own.DataCenter)],
 			slices.Index(preference, cmp.Or(own.Promotion, policy.Neutral))}
 	}
@@ -224,7 +224,7 @@ func overriddenBy(c *assess.Cluster, in *failover.Intent) []failover.Refusal {
 	to := c.Server(in.To)
 	list := refuseMember(c, to, in.Kind)
 	unforced := c.With(func(x *failover.Case) { x.Request = nil })
-	if why := unforced.WhyNotInMajority(unforced.Server(in.To)); why != "" {
+	if why := unforced.WhyNotInMajority(unforced.Server(in.To)); why != nil {
 		list = append(list, *overridable(refuse("divergent", in.To, seeStatus, "%s %s", in.To, why)))
 	}
 	awaitsElection := in.Kind == failover.KindFailover && elects(c) && elected(c) != to
@@ -245,7 +245,7 @@ func postponements(c *assess.Cluster, kind failover.Kind) []failover.Refusal {
 // refuseAutomatic says why Remora does not replace the writer on its own.
 func refuseAutomatic(c *assess.Cluster, kind failover.Kind) []failover.Refusal {
 	list := guards(c)
-	if elects(c) && elected(c) == c.Primary && c.WhyNotInMajority(c.Primary) == "" {
+	if elects(c) && elected(c) == c.Primary && c.WhyNotInMajority(c.Primary) == nil {
 		list = append(list, *refuse("group", c.PrimaryAddr, "correct that, or run `remora switchover`",
 			"%s is still the primary of the group", c.PrimaryAddr))
 	}
@@ -268,7 +268,7 @@ func checkRequest(c *assess.Cluster, needed failover.Kind) (d failover.Decision)
 		checks = append(checks, assess.FailedCheck("writer unusable", *overridable(refuse("alive", c.PrimaryAddr,
 			"run a switchover, or force the failover", "%s can still take the writes", c.PrimaryAddr))))
 	case req.Kind != failover.KindSwitchover:
-	case why != "":
+	case why != nil:
 		checks = append(checks, assess.FailedCheck("writer in the majority", *refuse("primary", c.PrimaryAddr,
 			"wait for the failover, or run `remora failover`", "writer %s %s", c.PrimaryAddr, why)))
 	default:
@@ -313,7 +313,7 @@ func decideOpen(c *assess.Cluster) failover.Decision {
 func inUse(c *assess.Cluster) *assess.Server {
 	count := func(s *assess.Server) int {
 		return len(xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-			return p.Mode == topology.Open && c.Resolve(p.Writer) == s.Addr && c.WhyNoWriter(s) == ""
+			return p.Mode == topology.Open && c.Resolve(p.Writer) == s.Addr && c.WhyNoWriter(s) == nil
 		}))
 	}
 	best := slices.MaxFunc(c.Servers, func(a, b *assess.Server) int {
@@ -336,7 +336,7 @@ func present(c *assess.Cluster) *assess.Server {
 			s = c.Server(best)
 		}
 	}
-	if c.WhyNoWriter(s) != "" {
+	if c.WhyNoWriter(s) != nil {
 		return nil
 	}
 	return s

@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -25,16 +26,11 @@ func Examine(c *assess.Cluster) failover.Verdict {
 	}
 	v.State = diagnosis.StateOf(c, &v)
 	v.Warnings = diagnosis.Warnings(c, &v)
-	describe := func(list []advice.Action) []advice.Action {
-		return advice.Describe(v.Cluster, c.Traits.Client, list...)
-	}
-	v.Writes.Actions = describe(v.Writes.Actions)
+	v.Writes.Actions = describe(c, v.Writes.Actions)
 	for n := range v.Findings {
-		v.Findings[n].Actions = describe(v.Findings[n].Actions)
+		v.Findings[n].Actions = describe(c, v.Findings[n].Actions)
 	}
-	if v.Next = diagnosis.NextStep(c, &v); len(v.Next.Actions) > 0 && v.Next.Actions[0].Text == "" {
-		v.Next.Actions = describe(v.Next.Actions)
-	}
+	v.Next = diagnosis.NextStep(c, &v, describe)
 	promotion.CompleteRefusals(v.Cluster, v.Decision.Refusals)
 	promotion.CompleteRefusals(v.Cluster, v.Blockers)
 	promotion.CompleteRefusals(v.Cluster, v.Readiness.Obstacles)
@@ -43,6 +39,10 @@ func Examine(c *assess.Cluster) failover.Verdict {
 	}
 	v.Plan = Remaining(decision.Proposing(c, v.Decision.Intent))
 	return v
+}
+
+func describe(c *assess.Cluster, list []advice.Action) []advice.Action {
+	return advice.Describe(c.Snapshot.Cluster, c.Traits.Client, list...)
 }
 
 // readiness says whether writes would return if the writer died now.
@@ -200,10 +200,10 @@ func disagreement(c *assess.Cluster) (list []string) {
 const codeWriterUnusable failover.Code = "GroupWriterUnusable"
 
 // each returns a finder that asks a question about each server.
-func each(why func(*assess.Cluster, *assess.Server) string) func(*assess.Cluster) []diagnosis.Found {
+func each(why func(*assess.Cluster, *assess.Server) *reason.Reason) func(*assess.Cluster) []diagnosis.Found {
 	return func(c *assess.Cluster) (list []diagnosis.Found) {
 		for _, s := range c.Servers {
-			if words := why(c, s); words != "" {
+			if words := why(c, s); words != nil {
 				list = append(list, diagnosis.Found{Instance: s.Addr, Message: fmt.Sprintf("%s %s", s.Addr, words)})
 			}
 		}
@@ -212,9 +212,12 @@ func each(why func(*assess.Cluster, *assess.Server) string) func(*assess.Cluster
 }
 
 // once returns a finder that asks a question about the cluster.
-func once(why func(*assess.Cluster) string) func(*assess.Cluster) []diagnosis.Found {
+func once(ask func(*assess.Cluster) *reason.Reason) func(*assess.Cluster) []diagnosis.Found {
 	return func(c *assess.Cluster) []diagnosis.Found {
-		return xslices.Filter([]diagnosis.Found{{Message: why(c)}}, func(x diagnosis.Found) bool { return x.Message != "" })
+		if why := ask(c); why != nil {
+			return []diagnosis.Found{{Message: why.String()}}
+		}
+		return nil
 	}
 }
 
@@ -222,29 +225,35 @@ func once(why func(*assess.Cluster) string) func(*assess.Cluster) []diagnosis.Fo
 var Problems = []diagnosis.Problem{
 	{
 		Code: "GroupHasNoMajority", Priority: 1, Title: "No reachable member is part of a majority",
-		Find: once(func(c *assess.Cluster) string {
+		Find: once(func(c *assess.Cluster) *reason.Reason {
 			cause, _ := withoutMajority(c)
-			return phrase.When(reachesNoMajority(c), "%s", cause)
+			return reason.If(reachesNoMajority(c), "%s", cause)
 		}),
 	},
 	{
 		Code: codeWriterUnusable, Priority: 1, Recovery: failover.KindFailover,
 		Title: "Writer SUBJECT cannot take the writes",
-		Find: each(func(c *assess.Cluster, s *assess.Server) string {
-			return phrase.When(s == c.Primary && c.IsUnusable(s), "%s", c.WhyNoWriter(s))
+		Find: each(func(c *assess.Cluster, s *assess.Server) *reason.Reason {
+			if s != c.Primary || !c.IsUnusable(s) {
+				return nil
+			}
+			return c.WhyNoWriter(s)
 		}),
 	},
 	{
 		Code: "ProxiesDisagree", Priority: 2, Title: "The proxies send writes to different members",
-		Find: once(func(c *assess.Cluster) string {
-			return phrase.When(c.Observed && disagreement(c) != nil, "the proxies have different writers: %s",
+		Find: once(func(c *assess.Cluster) *reason.Reason {
+			return reason.If(c.Observed && disagreement(c) != nil, "the proxies have different writers: %s",
 				phrase.List(disagreement(c)))
 		}),
 	},
 	{
 		Code: "MemberUnavailable", Priority: 3, Title: "SUBJECT {is|are} not part of the group",
-		Find: each(func(c *assess.Cluster, s *assess.Server) string {
-			return phrase.When(c.IsMember(s) && s != c.Primary && s.Reach != topology.Unclear, "%s", c.WhyNotInMajority(s))
+		Find: each(func(c *assess.Cluster, s *assess.Server) *reason.Reason {
+			if !c.IsMember(s) || s == c.Primary || s.Reach == topology.Unclear {
+				return nil
+			}
+			return c.WhyNotInMajority(s)
 		}),
 	},
 	{
@@ -254,15 +263,18 @@ var Problems = []diagnosis.Problem{
 	},
 	{
 		Code: "MemberNotSynced", Priority: 4, Title: "SUBJECT {is|are} not synced with the group",
-		Find: each(func(c *assess.Cluster, s *assess.Server) string {
-			return phrase.When(c.WhyNotInMajority(s) == "", "%s", c.WhyNotSynced(s))
+		Find: each(func(c *assess.Cluster, s *assess.Server) *reason.Reason {
+			if c.WhyNotInMajority(s) != nil {
+				return nil
+			}
+			return c.WhyNotSynced(s)
 		}),
 	},
 	{
 		Code: "MemberUnknown", Priority: diagnosis.Advice, Title: "The group has members that Remora does not know",
-		Find: once(func(c *assess.Cluster) string {
+		Find: once(func(c *assess.Cluster) *reason.Reason {
 			m := cmp.Or(c.Primary.Member(), &topology.Member{})
-			return phrase.When(m.Size > len(c.Members()), "the group has %d members, and Remora knows %d", m.Size,
+			return reason.If(m.Size > len(c.Members()), "the group has %d members, and Remora knows %d", m.Size,
 				len(c.Members()))
 		}),
 	},
@@ -270,20 +282,20 @@ var Problems = []diagnosis.Problem{
 
 var problems = slices.Concat(Problems, diagnosis.Common())
 
-// whyNotReplicating is the problem of an asynchronous replica; empty if it has none.
-func whyNotReplicating(c *assess.Cluster, s *assess.Server) string {
+// whyNotReplicating is the problem of an asynchronous replica; nil if it has none.
+func whyNotReplicating(c *assess.Cluster, s *assess.Server) *reason.Reason {
 	source := c.Server(c.SourceOf(s.Addr))
 	switch step, why := move(c, s); {
 	case c.IsMember(s):
 	case !s.Fresh():
 		return c.WhyNotInMajority(s)
-	case step != nil || why != "":
-		return fmt.Sprintf("replicates from %s, which %s%s", source.Addr, c.WhyNotInMajority(source),
-			phrase.When(why != "", ". Remora does not move it, because %s", why))
+	case step != nil || why != nil:
+		return reason.Newf("replicates from %s, which %s%s", source.Addr, c.WhyNotInMajority(source),
+			phrase.When(why != nil, ". Remora does not move it, because %s", why))
 	case !s.Replicates():
-		return "does not replicate" + phrase.Colon(cmp.Or(s.Channel().SQLError, s.Channel().IOError))
+		return reason.New("does not replicate" + phrase.Colon(cmp.Or(s.Channel().SQLError, s.Channel().IOError)))
 	}
-	return ""
+	return nil
 }
 
 // DirectWrites returns the writer of this host's proxy, and whether its clients can write. One host
@@ -306,12 +318,12 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
 }
 
 // CheckWriter says why a proxy must not be opened for a member, and what an operator should know.
-func CheckWriter(c *assess.Cluster, a topology.Addr) (refusal string, warnings []string) {
-	if why := c.WhyNoWriter(c.Server(a)); why != "" {
-		return fmt.Sprintf("%s %s", a, why), nil
+func CheckWriter(c *assess.Cluster, a topology.Addr) (refusal *reason.Reason, warnings []string) {
+	if why := c.WhyNoWriter(c.Server(a)); why != nil {
+		return reason.Newf("%s %s", a, why), nil
 	}
 	if !elects(c) {
 		warnings = []string{"Open all proxies for the same member. Concurrent writes on two members cause deadlocks."}
 	}
-	return "", warnings
+	return nil, warnings
 }

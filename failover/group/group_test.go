@@ -219,7 +219,7 @@ func TestWhyAMemberGetsNoReads(t *testing.T) {
 	for _, s := range []topology.MemberState{topology.Synced, topology.Donor, topology.Desynced, topology.CatchingUp,
 		topology.Maintenance, topology.Rejecting, topology.Joining, topology.Outside} {
 		c := assess.Of(&galera(inState("b", s)).Case)
-		if why := c.WhyNotSynced(c.Server(at("b"))); (why == "") != (s == topology.Synced) {
+		if why := c.WhyNotSynced(c.Server(at("b"))).String(); (why == "") != (s == topology.Synced) {
 			t.Errorf("%s: %q", s, why)
 		}
 	}
@@ -310,7 +310,7 @@ func TestAWriterThatCommitsAloneGetsNothing(t *testing.T) {
 		b := galera(func(b *build) { change(b.Snapshot.State(at("a"))) })
 		c, view := assess.Of(&b.Case), topology.View{Reach: topology.Answered, State: b.Snapshot.State(at("a"))}
 		isFenced, vote := routing.ReplicationOf(c, at("a"))[0].CommitsAlone, route.VoteOf(route.Replication[0], view)
-		if want := name != "healthy"; isFenced != want || (vote.Against != "") != want ||
+		if want := name != "healthy"; isFenced != want || (vote.Against != nil) != want ||
 			diagnosis.PlanHeartbeat(c).Primary != "" {
 			t.Errorf("%s: fenced %v, %+v, %+v", name, isFenced, vote, diagnosis.PlanHeartbeat(c))
 		}

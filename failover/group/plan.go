@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -62,7 +63,7 @@ func HasPassed(c *assess.Cluster) bool {
 
 // DescribeCancel says what happens to writes if the open recovery is cancelled now. It always ends.
 func DescribeCancel(c *assess.Cluster) (effect string, ends bool) {
-	if why := c.WhyNoWriter(c.Primary); why != "" {
+	if why := c.WhyNoWriter(c.Primary); why != nil {
 		return fmt.Sprintf("%s stays the writer, although it %s", c.PrimaryAddr, why), true
 	}
 	return fmt.Sprintf("writes continue on %s", c.PrimaryAddr), true
@@ -85,7 +86,7 @@ func (p *planner) target() (_ topology.Addr, why string) {
 		return chosen.Addr, fmt.Sprintf("the group has elected %s", chosen.Addr)
 	case isSwitchover && !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline()):
 		return "", fmt.Sprintf("not done within %s", phrase.Duration(p.in.Deadline.Sub(p.in.At)))
-	case p.FollowsElection(p.in) && chosen == p.Primary && p.WhyNotInMajority(chosen) == "" &&
+	case p.FollowsElection(p.in) && chosen == p.Primary && p.WhyNotInMajority(chosen) == nil &&
 		chosen.ReadAt.After(p.RecoveryStart()):
 		return "", fmt.Sprintf("%s is still the primary of the group", p.in.From)
 	case p.keepsFailing(p.in.To) && !p.FollowsElection(p.in):
@@ -124,7 +125,7 @@ func (p *planner) nextTarget() topology.Addr {
 			return x.Addr
 		}
 	}
-	if p.WhyNoWriter(p.Primary) == "" {
+	if p.WhyNoWriter(p.Primary) == nil {
 		return ""
 	}
 	return p.in.To
@@ -159,7 +160,7 @@ func (p *planner) leaveOldWriter() {
 			Drain: policy.Duration(max(left, time.Millisecond)), ProxiesDrained: len(p.undrained()) == 0 && !hasBalancers},
 			"open transactions on %s may end first", from)
 	}
-	if hasBalancers && p.WhyNotInMajority(p.Primary) == "" && !p.keepsFailing(from) {
+	if hasBalancers && p.WhyNotInMajority(p.Primary) == nil && !p.keepsFailing(from) {
 		p.add(failover.Step{Act: failover.EndClients, Target: from},
 			"the clients of load balancers must connect to the new writer")
 	}
@@ -226,52 +227,52 @@ func (p *planner) openNewWriter(to topology.Addr) {
 
 // newSource returns the member to which a replica moves, or why there is none. Both are empty if
 // its source works.
-func newSource(c *assess.Cluster, r *assess.Server) (_ *assess.Server, why string) {
+func newSource(c *assess.Cluster, r *assess.Server) (_ *assess.Server, why *reason.Reason) {
 	x := r.Channel()
 	old := c.Server(c.SourceOf(r.Addr))
 	if c.IsMember(r) || !r.Fresh() || !c.IsMember(old) || !c.Dead(old.Addr) && (!old.Fresh() ||
-		c.WhyNotInMajority(old) == "") {
-		return nil, ""
+		c.WhyNotInMajority(old) == nil) {
+		return nil, nil
 	}
 	switch {
 	case r.MultiSource():
-		return nil, "it has several sources"
+		return nil, reason.New("it has several sources")
 	case x.ChoosesSource:
-		return nil, "it chooses its source itself (SOURCE_CONNECTION_AUTO_FAILOVER)"
+		return nil, reason.New("it chooses its source itself (SOURCE_CONNECTION_AUTO_FAILOVER)")
 	case !x.GTID:
-		return nil, "it does not use GTIDs, and positions differ between members"
+		return nil, reason.New("it does not use GTIDs, and positions differ between members")
 	case !c.Policy.Repair.Orphans || c.Downtime(r.Addr) != nil || r.Record.Manual.IsHold():
-		return nil, "repair.orphans is off, or an operator has taken it out of service"
+		return nil, reason.New("repair.orphans is off, or an operator has taken it out of service")
 	}
 	return safeSource(c, r, old)
 }
 
 // safeSource returns a synced member that a replica can follow, or why there is none. It prefers
 // members other than the writer.
-func safeSource(c *assess.Cluster, r, old *assess.Server) (_ *assess.Server, why string) {
-	why = "no member is synced"
+func safeSource(c *assess.Cluster, r, old *assess.Server) (_ *assess.Server, why *reason.Reason) {
+	why = reason.New("no member is synced")
 	for _, s := range slices.SortedStableFunc(slices.Values(c.Members()), func(a, b *assess.Server) int {
 		return assess.FalseFirst(a == c.Primary, b == c.Primary)
 	}) {
 		switch {
-		case c.WhyNotSynced(s) != "" || c.Downtime(s.Addr) != nil:
+		case c.WhyNotSynced(s) != nil || c.Downtime(s.Addr) != nil:
 		case !s.Member().SharesGTIDs || old.Member() != nil && !old.Member().SharesGTIDs:
-			why = "the members give a transaction different GTIDs; set wsrep_gtid_mode = ON on all"
+			why = reason.New("the members give a transaction different GTIDs; set wsrep_gtid_mode = ON on all")
 		case !s.LogsReplicated:
-			why = fmt.Sprintf("%s does not log the transactions of other members", s.Addr)
+			why = reason.Newf("%s does not log the transactions of other members", s.Addr)
 		case !r.Below(s).IsContained():
-			why = fmt.Sprintf("it has transactions that %s lacks", s.Addr)
+			why = reason.Newf("it has transactions that %s lacks", s.Addr)
 		case r.Below(s).Follows().Answer == assess.No:
-			why = r.Below(s).Follows().Message
+			why = r.Below(s).Follows().WhyNot()
 		default:
-			return s, ""
+			return s, nil
 		}
 	}
 	return nil, why
 }
 
 // move returns the step that gives a replica another source, or why there is none.
-func move(c *assess.Cluster, r *assess.Server) (_ *failover.Step, why string) {
+func move(c *assess.Cluster, r *assess.Server) (_ *failover.Step, why *reason.Reason) {
 	source, why := newSource(c, r)
 	if source == nil {
 		return nil, why
@@ -281,19 +282,19 @@ func move(c *assess.Cluster, r *assess.Server) (_ *failover.Step, why string) {
 		Reason: fmt.Sprintf("its source %s %s", old.Addr, c.WhyNotInMajority(old))}, guard.Consent{})
 	switch {
 	case no != nil:
-		return nil, no.Message
+		return nil, reason.New(no.Message)
 	case c.RefuseInactive() != nil:
-		return nil, c.RefuseInactive().Message
+		return nil, reason.New(c.RefuseInactive().Message)
 	case repair.IsExhausted(c, step):
-		return nil, "the last attempts have failed" + phrase.Colon(c.LastTry(step).Error)
+		return nil, reason.New("the last attempts have failed" + phrase.Colon(c.LastTry(step).Error))
 	}
-	return &step, ""
+	return &step, nil
 }
 
 // resume returns the step that starts a replica after an interrupted move; nil if there is none.
 func resume(c *assess.Cluster, r *assess.Server) *failover.Step {
 	step, wanted := repair.Resume(c, r)
-	if !wanted || c.RefuseInactive() != nil || c.WhyNotInMajority(c.Server(c.Resolve(step.Source))) != "" {
+	if !wanted || c.RefuseInactive() != nil || c.WhyNotInMajority(c.Server(c.Resolve(step.Source))) != nil {
 		return nil
 	}
 	step, no := guard.Check(c, step, guard.Consent{})

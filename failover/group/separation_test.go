@@ -20,7 +20,7 @@ func TestAMemberThatWasBootstrappedAloneNeverBecomesTheWriter(t *testing.T) {
 		m := b.member("c")
 		m.Size, m.Peers, m.Applied = 1, []topology.Addr{at("c")}, 100
 	})
-	if c := assess.Of(&b.Case); b.decided() != "stays" || c.WhyNotInMajority(c.Server(at("c"))) == "" {
+	if c := assess.Of(&b.Case); b.decided() != "stays" || c.WhyNotInMajority(c.Server(at("c"))) == nil {
 		t.Fatalf("before the crash: %s", b.decided())
 	}
 	b.kill("a")

@@ -7,15 +7,16 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // relayLog refuses to delete the last copy of a transaction.
-func (k *check) relayLog() (string, *failover.Refusal) {
+func (k *check) relayLog() (*reason.Reason, *failover.Refusal) {
 	i, keeper := k.server, k.Server(k.Resolve(k.step.Source))
 	if !i.IsReplica() || i.HasAppliedAll() || i.Record.Cloning != nil || k.keepsRelayLog() {
-		return "", nil
+		return nil, nil
 	}
 	if k.step.Act == failover.Discard {
 		keeper = k.Primary
@@ -31,17 +32,18 @@ func (k *check) relayLog() (string, *failover.Refusal) {
 		only = only.Subtract(only.SubtractLinear(x.Received.Set()))
 	}
 	if k.step.Act == failover.StopReplica && (only.Empty() || !i.Traits.DropsRelayLog) {
-		return "", nil
+		return nil, nil
 	}
 	if only.Empty() {
-		return fmt.Sprintf("deletes the relay log of %s, whose transactions exist elsewhere", i.Addr), nil
+		return reason.Newf("deletes the relay log of %s, whose transactions exist elsewhere", i.Addr), nil
 	}
 	message := fmt.Sprintf("deletes the relay log of %s, which has the only copy of %s", i.Addr, assess.ClipSet(only))
 	if k.Loss {
-		return message, nil
+		return reason.New(message), nil
 	}
-	return message, k.refuse("last_copy", KeepRelayLog(k.Cluster, i), "the relay log on %s may contain the only copy "+
-		"of %s, and Remora would have to delete it", i.Addr, assess.ClipSet(only))
+	return reason.New(message), k.refuse("last_copy", KeepRelayLog(k.Cluster, i),
+		"the relay log on %s may contain the only copy "+
+			"of %s, and Remora would have to delete it", i.Addr, assess.ClipSet(only))
 }
 
 // selectedChannel returns the only channel of a multi-source replica that the step changes, or nil.
@@ -75,33 +77,34 @@ func KeepRelayLog(c *assess.Cluster, i *assess.Server) string {
 
 // binaryLog refuses while the primary has lost transactions, and if a repair would delete some that
 // are not saved. An operator's rejoin saves them in the step before.
-func (k *check) binaryLog() (string, *failover.Refusal) {
+func (k *check) binaryLog() (*reason.Reason, *failover.Refusal) {
 	message := fmt.Sprintf("deletes the binary logs of %s", k.step.Target)
 	if holder, lost := k.LostByPrimary(); holder != nil {
-		return message, &failover.Refusal{Rule: "last_copy", Subject: holder.Addr,
+		return reason.New(message), &failover.Refusal{Rule: "last_copy", Subject: holder.Addr,
 			Message: fmt.Sprintf("primary %s has lost %s that %s still has", k.PrimaryAddr,
 				phrase.Count(lost.Count(), "transaction"), holder.Addr),
 			Remedy: fmt.Sprintf("promote a replica with `remora failover %s`", k.Snapshot.Cluster)}
 	}
 	if extra := k.ExtraOf(k.server); !k.Settings && !k.IsSaved(k.step.Target, extra) {
-		return message, k.refuse("last_copy", "wait until Remora has saved them", "%s has the only copy of %s",
+		return reason.New(message), k.refuse("last_copy", "wait until Remora has saved them", "%s has the only copy of %s",
 			k.step.Target, assess.ClipSet(extra))
 	}
-	return message, nil
+	return reason.New(message), nil
 }
 
 // data refuses to delete rows that Remora can neither identify nor save.
-func (k *check) data() (string, *failover.Refusal) {
+func (k *check) data() (*reason.Reason, *failover.Refusal) {
 	message, why := fmt.Sprintf("deletes all data of %s", k.step.Target), k.WhyLastCopy(k.server)
-	if why == "" || k.Loss || k.server.Record.Cloning != nil && !k.Settings { // an earlier clone has deleted them
-		return message, nil
+	if why == nil || k.Loss || k.server.Record.Cloning != nil && !k.Settings { // an earlier clone has deleted them
+		return reason.New(message), nil
 	}
-	return message, k.refuse("last_copy", "back up the instance, or verify that the primary has all rows. Then repeat "+
-		"the command with --allow-data-loss", "%s may have the only copy of some rows: %s", k.step.Target, why)
+	return reason.New(message), k.refuse("last_copy",
+		"back up the instance, or verify that the primary has all rows. Then repeat "+
+			"the command with --allow-data-loss", "%s may have the only copy of some rows: %s", k.step.Target, why)
 }
 
-func (k *check) rows() (string, *failover.Refusal) {
-	return fmt.Sprintf("reverts the rows of %s on %s", assess.ClipSet(k.step.Until), k.step.Target), nil
+func (k *check) rows() (*reason.Reason, *failover.Refusal) {
+	return reason.Newf("reverts the rows of %s on %s", assess.ClipSet(k.step.Until), k.step.Target), nil
 }
 
 // isOutage says that writes are down, and not because Remora has paused them.
@@ -113,23 +116,23 @@ func (k *check) isOutage() bool {
 }
 
 // sessions decides which sessions a step may end.
-func (k *check) sessions() (string, *failover.Refusal) {
+func (k *check) sessions() (*reason.Reason, *failover.Refusal) {
 	i, limits := k.server, &k.step.Limits
 	if k.step.Act == failover.SetReadOnly {
-		return k.clients(), nil
+		return reason.New(k.clients()), nil
 	}
 	if k.step.Act == failover.EndClients {
-		return fmt.Sprintf("ends all sessions of applications on %s%s", i.Addr,
+		return reason.Newf("ends all sessions of applications on %s%s", i.Addr,
 			phrase.When(k.step.Drain > 0, ", if they delay the election")), nil
 	}
 	limits.NeedsEvidence, limits.KeepsClients = !k.isOutage(), i.IsReplica()
 	switch {
 	case !k.step.BlocksWrites && k.step.Act != failover.Promote:
-		return "", nil
+		return nil, nil
 	case limits.NeedsEvidence:
-		return fmt.Sprintf("ends a session on %s only if the server shows that its lock blocks this step", i.Addr), nil
+		return reason.Newf("ends a session on %s only if the server shows that its lock blocks this step", i.Addr), nil
 	}
-	return fmt.Sprintf("ends the sessions on %s that may hold a lock, if a lock blocks this step", i.Addr), nil
+	return reason.Newf("ends the sessions on %s that may hold a lock, if a lock blocks this step", i.Addr), nil
 }
 
 // clients is [check.sessions] for a server that becomes read-only. A fence ends all sessions. So
@@ -159,17 +162,17 @@ func (k *check) clients() string {
 }
 
 // connection refuses a repair that replaces a working connection, if a new one would be refused.
-func (k *check) connection() (string, *failover.Refusal) {
+func (k *check) connection() (*reason.Reason, *failover.Refusal) {
 	i := k.server
 	if x := i.Channel(); x == nil || x.IO != topology.ThreadYes || k.Intent != nil || k.step.BlocksWrites ||
 		k.Primary.HasWaitingCommits() || k.step.NewPassword || k.step.Act == failover.SetSemiSync &&
 		!i.MustReconnectFor(k.step.SemiSync) {
-		return "", nil
+		return nil, nil
 	}
 	source := k.Resolve(cmp.Or(k.step.Source, k.SourceOf(i.Addr)))
 	if t := k.Tested(source); t != nil && t.Replication != "" && i.Receives(k.SourceOf(i.Addr)) {
-		return "", k.refuse("replication_account", "fix the replication account, see `remora doctor`",
+		return nil, k.refuse("replication_account", "fix the replication account, see `remora doctor`",
 			"%s could not connect again, because %s rejects the replication account: %s", i.Addr, source, t.Replication)
 	}
-	return fmt.Sprintf("interrupts replication on %s for a moment", i.Addr), nil
+	return reason.Newf("interrupts replication on %s for a moment", i.Addr), nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/reason"
 )
 
 // Consent is what a step may do beyond the rules. The zero value is for a repair.
@@ -34,7 +35,7 @@ type check struct {
 
 // rules judge the effects. A rule returns what the step does in the present state, or nothing if
 // the effect does not occur. It may also limit the step, or refuse it.
-var rules = map[failover.EffectKind]func(*check) (message string, no *failover.Refusal){
+var rules = map[failover.EffectKind]func(*check) (message *reason.Reason, no *failover.Refusal){
 	failover.DeletesRelayLog:    (*check).relayLog,
 	failover.DeletesUpstreamLog: (*check).upstreamLog,
 	failover.DeletesBinaryLog:   (*check).binaryLog,
@@ -63,8 +64,8 @@ func Check(c *assess.Cluster, step failover.Step, consent Consent) (failover.Ste
 			break
 		}
 		message, no := rules[kind](k)
-		if refusal = cmp.Or(refusal, no); message != "" {
-			k.step.Effects = append(k.step.Effects, failover.Effect{Kind: kind, Message: message})
+		if refusal = cmp.Or(refusal, no); message != nil {
+			k.step.Effects = append(k.step.Effects, failover.Effect{Kind: kind, Message: message.String()})
 		}
 	}
 	k.step.Limits.IsChecked = refusal == nil

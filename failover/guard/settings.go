@@ -6,6 +6,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -17,94 +18,94 @@ func (k *check) refuseHeld() *failover.Refusal {
 
 // receiver keeps a receiver stopped unless commits need it. A repair may still give it a new
 // source. Otherwise it would fetch the lost transactions of an old primary when it is started.
-func (k *check) receiver() (string, *failover.Refusal) {
+func (k *check) receiver() (*reason.Reason, *failover.Refusal) {
 	if !k.server.Record.Held.Receiver {
-		return "", nil
+		return nil, nil
 	}
 	message := fmt.Sprintf("starts the IO thread on %s, which was stopped manually", k.step.Target)
 	switch {
 	case k.Settings:
-		return message, nil
+		return reason.New(message), nil
 	case k.Receiver:
-		return message + "; Remora stops it again when other replicas acknowledge the commits", nil
+		return reason.New(message + "; Remora stops it again when other replicas acknowledge the commits"), nil
 	case k.Intent == nil && k.step.Act == failover.Repoint && k.UsesGTID && k.step.Replaces == "" &&
 		k.server.HasAppliedAll() && k.SourceOf(k.step.Target) != k.Resolve(k.step.Source):
 		k.step.Limits.KeepsReceiver = true
-		return "", nil
+		return nil, nil
 	}
-	return message, k.refuseHeld()
+	return reason.New(message), k.refuseHeld()
 }
 
 // applier keeps an applier stopped, because the next transaction may be the one that destroys what
 // the person wants to keep. A step that only concerns the receiver can still run.
-func (k *check) applier() (string, *failover.Refusal) {
+func (k *check) applier() (*reason.Reason, *failover.Refusal) {
 	i := k.server
 	switch {
 	case !i.Record.Held.Applier:
-		return "", nil
+		return nil, nil
 	case k.Settings:
-		return fmt.Sprintf("starts the SQL thread on %s, which was stopped manually", i.Addr), nil
+		return reason.Newf("starts the SQL thread on %s, which was stopped manually", i.Addr), nil
 	}
 	k.step.Limits.KeepsApplier = true
 	runsUntil := i.Channel().SQL != topology.ThreadNo
 	switch act := k.step.Act; {
 	case act == failover.StopReceiving, k.step.OnlyWaits:
-		return "", nil
+		return nil, nil
 	case act == failover.Repoint && runsUntil && k.Receiver:
-		return fmt.Sprintf("stops the SQL thread on %s before its UNTIL condition is met", i.Addr), nil
+		return reason.Newf("stops the SQL thread on %s before its UNTIL condition is met", i.Addr), nil
 	case act == failover.Repoint && !runsUntil, act == failover.StartReplica && i.Channel().IO == topology.ThreadNo:
-		return "", nil
+		return nil, nil
 	}
-	return "", k.refuseHeld()
+	return nil, k.refuseHeld()
 }
 
-func (k *check) delay() (string, *failover.Refusal) {
+func (k *check) delay() (*reason.Reason, *failover.Refusal) {
 	if !k.server.IsDelayed() || !k.step.BlocksWrites {
-		return "", nil
+		return nil, nil
 	}
 	message := fmt.Sprintf("removes the replication delay of %s on %s", k.server.Channel().Delay, k.step.Target)
 	if k.Settings {
-		return message, nil
+		return reason.New(message), nil
 	}
-	return message, k.refuse("stopped_manually", "remove the delay when you no longer need the present data",
+	return reason.New(message), k.refuse("stopped_manually", "remove the delay when you no longer need the present data",
 		"%s is a delayed replica", k.step.Target)
 }
 
-func (k *check) channel() (string, *failover.Refusal) {
-	return phrase.When(k.server.IsReplica(), "sets the replication account, the heartbeat period and the retry "+
+func (k *check) channel() (*reason.Reason, *failover.Refusal) {
+	return reason.If(k.server.IsReplica(), "sets the replication account, the heartbeat period and the retry "+
 		"interval on %s to the values in Remora's configuration", k.step.Target), nil
 }
 
 // semiSync reports a step after which commits wait for fewer replicas than before.
-func (k *check) semiSync() (string, *failover.Refusal) {
+func (k *check) semiSync() (*reason.Reason, *failover.Refusal) {
 	i, plan := k.server, k.step.SemiSync
 	waits := i.Commits.IsEnabled && plan == nil || plan != nil && plan.Source
 	switch {
 	case k.step.Act == failover.Promote && !waits && k.Intent != nil && k.Intent.SettingsOf(k.Intent.From).SemiSync:
-		return fmt.Sprintf("opens %s without semi-sync; Remora enables it as soon as a replica can acknowledge",
+		return reason.Newf("opens %s without semi-sync; Remora enables it as soon as a replica can acknowledge",
 			i.Addr), nil
 	case (k.step.Act == failover.Promote || i == k.Primary && k.step.Act == failover.SetSemiSync) && !waits &&
 		k.Policy.Durability == policy.SemiSync:
-		return fmt.Sprintf("lets %s commit without semi-sync until a replica can acknowledge", i.Addr), nil
+		return reason.Newf("lets %s commit without semi-sync until a replica can acknowledge", i.Addr), nil
 	}
-	return "", nil
+	return nil, nil
 }
 
-func (k *check) writes() (string, *failover.Refusal) {
-	return phrase.When(k.server.Obstacle != "", "changes what prevents writes on %s: %s", k.step.Target,
+func (k *check) writes() (*reason.Reason, *failover.Refusal) {
+	return reason.If(k.server.Obstacle != nil, "changes what prevents writes on %s: %s", k.step.Target,
 		k.server.Obstacle), nil
 }
 
 // proxies reports a step after which the servers no longer confirm the route of a silent sidecar.
-func (k *check) proxies() (string, *failover.Refusal) {
+func (k *check) proxies() (*reason.Reason, *failover.Refusal) {
 	isPromoted, source := k.step.Act == failover.Promote, k.step.Source
 	if k.Intent != nil && !isPromoted {
-		return "", nil // the promotion reports it for the whole recovery
+		return nil, nil // the promotion reports it for the whole recovery
 	}
 	if k.step.Act != failover.Repoint {
 		source = ""
 	}
 	nodes := k.ProxiesClosedBy(k.server, source, isPromoted)
-	return phrase.When(len(nodes) > 0, "makes ProxySQL on %s block writes until its sidecar reports again",
+	return reason.If(len(nodes) > 0, "makes ProxySQL on %s block writes until its sidecar reports again",
 		phrase.Clip(phrase.List(nodes), 200)), nil
 }

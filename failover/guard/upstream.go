@@ -5,15 +5,16 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
 // upstreamLog is [check.relayLog] for the channel from the upstream, as the server reports it.
-func (k *check) upstreamLog() (string, *failover.Refusal) {
+func (k *check) upstreamLog() (*reason.Reason, *failover.Refusal) {
 	i, x := k.server, k.server.UpstreamChannel()
 	unapplied := i.UnappliedFromUpstream()
 	if unapplied.Empty() || k.keepsUpstreamLog(x) {
-		return "", nil
+		return nil, nil
 	}
 	message := fmt.Sprintf("deletes the relay log of the upstream channel on %s", i.Addr)
 	lost := i.OnlyInUpstreamRelayLog()
@@ -21,14 +22,15 @@ func (k *check) upstreamLog() (string, *failover.Refusal) {
 		lost = unapplied
 	}
 	if lost.Empty() {
-		return message + ", whose transactions exist elsewhere", nil
+		return reason.New(message + ", whose transactions exist elsewhere"), nil
 	}
 	message += ", which may have the only copy of " + assess.ClipSet(lost)
 	if k.Loss || k.isFence() {
-		return message, nil
+		return reason.New(message), nil
 	}
-	return message, k.refuse("last_copy", k.keepUpstreamLog(x), "%s has received %s from the upstream and has not "+
-		"applied that, so its relay log may have the only copy", i.Addr, assess.ClipSet(lost))
+	return reason.New(message), k.refuse("last_copy", k.keepUpstreamLog(x),
+		"%s has received %s from the upstream and has not "+
+			"applied that, so its relay log may have the only copy", i.Addr, assess.ClipSet(lost))
 }
 
 func (k *check) keepsUpstreamLog(x *assess.Channel) bool {

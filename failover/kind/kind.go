@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/diagnosis"
 	"github.com/remora-ha/remora/failover/group"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -24,7 +25,7 @@ type Kind struct {
 	NewPrimary   func(*assess.Cluster) topology.Addr
 	PlanManage   func(*assess.Cluster) failover.ManagePlan
 	DirectWrites func(*assess.Cluster) (topology.Addr, failover.Writes)
-	CheckPrimary func(*assess.Cluster, topology.Addr) (refusal string, warnings []string)
+	CheckPrimary func(*assess.Cluster, topology.Addr) (refusal *reason.Reason, warnings []string)
 	HasPassed    func(*assess.Cluster) bool
 	// DescribeCancel says what happens to writes if the open recovery is cancelled now, and whether it
 	// then ends by itself.

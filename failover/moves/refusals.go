@@ -115,8 +115,8 @@ func refuseSource(c *assess.Cluster, i *assess.Server, source topology.Addr) *fa
 			return r
 		}
 	}
-	switch why := cmp.Or(i.Below(to).Follows().Message, c.WouldDisconnect(i, source)); {
-	case why == "":
+	switch why := cmp.Or(i.Below(to).Follows().WhyNot(), c.WouldDisconnect(i, source)); {
+	case why == nil:
 		return nil
 	case !i.Below(to).IsCompatible():
 		return refuse("cannot_follow", i.Addr, "choose a source whose version is not newer than the replica's, and do "+

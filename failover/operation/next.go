@@ -407,7 +407,7 @@ func (t *turn) catchingUp() Action {
 	if t.setsGoal() {
 		return t.commit()
 	}
-	if behind := t.DescribeBacklog(i, t.task.Goal); behind != "" {
+	if behind := t.DescribeBacklog(i, t.task.Goal); behind != nil {
 		return t.await("wait, or find out why the replica is slow", "%s to catch up: %s", i.Addr, behind)
 	}
 	no := refuseUntested(t.Cluster, i)
@@ -432,7 +432,7 @@ func (t *turn) catchingUp() Action {
 // joining is [turn.catchingUp] for a member of a group. Its donor must be synced again too.
 func (t *turn) joining() Action {
 	for _, i := range t.Members() {
-		if why := t.WhyNotSynced(i); why != "" && (i == t.server || t.WhyNotInMajority(i) == "") {
+		if why := t.WhyNotSynced(i); why != nil && (i == t.server || t.WhyNotInMajority(i) == nil) {
 			return t.await("see the error log of that member", "%s, which %s", i.Addr, why)
 		}
 	}
@@ -476,7 +476,7 @@ func refuseUntested(c *assess.Cluster, i *assess.Server) *failover.Refusal {
 	if list := c.WhyStepsFail(i); len(list) > 0 {
 		return &list[0]
 	}
-	if why := c.DescribeRefusedUsers(i.Addr); why != "" {
+	if why := c.DescribeRefusedUsers(i.Addr); why != nil {
 		return refuse("users", i.Addr, "correct these accounts, or load their authentication plugin", "%s", why)
 	}
 	if i.Unread != "" {
@@ -492,7 +492,7 @@ func (t *turn) refuseUnused() *failover.Refusal {
 	switch {
 	case acknowledges && (i.Acknowledges(t.PrimaryAddr).Answer != assess.Yes || i.Record.Acks.Discarded != nil):
 		return refuse("acknowledgements", i.Addr, "see `remora doctor`", "%s does not acknowledge commits yet", i.Addr)
-	case i.IsDelayed() || t.DescribeOwnFilters(i) != "":
+	case i.IsDelayed() || t.DescribeOwnFilters(i) != nil:
 	case !routing.AllSendReads(&t.Snapshot, i.Addr):
 		return refuse("readers", i.Addr, seeStatus, "%s gets no reads yet", i.Addr)
 	}

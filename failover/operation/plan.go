@@ -204,7 +204,7 @@ func refuseUnhealthy(c *assess.Cluster, op *failover.Operation, next *assess.Ser
 		case i.IsDoubted():
 			return refuse("incomplete", i.Addr, remedy, "%s", i.Trust.Message)
 		case c.IsMember(i):
-			if why := c.WhyNotSynced(i); why != "" {
+			if why := c.WhyNotSynced(i); why != nil {
 				return refuse("group", i.Addr, remedy, "%s %s", i.Addr, why)
 			}
 		case i != c.Primary && i != next && (!i.Replicates() || !c.ReplicatesFrom(i.Addr, c.PrimaryAddr)):

@@ -28,6 +28,17 @@ func Duration(d time.Duration) string {
 	}
 }
 
+// UpperBound is [Duration] for a limit, which must not be rounded down.
+func UpperBound(d time.Duration) string {
+	unit := time.Second
+	if d < time.Second {
+		unit = time.Millisecond
+	} else if d < 10*time.Second {
+		unit = 100 * time.Millisecond
+	}
+	return Duration((d + unit - 1).Truncate(unit))
+}
+
 var durations = regexp.MustCompile(`<?([0-9]+[hm])*[0-9]+(\.[0-9]+)? ?(µs|ms|s|m|h)\b`)
 
 // WithoutDurations removes all durations from a text. They change all the time, so use it to find

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -87,7 +88,7 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 	if p.Policy.Durability != policy.SemiSync || !p.takeOver {
 		return missing, words
 	}
-	if why := p.WhyMayCommit(); why != "" {
+	if why := p.WhyMayCommit(); why != nil {
 		return missing, fmt.Sprintf("%s. The old primary could still commit, because %s", words, why)
 	}
 	if !isEarly(p) {
@@ -109,11 +110,11 @@ func (p *Planner) secureFence() {
 	if len(open) == 0 && !p.HaveConfirmationsEnded() {
 		open = p.ProxiesKeepingRoute()
 	}
-	if p.Policy.Durability != policy.SemiSync || !p.Passed() || len(open) == 0 || p.WhyMayCommit() != "" {
+	if p.Policy.Durability != policy.SemiSync || !p.Passed() || len(open) == 0 || p.WhyMayCommit() != nil {
 		return // without the durability fence, earlier stages wait for the proxies
 	}
 	stopped := xslices.Filter(p.Servers, p.CanReturn)
-	if len(stopped) == 0 || p.WhyMayCommitLater() == "" {
+	if len(stopped) == 0 || p.WhyMayCommitLater() == nil {
 		return
 	}
 	// A silent proxy is soon fenced, so until then no backup is ended and no replica is detached.
@@ -158,9 +159,9 @@ func fenceAgain(p *Planner, ch *promotion.Choice) bool {
 			}
 		}
 	}
-	if why := whyTargetMayLack(p, ch); why != "" {
+	if why := whyTargetMayLack(p, ch); why != nil {
 		steps = append(steps, failover.Step{Act: failover.SetReadOnly, Target: p.target,
-			Reason: why + ", so the promotion is repeated"})
+			Reason: why.String() + ", so the promotion is repeated"})
 	}
 	if len(steps) > 0 {
 		p.stages = []failover.Stage{steps}
@@ -169,21 +170,21 @@ func fenceAgain(p *Planner, ch *promotion.Choice) bool {
 }
 
 // whyTargetMayLack names replicas of the old primary that have or may have more than the target, so
-// that it would not be promoted now. It is empty if there are none, or if the target has
+// that it would not be promoted now. It is nil if there are none, or if the target has
 // transactions of its own.
-func whyTargetMayLack(p *Planner, ch *promotion.Choice) string {
+func whyTargetMayLack(p *Planner, ch *promotion.Choice) *reason.Reason {
 	x, kept := ch.Find(p.target), ch.Keep(p.target)
 	if x == nil || !p.by.isFree() || kept.Ok() && kept.Donor == nil {
-		return ""
+		return nil
 	}
 	unread := xslices.Filter(ch.All, func(o *promotion.Candidate) bool { return o.WasRead() && !o.Fresh() })
 	for _, o := range slices.Concat(ch.DataSources(), unread) {
 		if o.ChannelTo(p.In.From) != nil && o.Counted.Compare(x.Counted) == gtid.Ahead {
-			return fmt.Sprintf("%s has received more from %s than %s", o.Addr, p.In.From, p.target)
+			return reason.Newf("%s has received more from %s than %s", o.Addr, p.In.From, p.target)
 		}
 	}
 	q := p.QuorumFor(x.Server, nil)
-	return phrase.When(!x.Refused(failover.RuleErrant) && len(q.Unseen) > q.All-q.Needed,
+	return reason.If(!x.Refused(failover.RuleErrant) && len(q.Unseen) > q.All-q.Needed,
 		"%s cannot be reached, and may have returned to %s before all proxies were fenced", topology.JoinAddrs(q.Unseen),
 		p.In.From)
 }

@@ -153,7 +153,7 @@ func attachBeside(p *Planner) (steps []failover.Step) {
 	switch {
 	case last < 0 || slices.ContainsFunc(p.stages[last], isOther):
 	case p.In.Kind != failover.KindFailover || !p.by.isFree() || !p.Dead(p.In.From):
-	case last == 0 && p.WhyMayCommit() != "": // a forecast assumes that the earlier stages establish the fence
+	case last == 0 && p.WhyMayCommit() != nil: // a forecast assumes that the earlier stages establish the fence
 	case len(p.Snapshot.Proxies) == 0 ||
 		slices.ContainsFunc(p.Snapshot.Proxies, func(x topology.Proxy) bool { return x.Silent }):
 	default:
@@ -252,7 +252,7 @@ func (p *Planner) fence() (proxyWait []failover.Step) {
 	stops := stopSteps(p)
 	wait := []failover.Step{{Act: failover.CloseProxies, Mode: p.In.Mode(), Reason: why}}
 	switch {
-	case len(awaited) > 0 && len(stops) == 0 && p.takeOver && !p.Passed() && !p.fromOpen() && p.WhyMayCommit() == "":
+	case len(awaited) > 0 && len(stops) == 0 && p.takeOver && !p.Passed() && !p.fromOpen() && p.WhyMayCommit() == nil:
 		return wait
 	case len(awaited) > 0:
 		p.add(append(wait, stops...)...)

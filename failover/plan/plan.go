@@ -138,7 +138,7 @@ func (p *Planner) missing() []string {
 func (p *Planner) promote(proxyWait ...failover.Step) {
 	to := p.Server(p.target)
 	plan := p.primarySemiSync(to)
-	if p.target == p.In.To && to.Fresh() && p.Passed() && to.Unmet(plan) == "" && !p.FirstSeen.Unpromoted {
+	if p.target == p.In.To && to.Fresh() && p.Passed() && to.Unmet(plan) == nil && !p.FirstSeen.Unpromoted {
 		return
 	}
 	why := fmt.Sprintf("%s takes over from %s", p.target, p.In.From)
@@ -146,7 +146,7 @@ func (p *Planner) promote(proxyWait ...failover.Step) {
 		why += p.describeUnfenced()
 	}
 	if len(p.Snapshot.Proxies) == 0 && p.Policy.Durability == policy.SemiSync && !p.Primary.Fresh() &&
-		p.WhyMayCommit() != "" {
+		p.WhyMayCommit() != nil {
 		why += fmt.Sprintf(". There is no proxy to block client access to %s. The old primary could still commit "+
 			"writes, because %s", p.In.From, p.WhyMayCommit())
 	}
@@ -229,7 +229,7 @@ func (p *Planner) willFollow(i, to *assess.Server) bool {
 func (p *Planner) isDuplicate(i *assess.Server) bool {
 	first, _ := xslices.Find(p.Servers, func(o *assess.Server) bool {
 		return o.Fresh() && o.Addr != p.target && o.SharesID(i) &&
-			p.WouldDisconnect(o, p.target) == ""
+			p.WouldDisconnect(o, p.target) == nil
 	})
 	return i.ID() != "" && first != i
 }

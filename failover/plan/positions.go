@@ -94,7 +94,7 @@ func (p byPosition) follow(i *assess.Server) (failover.Step, bool) {
 	an, isFrom, at, pair := p.In.Anchor, i.Addr == p.In.From, i.PositionIn(p.In.From), i.Below(p.Server(p.target))
 	switch src := i.ChannelTo(p.target); {
 	case !p.anchored():
-		reaches := at != nil && pair.DescribeBehind() == ""
+		reaches := at != nil && pair.DescribeBehind() == nil
 		return p.repoint(i.Addr, p.target), p.planned(failover.Locate, p.target) && (isFrom && !p.takeOver || reaches)
 	case src != nil && (!isFrom || an.Complete): // it was repointed already
 		step := p.repoint(i.Addr, src.Addr)

@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -85,33 +86,33 @@ func regroupOver(p *Planner) bool {
 	return !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline().Add(-max(half, 2*half-regroupMost)))
 }
 
-// whyNotReady says why a pause of writes would take long now; empty if it would not.
-func whyNotReady(p *Planner) string {
+// whyNotReady says why a pause of writes would take long now; nil if it would not.
+func whyNotReady(p *Planner) *reason.Reason {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	if !from.Fresh() || !to.Fresh() {
-		return fmt.Sprintf("Remora needs the current status of both %s and %s", p.In.From, p.In.To)
+		return reason.Newf("Remora needs the current status of both %s and %s", p.In.From, p.In.To)
 	}
 	if lag, known := to.Lag(); !known {
-		return fmt.Sprintf("the lag of %s is unknown", p.In.To)
+		return reason.Newf("the lag of %s is unknown", p.In.To)
 	} else if lag > p.Policy.Switchover.MaxLag.D() {
-		return fmt.Sprintf("%s is lagging by %s, which exceeds switchover.max_lag (%s)", p.In.To, phrase.Duration(lag),
+		return reason.Newf("%s is lagging by %s, which exceeds switchover.max_lag (%s)", p.In.To, phrase.Duration(lag),
 			p.Policy.Switchover.MaxLag)
 	}
-	return ""
+	return nil
 }
 
-// regroupFails returns the reason why the regrouping cannot continue; empty if it can.
-func regroupFails(p *Planner) string {
+// regroupFails returns the reason why the regrouping cannot continue; nil if it can.
+func regroupFails(p *Planner) *reason.Reason {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	switch why := whyNotReady(p); {
 	case to.Fresh() && to.Writable():
-		return fmt.Sprintf("%s is writable, but it is not the primary", p.In.To)
+		return reason.Newf("%s is writable, but it is not the primary", p.In.To)
 	case from.Fresh() && mayAcknowledge(p.Cluster) < boundAcknowledgements(p.Cluster):
-		return fmt.Sprintf("%s has too few semi-sync replicas left", p.In.From)
-	case regroupOver(p) && why != "":
+		return reason.Newf("%s has too few semi-sync replicas left", p.In.From)
+	case regroupOver(p) && why != nil:
 		return why
 	}
-	return ""
+	return nil
 }
 
 // gatherFollowers plans the regrouping. Its last step is the commit with which the proxies pause
@@ -132,8 +133,8 @@ func gatherFollowers(p *Planner) {
 		stop, wait, move := moveSteps(p, a)
 		stops, waits, moves = append(stops, stop...), append(waits, wait...), append(moves, move...)
 	}
-	if len(unmoved) == 0 && unready != "" {
-		waits = append(waits, waitStep(p, unready))
+	if len(unmoved) == 0 && unready != nil {
+		waits = append(waits, waitStep(p, unready.String()))
 	}
 	p.add(stops...)
 	p.add(waits...)

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -28,7 +29,7 @@ func (p *Planner) age() time.Duration { return p.Snapshot.TakenAt.Sub(p.Recovery
 
 // reconsider replaces the plan of a delayed failover if its old primary can take writes now.
 func (p *Planner) reconsider() {
-	if p.isRollingBack || !p.mayReopenItself() || p.WhyNotReopen() != "" || !p.isDelayed() {
+	if p.isRollingBack || !p.mayReopenItself() || p.WhyNotReopen() != nil || !p.isDelayed() {
 		return
 	}
 	if p.fromOpen() {
@@ -84,7 +85,7 @@ func (p *Planner) reopenOldPrimary() {
 	open := failover.Step{Act: failover.SetWritable, Target: p.In.From, SemiSync: returningSemiSync(p, from),
 		Events: &topology.Events{}, TestsCommit: true, BlocksWrites: true, Reason: p.whyReversed()}
 	end := failover.Step{Act: failover.RollBack, Target: p.In.From, Reason: p.whyReversed()}
-	isOpen := from.Fresh() && from.Writable() && from.Unmet(open.SemiSync) == ""
+	isOpen := from.Fresh() && from.Writable() && from.Unmet(open.SemiSync) == nil
 	if isOpen && from.StillLost().Empty() && !p.Passed() {
 		p.add(end)
 		return
@@ -93,8 +94,8 @@ func (p *Planner) reopenOldPrimary() {
 		p.abandonReopening(failure)
 		return
 	}
-	if why := p.WhyNotReopen(); why != "" {
-		p.delayReopening(why)
+	if why := p.WhyNotReopen(); why != nil {
+		p.delayReopening(why.String())
 		return
 	}
 	switch starts := p.restoreReceivers(); {
@@ -147,8 +148,8 @@ func (p *Planner) cancel() {
 	switch why, stays := p.whyReversed(), p.whyCancelWaits(); {
 	case p.Passed():
 		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.In.To, Reason: why})
-	case stays != "":
-		wait := p.idle(stays)
+	case stays != nil:
+		wait := p.idle(stays.String())
 		wait.EndsWithFailover = true
 		p.add(wait)
 	case p.In.Kind == failover.KindSwitchover:
@@ -156,28 +157,28 @@ func (p *Planner) cancel() {
 	case p.fromOpen():
 		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.In.From,
 			Reason: fmt.Sprintf("%s must not accept writes while Remora compares it with its replicas", p.In.From)})
-	case p.WhyNotReopen() != "":
-		p.endReadOnly(p.WhyNotReopen())
+	case p.WhyNotReopen() != nil:
+		p.endReadOnly(p.WhyNotReopen().String())
 	default:
 		p.add(failover.Step{Act: failover.BeginReopening, Target: p.In.From, Reason: why})
 	}
 }
 
-// whyCancelWaits says why a cancelled recovery must stay open; empty if it can end. Its end would
+// whyCancelWaits says why a cancelled recovery must stay open; nil if it can end. Its end would
 // route writes to the old primary, and no later failover would consider a target without a source.
-func (p *Planner) whyCancelWaits() string {
+func (p *Planner) whyCancelWaits() *reason.Reason {
 	isAway := p.Dead(p.In.From) || (p.In.Kind == failover.KindFailover && !p.Primary.Fresh())
 	if isAway && !p.In.Regroups() {
-		return fmt.Sprintf("writes stay blocked until %s returns, or until you continue the failover", p.In.From)
+		return reason.Newf("writes stay blocked until %s returns, or until you continue the failover", p.In.From)
 	}
 	if !isTargetKnown(p) && !p.In.Regroups() {
-		return fmt.Sprintf("writes stay blocked until Remora can read %s, or knows that it is down", p.In.To)
+		return reason.Newf("writes stay blocked until Remora can read %s, or knows that it is down", p.In.To)
 	}
 	mayBeDetached := p.isTargetDetached() || !p.Server(p.In.To).Fresh()
 	if lost := p.HasLostData(); lost.Answer == assess.Yes && mayBeDetached {
-		return lost.Message + ", so writes stay blocked"
+		return reason.New(lost.Message + ", so writes stay blocked")
 	}
-	return ""
+	return nil
 }
 
 // endReadOnly ends a cancelled failover without making any server writable.
@@ -192,14 +193,14 @@ func (p *Planner) endReadOnly(obstacle string) {
 func DescribeCancel(c *assess.Cluster) (effect string, ends bool) {
 	p := NewPlanner(c)
 	switch stays := p.whyCancelWaits(); {
-	case stays != "":
-		return stays, false
+	case stays != nil:
+		return stays.String(), false
 	case p.In.Kind == failover.KindSwitchover:
 		return fmt.Sprintf("Remora rolls back to %s", p.In.From), true
 	case p.fromOpen() && p.failureOf(p.closeFrom()) != "":
 		return fmt.Sprintf("writes stay blocked while Remora cannot set %s read-only: %s", p.In.From,
 			p.failureOf(p.closeFrom())), false
-	case c.WhyNotReopen() != "":
+	case c.WhyNotReopen() != nil:
 		return fmt.Sprintf("%s stays read-only, because %s", p.In.From, c.WhyNotReopen()), true
 	}
 	return fmt.Sprintf("writes return to %s if it commits a test write", p.In.From), true

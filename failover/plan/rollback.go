@@ -6,6 +6,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -79,7 +80,8 @@ func ReceiveAgain(p *Planner) []failover.Step {
 // primary that restarts outside of a recovery. Otherwise it stays read-only, and a repair or a
 // failover follows the rollback. The result is the reason of the rollback.
 func reopen(p *Planner, why string) string {
-	from, obstacle := p.Server(p.In.From), ""
+	from := p.Server(p.In.From)
+	var obstacle *reason.Reason
 	if p.HasReturned() && (!from.Writable() || !from.StillLost().Empty()) {
 		obstacle = p.WhyOthersKeepItReadOnly()
 	}
@@ -92,13 +94,13 @@ func reopen(p *Planner, why string) string {
 			"again. Reason for the rollback: %s", p.In.From, p.WhyUnreadable(p.In.From), why))
 		wait.EndsWithFailover = p.Dead(p.In.From)
 		p.add(wait)
-	case obstacle != "" && !from.Writable():
+	case obstacle != nil && !from.Writable():
 		return fmt.Sprintf("%s. %s stays read-only after its restart, because %s", why, p.In.From, obstacle)
-	case obstacle != "" && !p.In.Regroups():
+	case obstacle != nil && !p.In.Regroups():
 		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.In.From,
 			Reason: fmt.Sprintf("%s has lost transactions and must not accept writes, because %s", p.In.From, obstacle)})
 		return why
-	case from.Writable() && (from.Unmet(plan) == "" || !isPatient(p)):
+	case from.Writable() && (from.Unmet(plan) == nil || !isPatient(p)):
 		return why
 	}
 	p.add(failover.Step{Act: failover.SetWritable, Target: p.In.From, SemiSync: plan, Events: &topology.Events{},

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -18,7 +19,7 @@ import (
 func (p *Planner) endConfirmations() {
 	nodes, to := p.ProxiesKeepingRoute(), p.Server(p.target)
 	hasSource := to.IsReplica() || p.planned(failover.Repoint, p.target)
-	if len(nodes) == 0 || p.WhyMayCommit() == "" ||
+	if len(nodes) == 0 || p.WhyMayCommit() == nil ||
 		!hasSource && p.target == p.In.To && p.HaveConfirmationsEnded() && len(p.missing()) == 0 {
 		return
 	}
@@ -28,7 +29,7 @@ func (p *Planner) endConfirmations() {
 	why := fmt.Sprintf("%s. ProxySQL there stops sending writes to %s only after half of "+
 		"the servers have left it", p.DescribeSilence(nodes), p.In.From)
 	moves, obstacle := p.preventMajority()
-	if obstacle != "" {
+	if obstacle != nil {
 		wait.OnlyWaits, wait.Reason = true, fmt.Sprintf("%s. Stop ProxySQL on %s, then run `%s`", obstacle,
 			phrase.List(nodes), p.ConfirmFencedCommand())
 		p.add(wait)
@@ -50,7 +51,7 @@ func (p *Planner) endConfirmations() {
 
 // preventMajority returns the fewest and least harmful steps after which no majority confirms the
 // old route, or says why there are none.
-func (p *Planner) preventMajority() (steps []failover.Step, obstacle string) {
+func (p *Planner) preventMajority() (steps []failover.Step, obstacle *reason.Reason) {
 	hasLeft := func(i *assess.Server) bool { return p.willHaveLeft(i, steps) }
 	var options []failover.Step
 	for _, i := range p.Servers {

@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -45,42 +46,42 @@ func (p *Planner) continuesWithout() bool {
 		(from.HasEnded() || from.Fresh() || !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline()))
 }
 
-// giveUp says why the switchover cannot continue; empty if it can.
-func giveUp(p *Planner) string {
+// giveUp says why the switchover cannot continue; nil if it can.
+func giveUp(p *Planner) *reason.Reason {
 	if v := p.HasLostData(); v.Answer != assess.No {
-		return v.Message
+		return reason.New(v.Message)
 	}
 	if !p.In.Deadline.IsZero() && !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline()) {
 		why := fmt.Sprintf("not done within %s", phrase.Duration(p.In.Deadline.Sub(p.In.At)))
 		if held := promotion.FailoverGuards(p.Cluster); p.Dead(p.In.From) && len(held) > 0 {
 			why += fmt.Sprintf("; %s died, and %s", p.In.From, held[0])
 		}
-		return why
+		return reason.New(why)
 	}
 	to := p.Server(p.In.To)
 	if p.In.Regroups() {
-		if why := regroupFails(p); why != "" {
+		if why := regroupFails(p); why != nil {
 			return why
 		}
 	}
 	switch silent := silentSidecars(p); {
 	case len(silent) > 0 && p.fromOpen() && !p.In.Forced:
-		return fmt.Sprintf("Remora cannot pause writes in ProxySQL on %s, because its sidecar's lease has expired. "+
+		return reason.Newf("Remora cannot pause writes in ProxySQL on %s, because its sidecar's lease has expired. "+
 			"Writes through that ProxySQL would fail once %s is read-only", phrase.List(silent), p.In.From)
 	case to == nil:
-		return fmt.Sprintf("%s is not part of the cluster", p.In.To)
+		return reason.Newf("%s is not part of the cluster", p.In.To)
 	case to.Reach == topology.Down:
-		return fmt.Sprintf("%s is no longer reachable", p.In.To)
+		return reason.Newf("%s is no longer reachable", p.In.To)
 	case !to.Fresh():
-		return "" // it may return before the deadline
+		return nil // it may return before the deadline
 	}
 	q := promotion.CurrentRequest(p.Cluster)
 	q.Target = p.In.To
 	ch := promotion.Choose(p.Cluster, q)
 	if x := ch.Find(p.In.To); x != nil && !x.Fits(q.Forced) {
-		return x.Refusals[0].Message
+		return reason.New(x.Refusals[0].Message)
 	}
-	return ""
+	return nil
 }
 
 // silentSidecars lists the sidecars whose lease ended before their proxies had paused. That closes
@@ -146,13 +147,13 @@ func SwitchoverTimeout(c *assess.Cluster) policy.Duration {
 // leads back to the old primary.
 func (p *Planner) switchover() {
 	p.target = p.In.To
-	if why := p.lostByPromotion(); why != "" {
-		p.rollBack(why)
+	if why := p.lostByPromotion(); why != nil {
+		p.rollBack(why.String())
 		return
 	}
 	if !p.Passed() {
-		if why := giveUp(p); why != "" {
-			p.rollBack(why)
+		if why := giveUp(p); why != nil {
+			p.rollBack(why.String())
 			return
 		}
 		if p.In.Regroups() {
@@ -174,13 +175,13 @@ func (p *Planner) switchover() {
 }
 
 // lostByPromotion says that the target is open without transactions of the closed old primary;
-// empty otherwise. A late statement of a former leader can open it during a rollback. It has no
+// nil otherwise. A late statement of a former leader can open it during a rollback. It has no
 // clients yet, so the rollback can go on.
-func (p *Planner) lostByPromotion() string {
+func (p *Planner) lostByPromotion() *reason.Reason {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	if !p.Passed() || !p.FirstSeen.Unpromoted || p.In.Forced || p.OperatorsChoice() != nil || !from.Fresh() ||
 		!to.Fresh() || !from.IsFullyReadOnly() || from.IsReplica() || to.HasApplied(from.Executed) {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s was made writable without the last transactions of %s", p.In.To, p.In.From)
+	return reason.Newf("%s was made writable without the last transactions of %s", p.In.To, p.In.From)
 }

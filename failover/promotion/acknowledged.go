@@ -66,11 +66,11 @@ func (ch *Choice) refuseLoss() {
 		refuse("acknowledged transactions may be lost: "+sentence, change)
 		ch.Refusals[len(ch.Refusals)-1].Command = command
 	}
-	if words := ch.DescribeLacking(ch.Best.Server, ch.final()); words != "" && !ch.Request.Open {
-		refuse("acknowledged transactions may be lost: "+words, start)
+	if words := ch.DescribeLacking(ch.Best.Server, ch.final()); words != nil && !ch.Request.Open {
+		refuse("acknowledged transactions may be lost: "+words.String(), start)
 	}
-	if words := ch.MayHaveReleasedCommits(); words != "" && !ch.Request.Open {
-		refuse("acknowledged transactions may be lost: "+words, start)
+	if words := ch.MayHaveReleasedCommits(); words != nil && !ch.Request.Open {
+		refuse("acknowledged transactions may be lost: "+words.String(), start)
 	}
 	ch.refuseUnsure(refuse, start)
 }
@@ -83,8 +83,8 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 		donor = ch.Donor.Server
 	}
 	v := ch.QuorumFor(ch.Best.Server, donor)
-	if v.Strangers != "" && !ch.Request.Open {
-		refuse(v.Strangers, phrase.Clause(catalogue.OfFinding("UnlistedReplicaAcknowledges").Remedy))
+	if v.Strangers != nil && !ch.Request.Open {
+		refuse(v.Strangers.String(), phrase.Clause(catalogue.OfFinding("UnlistedReplicaAcknowledges").Remedy))
 	}
 	if len(v.Known) >= v.Needed {
 		return

@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -136,7 +137,7 @@ func (s *selection) candidate(i *assess.Server) *Candidate {
 func (s *selection) cannotFollow(x *Candidate) []topology.Addr {
 	var lost []topology.Addr
 	for _, o := range s.All {
-		if o != x && canBeMoved(s.Cluster, o) && x.Fresh() && s.whyLost(o, x) != "" {
+		if o != x && canBeMoved(s.Cluster, o) && x.Fresh() && s.whyLost(o, x) != nil {
 			lost = append(lost, o.Addr)
 		}
 	}
@@ -184,12 +185,12 @@ func (s *selection) describe(x *Candidate) failover.Candidate {
 	return c
 }
 
-// whyLost says why Remora cannot rely on a replica to follow a candidate; empty if it can. In a
+// whyLost says why Remora cannot rely on a replica to follow a candidate; nil if it can. In a
 // switchover, all replicas catch up first.
-func (s *selection) whyLost(o, x *Candidate) string {
+func (s *selection) whyLost(o, x *Candidate) *reason.Reason {
 	p := o.Below(x.Server)
 	if v := p.Follows(); v.Answer != assess.Yes || s.Request.Kind == failover.KindSwitchover {
-		return v.Message
+		return v.WhyNot()
 	}
 	return p.DescribeBehind()
 }

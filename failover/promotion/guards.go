@@ -33,9 +33,9 @@ func FailoverGuards(c *assess.Cluster) []failover.Refusal {
 			Overridable: true,
 		})
 	}
-	if words := DescribeDowntime(c, c.PrimaryAddr); words != "" {
+	if words := DescribeDowntime(c, c.PrimaryAddr); words != nil {
 		list = append(list, failover.Refusal{
-			Rule: "downtime", Subject: c.PrimaryAddr, Message: "primary " + words,
+			Rule: "downtime", Subject: c.PrimaryAddr, Message: "primary " + words.String(),
 			Remedy: fmt.Sprintf("run `remora downtime end %s %s` to end the downtime, or run `remora failover %s` to "+
 				"fail over now", c.Snapshot.Cluster, c.PrimaryAddr,
 				c.Snapshot.Cluster), Overridable: true, Action: new(advice.EndDowntime.On(c.PrimaryAddr)),

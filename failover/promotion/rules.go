@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/catalogue"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -64,8 +65,8 @@ type promotionRule struct {
 	Rule
 	Check string // the check of a dry run that fails: a name in [PromotionChecks]
 	phase phase
-	// find returns the sentence of the refusal; empty: the rule allows the promotion.
-	find func(s *selection, x *Candidate) string
+	// find returns the sentence of the refusal; nil: the rule allows the promotion.
+	find func(s *selection, x *Candidate) *reason.Reason
 	// remedy returns what helps if the remedy of the catalogue would not; it can be nil or empty.
 	remedy func(s *selection, x *Candidate) string
 }
@@ -95,13 +96,13 @@ func (s *selection) refusalsOf(x *Candidate, p phase) []failover.Refusal {
 		if r.phase != p {
 			continue
 		}
-		if sentence := r.find(s, x); sentence != "" {
+		if sentence := r.find(s, x); sentence != nil {
 			remedy := phrase.Clause(r.Subject().Remedy)
 			if r.remedy != nil {
 				remedy = cmp.Or(r.remedy(s, x), remedy)
 			}
 			list = append(list, failover.Refusal{
-				Rule: r.Name, Subject: x.Addr, Message: sentence, Remedy: WithNames(remedy, s.Snapshot.Cluster, x.Addr),
+				Rule: r.Name, Subject: x.Addr, Message: sentence.String(), Remedy: WithNames(remedy, s.Snapshot.Cluster, x.Addr),
 				Overridable: r.Overridable && s.Request.mayOverride(r.Name),
 			})
 		}

@@ -1,7 +1,6 @@
 package promotion
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -9,113 +8,114 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 )
 
-func hasForgotten(_ *selection, x *Candidate) string { return x.Trust.Why(assess.Forgotten) }
+func hasForgotten(_ *selection, x *Candidate) *reason.Reason { return x.Trust.Why(assess.Forgotten) }
 
-func sharesServerID(_ *selection, x *Candidate) string { return x.Trust.Why(assess.SameID) }
+func sharesServerID(_ *selection, x *Candidate) *reason.Reason { return x.Trust.Why(assess.SameID) }
 
 // These promotion rules are about replication and the data of an instance.
 
-func notReplicating(s *selection, x *Candidate) string {
+func notReplicating(s *selection, x *Candidate) *reason.Reason {
 	switch {
 	case !x.Fresh() || s.MayBeTarget(x.Addr):
-		return ""
+		return nil
 	case !x.IsReplica():
-		return fmt.Sprintf("%s does not replicate", x.Addr)
+		return reason.Newf("%s does not replicate", x.Addr)
 	default:
-		return phrase.When(!s.Related(x.Addr), "%s replicates from %s, not from primary %s", x.Addr,
+		return reason.If(!s.Related(x.Addr), "%s replicates from %s, not from primary %s", x.Addr,
 			s.SourceOf(x.Addr), s.PrimaryAddr)
 	}
 }
 
-func withoutGTID(s *selection, x *Candidate) string {
-	return phrase.When(x.IsReplica() && x.Channel().LacksGTID && !s.MayBeDraining(x.Server),
+func withoutGTID(s *selection, x *Candidate) *reason.Reason {
+	return reason.If(x.IsReplica() && x.Channel().LacksGTID && !s.MayBeDraining(x.Server),
 		"%s does not use GTID positioning", x.Addr)
 }
 
-func severalSources(_ *selection, x *Candidate) string {
-	return phrase.When(x.MultiSource(),
+func severalSources(_ *selection, x *Candidate) *reason.Reason {
+	return reason.If(x.MultiSource(),
 		"%s replicates from several sources: %s. A promotion would remove all of these replication "+
 			"channels", x.Addr, x.ChannelNames())
 }
 
-func cannotApply(_ *selection, x *Candidate) string {
+func cannotApply(_ *selection, x *Candidate) *reason.Reason {
 	if !x.CannotApply() {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s cannot apply its relay log%s", x.Addr, phrase.Colon(assess.Gist(x.Channel().SQLError)))
+	return reason.Newf("%s cannot apply its relay log%s", x.Addr, phrase.Colon(assess.Gist(x.Channel().SQLError)))
 }
 
 // applierHeld refuses a promotion that would apply transactions although a person has stopped that.
-func applierHeld(s *selection, x *Candidate) string {
+func applierHeld(s *selection, x *Candidate) *reason.Reason {
 	isComplete := x.WasRead() && s.Primary.WasRead() && x.HasAppliedAll() && x.HasApplied(s.Primary.Executed) &&
 		!slices.ContainsFunc(s.All, func(o *Candidate) bool { return o.Counted.Compare(x.Counted) == gtid.Ahead })
-	return phrase.When(x.Record.Held.Applier && !isComplete && s.Request.Target != x.Addr && !s.Promoting(x.Addr),
+	return reason.If(x.Record.Held.Applier && !isComplete && s.Request.Target != x.Addr && !s.Promoting(x.Addr),
 		"the SQL thread on %s was stopped manually", x.Addr)
 }
 
-func filtered(_ *selection, x *Candidate) string {
+func filtered(_ *selection, x *Candidate) *reason.Reason {
 	src := x.Channel()
 	if src == nil || src.Filters == "" {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s may be missing data, because it has replication "+
+	return reason.Newf("%s may be missing data, because it has replication "+
 		"filters%s", x.Addr, phrase.Colon(src.Filters))
 }
 
-func delayedOnPurpose(_ *selection, x *Candidate) string {
+func delayedOnPurpose(_ *selection, x *Candidate) *reason.Reason {
 	if !x.IsDelayed() {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s is configured with a replication delay of %s", x.Addr, x.Channel().Delay)
+	return reason.Newf("%s is configured with a replication delay of %s", x.Addr, x.Channel().Delay)
 }
 
-func hasErrant(s *selection, x *Candidate) string {
-	return phrase.When(!s.Policy.ToleratesErrant() &&
+func hasErrant(s *selection, x *Candidate) *reason.Reason {
+	return reason.If(!s.Policy.ToleratesErrant() &&
 		!x.Errant.Empty(), "%s has %s that primary %s did not write: %s",
 		x.Addr, phrase.Count(x.Errant.Count(), "transaction"), s.PrimaryAddr, assess.ClipSet(x.Errant))
 }
 
-func cloneUnfinished(_ *selection, x *Candidate) string { return x.Trust.Why(assess.Cloning) }
+func cloneUnfinished(_ *selection, x *Candidate) *reason.Reason { return x.Trust.Why(assess.Cloning) }
 
-func mayLackRows(_ *selection, x *Candidate) string { return x.Trust.Why(assess.Incomplete) }
+func mayLackRows(_ *selection, x *Candidate) *reason.Reason { return x.Trust.Why(assess.Incomplete) }
 
-func receivedNothing(s *selection, x *Candidate) string {
+func receivedNothing(s *selection, x *Candidate) *reason.Reason {
 	executed := s.Primary.WasRead() && !s.Primary.Executed.Empty()
-	return phrase.When(executed && x.Fresh() && x.Progress().Empty(),
+	return reason.If(executed && x.Fresh() && x.Progress().Empty(),
 		"%s has not received any transactions from primary %s", x.Addr, s.PrimaryAddr)
 }
 
-func lacksPurged(s *selection, x *Candidate) string {
+func lacksPurged(s *selection, x *Candidate) *reason.Reason {
 	if !s.beginsSwitchover() || !s.Primary.Fresh() || !x.Fresh() {
-		return ""
+		return nil
 	}
 	gap := x.Below(s.Primary).Unavailable()
-	return phrase.When(!gap.Empty(), "%s cannot catch up because it is missing %s that primary %s has purged: %s",
+	return reason.If(!gap.Empty(), "%s cannot catch up because it is missing %s that primary %s has purged: %s",
 		x.Addr, phrase.Count(gap.Count(), "transaction"), s.PrimaryAddr, assess.ClipSet(gap))
 }
 
-func indirect(s *selection, x *Candidate) string {
-	return phrase.When(s.beginsSwitchover() && x.Fresh() &&
+func indirect(s *selection, x *Candidate) *reason.Reason {
+	return reason.If(s.beginsSwitchover() && x.Fresh() &&
 		!x.direct, "%s does not replicate directly from primary %s", x.Addr, s.PrimaryAddr)
 }
 
-func replicationStopped(s *selection, x *Candidate) string {
+func replicationStopped(s *selection, x *Candidate) *reason.Reason {
 	src := x.Channel()
 	if !s.beginsSwitchover() || src == nil || src.Runs() {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s is not replicating (IO thread: %s, SQL thread: %s)", x.Addr, assess.OrUnknown(src.IO),
+	return reason.Newf("%s is not replicating (IO thread: %s, SQL thread: %s)", x.Addr, assess.OrUnknown(src.IO),
 		assess.OrUnknown(src.SQL))
 }
 
 // outdated refuses, in an automatic failover, an instance that received nothing for long while the
 // primary was alive, if no donor has the missing transactions.
-func outdated(s *selection, x *Candidate) string {
+func outdated(s *selection, x *Candidate) *reason.Reason {
 	if s.Request.Kind != failover.KindFailover || s.Request.Open || !s.Primary.WasRead() ||
 		!x.Fresh() || x.foreign() || x.Refused(failover.RuleErrant) {
-		return ""
+		return nil
 	}
 	held := x.Counted
 	if x.donor != nil {
@@ -126,23 +126,23 @@ func outdated(s *selection, x *Candidate) string {
 	if x.donor == nil {
 		missed = max(missed, x.Disconnected())
 	}
-	return phrase.When(lacks > 0 && missed > s.Policy.Lag.Max.D(),
+	return reason.If(lacks > 0 && missed > s.Policy.Lag.Max.D(),
 		"%s is missing %s from primary %s and is about %s behind. No other replica can supply the missing data",
 		x.Addr, phrase.Count(lacks, "transaction"), s.PrimaryAddr, phrase.Duration(missed))
 }
 
-func lagsTooMuch(s *selection, x *Candidate) string {
+func lagsTooMuch(s *selection, x *Candidate) *reason.Reason {
 	if !s.refusesLag || x.slow == 0 || !x.Fresh() || !x.lagKnown && !x.Fits(s.Request.Forced) {
-		return ""
+		return nil
 	}
 	switch limit := s.maxLag(); {
 	case !x.lagKnown:
-		return fmt.Sprintf("%s has not applied its entire relay log, and its lag is unknown", x.Addr)
+		return reason.Newf("%s has not applied its entire relay log, and its lag is unknown", x.Addr)
 	case x.lag <= limit.D():
-		return fmt.Sprintf("%s must fetch %s from %s, which may take longer than the lag limit of %s", x.Addr,
+		return reason.Newf("%s must fetch %s from %s, which may take longer than the lag limit of %s", x.Addr,
 			phrase.Count(x.fetch, "transaction"), x.donor.Addr, limit)
 	default:
-		return fmt.Sprintf("%s is lagging by %s, which exceeds the limit of %s", x.Addr, phrase.Duration(x.lag), limit)
+		return reason.Newf("%s is lagging by %s, which exceeds the limit of %s", x.Addr, phrase.Duration(x.lag), limit)
 	}
 }
 
@@ -151,9 +151,9 @@ func (s *selection) beginsSwitchover() bool {
 	return s.Request.Kind == failover.KindSwitchover && !s.Request.Open
 }
 
-func incomparable(s *selection, x *Candidate) string {
+func incomparable(s *selection, x *Candidate) *reason.Reason {
 	if !x.Fresh() {
-		return ""
+		return nil
 	}
 	return s.DescribeIncomparable(x.Server)
 }

@@ -8,46 +8,49 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
-func refusesUsers(s *selection, x *Candidate) string {
+func refusesUsers(s *selection, x *Candidate) *reason.Reason {
 	return s.DescribeRefusedUsers(x.Addr)
 }
 
 // These promotion rules are about the server itself, its settings, and the policy.
 
-func unread(s *selection, x *Candidate) string {
-	return phrase.When(!x.Fresh(), "Remora cannot read the status of %s: %s (%s)", x.Addr,
+func unread(s *selection, x *Candidate) *reason.Reason {
+	return reason.If(!x.Fresh(), "Remora cannot read the status of %s: %s (%s)", x.Addr,
 		s.WhyUnreadable(x.Addr), s.LastSeen(x.Server))
 }
 
-func managedElsewhere(_ *selection, x *Candidate) string {
-	return phrase.When(x.ManagedBy() != "", "%s is managed by %s, which elects its own primary", x.Addr, x.ManagedBy())
+func managedElsewhere(_ *selection, x *Candidate) *reason.Reason {
+	return reason.If(x.ManagedBy() != "", "%s is managed by %s, which elects its own primary", x.Addr, x.ManagedBy())
 }
 
-func otherFlavor(s *selection, x *Candidate) string {
-	return phrase.When(x.Fresh() && x.Product != s.Product,
+func otherFlavor(s *selection, x *Candidate) *reason.Reason {
+	return reason.If(x.Fresh() && x.Product != s.Product,
 		"%s runs %s, but the other servers run %s and would not be able to replicate from it",
 		x.Addr, x.Product, s.Product)
 }
 
-func beingRejoined(s *selection, x *Candidate) string {
+func beingRejoined(s *selection, x *Candidate) *reason.Reason {
 	op := s.ActiveRejoin(x.Addr)
-	return phrase.When(op != nil && !op.IsResting(), "Remora is rejoining %s to the cluster", x.Addr)
+	return reason.If(op != nil && !op.IsResting(), "Remora is rejoining %s to the cluster", x.Addr)
 }
 
-func mustNot(_ *selection, x *Candidate) string {
-	return phrase.When(x.rule.Promotion == policy.MustNot, "%s has promotion rule must_not", x.Addr)
+func mustNot(_ *selection, x *Candidate) *reason.Reason {
+	return reason.If(x.rule.Promotion == policy.MustNot, "%s has promotion rule must_not", x.Addr)
 }
 
-func inDowntime(s *selection, x *Candidate) string { return DescribeDowntime(s.Cluster, x.Addr) }
+func inDowntime(s *selection, x *Candidate) *reason.Reason {
+	return DescribeDowntime(s.Cluster, x.Addr)
+}
 
-// DescribeDowntime describes the downtime of an instance; empty without one.
-func DescribeDowntime(c *assess.Cluster, a topology.Addr) string {
+// DescribeDowntime describes the downtime of an instance; nil without one.
+func DescribeDowntime(c *assess.Cluster, a topology.Addr) *reason.Reason {
 	d := c.Downtime(a)
 	if d == nil {
-		return ""
+		return nil
 	}
 	words := fmt.Sprintf("%s is in downtime for another %s", a, phrase.Duration(d.Until.Sub(c.Snapshot.TakenAt)))
 	if d.IsDrain() {
@@ -56,26 +59,26 @@ func DescribeDowntime(c *assess.Cluster, a topology.Addr) string {
 	if d.By != "" {
 		words += ", set by " + d.By
 	}
-	return words + phrase.Colon(d.Reason)
+	return reason.New(words + phrase.Colon(d.Reason))
 }
 
-func withoutLog(_ *selection, x *Candidate) string {
-	return phrase.When(x.Fresh() && !x.LogsReplicated,
+func withoutLog(_ *selection, x *Candidate) *reason.Reason {
+	return reason.If(x.Fresh() && !x.LogsReplicated,
 		"%s does not log replicated transactions, so other servers would not be able to replicate from it", x.Addr)
 }
 
-func logFiltered(s *selection, x *Candidate) string { return s.DescribeBinlogFilters(x.Server) }
+func logFiltered(s *selection, x *Candidate) *reason.Reason { return s.DescribeBinlogFilters(x.Server) }
 
-func inOtherDataCenter(s *selection, x *Candidate) string {
+func inOtherDataCenter(s *selection, x *Candidate) *reason.Reason {
 	from := s.Policy.Server(s.PrimaryAddr).DataCenter
-	return phrase.When(Crosses(from, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.Forbid,
+	return reason.If(Crosses(from, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.Forbid,
 		"%s is in data center %s, but primary %s is in %s, and the policy forbids promotion across data centers",
 		x.Addr, x.rule.DataCenter, s.PrimaryAddr, from)
 }
 
-func inOtherRegion(s *selection, x *Candidate) string {
+func inOtherRegion(s *selection, x *Candidate) *reason.Reason {
 	from := s.Policy.Server(s.PrimaryAddr).Region
-	return phrase.When(Crosses(from, x.rule.Region) && s.Policy.DataCenter.CrossRegion == policy.Forbid,
+	return reason.If(Crosses(from, x.rule.Region) && s.Policy.DataCenter.CrossRegion == policy.Forbid,
 		"%s is in region %s, but primary %s is in %s, and the policy forbids promotion across regions",
 		x.Addr, x.rule.Region, s.PrimaryAddr, from)
 }
@@ -83,66 +86,66 @@ func inOtherRegion(s *selection, x *Candidate) string {
 // Crosses says that two data centers or regions are known and differ.
 func Crosses(from, to string) bool { return from != "" && to != "" && from != to }
 
-func tooNew(s *selection, x *Candidate) string {
+func tooNew(s *selection, x *Candidate) *reason.Reason {
 	below, of := s.countLost(x, func(o *Candidate) bool { return o.Below(x.Server).IsOlder() })
-	return phrase.When(2*below > of, "%s runs version %s, but %d of %d replicas run an older version and would "+
+	return reason.If(2*below > of, "%s runs version %s, but %d of %d replicas run an older version and would "+
 		"not be able to replicate from this server", x.Addr, x.Version, below, of)
 }
 
-func logsRows(s *selection, x *Candidate) string {
+func logsRows(s *selection, x *Candidate) *reason.Reason {
 	refuse, of := s.countLost(x, func(o *Candidate) bool { return o.Below(x.Server).RefusesRows() })
-	return phrase.When(2*refuse > of, "%s uses binlog_format %s, but %d of %d replicas use STATEMENT and would not "+
+	return reason.If(2*refuse > of, "%s uses binlog_format %s, but %d of %d replicas use STATEMENT and would not "+
 		"be able to replicate from this server", x.Addr, x.BinlogFormat, refuse, of)
 }
 
-func tooFewAcknowledge(s *selection, x *Candidate) string {
+func tooFewAcknowledge(s *selection, x *Candidate) *reason.Reason {
 	if s.Policy.Durability != policy.SemiSync || s.Request.Open || !x.Fresh() {
-		return ""
+		return nil
 	}
 	replicas, behind := s.acknowledging(x)
 	have, want := len(replicas), s.WaitCount(x.Server)
-	return phrase.When(have < want,
+	return reason.If(have < want,
 		"%s would have too few semi-sync replicas (%d available, %d required)%s",
 		x.Addr, have, want, phrase.Colon(strings.Join(behind, "; ")))
 }
 
-func withoutPlugin(s *selection, x *Candidate) string {
-	return phrase.When(s.Policy.Durability == policy.SemiSync && x.Fresh() && x.Commits.HasNoPlugin,
+func withoutPlugin(s *selection, x *Candidate) *reason.Reason {
+	return reason.If(s.Policy.Durability == policy.SemiSync && x.Fresh() && x.Commits.HasNoPlugin,
 		"%s does not have the rpl_semi_sync_source plugin, but the policy requires semi-sync", x.Addr)
 }
 
 // refusesLogIn refuses a switchover for every failure of the rehearsal. In a failover, a failure
 // other than a refused login only lowers the rank, because the candidate may have the most data.
-func refusesLogIn(s *selection, x *Candidate) string {
+func refusesLogIn(s *selection, x *Candidate) *reason.Reason {
 	t, list := s.Tested(x.Addr), s.WhyStepsFail(x.Server)
 	if len(list) > 0 && t != nil && (t.Login != "" || s.Request.Kind == failover.KindSwitchover) {
-		return list[0].Message
+		return reason.New(list[0].Message)
 	}
-	return ""
+	return nil
 }
 
 func fixLogIn(s *selection, x *Candidate) string { return s.WhyStepsFail(x.Server)[0].Remedy }
 
-func promotionFailed(s *selection, x *Candidate) string {
+func promotionFailed(s *selection, x *Candidate) *reason.Reason {
 	t := s.FailedPromotion(x.Addr)
 	if t == nil || !s.Request.Open {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s could not be promoted: %s", x.Addr, t.Error)
+	return reason.Newf("%s could not be promoted: %s", x.Addr, t.Error)
 }
 
-func refusesReplication(s *selection, x *Candidate) string {
+func refusesReplication(s *selection, x *Candidate) *reason.Reason {
 	t := s.Tested(x.Addr)
 	if t == nil || t.Replication == "" {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("replicas would be unable to connect, because %s rejects the replication account: %s", x.Addr,
+	return reason.Newf("replicas would be unable to connect, because %s rejects the replication account: %s", x.Addr,
 		t.Replication)
 }
 
-func refusesApplications(s *selection, x *Candidate) string {
+func refusesApplications(s *selection, x *Candidate) *reason.Reason {
 	why := s.RefusesWrites(x.Server)
-	return phrase.When(why != "", "clients would be unable to write to %s: %s", x.Addr, why)
+	return reason.If(why != nil, "clients would be unable to write to %s: %s", x.Addr, why)
 }
 
 // countLost counts the readable replicas, including x, and those that could not replicate from x. A
@@ -174,8 +177,8 @@ func (s *selection) acknowledging(x *Candidate) (list []topology.Addr, behind []
 		if !s.couldAcknowledge(o, x) {
 			continue
 		}
-		if words := s.whyLost(o, x); words != "" {
-			behind = append(behind, words)
+		if words := s.whyLost(o, x); words != nil {
+			behind = append(behind, words.String())
 			continue
 		}
 		list = append(list, o.Addr)
@@ -209,9 +212,9 @@ func remedyForFollowers(s *selection, x *Candidate) string {
 
 // silentProxy does not apply to semi-sync, where the durability fence usually makes a silent proxy
 // harmless. Otherwise the plan waits.
-func silentProxy(s *selection, x *Candidate) string {
+func silentProxy(s *selection, x *Candidate) *reason.Reason {
 	if s.Request.Kind != failover.KindFailover || s.Policy.Durability == policy.SemiSync || !x.Fresh() {
-		return ""
+		return nil
 	}
 	return s.DescribeConfirmers(func(o *assess.Server) bool {
 		return o == x.Server || o.Fresh() && o.MayBeMoved() || !s.LeftSince(o).IsZero()

@@ -4,7 +4,10 @@
 // so no change of the wording can change it.
 package reason
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // Reason is something that Remora has found. Its text gives the evidence, as a part of a sentence
 // for operators.
@@ -32,11 +35,14 @@ func (r *Reason) String() string {
 	return r.text
 }
 
-// MarshalText encodes a reason as its text.
+// MarshalText lets a log show the text.
 func (r *Reason) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
-// UnmarshalText is the opposite of [Reason.MarshalText].
-func (r *Reason) UnmarshalText(text []byte) error {
-	r.text = string(text)
-	return nil
+// Join returns one reason with all parts; nil if there are none.
+func Join(parts []string, separator string) *Reason {
+	return If(len(parts) > 0, "%s", strings.Join(parts, separator))
 }
+
+// Reported quotes an optional field of a reading or of the ledger, such as the last error of a
+// thread. It returns nil if the field is not set.
+func Reported(field string) *Reason { return If(field != "", "%s", field) }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -21,12 +21,16 @@ func heartbeatRepair(c *assess.Cluster) []failover.Step {
 		return nil
 	}
 	for _, r := range c.DirectReplicas {
-		step := failover.Step{Act: failover.Repoint, Target: r.Addr, Source: r.ChannelTo(c.PrimaryAddr).Addr,
-			SemiSync: c.ReplicaSemiSync(r), Reason: phrase.When(c.Policy.Repair.Heartbeat, "%s", WrongHeartbeat(c, r))}
-		if hasOldPassword(c, r) && allReceive(c) {
-			step.NewPassword, step.Reason = true, fmt.Sprintf("replica %s still has the old replication password", r.Addr)
+		var why *reason.Reason
+		needsPassword := hasOldPassword(c, r) && allReceive(c)
+		if needsPassword {
+			why = reason.Newf("replica %s still has the old replication password", r.Addr)
+		} else if c.Policy.Repair.Heartbeat {
+			why = WrongHeartbeat(c, r)
 		}
-		if step.Reason != "" && canBeRepointed(c, r) && !IsExhausted(c, step) {
+		step := failover.Step{Act: failover.Repoint, Target: r.Addr, Source: r.ChannelTo(c.PrimaryAddr).Addr,
+			SemiSync: c.ReplicaSemiSync(r), NewPassword: needsPassword, Reason: why.String()}
+		if why != nil && canBeRepointed(c, r) && !IsExhausted(c, step) {
 			return []failover.Step{step}
 		}
 	}
@@ -66,22 +70,22 @@ func allReceive(c *assess.Cluster) bool {
 }
 
 // WrongHeartbeat says that a replica gets no heartbeats, or less often than the policy requires. It
-// is empty if the interval is correct or unknown.
-func WrongHeartbeat(c *assess.Cluster, r *assess.Server) string {
+// is nil if the interval is correct or unknown.
+func WrongHeartbeat(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	src, want := r.ChannelTo(c.PrimaryAddr), c.Policy.Detection.Heartbeat
 	switch {
 	case !r.Fresh() || r.ManagedBy() != "":
 	case src.Heartbeat.D() >= want.D()+time.Millisecond: // the precision of the servers
-		return fmt.Sprintf(
+		return reason.Newf(
 			"replica %s has a heartbeat period of %s instead of %s, so Remora will be slower to detect a frozen primary", r.Addr,
 			src.Heartbeat, want)
 	case src.Heartbeat == 0 && r.Traits.ReportsHeartbeat:
-		return fmt.Sprintf(
+		return reason.Newf(
 			"replica %s has heartbeats disabled, but the policy requires a heartbeat every %s. Without them, Remora "+
 				"detects a frozen primary only when the IO thread times out",
 			r.Addr, want)
 	}
-	return ""
+	return nil
 }
 
 // keepsUp is the maximum lag of a replica that is reconnected only to change a setting.

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/reason"
 )
 
 // injectLimit bounds the empty transactions of one injection.
@@ -22,7 +23,7 @@ func injectExtra(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 	} else if c.Policy.Errant != policy.ErrantInject {
 		return failover.Step{}, false
 	}
-	if WhyNotInject(c, i) != "" {
+	if WhyNotInject(c, i) != nil {
 		return failover.Step{}, false
 	}
 	return failover.Step{
@@ -32,26 +33,27 @@ func injectExtra(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 	}, !extra.Empty()
 }
 
-// WhyNotInject says why errant transactions cannot be injected; empty if they can.
-func WhyNotInject(c *assess.Cluster, i *assess.Server) string {
+// WhyNotInject says why errant transactions cannot be injected; nil if they can.
+func WhyNotInject(c *assess.Cluster, i *assess.Server) *reason.Reason {
 	extra := i.Errant
 	switch {
 	case !i.Traits.CanInject:
-		return "MariaDB orders the transactions in a domain by sequence number, so Remora cannot inject transactions " +
+		return reason.New("MariaDB orders the transactions in a domain by sequence number, so Remora cannot inject " +
+			"transactions " +
 			"with earlier sequence numbers. Rejoin the replica with --discard to revert the errant transactions, or with " +
-			"--clone to replace all data"
+			"--clone to replace all data")
 	case !i.Record.Errant.Empty():
-		return "the transactions claim to be from the primary, which may need their GTIDs"
+		return reason.New("the transactions claim to be from the primary, which may need their GTIDs")
 	case !c.Primary.Fresh() || !c.Primary.Writable():
-		return fmt.Sprintf("primary %s is not writable", c.PrimaryAddr)
+		return reason.Newf("primary %s is not writable", c.PrimaryAddr)
 	case !c.ReplicatesFrom(i.Addr, c.PrimaryAddr):
-		return fmt.Sprintf("the replica does not replicate from primary %s", c.PrimaryAddr)
+		return reason.Newf("the replica does not replicate from primary %s", c.PrimaryAddr)
 	case c.Downtime(i.Addr) != nil:
 		return promotion.DescribeDowntime(c, i.Addr)
 	case extra.Count() > injectLimit:
-		return fmt.Sprintf("there are %d errant transactions, and the limit is %d", extra.Count(), injectLimit)
+		return reason.Newf("there are %d errant transactions, and the limit is %d", extra.Count(), injectLimit)
 	case c.Policy.Repair.SaveErrant && !c.IsSaved(i.Addr, extra):
-		return "it has not yet saved all errant transactions as SQL"
+		return reason.New("it has not yet saved all errant transactions as SQL")
 	}
-	return ""
+	return nil
 }

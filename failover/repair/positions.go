@@ -47,7 +47,7 @@ func WrongSourceReason(c *assess.Cluster, i *assess.Server) string {
 		return ""
 	}
 	_, why := c.JoinAtAnchor(i)
-	return phrase.When(why != "", ". Remora cannot repoint the replica: %s", why)
+	return phrase.When(why != nil, ". Remora cannot repoint the replica: %s", why)
 }
 
 // Only an instance at the anchor of the last recovery can return, because other positions of two
@@ -62,7 +62,7 @@ func rejoinByPosition(c *assess.Cluster, i *assess.Server, r failover.RejoinRequ
 	}
 	step, why := c.JoinAtAnchor(i)
 	switch {
-	case why != "":
+	case why != nil:
 		return nil, &failover.Refusal{Rule: "position", Subject: i.Addr,
 			Message: fmt.Sprintf("%s cannot replicate from primary %s: %s", i.Addr, c.PrimaryAddr, why),
 			Remedy:  change}

@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -27,8 +28,8 @@ func PlanRejoin(c *assess.Cluster, r failover.RejoinRequest) ([]failover.Step, *
 		return nil, &failover.Refusal{Rule: "server_id", Subject: i.Addr, Message: i.Trust.Message,
 			Remedy: "first give the instance a unique server_id, both at runtime and in its option file"}
 	}
-	if why := c.WouldDisconnect(i, c.PrimaryAddr); why != "" {
-		return nil, &failover.Refusal{Rule: "server_id", Subject: i.Addr, Message: why,
+	if why := c.WouldDisconnect(i, c.PrimaryAddr); why != nil {
+		return nil, &failover.Refusal{Rule: "server_id", Subject: i.Addr, Message: why.String(),
 			Remedy: "give one of the two servers a unique server_id in its option file. On MySQL, also delete its " +
 				"auto.cnf. Then restart that server"}
 	}
@@ -133,7 +134,7 @@ func rejoinByGTID(c *assess.Cluster, i *assess.Server, r failover.RejoinRequest)
 		return append(steps, cloneStep(c, i, r.Donor)), nil
 	case pair.MustApplyFirst():
 		return refuse("purged", assess.AdviseApplying(i), "%s", pair.DescribeUnavailable())
-	case pair.DescribeUnavailable() != "":
+	case pair.DescribeUnavailable() != nil:
 		return refuse("purged", replaceAllData(c, i), "%s", pair.DescribeUnavailable())
 	case extra.Empty() && !pair.IsContained():
 		return refuse("divergent", replaceAllData(c, i),
@@ -268,10 +269,10 @@ func refuseClone(c *assess.Cluster, i *assess.Server, donor topology.Addr) *fail
 		return &failover.Refusal{Rule: rule, Subject: i.Addr, Message: fmt.Sprintf(format, args...), Remedy: remedy}
 	}
 	switch d := c.Server(donor); {
-	case whyClone(c, i) == "":
+	case whyClone(c, i) == nil:
 		return no("contained", "rejoin it without --clone", "%s does not need to be cloned: it is not empty, it can "+
 			"replicate, and primary %s has all of its transactions", i.Addr, c.PrimaryAddr)
-	case whyNoClone(c, i) != "":
+	case whyNoClone(c, i) != nil:
 		return no("clone_command", replaceAllData(c, i), "%s", whyNoClone(c, i))
 	case donor != "" && (d == nil || d != c.Primary && !canDonate(c, d, i)):
 		return no("donor", "choose another donor, or let Remora choose", "%s is not a healthy replica with all data and "+
@@ -281,34 +282,34 @@ func refuseClone(c *assess.Cluster, i *assess.Server, donor topology.Addr) *fail
 }
 
 // whyClone returns the reason why an instance needs a clone.
-func whyClone(c *assess.Cluster, i *assess.Server) string {
+func whyClone(c *assess.Cluster, i *assess.Server) *reason.Reason {
 	extra := c.ExtraOf(i)
 	src, pair := i.Channel(), i.Below(c.Primary)
 	switch {
 	case i.IsDoubted():
-		return i.Trust.Message
+		return reason.New(i.Trust.Message)
 	case !extra.Empty():
-		return fmt.Sprintf("%s has %s that primary %s does not have", i.Addr, phrase.Count(extra.Count(), "transaction"),
+		return reason.Newf("%s has %s that primary %s does not have", i.Addr, phrase.Count(extra.Count(), "transaction"),
 			c.PrimaryAddr)
 	case i.Executed.Empty():
-		return fmt.Sprintf("%s has no GTID history", i.Addr)
+		return reason.Newf("%s has no GTID history", i.Addr)
 	case src != nil && len(src.Stops) > 0 && assess.RemedyOf(src.Stops) <= assess.AwaitIt:
-		return fmt.Sprintf("replication on %s stopped with %s", i.Addr, src.Stops[0])
+		return reason.Newf("replication on %s stopped with %s", i.Addr, src.Stops[0])
 	case !pair.IsContained():
-		return fmt.Sprintf("the GTID history of %s differs from that of primary %s", i.Addr, c.PrimaryAddr)
+		return reason.Newf("the GTID history of %s differs from that of primary %s", i.Addr, c.PrimaryAddr)
 	}
 	return pair.DescribeUnavailable()
 }
 
-// whyNoClone returns the reason why a clone to an instance is impossible; empty if it is possible.
-func whyNoClone(c *assess.Cluster, i *assess.Server) string {
-	return phrase.When(c.Policy.Clone.Command == "" && !i.Traits.CanClone,
+// whyNoClone returns the reason why a clone to an instance is impossible; nil if it is possible.
+func whyNoClone(c *assess.Cluster, i *assess.Server) *reason.Reason {
+	return reason.If(c.Policy.Clone.Command == "" && !i.Traits.CanClone,
 		"MariaDB has no built-in clone feature, and the policy for cluster %s has no clone.command", c.Snapshot.Cluster)
 }
 
 // replaceAllData says how an instance gets the data of the primary if nothing else is possible.
 func replaceAllData(c *assess.Cluster, i *assess.Server) string {
-	if whyNoClone(c, i) == "" {
+	if whyNoClone(c, i) == nil {
 		return "replace all data with --clone"
 	}
 	return fmt.Sprintf("restore a backup of the primary on this server, and then run `remora rejoin %s %s --restored`. "+

@@ -9,9 +9,9 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/guard"
-	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -201,41 +201,41 @@ func setSuperReadOnly(c *assess.Cluster, i *assess.Server) (failover.Step, bool)
 func repointByGTID(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 	source, why := sourceFor(c, i)
 	step := failover.Step{Act: failover.Repoint, Target: i.Addr, Source: source, SemiSync: c.ReplicaSemiSync(i),
-		Reason: why, Model: c.ModelFor(i, source)}
+		Reason: why.String(), Model: c.ModelFor(i, source)}
 	if i.Replicates() && c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 		step.Undo = i.Channel().Addr
 	}
-	return step, why != "" && c.WouldDisconnect(i, source) == ""
+	return step, why != nil && c.WouldDisconnect(i, source) == nil
 }
 
 // sourceFor selects the new source of a read-only instance, with the reason; without a reason, the
 // instance is left alone.
-func sourceFor(c *assess.Cluster, i *assess.Server) (source topology.Addr, why string) {
+func sourceFor(c *assess.Cluster, i *assess.Server) (source topology.Addr, why *reason.Reason) {
 	if !c.Primary.Fresh() || c.Downtime(i.Addr) != nil || !canFollowPrimary(c, i) {
-		return "", ""
+		return "", nil
 	}
 	if !i.IsReplica() {
-		return c.PrimaryAddr, phrase.When(c.Policy.Rejoin != policy.RejoinManual,
+		return c.PrimaryAddr, reason.If(c.Policy.Rejoin != policy.RejoinManual,
 			"%s has no replication source, and all of its transactions are on primary %s", i.Addr, c.PrimaryAddr)
 	}
 	source = c.SourceOf(i.Addr)
 	known := c.Server(source)
 	switch src := i.ChannelTo(c.PrimaryAddr); {
 	case src != nil && src.NeverConnected && src.SQL == topology.ThreadNo && src.SQLError == "":
-		return c.PrimaryAddr, fmt.Sprintf("%s was repointed to primary %s, but replication was never started",
+		return c.PrimaryAddr, reason.Newf("%s was repointed to primary %s, but replication was never started",
 			i.Addr, c.PrimaryAddr)
 	case known == nil || source == c.PrimaryAddr:
-		return "", "" // an operator has configured a source outside of the cluster
-	case wrongSource(c, i, known) != "":
-		return c.PrimaryAddr, phrase.When(c.Policy.Repair.WrongSource, "%s replicates from %s", i.Addr,
+		return "", nil // an operator has configured a source outside of the cluster
+	case wrongSource(c, i, known) != nil:
+		return c.PrimaryAddr, reason.If(c.Policy.Repair.WrongSource, "%s replicates from %s", i.Addr,
 			wrongSource(c, i, known))
 	case c.Dead(source) && c.Policy.Failover == policy.Automatic && c.Downtime(source) == nil && c.Policy.Repair.Orphans:
-		return newSourceFor(c, i), fmt.Sprintf("%s replicates from %s, which is dead", i.Addr, source)
+		return newSourceFor(c, i), reason.Newf("%s replicates from %s, which is dead", i.Addr, source)
 	case couldReleaseCommits(c, i):
-		return c.PrimaryAddr, fmt.Sprintf("commits on primary %s are waiting for a semi-sync acknowledgement, "+
+		return c.PrimaryAddr, reason.Newf("commits on primary %s are waiting for a semi-sync acknowledgement, "+
 			"which %s can send once it replicates directly from the primary", c.PrimaryAddr, i.Addr)
 	}
-	return "", ""
+	return "", nil
 }
 
 // couldReleaseCommits says that commits wait, and a replica at the end of a chain could acknowledge
@@ -253,16 +253,16 @@ func canFollowPrimary(c *assess.Cluster, i *assess.Server) bool {
 		(c.RowsMayDiffer(i.Addr, c.PrimaryAddr) == nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr))
 }
 
-// wrongSource says what is wrong with the source of a replica. It is empty if the replica
+// wrongSource says what is wrong with the source of a replica. It is nil if the replica
 // replicates from the primary, directly or through a chain that an operator has configured.
-func wrongSource(c *assess.Cluster, i, source *assess.Server) string {
+func wrongSource(c *assess.Cluster, i, source *assess.Server) *reason.Reason {
 	switch {
 	case !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && !(source.Fresh() && source.IsReplica()):
-		return fmt.Sprintf("%s, which does not replicate from primary %s", source.Addr, c.PrimaryAddr)
+		return reason.Newf("%s, which does not replicate from primary %s", source.Addr, c.PrimaryAddr)
 	case c.LeftBehind(i.Addr, source.Addr):
-		return DescribeFormerSource(c, i.Addr, source.Addr)
+		return reason.New(DescribeFormerSource(c, i.Addr, source.Addr))
 	}
-	return ""
+	return nil
 }
 
 // DescribeFormerSource names a source that a replica should have left.
@@ -318,5 +318,5 @@ func moveChannel(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 		Act: failover.Repoint, Target: i.Addr, Source: c.PrimaryAddr, Replaces: inside[0].Addr,
 		Reason: fmt.Sprintf("a replication channel on %s still points to %s, but %s is the primary", i.Addr, old.Addr,
 			c.PrimaryAddr),
-	}, isOrphan || c.Policy.Repair.WrongSource && wrongSource(c, i, old) != ""
+	}, isOrphan || c.Policy.Repair.WrongSource && wrongSource(c, i, old) != nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -22,7 +23,7 @@ func restartStep(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 	step := failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: src.Addr,
 		SemiSync: c.ReplicaSemiSync(i)}
 	switch why := WhyNotRestart(c, i, src); {
-	case why != "":
+	case why != nil:
 		return failover.Step{}, false
 	case i.IsInterrupted(src):
 		step.Reason = describeInterruption(i)
@@ -61,22 +62,22 @@ func Resume(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 // thread must be running, because otherwise MariaDB would discard the relay log.
 func reconnectStep(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 	src, why := i.Channel(), whyReconnect(c, i)
-	if why == "" || src.SQL != topology.ThreadYes || !c.Policy.Repair.BrokenReplication ||
-		WhyNotRestart(c, i, src)+c.WouldDisconnect(i, c.SourceOf(i.Addr)) != "" {
+	if why == nil || src.SQL != topology.ThreadYes || !c.Policy.Repair.BrokenReplication ||
+		WhyNotRestart(c, i, src) != nil || c.WouldDisconnect(i, c.SourceOf(i.Addr)) != nil {
 		return failover.Step{}, false
 	}
 	return failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: src.Addr, Reconnect: true,
-		SemiSync: c.ReplicaSemiSync(i), Reason: why}, true
+		SemiSync: c.ReplicaSemiSync(i), Reason: why.String()}, true
 }
 
-func whyReconnect(c *assess.Cluster, i *assess.Server) string {
+func whyReconnect(c *assess.Cluster, i *assess.Server) *reason.Reason {
 	switch {
 	case c.HasLostConnection(i):
-		return fmt.Sprintf("%s is waiting on a replication connection that its source has closed", i.Addr)
+		return reason.Newf("%s is waiting on a replication connection that its source has closed", i.Addr)
 	case c.KeepsConnecting(i, i.Channel()):
-		return fmt.Sprintf("%s is still connecting to its source, although the sidecars can reach that server", i.Addr)
+		return reason.Newf("%s is still connecting to its source, although the sidecars can reach that server", i.Addr)
 	}
-	return ""
+	return nil
 }
 
 // Reconnect returns the restart of a receiver, if it is needed and allowed. It changes no setting.
@@ -89,34 +90,34 @@ func Reconnect(c *assess.Cluster, i *assess.Server) []failover.Step {
 	return allowed(c, []failover.Step{step})
 }
 
-// WhyNotRestart says why stopped replication is not started; empty if it is. On MariaDB a start
+// WhyNotRestart says why stopped replication is not started; nil if it is. On MariaDB a start
 // discards the relay log if both threads are stopped, so the source must be healthy and have its
 // content.
-func WhyNotRestart(c *assess.Cluster, i *assess.Server, src *assess.Channel) string {
+func WhyNotRestart(c *assess.Cluster, i *assess.Server, src *assess.Channel) *reason.Reason {
 	stops := src.Stops
 	source := c.Server(c.SourceOf(i.Addr))
 	switch {
 	case c.Downtime(i.Addr) != nil:
 		return promotion.DescribeDowntime(c, i.Addr)
 	case i.Record.Manual.IsHold():
-		return "an operator used a Remora command to stop replication"
+		return reason.New("an operator used a Remora command to stop replication")
 	case i.MultiSource() && !i.IsInterrupted(src):
-		return "the replica has several sources, and Remora does not reconfigure multi-source replicas"
+		return reason.New("the replica has several sources, and Remora does not reconfigure multi-source replicas")
 	case NeedsRepairByHand(c, i, stops):
-		return "restarting replication would either fail with the same error or hide a data inconsistency"
+		return reason.New("restarting replication would either fail with the same error or hide a data inconsistency")
 	case i.IsInterrupted(src),
 		src.IsStoppedManually() && (stoppedByRecovery(c, i) || i.Record.Manual.Action == failover.MoveStart):
 		return whyNotFollow(c, i, source)
 	case src.IsStoppedManually() && c.Policy.Repair.Stopped != policy.StoppedStart:
-		return describeLeftStopped(c, i)
+		return reason.New(describeLeftStopped(c, i))
 	case src.IsStoppedManually() && stoppedFor(c, i) < c.Policy.Repair.Grace.D():
-		return describeGrace(c)
+		return reason.New(describeGrace(c))
 	case len(stops) > 0 && !c.Policy.Repair.BrokenReplication:
-		return "repair.broken_replication is disabled in the policy"
+		return reason.New("repair.broken_replication is disabled in the policy")
 	case !src.GTID && assess.RemedyOf(stops) == assess.RefetchIt:
-		return "the relay log must be fetched again, and Remora cannot do that without GTID"
+		return reason.New("the relay log must be fetched again, and Remora cannot do that without GTID")
 	case src.LacksGTID:
-		return "the replica does not use GTID positioning"
+		return reason.New("the replica does not use GTID positioning")
 	}
 	return whyNotFollow(c, i, source)
 }
@@ -138,22 +139,22 @@ func describeGrace(c *assess.Cluster) string {
 		c.Policy.Repair.Grace)
 }
 
-// whyNotFollow returns the reason why a replica cannot continue to replicate from its source; empty
+// whyNotFollow returns the reason why a replica cannot continue to replicate from its source; nil
 // if it can.
-func whyNotFollow(c *assess.Cluster, i, source *assess.Server) string {
+func whyNotFollow(c *assess.Cluster, i, source *assess.Server) *reason.Reason {
 	switch {
 	case !c.ReplicatesFrom(i.Addr, c.PrimaryAddr):
-		return fmt.Sprintf("the replica's source does not replicate from primary %s", c.PrimaryAddr)
+		return reason.Newf("the replica's source does not replicate from primary %s", c.PrimaryAddr)
 	case !source.Fresh():
-		return fmt.Sprintf("its source %s is unavailable", i.Channel().Addr)
+		return reason.Newf("its source %s is unavailable", i.Channel().Addr)
 	case !i.Below(source).Ahead().Empty():
-		return fmt.Sprintf("the replica received transactions that its source %s does not have", source.Addr)
+		return reason.Newf("the replica received transactions that its source %s does not have", source.Addr)
 	case i.Below(source).Follows().Answer == assess.No:
-		return i.Below(source).Follows().Message
+		return i.Below(source).Follows().WhyNot()
 	case i.Channel().IO == topology.ThreadNo:
 		return c.WouldDisconnect(i, source.Addr)
 	}
-	return ""
+	return nil
 }
 
 // stoppedByRecovery says that a recovery stopped a replica and could not start it again.
@@ -189,7 +190,7 @@ func wasAheadOfPrimary(c *assess.Cluster, i *assess.Server) bool {
 
 // openPrimary makes a read-only routed writer writable again.
 func openPrimary(c *assess.Cluster) (failover.Step, bool) {
-	if c.Primary.Writable() || WhyNotOpen(c) != "" {
+	if c.Primary.Writable() || WhyNotOpen(c) != nil {
 		return failover.Step{}, false
 	}
 	step := failover.Step{
@@ -206,34 +207,34 @@ func openPrimary(c *assess.Cluster) (failover.Step, bool) {
 	return step, true
 }
 
-// WhyNotOpen says why a read-only writer stays read-only; empty if it becomes writable. A pause
+// WhyNotOpen says why a read-only writer stays read-only; nil if it becomes writable. A pause
 // comes last, because its end does not remove the other reasons.
-func WhyNotOpen(c *assess.Cluster) string {
+func WhyNotOpen(c *assess.Cluster) *reason.Reason {
 	r := c.RefuseInactive()
 	if r != nil && c.Observed {
-		return r.Message
+		return reason.New(r.Message)
 	}
-	if why := WhyLeftReadOnly(c); why != "" || r == nil {
+	if why := WhyLeftReadOnly(c); why != nil || r == nil {
 		return why
 	}
-	return r.Message
+	return reason.New(r.Message)
 }
 
 // WhyLeftReadOnly is WhyNotOpen without a pause. All other instances must be known to be read-only,
 // and must have nothing that the writer may have lost.
-func WhyLeftReadOnly(c *assess.Cluster) string {
+func WhyLeftReadOnly(c *assess.Cluster) *reason.Reason {
 	hand := c.SetReadOnlyManually()
 	switch rules := c.Policy.Repair.ReadOnlyPrimary; {
 	case rules == policy.ReadOnlyNever:
-		return "`repair.read_only_primary` is set to `never` in the policy"
-	case rules == policy.ReadOnlyRestarted && hand != "":
+		return reason.New("`repair.read_only_primary` is set to `never` in the policy")
+	case rules == policy.ReadOnlyRestarted && hand != nil:
 		return hand
 	case c.Snapshot.Route.Mode != topology.Open:
-		return fmt.Sprintf("its route is %s", c.Snapshot.Route.Mode)
+		return reason.Newf("its route is %s", c.Snapshot.Route.Mode)
 	case c.Downtime(c.PrimaryAddr) != nil:
 		return promotion.DescribeDowntime(c, c.PrimaryAddr)
 	case c.Primary.IsReplica():
-		return fmt.Sprintf("it replicates from %s", c.SourceOf(c.PrimaryAddr))
+		return reason.Newf("it replicates from %s", c.SourceOf(c.PrimaryAddr))
 	}
 	return c.WhyOthersKeepItReadOnly()
 }

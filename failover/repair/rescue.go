@@ -34,7 +34,7 @@ func DescribeSavedTransactions(c *assess.Cluster, i *assess.Server, set gtid.Set
 	switch {
 	case s.Untried.Empty():
 		return subject + s.String()
-	case s.String() != "":
+	case s.HasFiles():
 		return fmt.Sprintf("transactions %s are %s; the other transactions are %s", assess.ClipSet(s.Untried),
 			whyUnsaved(c, i), s)
 	default:

@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -31,17 +32,17 @@ func semiSyncRepairs(c *assess.Cluster) []failover.Step {
 		return nil // the same could happen to the next replica
 	}
 	for _, r := range c.DirectReplicas {
-		if why := WhyNoAcknowledgements(c, r); why != "" && (mayReconnect(c, r) || waitsAsSource(c, r)) && !isNeeded(c, r) &&
+		if why := WhyNoAcknowledgements(c, r); why != nil && (mayReconnect(c, r) || waitsAsSource(c, r)) && !isNeeded(c, r) &&
 			len(c.ProxiesStillWritingTo(r)) == 0 {
 			return []failover.Step{{Act: failover.SetSemiSync, Target: r.Addr, SemiSync: c.ReplicaSemiSync(r),
-				Reason: why}}
+				Reason: why.String()}}
 		}
 	}
 	if c.Primary.Commits.HasNoPlugin {
 		return nil // the plugin is missing: see PolicyMismatch
 	}
 	plan, why := sourceAdjustment(c)
-	if c.Primary.Unmet(plan) == "" {
+	if c.Primary.Unmet(plan) == nil {
 		return nil
 	}
 	return []failover.Step{{Act: failover.SetSemiSync, Target: c.PrimaryAddr, SemiSync: plan, Reason: why}}
@@ -60,7 +61,7 @@ func hasLostConnection(c *assess.Cluster) bool {
 func unblockAppliers(c *assess.Cluster) []failover.Step {
 	for _, r := range c.DirectReplicas {
 		plan := c.ReplicaSemiSync(r)
-		if r.Fresh() && r.Unmet(plan) != "" && r.Commits.Waiting > 0 && c.Downtime(r.Addr) == nil {
+		if r.Fresh() && r.Unmet(plan) != nil && r.Commits.Waiting > 0 && c.Downtime(r.Addr) == nil {
 			return []failover.Step{{Act: failover.SetSemiSync, Target: r.Addr, SemiSync: plan,
 				Reason: fmt.Sprintf("replica %s is not applying transactions: it is also configured as a semi-sync source, "+
 					"so its SQL thread waits for acknowledgements", r.Addr)}}
@@ -155,26 +156,26 @@ func BlockedResolution(c *assess.Cluster) string {
 }
 
 // WhyNoAcknowledgements says why a replica does not acknowledge what it receives, or waits for
-// acknowledgements itself; empty if its settings match the policy.
-func WhyNoAcknowledgements(c *assess.Cluster, r *assess.Server) string {
+// acknowledgements itself; nil if its settings match the policy.
+func WhyNoAcknowledgements(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	if !r.Fresh() || r.ManagedBy() != "" || r.Record.Cloning != nil && !r.Receives(c.PrimaryAddr) {
-		return ""
+		return nil
 	}
 	plan := c.ReplicaSemiSync(r)
-	if unmet := r.Unmet(plan); unmet != "" && r.IsDelayed() {
-		return fmt.Sprintf(
+	if unmet := r.Unmet(plan); unmet != nil && r.IsDelayed() {
+		return reason.Newf(
 			"settings on replica %s do not match the policy: %s. If this delayed replica is the only one to "+
 				"acknowledge a transaction, a failover must wait until the replication delay has passed",
 			r.Addr, unmet)
-	} else if unmet != "" {
-		return fmt.Sprintf("settings on replica %s do not match the policy: %s", r.Addr, unmet)
+	} else if unmet != nil {
+		return reason.Newf("settings on replica %s do not match the policy: %s", r.Addr, unmet)
 	}
 	if plan != nil && plan.Replica && c.Primary.Fresh() && c.Primary.Commits.IsEnabled &&
 		r.Acknowledges(c.PrimaryAddr).Reason == assess.Inactive {
-		return fmt.Sprintf("replica %s is not acknowledging transactions, because it connected before semi-sync was "+
+		return reason.Newf("replica %s is not acknowledging transactions, because it connected before semi-sync was "+
 			"enabled", r.Addr)
 	}
-	return ""
+	return nil
 }
 
 // mayReconnect says that a replica can do without its source for a moment.
@@ -182,7 +183,7 @@ func mayReconnect(c *assess.Cluster, r *assess.Server) bool {
 	src := r.ChannelTo(c.PrimaryAddr)
 	lag, known := r.Lag()
 	return r.Receives(c.PrimaryAddr) && src.SQL == topology.ThreadYes && c.Downtime(r.Addr) == nil && known &&
-		lag-src.Delay.D() <= c.Policy.Lag.Max.D() && c.WouldDisconnect(r, c.PrimaryAddr) == ""
+		lag-src.Delay.D() <= c.Policy.Lag.Max.D() && c.WouldDisconnect(r, c.PrimaryAddr) == nil
 }
 
 // waitsAsSource says that the only wrong setting of a replica is that it waits for acknowledgements

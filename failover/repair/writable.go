@@ -21,9 +21,9 @@ func PlanWritable(c *assess.Cluster, allowsLoss bool) (failover.Step, *failover.
 	}
 	step := failover.Step{Act: failover.SetWritable, Target: c.PrimaryAddr, SemiSync: semiSyncOfPrimary(c),
 		Reason: "no other instance is writable, and none has transactions that the primary may have lost"}
-	if why := c.WhyOthersKeepItReadOnly(); why != "" {
-		if step.Reason = "an operator accepts that " + why; !allowsLoss {
-			return failover.Step{}, &failover.Refusal{Rule: "last_copy", Subject: c.PrimaryAddr, Message: why,
+	if why := c.WhyOthersKeepItReadOnly(); why != nil {
+		if step.Reason = "an operator accepts that " + why.String(); !allowsLoss {
+			return failover.Step{}, &failover.Refusal{Rule: "last_copy", Subject: c.PrimaryAddr, Message: why.String(),
 				Remedy: "follow the next step of `remora status`. To continue without these transactions, add --allow-data-loss"}
 		}
 	}

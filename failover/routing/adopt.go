@@ -99,7 +99,7 @@ func adviseAttaching(primary, i *assess.Server) (advice.Kind, string) {
 			"that the primary lacks: %s. See %s", primary.Addr, i.Addr, exclude, phrase.Count(extra.Count(), "transaction"),
 			assess.ClipSet(extra), rivalsPage)
 	}
-	if why := i.Below(primary).DescribeUnavailable(); why != "" {
+	if why := i.Below(primary).DescribeUnavailable(); why != nil {
 		return advice.ExcludeServer, fmt.Sprintf("if %s is the primary, exclude %s for now: %s. Do not make it a replica: "+
 			"%s", primary.Addr,
 			i.Addr, exclude, why)

@@ -18,6 +18,7 @@ import (
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -196,16 +197,16 @@ func (t *turn) timeout() time.Duration {
 	return t.Policy.Switchover.Timeout.D()
 }
 
-// whyGiveUp says why a switch that holds writes must not continue; empty if it may.
-func (t *turn) whyGiveUp() string {
+// whyGiveUp says why a switch that holds writes must not continue; nil if it may.
+func (t *turn) whyGiveUp() *reason.Reason {
 	switch op := t.operation(); {
 	case op == nil:
-		return "the switch was stopped"
+		return reason.New("the switch was stopped")
 	case t.Snapshot.TakenAt.Sub(t.LocalTime(op.Tasks[0].Since)) > t.timeout():
-		return fmt.Sprintf("the switch was not done within %s; Remora was %s", phrase.Duration(t.timeout()),
+		return reason.Newf("the switch was not done within %s; Remora was %s", phrase.Duration(t.timeout()),
 			Activity(t.Cluster))
 	}
-	return ""
+	return nil
 }
 
 // ProxiesBehind names the proxies that may still have the route from before the last change of the
@@ -223,7 +224,7 @@ func (t *turn) pausing() {
 	switch why := t.whyGiveUp(); {
 	case t.Intent != nil:
 		t.enter(failover.SiteActive, "%s %s has stopped the switch", t.Intent.Kind, t.Intent.ID)
-	case why != "":
+	case why != nil:
 		t.enter(failover.SiteActive, "%s", why)
 	case len(ProxiesBehind(t.Cluster)) == 0 && t.Primary.IsOpen():
 		t.enter(failover.SiteSealing, "the proxies hold writes")
@@ -233,17 +234,17 @@ func (t *turn) pausing() {
 }
 
 func (t *turn) sealing() {
-	if why := t.whyGiveUp(); why != "" {
+	if why := t.whyGiveUp(); why != nil {
 		t.enter(failover.SiteWithdrawn, "%s", why)
 	} else if t.Intent == nil && t.Primary.IsClosed() && t.Upstream.StepError == "" && !t.Primary.IsDoubted() &&
-		t.WhyOthersKeepItReadOnly() == "" {
+		t.WhyOthersKeepItReadOnly() == nil {
 		t.enter(failover.SiteSealed, "%s is read-only", t.PrimaryAddr)
 		t.next.Final = t.Primary.Executed.Set()
 	}
 }
 
 func (t *turn) sealed() {
-	if why := t.whyGiveUp(); why != "" {
+	if why := t.whyGiveUp(); why != nil {
 		t.enter(failover.SiteWithdrawn, "%s", why)
 	} else if t.Primary.Fresh() && !t.Site.Final.Contains(t.Primary.Executed.Set().Heads()) {
 		t.enter(failover.SiteWithdrawn, "somebody has written to %s after the seal", t.PrimaryAddr)
@@ -354,9 +355,9 @@ func (t *turn) leaveUpstream() {
 		t.next.Holds = false
 		return
 	}
-	if why := t.whyGiveUp(); why != "" && t.Site.Holds {
-		t.next.Holds, t.next.Operation, t.next.Message = false, "", why
-	} else if final, why := finalOfUpstream(t.Cluster); why == "" && t.hasAll(final) {
+	if why := t.whyGiveUp(); why != nil && t.Site.Holds {
+		t.next.Holds, t.next.Operation, t.next.Message = false, "", why.String()
+	} else if final, why := finalOfUpstream(t.Cluster); why == nil && t.hasAll(final) {
 		t.enter(failover.SiteOpening, "the upstream is read-only, and %s has all its transactions", t.PrimaryAddr)
 		t.next.Generation, t.next.Holds = t.Site.Generation+1, true
 	}
@@ -364,20 +365,20 @@ func (t *turn) leaveUpstream() {
 
 // finalOfUpstream returns all transactions of an upstream that a person has made read-only, or says
 // what Remora waits for.
-func finalOfUpstream(c *assess.Cluster) (final gtid.Set, why string) {
+func finalOfUpstream(c *assess.Cluster) (final gtid.Set, why *reason.Reason) {
 	for _, a := range c.Upstream.Addresses {
 		r, ok := xslices.Find(c.ReadableUpstream(), func(r failover.UpstreamReading) bool { return r.Addr == a })
 		switch {
 		case !ok:
-			return final, fmt.Sprintf("waiting for a reading of %s, which may accept writes", a)
+			return final, reason.Newf("waiting for a reading of %s, which may accept writes", a)
 		case !r.ReadOnly:
-			return final, fmt.Sprintf("waiting until you make %s read-only", a)
+			return final, reason.Newf("waiting until you make %s read-only", a)
 		case r.At.Sub(r.UnchangedSince) < closedFor:
-			return final, fmt.Sprintf("waiting until %s gets no more transactions", a)
+			return final, reason.Newf("waiting until %s gets no more transactions", a)
 		}
 		final = final.Union(r.Executed)
 	}
-	return final, ""
+	return final, nil
 }
 
 // Activity says what a site waits for that is changing its role.
@@ -394,8 +395,8 @@ func Activity(c *assess.Cluster) string {
 	case failover.SiteOpening:
 		return fmt.Sprintf("making %s writable%s", c.PrimaryAddr, phrase.Colon(c.Upstream.StepError))
 	case failover.SiteStandby:
-		if c.Upstream.Site == "" && why != "" {
-			return phrase.When(c.Site.Holds, "holding writes, and ") + why
+		if c.Upstream.Site == "" && why != nil {
+			return phrase.When(c.Site.Holds, "holding writes, and ") + why.String()
 		}
 		return fmt.Sprintf("waiting until %s follows the upstream and has caught up", c.PrimaryAddr)
 	case failover.SiteActive:

@@ -78,7 +78,7 @@ func open(c *assess.Cluster) *failover.Step {
 	}
 	switch x := c.Primary.UpstreamChannel(); {
 	case x == nil:
-		if c.Primary.IsOpen() || !c.Site.IsTakeover && c.WhyOthersKeepItReadOnly() != "" {
+		if c.Primary.IsOpen() || !c.Site.IsTakeover && c.WhyOthersKeepItReadOnly() != nil {
 			return nil
 		}
 	case x.IO != topology.ThreadYes && isApplying(c.Primary):
@@ -114,7 +114,7 @@ func follow(c *assess.Cluster) *failover.Step {
 		return step
 	}
 	source, _ := c.UpstreamSource()
-	if c.WhyNotFollow() != "" {
+	if c.WhyNotFollow() != nil {
 		return nil
 	}
 	why := fmt.Sprintf("%s is the source in the upstream", source.Addr)

@@ -2,8 +2,9 @@ package topology
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
+
+	"github.com/remora-ha/remora/failover/reason"
 )
 
 // Link is the place of one server in the replication topology of a route.
@@ -45,14 +46,14 @@ type Vote struct {
 	// Source is the source of a replica, as the route lists it.
 	Source Addr
 	// Against says why the server does not confirm the route, whatever the others say.
-	Against string
+	Against *reason.Reason
 	// IsDemoted says that the writer has become a replica, so the route has been replaced.
 	IsDemoted bool
 }
 
 // VoteOf returns the vote of a listed server from a probe.
 func (r Route) VoteOf(l Link, v View) Vote {
-	against := func(format string, args ...any) Vote { return Vote{Against: fmt.Sprintf(format, args...)} }
+	against := func(format string, args ...any) Vote { return Vote{Against: reason.Newf(format, args...)} }
 	if v.Reach != Answered || v.State == nil {
 		return against("%s cannot be read: %s", l.Addr, cmp.Or(v.Error, "no response"))
 	}
@@ -63,7 +64,7 @@ func (r Route) VoteOf(l Link, v View) Vote {
 	case l.ID != "" && v.State.ID() != l.ID:
 		return against("the server_uuid or server_id of %s has changed", l.Addr)
 	case isWriter && source != "" && source != l.Source:
-		return Vote{Against: fmt.Sprintf("primary %s replicates from %s", l.Addr, source), IsDemoted: !v.State.Writable()}
+		return Vote{Against: reason.Newf("primary %s replicates from %s", l.Addr, source), IsDemoted: !v.State.Writable()}
 	case isWriter && r.IsStandby:
 		if !v.State.isTopServer() {
 			return against("%s is not the top server of a standby", l.Addr)
@@ -84,16 +85,16 @@ func (s *State) isTopServer() bool { return s.Upstream != nil && !s.Writable() }
 // voteOfMember is the vote of the writer of a group.
 func (l Link) voteOfMember(s *State) Vote {
 	why := s.WhyNoWriter(l.Group)
-	if why == "" && 2*s.Member.Size <= l.Members { // somebody may have bootstrapped it
-		why = fmt.Sprintf("is in a group of %d of the %d members", s.Member.Size, l.Members)
+	if why == nil && 2*s.Member.Size <= l.Members { // somebody may have bootstrapped it
+		why = reason.Newf("is in a group of %d of the %d members", s.Member.Size, l.Members)
 	}
-	if why == "" {
+	if why == nil {
 		return Vote{}
 	}
-	return Vote{Against: fmt.Sprintf("writer %s %s", l.Addr, why)}
+	return Vote{Against: reason.Newf("writer %s %s", l.Addr, why)}
 }
 
-// Contradiction says why the votes of the listed servers do not confirm the route; empty if they
+// Contradiction says why the votes of the listed servers do not confirm the route; nil if they
 // do. A server without a vote counts as unreadable.
 //
 // A route is confirmed by its writer, together with enough replicas for a majority of the list. A
@@ -101,36 +102,37 @@ func (l Link) voteOfMember(s *State) Vote {
 // failover beside a silent proxy first takes so many replicas from the old primary that no majority
 // is left, and then waits until earlier confirmations have expired. So a sidecar without a leader
 // may keep a confirmed route for one lease. test/model checks this rule.
-func (r Route) Contradiction(votes map[Addr]Vote) string {
-	if why := r.dissent(r.Writer, votes); why != "" {
+func (r Route) Contradiction(votes map[Addr]Vote) *reason.Reason {
+	if why := r.dissent(r.Writer, votes); why != nil {
 		return why
 	}
-	confirming, first := 0, ""
+	confirming := 0
+	var first *reason.Reason
 	for _, l := range r.Replication {
 		why := r.dissent(l.Addr, votes)
-		if first = cmp.Or(first, why); why == "" {
+		if first = cmp.Or(first, why); why == nil {
 			confirming++
 		}
 	}
 	if 2*confirming > len(r.Replication) {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("only %d of the %d servers confirm the route (%s)", confirming, len(r.Replication), first)
+	return reason.Newf("only %d of the %d servers confirm the route (%s)", confirming, len(r.Replication), first)
 }
 
-// dissent says why a server does not count for the route; empty if it does.
-func (r Route) dissent(a Addr, votes map[Addr]Vote) string {
+// dissent says why a server does not count for the route; nil if it does.
+func (r Route) dissent(a Addr, votes map[Addr]Vote) *reason.Reason {
 	for range r.Replication { // a ring has no end
 		vote, hasVoted := votes[a]
 		switch {
 		case !hasVoted:
-			return fmt.Sprintf("%s has not responded", a)
-		case vote.Against != "" || a == r.Writer:
+			return reason.Newf("%s has not responded", a)
+		case vote.Against != nil || a == r.Writer:
 			return vote.Against
 		case !slices.ContainsFunc(r.Replication, func(l Link) bool { return l.Addr == vote.Source }):
-			return fmt.Sprintf("the source of %s is now %s", a, cmp.Or(vote.Source, "none"))
+			return reason.Newf("the source of %s is now %s", a, cmp.Or(vote.Source, "none"))
 		}
 		a = vote.Source
 	}
-	return fmt.Sprintf("%s does not replicate from %s", a, r.Writer)
+	return reason.Newf("%s does not replicate from %s", a, r.Writer)
 }

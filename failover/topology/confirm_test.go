@@ -46,7 +46,7 @@ func TestAMajorityWithThePrimaryConfirmsARoute(t *testing.T) {
 		for n, v := range []View{c.a, c.b, c.c} {
 			votes[route.Replication[n].Addr] = route.VoteOf(route.Replication[n], v)
 		}
-		if got := route.Contradiction(votes); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+		if got := route.Contradiction(votes).String(); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

@@ -1,9 +1,10 @@
 package topology
 
 import (
-	"fmt"
 	"slices"
 	"time"
+
+	"github.com/remora-ha/remora/failover/reason"
 )
 
 // The values of [State.ManagedBy].
@@ -65,26 +66,26 @@ const (
 // Answers says that a member in this state executes the statements of applications.
 func (s MemberState) Answers() bool { return s != Rejecting && s != Joining && s != Outside }
 
-// WhyNoWriter says why a server cannot take the writes of a group, by its own words. It is empty if
+// WhyNoWriter says why a server cannot take the writes of a group, by its own words. It is nil if
 // it can. The result continues a sentence that begins with the address.
-func (s *State) WhyNoWriter(group string) string {
+func (s *State) WhyNoWriter(group string) *reason.Reason {
 	switch m := s.Member; {
 	case m == nil:
-		return "has left the group"
+		return reason.New("has left the group")
 	case m.State == Outside:
-		return "is not part of a majority"
+		return reason.New("is not part of a majority")
 	case m.Group != group:
-		return fmt.Sprintf("belongs to another group (%s)", m.Group)
+		return reason.Newf("belongs to another group (%s)", m.Group)
 	case !m.State.Answers():
-		return "is " + string(m.State) + map[bool]string{true: " queries"}[m.State == Rejecting]
+		return reason.New("is " + string(m.State) + map[bool]string{true: " queries"}[m.State == Rejecting])
 	case s.ManagedBy == GroupReplication && m.Primary != s.ServerUUID:
-		return "is not the elected primary"
+		return reason.New("is not the elected primary")
 	case !s.Writable():
-		return "is read-only"
+		return reason.New("is read-only")
 	case s.OfflineMode:
-		return "is in offline_mode"
+		return reason.New("is in offline_mode")
 	}
-	return ""
+	return nil
 }
 
 // LongStall is how long a member may commit nothing before Remora reports that.

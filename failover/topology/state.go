@@ -1,13 +1,13 @@
 package topology
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/reason"
 )
 
 // State is one complete reading of an instance.
@@ -312,19 +312,19 @@ func (s *State) IsUnmanaged() bool { return s.MultiSource() || s != nil && s.Man
 func (s *State) Writable() bool { return s != nil && !s.ReadOnly && !s.SuperReadOnly }
 
 // Obstacle returns the reason why applications cannot write although the server is not read-only.
-// It is empty if no such reason is known.
-func (s *State) Obstacle() string {
+// It is nil if no such reason is known.
+func (s *State) Obstacle() *reason.Reason {
 	switch {
 	case s == nil:
-		return ""
+		return nil
 	case s.OfflineMode:
-		return "offline_mode is on"
+		return reason.New("offline_mode is on")
 	case s.TxReadOnly:
-		return "transaction_read_only (or tx_read_only) is on"
+		return reason.New("transaction_read_only (or tx_read_only) is on")
 	case s.HasTooManyConnections():
-		return fmt.Sprintf("%d of %d connections (max_connections) are in use", s.Connections, s.MaxConnections)
+		return reason.Newf("%d of %d connections (max_connections) are in use", s.Connections, s.MaxConnections)
 	}
-	return ""
+	return nil
 }
 
 // HasTooManyConnections says that the server has reached its maximum number of connections.

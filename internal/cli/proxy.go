@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/kind"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/sidecar"
 )
@@ -130,8 +131,8 @@ func (a *app) planOverride(ctx context.Context, d *sidecar.Direct, c *assess.Clu
 			return plan, err
 		}
 	}
-	if refusal := a.askFleet(ctx, &plan); refusal != "" {
-		return plan, refuseOverride(refusal)
+	if refusal := a.askFleet(ctx, &plan); refusal != nil {
+		return plan, refuseOverride(refusal.String())
 	}
 	var err error
 	switch o.mode {
@@ -171,8 +172,8 @@ func (plan *overridePlan) choosePrimary(c *assess.Cluster, requested string) (er
 	}
 	plan.Override.Primary = c.Snapshot.Resolve(primary)
 	refusal, warnings := kind.Of(c).CheckPrimary(c, plan.Override.Primary)
-	if plan.Warnings = append(plan.Warnings, warnings...); refusal != "" {
-		return refuseOverride(refusal)
+	if plan.Warnings = append(plan.Warnings, warnings...); refusal != nil {
+		return refuseOverride(refusal.String())
 	}
 	return nil
 }
@@ -182,7 +183,7 @@ func refuseOverride(why string) error {
 }
 
 // askFleet returns a refusal if a leader controls this proxy, or has another primary.
-func (a *app) askFleet(ctx context.Context, plan *overridePlan) (refusal string) {
+func (a *app) askFleet(ctx context.Context, plan *overridePlan) (refusal *reason.Reason) {
 	f, err := a.fleet()
 	var s api.Status
 	if err == nil {
@@ -196,29 +197,29 @@ func (a *app) askFleet(ctx context.Context, plan *overridePlan) (refusal string)
 			err))
 	}
 	if err != nil || s.Leader == "" {
-		return ""
+		return nil
 	}
 	return leadersObjection(&s, &plan.Override)
 }
 
-func leadersObjection(s *api.Status, o *topology.Override) string {
+func leadersObjection(s *api.Status, o *topology.Override) *reason.Reason {
 	switch c := &s.Clusters[0]; {
 	case c.Observed && o.Mode != topology.Observed:
-		return fmt.Sprintf("cluster %s is in observe mode, so Remora does not change its ProxySQL settings", c.Name)
+		return reason.Newf("cluster %s is in observe mode, so Remora does not change its ProxySQL settings", c.Name)
 	case o.Mode == topology.Open && c.Primary != o.Primary && c.Writes.Possible == failover.WritesImpossible &&
 		c.Recovery == nil:
-		return "" // the operator has promoted a server, and the leader will adopt it
+		return nil // the operator has promoted a server, and the leader will adopt it
 	case slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Name == o.Node && n.Leased }):
-		return fmt.Sprintf("the leader %s controls this proxy and would revert the change; check `remora status`. To "+
+		return reason.Newf("the leader %s controls this proxy and would revert the change; check `remora status`. To "+
 			"replace the primary, run `remora failover`. To stop managing the cluster, run `remora release`", s.Leader)
 	case o.Mode == topology.Open && c.Primary != o.Primary:
-		return fmt.Sprintf("the leader %s reports that the server you specified is not the primary (current "+
+		return reason.Newf("the leader %s reports that the server you specified is not the primary (current "+
 			"primary: %s)", s.Leader, orNobody(c.Primary))
 	case o.Mode != topology.Fenced && !c.Observed && c.Paused == nil:
-		return fmt.Sprintf("the leader %s can still start a failover, but would not be able to fence this proxy. "+
+		return reason.Newf("the leader %s can still start a failover, but would not be able to fence this proxy. "+
 			"Start the sidecar on this host, or run `remora pause %s` first", s.Leader, c.Name)
 	}
-	return ""
+	return nil
 }
 
 func viewOverride(p *page, plan *overridePlan) {

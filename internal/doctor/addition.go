@@ -168,7 +168,7 @@ func (x *Addition) CheckCopy(donor Server) (warnings []string, _ []failover.Refu
 	}
 	t, from := &x.Target, &servers[0]
 	switch why := WhyNoClone(t, from); {
-	case x.Policy.Clone.Command == "" && why != "":
+	case x.Policy.Clone.Command == "" && why != nil:
 		list.add("clone", t.Addr, "correct that, and try again", "%s", why)
 	case t.is.Series != from.is.Series:
 		list.add("version", t.Addr, "install the version of the donor, or choose another donor with --from",

@@ -32,7 +32,7 @@ func TestACloneNeedsBothServers(t *testing.T) {
 		}
 		target, donor := server("t:3306"), server("d:3306")
 		c.change(target, donor)
-		if got := WhyNoClone(target, donor); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+		if got := WhyNoClone(target, donor).String(); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

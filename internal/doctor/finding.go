@@ -95,7 +95,7 @@ func Examine(f *Facts) diagnostics.Report {
 
 // allowed returns the fix of a hit if --fix may apply it, or nil.
 func (f *Facts) allowed(h *hit) *diagnostics.Fix {
-	if h.fix == nil || h.fix.Refused() != "" {
+	if h.fix == nil || h.fix.Refused() != nil {
 		return nil
 	}
 	h.fix.Cluster = h.cluster

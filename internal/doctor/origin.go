@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -45,7 +46,7 @@ func (x *Addition) checkOrigin(list *refusals) {
 	if len(data) == 0 || x.MayDeleteData {
 		return
 	}
-	if why := x.whyNoBackup(); why != "" {
+	if why := x.whyNoBackup(); why != nil {
 		list.add("data", t.Addr, "if nobody needs these data, add --clone, which deletes them",
 			"%s has data (%s), and is not a backup of cluster %s as far as Remora can tell: %s", t.Addr,
 			phrase.Clip(strings.Join(data, ", "), 200), x.Cluster, why)
@@ -73,23 +74,23 @@ func (x *Addition) foreignSource() topology.Addr {
 
 // whyNoBackup looks for what Remora itself has written. A GTID position proves too little, because
 // another MariaDB cluster can have the same one.
-func (x *Addition) whyNoBackup() string {
+func (x *Addition) whyNoBackup() *reason.Reason {
 	own, primary := x.Target.Inventory.Heartbeats[x.Cluster], x.Primary.Inventory.Heartbeats[x.Cluster]
 	switch {
 	case x.LacksAccount:
-		return "it does not have Remora's account"
+		return reason.New("it does not have Remora's account")
 	case x.Target.is.Executed.Empty():
-		return "it has no GTID position"
+		return reason.New("it has no GTID position")
 	case len(own) == 0 && len(primary) > 0 && !x.Target.is.Replicates():
-		return "it does not have the heartbeats of this cluster"
+		return reason.New("it does not have the heartbeats of this cluster")
 	case slices.ContainsFunc(own, func(h Heartbeat) bool { return h.contradicts(primary) }):
-		return "its heartbeats differ from those of the primary"
+		return reason.New("its heartbeats differ from those of the primary")
 	case slices.ContainsFunc(own, func(h Heartbeat) bool { return slices.Contains(primary, h) }):
-		return ""
+		return nil
 	case x.Target.mariadb() && !x.Target.is.Replicates(): // otherwise a person has attached it
-		return "it shares no heartbeat with the primary, and a GTID of MariaDB does not identify a cluster"
+		return reason.New("it shares no heartbeat with the primary, and a GTID of MariaDB does not identify a cluster")
 	}
-	return ""
+	return nil
 }
 
 // contradicts says that a primary with these rows has never had the heartbeat. If it has deleted

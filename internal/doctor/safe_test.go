@@ -24,7 +24,7 @@ func TestOnlyListedSettingsAreFixed(t *testing.T) {
 		server(diagnostics.Global, "slave_net_timeout", "60"),
 		onProxy("mysql-connect_timeout_server_max", "20000"), onProxy("admin-cluster_mysql_servers_diffs_before_sync", "0"),
 	} {
-		if why := f.Refused(); why != "" {
+		if why := f.Refused().String(); why != "" {
 			t.Errorf("%s is refused: %s", f, why)
 		}
 	}
@@ -47,7 +47,7 @@ func TestOnlyListedSettingsAreFixed(t *testing.T) {
 		onProxy("mysql-shun_recovery_time_sec", "10' OR 1"),
 		{Server: "a:3306", Settings: []diagnostics.Setting{{Method: diagnostics.Global, Name: "sync_binlog", Value: "1"}, {Method: diagnostics.Global, Name: "sync_binlog", Value: "0"}}},
 	} {
-		if why := f.Refused(); why == "" {
+		if why := f.Refused().String(); why == "" {
 			t.Errorf("%s (%+v) is allowed", f, f)
 		}
 	}
@@ -71,7 +71,7 @@ func TestNoFixIsMoreThanASetting(t *testing.T) {
 			Value: rapid.OneOf(rapid.SampledFrom([]string{"", "0", "1", "2", "ON", "OFF", "true", "false", "60", "30000", "1; x",
 				"1'"}), rapid.StringMatching(`[0-9]{1,6}`)).Draw(t, "value"),
 		}}
-		if f.Refused() != "" {
+		if f.Refused() != nil {
 			return
 		}
 		for _, s := range f.Statements() {

@@ -36,7 +36,7 @@ func (s *State) execute(index uint64, cmd Command) Result {
 		return refuse(RuleCommand, "%v", err)
 	}
 	result := s.run(op, entry{epoch: s.Base + index, at: cmd.At, by: cmd.By})
-	if result.Refused != "" {
+	if result.IsRefused() {
 		result.Refused = "cannot " + action + ": " + result.Refused
 	}
 	return result
@@ -77,7 +77,7 @@ func (s *State) change(name string, do func(*Cluster) Result) Result {
 	}
 	result := do(&c)
 	switch {
-	case result.Refused != "":
+	case result.IsRefused():
 	case len(c.Instances) == 0 && c.Route.Epoch == 0: // its last instance was removed
 		delete(s.Clusters, c.Name)
 	default:

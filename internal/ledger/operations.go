@@ -40,7 +40,7 @@ func (b *BeginOperation) change(s *State, c *Cluster, e entry) Result {
 	if b.Site != nil {
 		site := *b.Site
 		site.Operation = op.ID
-		if res := s.setSite(c, e, site); res.Refused != "" {
+		if res := s.setSite(c, e, site); res.IsRefused() {
 			return res
 		}
 	}

@@ -33,7 +33,7 @@ func (b *Begin) change(s *State, c *Cluster, e entry) Result {
 	if old := cmp.Or(c.Ended(in.ID), c.Ended(in.Request)); old != nil {
 		return refuseEnded(old)
 	}
-	if refusal := b.checkRoute(c); refusal.Refused != "" {
+	if refusal := b.checkRoute(c); refusal.IsRefused() {
 		return refusal
 	}
 	in.Epoch = e.epoch
@@ -83,7 +83,7 @@ func (r *Retarget) change(s *State, c *Cluster, e entry) Result {
 	if c.Routed() {
 		return c.refuseRouted()
 	}
-	if refusal := c.checkTarget(c.Intent.From, r.To); refusal.Refused != "" {
+	if refusal := c.checkTarget(c.Intent.From, r.To); refusal.IsRefused() {
 		return refusal
 	}
 	in, rec := *c.Intent, *c.Recovery
@@ -163,7 +163,7 @@ func (r *CommitRoute) change(s *State, c *Cluster, e entry) Result {
 		return refuse(RuleRouted, "writes to %s are not paused yet", c.Intent.From)
 	}
 	readers, refusal := c.checkAssignment(r.Writer, r.Readers)
-	if refusal.Refused != "" {
+	if refusal.IsRefused() {
 		return refusal
 	}
 	if c.Routed() && slices.Equal(readers, c.Route.Readers) {
@@ -192,7 +192,7 @@ func (d *Conclude) change(s *State, c *Cluster, e entry) Result {
 		}
 		return c.refuseNotRunning(d.IntentID)
 	}
-	if refusal := d.check(c); refusal.Refused != "" {
+	if refusal := d.check(c); refusal.IsRefused() {
 		return refusal
 	}
 	rec := *c.Recovery
@@ -287,7 +287,7 @@ func (a *Acknowledge) change(s *State, c *Cluster, e entry) Result {
 		ack.At = e.at
 	}
 	if a.RecoveryID != "" {
-		if refusal := a.checkOne(c); refusal.Refused != "" {
+		if refusal := a.checkOne(c); refusal.IsRefused() {
 			return refusal
 		}
 	}

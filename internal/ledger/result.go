@@ -50,9 +50,12 @@ func (e *RefusedError) Error() string { return e.Sentence }
 // Is implements the comparison with [ErrRefused].
 func (e *RefusedError) Is(target error) bool { return target == ErrRefused }
 
+// IsRefused says that the command has changed nothing, because a rule forbids it.
+func (r Result) IsRefused() bool { return r.Rule != "" }
+
 // Err returns a [*RefusedError], or nil if the command was executed.
 func (r Result) Err() error {
-	if r.Refused == "" {
+	if !r.IsRefused() {
 		return nil
 	}
 	return &RefusedError{Rule: r.Rule, Sentence: r.Refused}

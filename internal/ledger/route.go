@@ -22,7 +22,7 @@ func (r *SetRoute) change(s *State, c *Cluster, e entry) Result {
 		return refuse(RuleOneWriter, "%s is the primary; only a failover or switchover can replace it", c.Route.Writer)
 	}
 	readers, refusal := c.checkAssignment(r.Writer, r.Readers)
-	if refusal.Refused != "" {
+	if refusal.IsRefused() {
 		return refusal
 	}
 	s.beginAsStandby(c, e)

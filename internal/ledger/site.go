@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 )
 
 // SetSite replaces the version of a site's record on which a decision was based.
@@ -114,18 +115,18 @@ func (s *State) restoredSite(c *Cluster) *failover.Site {
 		Source: c.Site.Source, Obstacle: c.Site.Obstacle, Message: "its ledger was restored"}
 }
 
-// refuseUpstreamChange says why a setting must not change in the state of the site; empty if it
+// refuseUpstreamChange says why a setting must not change in the state of the site; nil if it
 // may.
-func (c *Cluster) refuseUpstreamChange(d policy.Difference) string {
+func (c *Cluster) refuseUpstreamChange(d policy.Difference) *reason.Reason {
 	switch isActive := c.Site == nil || c.Site.State == failover.SiteActive; {
 	case isActive && c.Route.Epoch != 0 && d.Key == "upstream.role" && d.To == string(policy.RoleStandby):
-		return fmt.Sprintf("cluster %s accepts writes. Only `remora site switch` makes it a standby; or release and "+
+		return reason.Newf("cluster %s accepts writes. Only `remora site switch` makes it a standby; or release and "+
 			"remove it, and add it again", c.Name)
 	case !isActive && (d.Key == "upstream.addresses" && d.To == "[]" ||
 		d.Key == "upstream.site" && c.Site.State != failover.SiteStandby ||
 		d.Key == "upstream.role" && d.To == string(policy.RoleWritable)):
-		return fmt.Sprintf("this site of cluster %s is %s; first run `remora site switch` or `remora site takeover`",
+		return reason.Newf("this site of cluster %s is %s; first run `remora site switch` or `remora site takeover`",
 			c.Name, c.Site.State)
 	}
-	return ""
+	return nil
 }

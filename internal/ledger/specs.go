@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -78,7 +79,7 @@ func (c *Configure) apply(s *State, e entry) Result {
 	}
 	var unknown []string
 	for _, d := range changes {
-		if why := s.RefuseChange(d); why != "" {
+		if why := s.RefuseChange(d); why != nil {
 			return refuse(RuleInUse, "%s", why)
 		}
 		if d.Action == policy.Add || d.Key == "hostgroups.writer" && s.Specs.lacksHostgroups(d.Cluster) {
@@ -129,29 +130,29 @@ func (c *Configure) result(old *Specs) *Specs {
 	return next
 }
 
-// RefuseChange says why a setting cannot change now; empty if it can.
-func (s *State) RefuseChange(d policy.Difference) string {
+// RefuseChange says why a setting cannot change now; nil if it can.
+func (s *State) RefuseChange(d policy.Difference) *reason.Reason {
 	c := s.Clusters[d.Cluster]
 	// `ignore: true` is the way out of a recovery that waits for a server.
 	if c.Intent != nil && d.Key != "policy.servers" {
-		return fmt.Sprintf("%s %s of cluster %s is running; until it finishes, you can change only policy.servers",
+		return reason.Newf("%s %s of cluster %s is running; until it finishes, you can change only policy.servers",
 			c.Intent.Kind, c.Intent.ID, d.Cluster)
 	}
-	if why := c.refuseUpstreamChange(d); why != "" {
+	if why := c.refuseUpstreamChange(d); why != nil {
 		return why
 	}
 	if c.Route.Epoch == 0 || d.Action != policy.Remove && d.Key != "hostgroups.writer" && d.Key != "hostgroups.reader" {
-		return ""
+		return nil
 	}
 	if !c.Observed {
-		return fmt.Sprintf("Remora manages the hostgroups of cluster %s; run `remora release %[1]s` first", d.Cluster)
+		return reason.Newf("Remora manages the hostgroups of cluster %s; run `remora release %[1]s` first", d.Cluster)
 	}
 	for _, name := range s.NodeNames() {
 		if n := s.Nodes[name]; s.MayRoute(&n, d.Cluster) && !slices.Contains(n.Holds, d.Cluster) {
-			return fmt.Sprintf("the proxy on %s has not released cluster %s yet; see `remora status`", name, d.Cluster)
+			return reason.Newf("the proxy on %s has not released cluster %s yet; see `remora status`", name, d.Cluster)
 		}
 	}
-	return ""
+	return nil
 }
 
 func configuredEvent(version uint64, changes []policy.Difference) event.Event {

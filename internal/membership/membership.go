@@ -9,10 +9,10 @@
 package membership
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/phrase"
+	"github.com/remora-ha/remora/failover/reason"
 )
 
 // MaxVoters is the highest number of voters in a fleet.
@@ -50,7 +50,7 @@ func Next(members []Member) (Action, Member) {
 	}{
 		{Record, func(m Member) bool { return m.Addr != "" && m.Votes && !m.IsRecorded }},
 		{Add, func(m Member) bool { return m.Addr != "" && m.Addr != m.RaftAddr }},
-		{Remove, func(m Member) bool { return m.Addr == "" && RefuseRemoval(members, m.ID) == "" }},
+		{Remove, func(m Member) bool { return m.Addr == "" && RefuseRemoval(members, m.ID) == nil }},
 		{Promote, func(m Member) bool { return m.Addr != "" && !m.Votes && m.IsHealthy }},
 	} {
 		if i := slices.IndexFunc(members, rule.isDue); i >= 0 {
@@ -75,12 +75,12 @@ func Tolerance(members []Member) int {
 	return healthy - (voters/2 + 1)
 }
 
-// RefuseRemoval says why the removal of a member would endanger the majority; empty if it would
+// RefuseRemoval says why the removal of a member would endanger the majority; nil if it would
 // not.
-func RefuseRemoval(members []Member, id string) string {
+func RefuseRemoval(members []Member, id string) *reason.Reason {
 	isRemoved := func(m Member) bool { return m.ID == id }
 	if !slices.ContainsFunc(members, func(m Member) bool { return isRemoved(m) && m.Votes }) {
-		return ""
+		return nil
 	}
 	rest := slices.DeleteFunc(slices.Clone(members), isRemoved)
 	var unhealthy []string
@@ -91,9 +91,9 @@ func RefuseRemoval(members []Member, id string) string {
 	}
 	switch {
 	case Tolerance(rest) >= 0:
-		return ""
+		return nil
 	case len(unhealthy) == 0:
-		return "it is the only voter"
+		return reason.New("it is the only voter")
 	}
-	return fmt.Sprintf("the fleet would lose its majority; first repair or remove %s", phrase.List(unhealthy))
+	return reason.Newf("the fleet would lose its majority; first repair or remove %s", phrase.List(unhealthy))
 }

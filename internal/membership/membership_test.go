@@ -65,7 +65,7 @@ func TestNoChangeCostsTheMajority(t *testing.T) {
 }
 
 func TestTheLastVoterStays(t *testing.T) {
-	if why := RefuseRemoval([]Member{voter("a"), voter("b").with(learning)}, "a"); why != "it is the only voter" {
+	if why := RefuseRemoval([]Member{voter("a"), voter("b").with(learning)}, "a").String(); why != "it is the only voter" {
 		t.Error(why)
 	}
 }

@@ -145,7 +145,7 @@ func (a *actor) readyDonor(ctx context.Context, donor topology.Addr) (gtid.Set, 
 	if err != nil {
 		return gtid.Set{}, err
 	}
-	if why := doctor.WhyIncompleteClone(donor, d.tablesWithoutInnoDB(ctx)); why != "" {
+	if why := doctor.WhyIncompleteClone(donor, d.tablesWithoutInnoDB(ctx)); why != nil {
 		return gtid.Set{}, a.finalError("convert these tables, or set clone.command in the policy", "%s", why)
 	}
 	if err := d.installClone(ctx); err != nil {

@@ -71,7 +71,7 @@ func (s *Servers) examine(ctx context.Context, addr topology.Addr, withTables bo
 // are not in the table of the doctor.
 func (s *Servers) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
 	const op = "apply_fix"
-	if why := fix.Refused(); why != "" || fix.Server == "" {
+	if why := fix.Refused(); why != nil || fix.Server == "" {
 		return &Error{Op: op, Addr: fix.Server, Err: fmt.Errorf("nothing was sent: %s", why)}
 	}
 	return s.as(ctx, op, fix.Server, func(ctx context.Context, a *actor) error {

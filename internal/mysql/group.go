@@ -85,9 +85,9 @@ func (a *actor) untilGroupAnswers(ctx context.Context, old string, request func(
 			return a.failed("it is not part of a majority")
 		case m.Primary != "" && m.Primary != old && m.Primary != r.State.ServerUUID:
 			return a.failed("the group has elected another member")
-		case r.State.WhyNoWriter(m.Group) != "" && r.State.ManagedBy == topology.Galera:
+		case r.State.WhyNoWriter(m.Group) != nil && r.State.ManagedBy == topology.Galera:
 			return a.failed("it %s", r.State.WhyNoWriter(m.Group))
-		case r.State.WhyNoWriter(m.Group) != "":
+		case r.State.WhyNoWriter(m.Group) != nil:
 			awaitsElection = true
 			async.Sleep(ctx, pollMost-finishPoll)
 			continue

@@ -31,7 +31,7 @@ func (a *actor) setSemiSync(ctx context.Context, r *dialect.Reading, plan *failo
 // returns an error if the server does not support the plan, so that the caller knows before it
 // changes anything.
 func (a *actor) semiSync(r *dialect.Reading, plan *failover.SemiSyncPlan) (sqltext.Statement, error) {
-	if plan.Unmet(r.State) == "" {
+	if plan.Unmet(r.State) == nil {
 		return sqltext.Statement{}, nil
 	}
 	wanted := dialect.SemiSyncOptions{Source: plan.Source, Replica: plan.Replica, WaitCount: plan.WaitCount}
@@ -50,7 +50,7 @@ func (a *actor) semiSync(r *dialect.Reading, plan *failover.SemiSyncPlan) (sqlte
 
 // checkSemiSync compares the state of a server with the plan.
 func (a *actor) checkSemiSync(r *dialect.Reading, plan *failover.SemiSyncPlan) error {
-	if unmet := plan.Unmet(r.State); unmet != "" {
+	if unmet := plan.Unmet(r.State); unmet != nil {
 		return a.failed("the semi-sync settings did not take effect: %s", unmet)
 	}
 	return nil

@@ -57,7 +57,7 @@ func TestSetSemiSyncOnServersThatKeepTheirRoles(t *testing.T) {
 		t.Errorf("the replica: %+v, %+v", st.SemiSync, src)
 	}
 	plan := &failover.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}
-	if unmet := plan.Unmet(look(t, primary)); !strings.Contains(unmet, "off") ||
+	if unmet := plan.Unmet(look(t, primary)).String(); !strings.Contains(unmet, "off") ||
 		!strings.Contains(unmet, in(primary, "AFTER_COMMIT", "instead of infinite")) {
 		t.Errorf("before it is set: %q", unmet)
 	}

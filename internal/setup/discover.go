@@ -191,7 +191,7 @@ func (s *Server) isInGroupOf(o *Server) bool {
 // putWriterFirst makes a member that accepts writes the primary of the result.
 func (c *Cluster) putWriterFirst() {
 	n := slices.IndexFunc(c.Servers, func(s *Server) bool {
-		return s.isInGroupOf(c.Servers[0]) && s.state.WhyNoWriter(s.state.Member.Group) == ""
+		return s.isInGroupOf(c.Servers[0]) && s.state.WhyNoWriter(s.state.Member.Group) == nil
 	})
 	if n >= 0 {
 		c.Servers[0], c.Servers[n], c.Group = c.Servers[n], c.Servers[0], c.Servers[n].state.ManagedBy

@@ -13,6 +13,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -100,7 +101,7 @@ func (r *Receiver) grant(ctx context.Context, h peer.Heartbeat, want ledger.Node
 	if err := r.register(ctx, h, want); err != nil {
 		return none, fmt.Errorf("register %s: %w", h.Node, err)
 	}
-	if reason := r.leaseRefusal(h); reason != "" {
+	if reason := r.leaseRefusal(h); reason != nil {
 		return none, api.Refusef("%s did not renew the lease of %s: %s", r.Config.Node, h.Node, reason)
 	}
 	// The confirmation must start after the request arrived. A leader that was replaced or frozen may
@@ -162,15 +163,15 @@ func (r *Receiver) register(ctx context.Context, h peer.Heartbeat, want ledger.N
 // This also applies after a recovery, because the old primary may still wait for the proxy of a
 // node whose ledger is behind. That sidecar has already fenced its proxy, but the leader only knows
 // this after the end of the lease.
-func (r *Receiver) leaseRefusal(h peer.Heartbeat) string {
+func (r *Receiver) leaseRefusal(h peer.Heartbeat) *reason.Reason {
 	state := r.Consensus.State()
 	if peer.IsAgent(h.Node) && len(h.Problems) == 0 {
-		return "" // its lease comes with the newest routes
+		return nil // its lease comes with the newest routes
 	}
 	behind := r.Evidence.Leases.LedgerDelay(h.Node, h.Index, state.Index, r.Clock().Boot)
 	late := behind > r.Config.Lease.TTL.D()
 	if !late && len(h.Problems) == 0 {
-		return ""
+		return nil
 	}
 	waits := state.OpenIntent()
 	if waits == "" && late && state.Nodes[h.Node].Proxy {
@@ -178,16 +179,16 @@ func (r *Receiver) leaseRefusal(h peer.Heartbeat) string {
 	}
 	switch {
 	case waits == "":
-		return ""
+		return nil
 	case len(h.Problems) > 0:
-		return fmt.Sprintf("%s is waiting for the proxy on %s, but that node has a problem: %s", waits, h.Node,
+		return reason.Newf("%s is waiting for the proxy on %s, but that node has a problem: %s", waits, h.Node,
 			strings.Join(h.Problems, "; "))
 	case late:
-		return fmt.Sprintf("%s is waiting for the proxy on %s, but that node's ledger has been behind "+
+		return reason.Newf("%s is waiting for the proxy on %s, but that node's ledger has been behind "+
 			"the leader's for %s", waits, h.Node,
 			behind.Round(100*time.Millisecond))
 	}
-	return ""
+	return nil
 }
 
 // waitingOldPrimary describes the old primary that waits for a node's proxy, "" if there is none.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
@@ -59,7 +60,7 @@ type dataCloner struct {
 // because the server itself may report transactions whose data are already deleted. If a clone was
 // refused before it changed anything, the earlier state stays valid.
 func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
-	if why := whyNoCloneCommand(d.cfg.Current(), d.raft.State().Spec(d.cluster), step); why != "" {
+	if why := whyNoCloneCommand(d.cfg.Current(), d.raft.State().Spec(d.cluster), step); why != nil {
 		return fmt.Errorf("%s: nothing was changed, because %s", step, why)
 	}
 	brokenOff := d.cloneBegun(step.Target)
@@ -80,16 +81,16 @@ func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
 	return errors.Join(err, d.endClone(ctx, step.Target, err != nil))
 }
 
-// whyNoCloneCommand says why the clone command of the policy must not run for a step; empty if it
+// whyNoCloneCommand says why the clone command of the policy must not run for a step; nil if it
 // may, or if there is none. The command copies all data and accounts, and may use passwords.
-func whyNoCloneCommand(cfg *config.Config, spec policy.Cluster, step failover.Step) string {
+func whyNoCloneCommand(cfg *config.Config, spec policy.Cluster, step failover.Step) *reason.Reason {
 	for _, a := range []topology.Addr{step.Target, step.Source} {
 		if step.Act == failover.Clone && spec.Policy.Clone.Command != "" && !cfg.Lists(a) {
-			return fmt.Sprintf("the configuration file on %s does not list %s; add it to discovery.allow on each voter, and "+
+			return reason.Newf("the configuration file on %s does not list %s; add it to discovery.allow on each voter, and "+
 				"run `remora config reload`", cfg.Node, a)
 		}
 	}
-	return ""
+	return nil
 }
 
 // endClone commits that the data of an instance are complete. It retries until ctx ends, because
@@ -98,7 +99,7 @@ func (d *dataCloner) endClone(ctx context.Context, a topology.Addr, unchanged bo
 	for {
 		res, err := d.proposer.Commit(ctx, ledger.Command{EndClone: &ledger.EndClone{Cluster: d.cluster, Instance: a,
 			Unchanged: unchanged}})
-		if err == nil || res.Refused != "" {
+		if err == nil || res.IsRefused() {
 			return err
 		}
 		if async.Sleep(ctx, clonePoll); ctx.Err() != nil {

@@ -70,7 +70,7 @@ func (t *Term) commitConfiguration(ctx context.Context, cmd *ledger.Configure, b
 		}
 	}
 	res, err := t.Proposer.Commit(ctx, ledger.Command{By: by, Configure: cmd})
-	if res.Refused != "" {
+	if res.IsRefused() {
 		return &api.RefusedError{Message: res.Refused}
 	}
 	return err
@@ -103,7 +103,7 @@ func commandFor(state *ledger.State, next map[string]policy.Cluster, changes []p
 			cmd.Remove = append(cmd.Remove, d.Cluster)
 			continue
 		}
-		if why := state.RefuseChange(d); why != "" {
+		if why := state.RefuseChange(d); why != nil {
 			return cmd, api.Refusef("cannot change the configuration: %s", why)
 		}
 		spec := next[d.Cluster]
@@ -163,7 +163,7 @@ func (t *Term) testNewClusters(ctx context.Context, state *ledger.State,
 		if _, exists := state.Specs.Clusters[name]; exists || t.Ports.TestLogin == nil || ctx.Err() != nil {
 			continue
 		}
-		if why := t.Ports.TestLogin(ctx, spec, spec.Seeds[0]); why != "" {
+		if why := t.Ports.TestLogin(ctx, spec, spec.Seeds[0]); why != nil {
 			warnings = append(warnings, fmt.Sprintf("%s in cluster %s rejects Remora's login (%s). Check the "+
 				"password. If the account does not exist, create it on the cluster's primary, or use another "+
 				"account from mysql.accounts", spec.Seeds[0], name, why))
@@ -191,7 +191,7 @@ func (t *Term) releaseForRemoval(ctx context.Context, cluster string, r api.Mana
 	}
 	removal := policy.Difference{Cluster: cluster, Action: policy.Remove}
 	for began := time.Now(); !r.DryRun && time.Since(began) < manageTimeout; {
-		if t.Ports.Consensus.State().RefuseChange(removal) == "" || !async.Sleep(ctx, IdleCycle) {
+		if t.Ports.Consensus.State().RefuseChange(removal) == nil || !async.Sleep(ctx, IdleCycle) {
 			break
 		}
 	}

@@ -164,8 +164,8 @@ func (ctl *Controller) cycle(ctx context.Context, isUrgent bool) bool {
 		return true
 	}
 	transfer := ctl.handoverReason()
-	if transfer != "" {
-		v.Decision.Message += "; " + transfer
+	if transfer != nil {
+		v.Decision.Message += "; " + transfer.String()
 	}
 	ctl.publish(v, c)
 	ctl.outages.note(ctx, c, &v)
@@ -179,7 +179,7 @@ func (ctl *Controller) cycle(ctx context.Context, isUrgent bool) bool {
 	if standby.IsUnwitnessed(c) {
 		return false
 	}
-	state := ctl.stateOf(ctx, c, &v, found, transfer != "")
+	state := ctl.stateOf(ctx, c, &v, found, transfer != nil)
 	return state == stateTakingOver || ctl.act(ctx, state, c, &v)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/consensus"
@@ -63,7 +64,7 @@ type Ports struct {
 	IsUntrusted func(cluster string, a topology.Addr) bool
 	// TestLogin returns why a server refuses the account of a cluster that does not exist yet. It
 	// returns "" if the server accepts it or does not answer. Nil: no test.
-	TestLogin func(ctx context.Context, spec policy.Cluster, a topology.Addr) string
+	TestLogin func(ctx context.Context, spec policy.Cluster, a topology.Addr) *reason.Reason
 
 	// AskSite returns the report of the fleet of another site; nil: none.
 	AskSite func(ctx context.Context, site, cluster string, hasNews bool) (failover.SiteReport, error)
@@ -138,12 +139,12 @@ func (ctl *Controller) observes() bool {
 	return ctl.Ports.Consensus.State().Observes(ctl.cluster)
 }
 
-// handoverReason explains the leadership transfer in progress; empty if there is none.
-func (t *termState) handoverReason() string {
+// handoverReason explains the leadership transfer in progress; nil if there is none.
+func (t *termState) handoverReason() *reason.Reason {
 	if why := t.handover.Load(); why != nil {
-		return *why
+		return reason.New(*why)
 	}
-	return ""
+	return nil
 }
 
 // untilTermEnds returns a context that ends with the term and not with ctx. So a client's request

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -68,25 +69,25 @@ func someAddrs(addrs []topology.Addr) string {
 	return fmt.Sprintf("%s and %d more", topology.JoinAddrs(addrs[:maxNamed]), len(addrs)-maxNamed)
 }
 
-// reason is the most important problem of the node as leader; empty if there is none.
-func (f *fitness) reason() string {
+// reason is the most important problem of the node as leader; nil if there is none.
+func (f *fitness) reason() *reason.Reason {
 	switch {
 	case len(f.trouble) > 0:
-		return f.trouble[0]
+		return reason.New(f.trouble[0])
 	case f.isDeaf:
-		return "most sidecars cannot reach its API port"
+		return reason.New("most sidecars cannot reach its API port")
 	case f.undefined > 0:
-		return "its configuration file is missing a required entry in `commands` or `mysql.accounts`"
+		return reason.New("its configuration file is missing a required entry in `commands` or `mysql.accounts`")
 	case f.logIns != nil && f.logIns.Servers.Count > 0:
-		return "its mysql.password is rejected by " + f.logIns.Servers.String()
+		return reason.New("its mysql.password is rejected by " + f.logIns.Servers.String())
 	case len(f.unreachable) > 0:
-		return fmt.Sprintf("it cannot reach %s, but other nodes can", someAddrs(f.unreachable))
+		return reason.Newf("it cannot reach %s, but other nodes can", someAddrs(f.unreachable))
 	case f.refused():
-		return "its mysql.replication_password is rejected by " + f.logIns.Replication.String()
+		return reason.New("its mysql.replication_password is rejected by " + f.logIns.Replication.String())
 	case !f.heard:
-		return "its sidecar is not reporting"
+		return reason.New("its sidecar is not reporting")
 	}
-	return ""
+	return nil
 }
 
 // successor returns the node that is a better leader than self; nil if there is none. If the disk
@@ -228,7 +229,7 @@ func (t *Term) requiredTime(self *fitness) time.Duration {
 // and for a running copy, discard or restart command, because a transfer would interrupt that. If
 // the disk of this node hangs, it does not wait.
 func (t *Term) mayHandOver(self *fitness) bool {
-	return len(self.trouble) > 0 || !time.Now().Before(*t.NextHandover) && (self.isDeaf || t.workUnderWay() == "")
+	return len(self.trouble) > 0 || !time.Now().Before(*t.NextHandover) && (self.isDeaf || t.workUnderWay() == nil)
 }
 
 // handOver transfers the leadership to another node because of the problems of this one. Meanwhile
@@ -295,7 +296,7 @@ func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 				"progress; try again when it has finished", t.Config.Node, cl.Intent.Kind, cl.Intent.ID, name)
 		}
 	}
-	if under := t.workUnderWay(); under != "" {
+	if under := t.workUnderWay(); under != nil {
 		return "", api.Refusef("%s remains the leader, because %s. A transfer would interrupt that. Try again "+
 			"when `remora operation show` shows another phase", t.Config.Node, under)
 	}
@@ -312,13 +313,13 @@ func (t *Term) ChooseLeader(r api.LeaderRequest) (string, error) {
 		}
 		words := o.reason()
 		switch {
-		case words == "":
+		case words == nil:
 			return o.node, nil
 		case r.To != "":
 			return "", api.Refusef("%s remains the leader, because %s is not suitable: %s. Fix the problem, or choose "+
 				"another node", t.Config.Node, o.node, words)
 		}
-		against = append(against, o.node+": "+words)
+		against = append(against, o.node+": "+words.String())
 	}
 	return "", api.Refusef("%s remains the leader, because no other node is suitable (%s). See `remora "+
 		"status`", t.Config.Node, strings.Join(against, "; "))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -91,7 +92,7 @@ func (t *Term) removeExpiredAgents(ctx context.Context) {
 // is certain.
 func (t *Term) forgetNode(ctx context.Context, name, by string, isWithheld bool) (ledger.Result, error) {
 	res, err := t.Proposer.Commit(ctx, ledger.Command{By: by, ForgetNode: &ledger.ForgetNode{Name: name}})
-	if isWithheld && (err == nil || res.Refused != "") {
+	if isWithheld && (err == nil || res.IsRefused()) {
 		t.Evidence.Leases.Forget(name)
 	}
 	return res, err
@@ -108,8 +109,8 @@ func (t *Term) Admit(ctx context.Context, h peer.Hello) error {
 	if n.ID == h.ID && n.Raft == h.Raft && n.API == h.API {
 		return nil
 	}
-	if why := t.refuseAdmission(h, state); why != "" {
-		return &api.RefusedError{Message: why}
+	if why := t.refuseAdmission(h, state); why != nil {
+		return &api.RefusedError{Message: why.String()}
 	}
 	// Its first heartbeat registers its proxy. So a node that never completes its start delays
 	// nothing.
@@ -118,7 +119,7 @@ func (t *Term) Admit(ctx context.Context, h peer.Hello) error {
 	return err
 }
 
-func (t *Term) refuseAdmission(h peer.Hello, state *ledger.State) string {
+func (t *Term) refuseAdmission(h peer.Hello, state *ledger.State) *reason.Reason {
 	old, isKnown := state.Nodes[h.Name]
 	others := slices.DeleteFunc(state.NodesWith(ledger.Voter, ledger.Joining),
 		func(n ledger.Node) bool { return n.Name == h.Name })
@@ -126,30 +127,30 @@ func (t *Term) refuseAdmission(h peer.Hello, state *ledger.State) string {
 		// Members can swap their addresses, for example in containers.
 		mayHaveMoved := old.ID == h.ID && t.Evidence.IsSilent(n.Name, t.Ports.Clock().Boot)
 		if !mayHaveMoved && (n.Raft == h.Raft || n.API == h.API) {
-			return fmt.Sprintf("node %s already uses the same address; remove that node first, or use different "+
+			return reason.Newf("node %s already uses the same address; remove that node first, or use different "+
 				"addresses", n.Name)
 		}
 	}
 	switch {
 	case old.ID == h.ID:
-		return ""
+		return nil
 	case !h.IsEmpty:
-		return "this node's data_dir belongs to another fleet; stop the sidecar, run `remora node reset`, and start " +
-			"the sidecar again"
+		return reason.New("this node's data_dir belongs to another fleet; stop the sidecar, run `remora node reset`, and " +
+			"start the sidecar again")
 	case h.Format < state.Version:
-		return fmt.Sprintf("this node does not support format version %d; upgrade Remora on this node", state.Version)
+		return reason.Newf("this node does not support format version %d; upgrade Remora on this node", state.Version)
 	case len(others) >= membership.MaxVoters:
-		return fmt.Sprintf("a fleet can have at most %d voters; use `role: agent` to add more "+
+		return reason.Newf("a fleet can have at most %d voters; use `role: agent` to add more "+
 			"proxies", membership.MaxVoters)
 	case isKnown && old.API != h.API: // the proxy at the old address may still route writes
-		return fmt.Sprintf("the fleet already has a node named %s at %s; use another name, or run `remora node remove "+
+		return reason.Newf("the fleet already has a node named %s at %s; use another name, or run `remora node remove "+
 			"%[1]s`",
 			h.Name, old.API)
 	case isKnown && (h.Name == t.Config.Node || !t.Evidence.IsSilent(h.Name, t.Ports.Clock().Boot)):
-		return fmt.Sprintf("another sidecar with the name %s is still reporting; if two hosts use this name, give this "+
+		return reason.Newf("another sidecar with the name %s is still reporting; if two hosts use this name, give this "+
 			"node a different name", h.Name)
 	}
-	return ""
+	return nil
 }
 
 // RemoveNode removes a node from the ledger, and waits until it is no member of Raft.
@@ -158,7 +159,7 @@ func (t *Term) RemoveNode(ctx context.Context, n ledger.Node, r api.RemoveReques
 		return ctx.Err()
 	}
 	defer t.admitting.end()
-	if why := t.refuseRemoval(n, r); why != "" {
+	if why := t.refuseRemoval(n, r); why != nil {
 		return api.Refusef("cannot remove %s: %s", n.Name, why)
 	}
 	if r.DryRun {
@@ -173,7 +174,7 @@ func (t *Term) RemoveNode(ctx context.Context, n ledger.Node, r api.RemoveReques
 		}
 	}
 	res, err := t.forgetNode(ctx, n.Name, r.By, mayRoute)
-	if res.Refused != "" {
+	if res.IsRefused() {
 		return &api.RefusedError{Message: res.Refused}
 	}
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
@@ -186,22 +187,22 @@ func (t *Term) RemoveNode(ctx context.Context, n ledger.Node, r api.RemoveReques
 	return err
 }
 
-func (t *Term) refuseRemoval(n ledger.Node, r api.RemoveRequest) string {
-	if why := membership.RefuseRemoval(t.members(), n.ID); why != "" {
+func (t *Term) refuseRemoval(n ledger.Node, r api.RemoveRequest) *reason.Reason {
+	if why := membership.RefuseRemoval(t.members(), n.ID); why != nil {
 		return why
 	}
 	isSilent := t.Evidence.IsSilent(n.Name, t.Ports.Clock().Boot)
 	switch mayRoute := n.Proxy && n.Phase != ledger.Drained; {
 	case n.Role == ledger.Agent && !isSilent:
-		return "the agent is running and would register again; stop it first"
+		return reason.New("the agent is running and would register again; stop it first")
 	case mayRoute && isSilent && !r.Force:
-		return fmt.Sprintf("its sidecar is not reporting, so its proxy may still route writes. Start the sidecar, or stop "+
+		return reason.Newf("its sidecar is not reporting, so its proxy may still route writes. Start the sidecar, or stop "+
 			"that ProxySQL and run `remora node remove %s --force`", n.Name)
 	case r.DryRun:
 	case mayRoute && !isSilent:
-		return fmt.Sprintf("its proxy is in service; run `remora node drain %s` first", n.Name)
+		return reason.Newf("its proxy is in service; run `remora node drain %s` first", n.Name)
 	case n.Name == t.Config.Node:
-		return "it is the leader; run `remora leader transfer` first"
+		return reason.New("it is the leader; run `remora leader transfer` first")
 	}
-	return ""
+	return nil
 }

@@ -101,7 +101,7 @@ func (ctl *Controller) beginMoves(ctx context.Context, r api.MoveRequest) (reply
 	list.ID = r.ID
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{By: r.By,
 		BeginMoves: &ledger.BeginMoves{Cluster: ctl.cluster, List: list}})
-	if res.Refused != "" {
+	if res.IsRefused() {
 		return reply, &api.RefusedError{Message: res.Refused}
 	}
 	return reply, err
@@ -127,7 +127,7 @@ func (m *mover) startDue(ctx context.Context) {
 		if err := m.run(ctx, list); err != nil {
 			end.Error = topology.ErrorText(err)
 		}
-		if res, err := m.proposer.Commit(ctx, ledger.Command{EndMove: end}); err != nil && res.Refused == "" {
+		if res, err := m.proposer.Commit(ctx, ledger.Command{EndMove: end}); err != nil && !res.IsRefused() {
 			async.Sleep(ctx, recordPause) // the move is checked again afterwards
 		}
 	})

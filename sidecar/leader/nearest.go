@@ -62,7 +62,7 @@ func closest(self fitness, others []fitness, roundTrips map[string]time.Duration
 	own := roundTrips[self.node]
 	limit := min(own/2, own-closerBy)
 	for _, o := range others {
-		if d := roundTrips[o.node]; d > 0 && d <= limit && o.reason() == "" {
+		if d := roundTrips[o.node]; d > 0 && d <= limit && o.reason() == nil {
 			best, limit = o.node, d
 		}
 	}

@@ -58,7 +58,7 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest,
 	}
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{By: r.By, Manage: &ledger.Manage{Cluster: ctl.cluster,
 		Expect: c.Snapshot.Route.Epoch}})
-	if res.Refused != "" {
+	if res.IsRefused() {
 		return reply, &api.RefusedError{Message: res.Refused}
 	}
 	if err != nil {
@@ -97,7 +97,7 @@ func (ctl *Controller) Release(ctx context.Context, r api.ManageRequest) (reply 
 	ctl.repairs.cancelAll()
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{By: r.By, Release: &ledger.Release{Cluster: ctl.cluster,
 		Expect: c.Snapshot.Route.Epoch}})
-	if res.Refused != "" {
+	if res.IsRefused() {
 		return reply, &api.RefusedError{Message: res.Refused}
 	}
 	if err != nil {

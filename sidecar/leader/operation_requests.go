@@ -101,7 +101,7 @@ func (o *operations) begin(ctx context.Context, op failover.Operation, site *fai
 	error) {
 	res, err := o.Proposer.Commit(ctx, ledger.Command{By: op.By, At: o.now(),
 		BeginOperation: &ledger.BeginOperation{Operation: op, Site: site}})
-	if res.Refused != "" {
+	if res.IsRefused() {
 		return op, &api.RefusedError{Message: res.Refused}
 	}
 	if stored := o.list().Find(op.Request); stored != nil {
@@ -264,8 +264,8 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 		return op, nil, nil
 	}
 	step := failover.Step{Act: failover.Clone, Target: r.Instance, Source: op.Tasks[0].Donor}
-	if why := whyNoCloneCommand(o.Config.Current(), o.Ports.Consensus.State().Spec(o.cluster), step); why != "" {
-		return op, nil, []failover.Refusal{{Rule: "command", Message: why, Remedy: "then try again"}}
+	if why := whyNoCloneCommand(o.Config.Current(), o.Ports.Consensus.State().Spec(o.cluster), step); why != nil {
+		return op, nil, []failover.Refusal{{Rule: "command", Message: why.String(), Remedy: "then try again"}}
 	}
 	donor := inventory(step.Source)
 	if r.Timeout == 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/operation"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/hooks"
@@ -127,8 +128,8 @@ func (o *operations) decide(ctx context.Context, id string) operation.Action {
 	}
 	a := operation.Next(c, *op, o.now())
 	switch transfer := o.handoverReason(); {
-	case transfer != "":
-		return operation.Action{Activity: transfer}
+	case transfer != nil:
+		return operation.Action{Activity: transfer.String()}
 	case unread != "" && (a.HasWork() || a.Change != nil && a.Change.Drain != nil):
 		return operation.Action{Activity: notRead(unread).Message, IsBlocked: true}
 	case a.Change == nil:
@@ -333,15 +334,15 @@ func (o *operations) noteCopy(a topology.Addr, copied, total uint64, began time.
 	}
 }
 
-// workUnderWay describes work that the end of the term would interrupt; empty if there is none.
-func (t *Term) workUnderWay() string {
+// workUnderWay describes work that the end of the term would interrupt; nil if there is none.
+func (t *Term) workUnderWay() *reason.Reason {
 	state := t.Ports.Consensus.State()
 	for _, name := range state.ClusterNames() {
 		for _, op := range state.Clusters[name].Operations {
 			if task := op.Current(); op.IsOpen() && task != nil && task.Phase.DependsOnLeader() {
-				return fmt.Sprintf("operation %s is working on %s (phase %s)", op.ID, task.Instance, task.Phase)
+				return reason.Newf("operation %s is working on %s (phase %s)", op.ID, task.Instance, task.Phase)
 			}
 		}
 	}
-	return ""
+	return nil
 }

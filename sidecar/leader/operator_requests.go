@@ -105,7 +105,7 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 		return reply, &api.RefusedError{Message: fmt.Sprintf("%s of %s: %s", r.Kind, ctl.cluster, why),
 			Refusals: []failover.Refusal{why}, Checks: v.Decision.Checks}
 	}
-	if transfer := ctl.handoverReason(); transfer != "" {
+	if transfer := ctl.handoverReason(); transfer != nil {
 		return reply, fmt.Errorf("%w: %s; try again", api.ErrNotLeader, transfer)
 	}
 	switch {
@@ -162,7 +162,7 @@ func (ctl *Controller) Cancel(ctx context.Context, r api.CancelRequest) (api.Can
 	}
 	res, err := ctl.recovery.commit(ctx, reply.Recovery, ledger.Command{By: r.By,
 		Cancel: &ledger.Cancel{Cluster: ctl.cluster, IntentID: reply.Recovery, By: r.By, Reason: r.Reason}})
-	if res.Refused != "" {
+	if res.IsRefused() {
 		return reply, &api.RefusedError{Message: res.Refused}
 	}
 	if err != nil {

@@ -402,7 +402,7 @@ func (r *recovery) commit(ctx context.Context, intent string, cmd ledger.Command
 	defer r.mu.Unlock()
 	if errors.Is(err, consensus.ErrAmbiguous) {
 		r.uncertain, r.uncertainOf = &cmd, intent
-	} else if err == nil || res.Refused != "" {
+	} else if err == nil || res.IsRefused() {
 		r.uncertain = nil
 	}
 	return res, err

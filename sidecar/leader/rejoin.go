@@ -150,7 +150,7 @@ func (ctl *Controller) readyClone(ctx context.Context, steps []failover.Step, ma
 	[]failover.Step, error) {
 	spec := ctl.Ports.Consensus.State().Spec(ctl.cluster)
 	for _, step := range steps {
-		if why := whyNoCloneCommand(ctl.Config.Current(), spec, step); why != "" {
+		if why := whyNoCloneCommand(ctl.Config.Current(), spec, step); why != nil {
 			return nil, fmt.Errorf("%s cannot be rebuilt by cloning: %s", step.Target, why)
 		}
 	}
@@ -166,14 +166,14 @@ func (ctl *Controller) readyClone(ctx context.Context, steps []failover.Step, ma
 		}
 		target, donor := ctl.adapters.Examiner.Examine(ctx, step.Target), ctl.adapters.Examiner.ExamineDonor(ctx, step.Source)
 		why := doctor.WhyNoClone(&target, &donor)
-		if primary := ctl.Ports.Consensus.State().Clusters[ctl.cluster].Route.Writer; why != "" && mayChoose &&
+		if primary := ctl.Ports.Consensus.State().Clusters[ctl.cluster].Route.Writer; why != nil && mayChoose &&
 			step.Source != primary {
-			if donor = ctl.adapters.Examiner.ExamineDonor(ctx, primary); doctor.WhyNoClone(&target, &donor) == "" {
+			if donor = ctl.adapters.Examiner.ExamineDonor(ctx, primary); doctor.WhyNoClone(&target, &donor) == nil {
 				steps[n].Reason, steps[n].Source, why = strings.TrimSuffix(step.Reason, string(step.Source))+string(primary),
-					primary, ""
+					primary, nil
 			}
 		}
-		if why != "" {
+		if why != nil {
 			return nil, fmt.Errorf("%s cannot be rebuilt by cloning: %s", step.Target, why)
 		}
 	}

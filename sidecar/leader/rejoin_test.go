@@ -262,7 +262,7 @@ func TestACloneByCommand(t *testing.T) {
 			!strings.Contains(err.Error(), "is already running (operation main-op1)") {
 			t.Errorf("a second one: %v", err)
 		}
-		if under := s.leading().workUnderWay(); !strings.Contains(under,
+		if under := s.leading().workUnderWay().String(); !strings.Contains(under,
 			"operation main-op1 is working on b:3306") {
 			t.Errorf("under way is %q", under)
 		}
@@ -276,7 +276,7 @@ func TestACloneByCommand(t *testing.T) {
 			t.Error("the transfer interrupts a clone, or a hung disk does not cause a transfer")
 		}
 		fake.AdvanceTime(2 * time.Minute)
-		if under := s.leading().workUnderWay(); under != "" || !s.leading().mayHandOver(&fitness{}) {
+		if under := s.leading().workUnderWay().String(); under != "" || !s.leading().mayHandOver(&fitness{}) {
 			t.Errorf("afterwards %q is under way", under)
 		}
 		found("RejoinFailed: the clone from a:3306 to b:3306")
@@ -307,7 +307,7 @@ func TestACloneCommandRunsOnlyForListedServers(t *testing.T) {
 	cfg := &config.Config{Clusters: map[string]policy.Cluster{"main": spec}}
 	for step, isAllowed := range map[[2]topology.Addr]bool{{fake.B, fake.A}: true, {fake.C, fake.A}: false,
 		{fake.B, fake.C}: false} {
-		why := whyNoCloneCommand(cfg, spec, failover.Step{Act: failover.Clone, Target: step[0], Source: step[1]})
+		why := whyNoCloneCommand(cfg, spec, failover.Step{Act: failover.Clone, Target: step[0], Source: step[1]}).String()
 		if (why == "") != isAllowed {
 			t.Errorf("%v: %q", step, why)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
@@ -36,7 +37,7 @@ type repairs struct {
 	turn           turn
 	background     *sync.WaitGroup
 	memory         *memory
-	handoverReason func() string
+	handoverReason func() *reason.Reason
 	raft           Consensus
 	beginClone     func(context.Context, *assess.Cluster, failover.Step)
 
@@ -67,7 +68,7 @@ func (r *repairs) startAll(ctx context.Context, c *assess.Cluster, steps []failo
 	for _, step := range steps {
 		// A repair counts its attempt before it ends. In this order, one of the first two checks sees it.
 		switch {
-		case r.isRunning(step) || r.isPostponed(c, step) || routing.AwaitsWithdrawal(c, step) || r.handoverReason() != "":
+		case r.isRunning(step) || r.isPostponed(c, step) || routing.AwaitsWithdrawal(c, step) || r.handoverReason() != nil:
 		case step.Act == failover.Clone:
 			r.beginClone(ctx, c, step)
 		default:

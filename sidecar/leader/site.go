@@ -152,7 +152,7 @@ func (s *site) runNextStep(ctx context.Context) bool {
 	step, no := standby.NextStep(c)
 	var err error
 	switch {
-	case step == nil || s.handoverReason() != "":
+	case step == nil || s.handoverReason() != nil:
 		return false
 	case no != nil:
 		s.note(func(u *failover.Upstream) { u.StepError = fmt.Sprintf("Remora does not %s, because %s", step, no) })

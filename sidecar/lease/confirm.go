@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -70,7 +71,7 @@ func (c *Confirmer) Confirm(ctx context.Context, route topology.Route) error {
 	for _, link := range route.Replication {
 		c.probe(ctx, route.Cluster, link.Addr, func(ctx context.Context, p Prober, v topology.View) {
 			vote := route.VoteOf(link, v)
-			if link.GroupKind == topology.Galera && vote.Against == "" {
+			if link.GroupKind == topology.Galera && vote.Against == nil {
 				vote.Against = whyRevoked(ctx, p, route)
 			}
 			ballots <- ballot{link.Addr, vote}
@@ -79,34 +80,34 @@ func (c *Confirmer) Confirm(ctx context.Context, route topology.Route) error {
 	votes := map[topology.Addr]topology.Vote{}
 	for range route.Replication {
 		b := <-ballots
-		if votes[b.from] = b.vote; route.Contradiction(votes) == "" {
+		if votes[b.from] = b.vote; route.Contradiction(votes) == nil {
 			return nil
-		} else if votes[route.Writer].Against != "" {
+		} else if votes[route.Writer].Against != nil {
 			break
 		}
 	}
 	if votes[route.Writer].IsDemoted {
 		c.replaced.Store(route.Cluster, route.Epoch)
 	}
-	return errors.New(route.Contradiction(votes))
+	return errors.New(route.Contradiction(votes).String())
 }
 
-// whyRevoked says why a usable member of Galera does not confirm a route; empty if it does. All
+// whyRevoked says why a usable member of Galera does not confirm a route; nil if it does. All
 // members accept writes, so the leader commits in the cluster itself that it has replaced a route.
-func whyRevoked(ctx context.Context, p Prober, route topology.Route) string {
+func whyRevoked(ctx context.Context, p Prober, route topology.Route) *reason.Reason {
 	member, ok := p.(interface {
 		Revoked(context.Context) (uint64, error)
 	})
 	if !ok {
-		return "the revoked routes cannot be read"
+		return reason.New("the revoked routes cannot be read")
 	}
 	switch below, err := member.Revoked(ctx); {
 	case err != nil:
-		return topology.ErrorText(err)
+		return reason.New(topology.ErrorText(err))
 	case route.Epoch < below:
-		return fmt.Sprintf("the leader has revoked the routes before epoch %d", below)
+		return reason.Newf("the leader has revoked the routes before epoch %d", below)
 	}
-	return ""
+	return nil
 }
 
 // Connect starts to log in to the servers of the clusters' routes, for at most the time limit. On a

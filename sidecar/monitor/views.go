@@ -25,7 +25,7 @@ func differs(a, b *topology.State) bool {
 	}
 	if b.RestartedSince(a.Run()) || a.UsesSemiSync() != b.UsesSemiSync() ||
 		a.Lost.Empty() != b.Lost.Empty() || a.ReadOnly != b.ReadOnly || a.SuperReadOnly != b.SuperReadOnly ||
-		(a.Obstacle() == "") != (b.Obstacle() == "") ||
+		(a.Obstacle() == nil) != (b.Obstacle() == nil) ||
 		(a.Upstream == nil) != (b.Upstream == nil) || place(a.Member) != place(b.Member) ||
 		!slices.Equal(a.Replicas, b.Replicas) || a.SemiSync.SourceActive != b.SemiSync.SourceActive {
 		return true

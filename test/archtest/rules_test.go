@@ -17,13 +17,14 @@ var rules = []rule{
 	{pkg: "failover/gtid", pure: true, tests: "test/lab"},
 	{pkg: "failover/phrase", pure: true},
 	{pkg: "internal/xslices", pure: true},
-	{pkg: "failover/topology", pure: true, imports: "failover/gtid failover/phrase"},
+	{pkg: "failover/topology", pure: true, imports: "failover/gtid failover/phrase failover/reason"},
 	{pkg: "failover/policy", pure: true, imports: "failover/topology",
 		tests: "failover/diagnosis test/scene"},
 	{pkg: "failover/catalogue", pure: true},
 	{pkg: "failover/reason", pure: true},
 	{pkg: "failover/advice", pure: true, imports: "failover/phrase failover/topology"},
-	{pkg: "failover", pure: true, imports: "failover/advice failover/gtid failover/phrase failover/policy failover/topology",
+	{pkg: "failover", pure: true, imports: "failover/advice failover/gtid failover/phrase failover/policy " +
+		"failover/reason failover/topology",
 		tests: "test/scene"},
 	{pkg: "failover/assess", pure: true, imports: model,
 		tests: "failover/decision test/scene"},
@@ -65,9 +66,9 @@ var rules = []rule{
 
 	// Other pure packages.
 	{pkg: "api/event", pure: true, imports: model},
-	{pkg: "api/diagnostics", pure: true, imports: "failover failover/topology"},
+	{pkg: "api/diagnostics", pure: true, imports: "failover/reason failover failover/topology"},
 	{pkg: "internal/ledger", pure: true, imports: model + "api/event"},
-	{pkg: "internal/membership", pure: true, imports: "failover/phrase"},
+	{pkg: "internal/membership", pure: true, imports: "failover/phrase failover/reason"},
 	{pkg: "internal/doctor", pure: true, imports: model + "api/diagnostics failover/assess"},
 	{pkg: "internal/mysql/sqltext", pure: true, imports: "failover/topology"},
 	{
@@ -115,7 +116,7 @@ var rules = []rule{
 	},
 	{
 		pkg: "internal/mysql/binlog",
-		imports: "failover/gtid internal/login internal/mysql/sqltext github.com/go-mysql-org/go-mysql " +
+		imports: "failover/reason failover/gtid internal/login internal/mysql/sqltext github.com/go-mysql-org/go-mysql " +
 			"github.com/klauspost/compress",
 		tests: "test/fakeserver",
 	},
@@ -137,7 +138,7 @@ var rules = []rule{
 	},
 	{
 		pkg: "proxysql",
-		imports: "api/diagnostics failover/phrase failover/topology internal/async internal/doctor internal/login " +
+		imports: "failover/reason api/diagnostics failover/phrase failover/topology internal/async internal/doctor internal/login " +
 			"internal/mysql/client github.com/go-sql-driver/mysql",
 		tests: "failover/policy test/fakeserver test/lab modernc.org/sqlite",
 	},
@@ -197,7 +198,7 @@ var rules = []rule{
 	},
 	{
 		pkg: "sidecar/lease",
-		imports: "failover/topology internal/async internal/atomicfile internal/host internal/ledger " +
+		imports: "failover/reason failover/topology internal/async internal/atomicfile internal/host internal/ledger " +
 			"internal/metric internal/peer sidecar/config",
 		tests: "failover/policy",
 	},

@@ -185,7 +185,8 @@ func slowLogin(ctx context.Context, r *run, c call) (undo, error) {
 	return r.cut(ctx, lab.Cut{From: r.network.Hosts, To: hostsOf(c.component), Ports: r.ports["db"], SlowConnect: true})
 }
 
-// longAlter lets a schema change wait for a report. All later statements on the table wait for both.
+// longAlter lets a schema change wait for a report. All later statements on the table wait for
+// both.
 func longAlter(ctx context.Context, r *run, c call) (undo, error) {
 	end, err := session(ctx, c.component, "BEGIN", "SELECT COUNT(*) FROM lab.writes")
 	if err == nil {

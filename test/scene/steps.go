@@ -129,7 +129,7 @@ func (b *Builder) repoint(i *topology.Instance, s failover.Step) {
 // refuses says that a server does not support the semi-sync settings. Then the step changes
 // nothing.
 func refuses(st *topology.State, plan *failover.SemiSyncPlan) bool {
-	return plan.Unmet(st) != "" && (plan.Source && st.SemiSync.NoSource || plan.Replica && st.SemiSync.NoReplica)
+	return plan.Unmet(st) != nil && (plan.Source && st.SemiSync.NoSource || plan.Replica && st.SemiSync.NoReplica)
 }
 
 // SetSemiSync applies the semi-sync settings of a step to a reading.

@@ -209,8 +209,9 @@ func actionsPage() *page {
 }
 
 func checksPage() *page {
-	p := newPage("Checks of the doctor", "the catalogue in failover/catalogue", "`remora doctor` finds settings that would "+
-		"affect a failover. docs/how-to/doctor.md explains its report.")
+	p := newPage("Checks of the doctor", "the catalogue in failover/catalogue",
+		"`remora doctor` finds settings that would "+
+			"affect a failover. docs/how-to/doctor.md explains its report.")
 	area := ""
 	for _, c := range doctor.Catalogue() {
 		if c.Area != area {
@@ -219,17 +220,20 @@ func checksPage() *page {
 		}
 		p.heading(3, c.Name)
 		p.paragraph("%s %s", c.Subject().Meaning, c.Subject().Why)
-		p.paragraph("**What to do:** %s %s", c.Subject().Remedy, phrase.When(c.Fixable, "`remora doctor --fix` can correct this."))
+		p.paragraph("**What to do:** %s %s", c.Subject().Remedy,
+			phrase.When(c.Fixable, "`remora doctor --fix` can correct this."))
 	}
 	return p
 }
 
 func refusalsPage() *page {
-	p := newPage("Refusals", "the catalogue in failover/catalogue", "When Remora refuses a failover or a request, it names "+
-		"one of these rules.")
+	p := newPage("Refusals", "the catalogue in failover/catalogue",
+		"When Remora refuses a failover or a request, it names "+
+			"one of these rules.")
 	for _, r := range promotion.Rules() {
 		p.heading(2, r.Name)
-		p.paragraph("%s %s", explanation(r.Subject()), phrase.When(r.Overridable, "A forced switchover or failover overrides this rule."))
+		p.paragraph("%s %s", explanation(r.Subject()),
+			phrase.When(r.Overridable, "A forced switchover or failover overrides this rule."))
 		p.paragraph("**What to do:** %s", r.Subject().Remedy)
 	}
 	return p

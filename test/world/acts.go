@@ -372,7 +372,7 @@ func (s *server) repoint(ctx context.Context, step failover.Step) error {
 	s.w.mu.Lock()
 	s.w.checks.repointed(s, step.Source)
 	same := s.source == step.Source && !s.byFile && s.sqlError == "" && (s.ioError == "" || s.io != topology.ThreadNo)
-	semi := step.SemiSync.Unmet(s.state()) != ""
+	semi := step.SemiSync.Unmet(s.state()) != nil
 	s.event = false
 	if !same {
 		s.forget()
@@ -427,7 +427,7 @@ func (s *server) startReplica(ctx context.Context, step failover.Step) error {
 		s.w.mu.Unlock()
 		return errors.New("the SQL thread has stopped")
 	}
-	if p := step.SemiSync; p != nil && p.Unmet(s.state()) != "" {
+	if p := step.SemiSync; p != nil && p.Unmet(s.state()) != nil {
 		s.stopIO()
 		s.setSemiSync(p)
 	}

@@ -160,7 +160,7 @@ var sabotages = []sabotage{
 	}},
 	{"without a leader, need every replica", "invariant 13", 48, []edit{
 		{"failover/topology/confirm.go", "2*confirming > len(r.Replication)",
-			"2*confirming > len(r.Replication) && (!SABOTAGED || first == \"\")"},
+			"2*confirming > len(r.Replication) && (!SABOTAGED || first == nil)"},
 	}},
 	{"with a silent proxy, change only the new primary", twoWriters, 30, []edit{
 		always("failover/assess/silent.go", "left >= len(may)"),

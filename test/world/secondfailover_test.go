@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// The only possible acknowledger of a new primary starts while the old one is dead. It had been away
-// before, so its restart has discarded nothing.
+// The only possible acknowledger of a new primary starts while the old one is dead. It had been
+// away before, so its restart has discarded nothing.
 func TestAFailoverUsesAServerThatHasStartedDuringTheOutage(t *testing.T) {
 	for name, tt := range map[string]struct {
 		isMySQL bool

@@ -343,7 +343,7 @@ func (w *World) committed(p *process, cmd ledger.Command, res ledger.Result) {
 	default:
 		return
 	}
-	if res.Refused != "" {
+	if res.IsRefused() {
 		w.event("%s: %s refused: %s", p.node.name, what, res.Refused)
 		return
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
 
@@ -18,9 +19,9 @@ func (r *transactionReader) addRows(ctx context.Context, e *replication.RowsEven
 	if err != nil {
 		return err
 	}
-	if why := unreadable(e.Table); why != "" {
-		why = fmt.Sprintf("cannot decode rows from %s: %s", t.name, why)
-		return r.append(Change{note: why, Fixed: why, Table: t.name})
+	if why := unreadable(e.Table); why != nil {
+		why = reason.Newf("cannot decode rows from %s: %s", t.name, why)
+		return r.append(Change{note: why.String(), Fixed: why.String(), Table: t.name})
 	}
 	for len(data) > 0 {
 		images, size, err := decodeChange(e, t, data)

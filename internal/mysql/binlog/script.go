@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
 
@@ -105,14 +106,14 @@ var notPrepared = regexp.MustCompile(`^(?is:\s*(CREATE|ALTER|DROP)\b.{0,300}?\b(
 
 // run writes a statement. If it cannot be one line, run writes it as a literal and prepares it,
 // which accepts only one statement. It returns the reason if that is not possible.
-func run(b *bytes.Buffer, text, modes string, flavor gtid.Flavor) (why string) {
+func run(b *bytes.Buffer, text, modes string, flavor gtid.Flavor) (why *reason.Reason) {
 	line, plain := lineOf(text)
 	if plain && modes == "" {
 		fmt.Fprintf(b, "%s;\n", line)
-		return ""
+		return nil
 	}
 	if flavor == gtid.MySQL && notPrepared.MatchString(text) {
-		return "MySQL cannot prepare this statement, so you must run it yourself"
+		return reason.New("MySQL cannot prepare this statement, so you must run it yourself")
 	}
 	literal := sqltext.Quote(text)
 	if !printable(text) {
@@ -126,15 +127,15 @@ func run(b *bytes.Buffer, text, modes string, flavor gtid.Flavor) (why string) {
 	if modes != "" {
 		fmt.Fprintf(b, "SET sql_mode='%s';\n", savedMode)
 	}
-	return ""
+	return nil
 }
 
 // use writes the default database of the next statements. The client interprets this command and
 // does not accept all names.
-func use(b *bytes.Buffer, schema string) (why string) {
+func use(b *bytes.Buffer, schema string) (why *reason.Reason) {
 	if strings.ContainsAny(schema, "`\\'\";\n\r\t") || !printable(schema) {
-		return "the mysql client cannot switch to this statement's default database: " + oneLine(schema)
+		return reason.New("the mysql client cannot switch to this statement's default database: " + oneLine(schema))
 	}
 	fmt.Fprintf(b, "USE %s;\n", sqltext.QuoteName(schema))
-	return ""
+	return nil
 }

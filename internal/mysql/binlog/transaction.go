@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/reason"
 )
 
 // Transaction is a transaction in the binary logs.
@@ -76,18 +77,18 @@ func (t *Transaction) SQL() (text []byte, notes []string) {
 			}
 			continue
 		}
-		why := ""
+		var why *reason.Reason
 		if c.schema != "" && c.schema != schema {
-			if why = use(&b, c.schema); why == "" {
+			if why = use(&b, c.schema); why == nil {
 				schema = c.schema
 			}
 		}
-		if why == "" {
+		if why == nil {
 			why = run(&b, c.do, c.modes, t.ID.Flavor())
 		}
-		if why != "" {
-			notes = append(notes, why)
-			comment(&b, notReplayable+why+":\n"+c.do)
+		if why != nil {
+			notes = append(notes, why.String())
+			comment(&b, notReplayable+why.String()+":\n"+c.do)
 		}
 	}
 	if rows {

@@ -7,6 +7,7 @@ import (
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
 
@@ -50,17 +51,17 @@ var variableKinds = map[byte]bool{
 var compressedKinds = map[byte]bool{140: true, 141: true}
 
 // unreadable describes a column with an unknown type, because of which no row of the table can be
-// read; empty if there is none.
-func unreadable(t *replication.TableMapEvent) string {
+// read; nil if there is none.
+func unreadable(t *replication.TableMapEvent) *reason.Reason {
 	for i, kind := range t.ColumnType {
 		switch {
 		case compressedKinds[kind]:
-			return fmt.Sprintf("column %d is COMPRESSED", i+1)
+			return reason.Newf("column %d is COMPRESSED", i+1)
 		case fixedSizes[kind] == 0 && secondSizes[kind] == 0 && !variableKinds[kind]:
-			return fmt.Sprintf("column %d has unsupported type %d", i+1, kind)
+			return reason.Newf("column %d has unsupported type %d", i+1, kind)
 		}
 	}
-	return ""
+	return nil
 }
 
 // changeSize returns the size of the next change in bytes: one image of a row, or two for an
