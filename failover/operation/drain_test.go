@@ -88,3 +88,17 @@ func TestAnOperatorTakesOverTheDrainOfARollingRestart(t *testing.T) {
 		}
 	}
 }
+
+func TestACommandThatRestartsNothingIsReported(t *testing.T) {
+	for waited, wantsFailure := range map[time.Duration]bool{10 * time.Second: false, 2 * time.Minute: true} {
+		x, since := healthy(), noon.Add(-waited)
+		op := failover.Operation{ID: "main-op1", Cluster: "main", State: failover.OperationRunning, StartedAt: since,
+			Order: failover.Order{Kind: failover.RollingRestart, Command: "restart", Timeout: policy.Duration(time.Hour)},
+			Tasks: []failover.Task{{Instance: "b:3306", Phase: failover.PhaseStarting, Run: "1", Since: since}}}
+		x.Operations = failover.Operations{op}
+		change := operation.Next(assess.Of(x), op, noon).Change
+		if hasFailed := change != nil && change.Operation.State == failover.OperationFailed; hasFailed != wantsFailure {
+			t.Errorf("after %v: %+v", waited, change)
+		}
+	}
+}
