@@ -94,6 +94,8 @@ type Acks struct {
 	Until *Bound `json:"until,omitempty"`
 	// Discarded is what a restart may have removed from its relay log.
 	Discarded *Bound `json:"discarded,omitempty"`
+	// Run is a later process than that of the record. Discarded already accounts for its start.
+	Run string `json:"run,omitempty"`
 }
 
 // Bound is an upper limit for the transactions that a server has acknowledged.

@@ -104,6 +104,7 @@ func (c *Cluster) acceptRun(i *Server, r *failover.Record) bool {
 	isIndirect := i.IsReplica() && i.ChannelTo(c.PrimaryAddr) == nil && c.Server(i.Channel().Source) != nil
 	switch {
 	case c.Policy.Server(c.PrimaryAddr).Ignore:
+	case a.Run != "" && a.Run == st.Run(): // it was accepted when the server began to acknowledge
 	case !a.May && (c.isAbsent(i) || isIndirect || c.Policy.Durability != policy.SemiSync):
 	case ref != nil && st.RestartGap > 0 && st.FormerRun == r.Run &&
 		i.ReadAt.Add(-st.RestartGap.D()).After(c.Primary.ReadAt): // it was read while idle, so Lost is complete
@@ -114,7 +115,7 @@ func (c *Cluster) acceptRun(i *Server, r *failover.Record) bool {
 	default:
 		return false
 	}
-	r.Run = st.Run()
+	r.Run, a.Run = st.Run(), ""
 	return true
 }
 

@@ -100,6 +100,12 @@ func (c *Cluster) WhyNotInMajority(s *Server) *reason.Reason {
 	return c.WhySeparated(s)
 }
 
+// NeedsConsent says that a separated member would count as the majority if an operator gave up the
+// transactions of the others.
+func (c *Cluster) NeedsConsent(s *Server) bool {
+	return s.Fresh() && c.WhySeparated(s) != nil && !c.isOutnumbered(s) && !c.isAccepted(s)
+}
+
 func (c *Cluster) isOfGroup(s *Server) bool {
 	return s.Member() != nil && s.Member().Group == c.Group.ID
 }

@@ -7,7 +7,7 @@ var shared = []Subject{
 		Meaning: "A server does not write replicated transactions to its binary log: log_bin or log_replica_updates " +
 			"is off.",
 		Why: "Remora can promote a replica only if the replica writes all replicated transactions to its binary " +
-			"log.",
+			"log. If no replica does, no failover is possible.",
 		Remedy: "Enable log_bin and log_replica_updates in the server's option file, and restart the server. On " +
 			"MariaDB, the second setting is called log_slave_updates.",
 	},
@@ -91,7 +91,7 @@ var shared = []Subject{
 	{
 		Finding: "ReplicationLogInRefused", Check: "replication_account", Rule: "replication_account",
 		Meaning: "The replication account in Remora's configuration is missing, has the wrong password, or lacks a " +
-			"privilege. Running replicas are not affected.",
+			"privilege.",
 		Why: "After a failover, servers use this account to replicate from the new primary.",
 		Remedy: "If the credentials on the sidecars are wrong, correct mysql.replication_user and " +
 			"mysql.replication_password. Otherwise, fix the account on the server.",
@@ -166,8 +166,8 @@ var shared = []Subject{
 	{
 		Finding: "ErrantGTIDStructureWarning", Rule: "errant",
 		Meaning: "A replica has transactions that the primary does not have. By default, Remora saves them as SQL " +
-			"statements. If the policy sets `errant: refuse`, the replica is promoted only if you force it and name " +
-			"it with --to.",
+			"statements. If the policy sets `errant: refuse`, the replica is promoted only by `remora failover " +
+			"--to` or `remora switchover --force --to`.",
 		Remedy: "Review the errant transactions first. If Remora has saved them, `remora rescued list` shows them. " +
 			"Then run `remora rejoin CLUSTER INSTANCE --discard --dry-run` to see whether they can be reverted. If " +
 			"they cannot, use --clone to replace all data. See docs/how-to/after-failover.md#a-diverged-server.",
@@ -188,15 +188,15 @@ var shared = []Subject{
 	{
 		Finding: "ReplicaFiltered", Rule: "filters",
 		Meaning: "A replica's filters can exclude data that the primary has. Remora does not route reads to this " +
-			"replica, and promotes it only in a forced failover. If this replica is the only one that received a " +
+			"replica, and promotes it only in a forced recovery. If this replica is the only one that received a " +
 			"transaction, either Remora refuses the failover or the transaction is lost.",
-		Remedy: "Remove the replication filters, and clone the replica. If the filters are intentional, add a rule " +
-			"with `ignore: true` for the replica to policy.servers, and disable semi-sync on it.",
+		Remedy: "If the filters are intentional, add a rule with `ignore: true` for the replica to policy.servers, " +
+			"and disable semi-sync on it. Otherwise, remove them, and clone the replica while the primary is running.",
 	},
 	{
 		Finding: "MultiSourceReplica", Rule: "channels",
 		Meaning: "The instance replicates from several sources. Remora repoints only the channel that belongs to " +
-			"this cluster, and promotes the instance only in a forced failover.",
+			"this cluster, and promotes the instance only in a forced recovery.",
 		Remedy: "Before a promotion, remove all replication channels except the one from the primary. If " +
 			"replication stops on this instance, repair it manually. See " +
 			"docs/how-to/replication.md#a-replica-with-several-sources.",

@@ -62,7 +62,7 @@ func refuseMember(c *assess.Cluster, s *assess.Server, kind failover.Kind) (list
 	}
 	if why != nil {
 		remedy := seeStatus
-		if c.WhySeparated(s) != nil {
+		if c.NeedsConsent(s) {
 			remedy = fmt.Sprintf("stop it, and bring back the other members. To give up their transactions, stop them "+
 				"instead, and run `remora failover %s --to %s`", c.Snapshot.Cluster, s.Addr.ShellWord())
 		}

@@ -138,7 +138,7 @@ func (h *History) lost(s *State) (lost gtid.Set) {
 	switch {
 	case s.IsReplica() || s.Upstream != nil || s.Writable() || s.RestartedSince(before.Run()):
 		return lost
-	case s.LogEmpty || before.LogEmpty:
+	case s.LogEmpty, before.LogEmpty && s.Flavor == string(gtid.MariaDB):
 		// A reset removes all GTIDs until the position is set again, but no rows. On MariaDB, the log no
 		// longer looks empty when it has that position.
 		return lost.Union(before.Lost.Intersect(h.lostBeforeReset))

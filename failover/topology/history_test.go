@@ -161,6 +161,7 @@ func TestAReadingDuringAResetDoesNotChangeWhatIsLost(t *testing.T) {
 			for n, executed := range readings {
 				isEmpty := executed == tt.during || executed == uuid+"1-24" // MariaDB has a gtid_binlog_state again
 				h.Note(&State{ServerID: 1, Boot: "1", ReadOnly: true, GTIDStrict: true, LogEmpty: isEmpty,
+					Flavor:   string(gtid.MustParse(readings[0]).Flavor()),
 					Executed: gtid.MustParse(executed)}, time.Unix(int64(n), 0))
 			}
 			return h.last.Lost

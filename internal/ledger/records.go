@@ -106,7 +106,7 @@ func (m *MayAcknowledge) change(_ *State, c *Cluster, _ entry) Result {
 	c.Records = c.Records.With(m.Instance, func(r *failover.Record) {
 		r.Acks.May, r.Acks.Until = true, nil
 		if m.Restart.Run != "" && m.Restart.Run != r.Run {
-			r.Run, r.Acks.Discarded = m.Restart.Run, cmp.Or(m.Restart.Discarded, r.Acks.Discarded)
+			r.Acks.Run, r.Acks.Discarded = m.Restart.Run, cmp.Or(m.Restart.Discarded, r.Acks.Discarded)
 		}
 	})
 	return Result{}

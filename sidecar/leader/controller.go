@@ -254,17 +254,39 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 		return err == nil
 	case stateInDoubt:
 		ctl.refresher.askAll(ctx, c.Case)
+		return hasAnsweredSinceFailures(c.Snapshot.Instance(c.Snapshot.Route.Writer)) && ctl.maintain(ctx, c, v)
 	case stateRunning:
-		ctl.discovery.identify(ctx, c.Case)
-		ctl.discovery.forgetConsumers(ctx, c)
-		ctl.recordPassword(ctx, c.Case)
-		ctl.queries.startDue(ctx, c.Case)
-		ctl.keepSessions(ctx, c.Case, v)
-		repairs := ctl.hooks.gateRepairs(ctx, c, v)
-		ctl.repairs.startAll(ctx, c, repairs)
-		return ctl.route(ctx, c, repairs) || ctl.settle(ctx, c) || ctl.endManualStates(ctx, c)
+		return ctl.maintain(ctx, c, v)
 	}
 	return false
+}
+
+// hasAnsweredSinceFailures says that a sidecar has read a server after the failed probes of all
+// others. The fault is then on their way to it, and can last for hours without a failover.
+func hasAnsweredSinceFailures(server *topology.Instance) bool {
+	var answered, failed time.Time
+	for _, v := range server.Views {
+		if v.StateAt.After(answered) {
+			answered = v.StateAt
+		}
+		if v.Failures > 0 && v.At.After(failed) {
+			failed = v.At
+		}
+	}
+	return server.Reach == topology.Up && answered.After(failed)
+}
+
+// maintain starts repairs and updates the read replicas of a cluster whose primary is running. It
+// returns whether the next cycle must follow at once.
+func (ctl *Controller) maintain(ctx context.Context, c *assess.Cluster, v *failover.Verdict) bool {
+	ctl.discovery.identify(ctx, c.Case)
+	ctl.discovery.forgetConsumers(ctx, c)
+	ctl.recordPassword(ctx, c.Case)
+	ctl.queries.startDue(ctx, c.Case)
+	ctl.keepSessions(ctx, c.Case, v)
+	repairs := ctl.hooks.gateRepairs(ctx, c, v)
+	ctl.repairs.startAll(ctx, c, repairs)
+	return ctl.route(ctx, c, repairs) || ctl.settle(ctx, c) || ctl.endManualStates(ctx, c)
 }
 
 // takeOver returns false if the readings of servers that will change are older than their takeover.

@@ -60,7 +60,8 @@ func replaceServer(ctx context.Context, r *run, c call) (undo, error) {
 		return r.finishOperation, nil
 	}
 	reserved := r.reserve(c.component)
-	err := errors.Join(c.db.Renew(ctx), r.createAccounts(ctx, c.component))
+	// createAccounts sets super_read_only, and Remora needs to see the value from the start.
+	err := errors.Join(c.db.Renew(ctx), r.createAccounts(ctx, c.component), c.db.Kill(), c.db.Start(ctx))
 	if r.end(ctx, reserved); err != nil {
 		return nil, err
 	}

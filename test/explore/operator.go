@@ -316,7 +316,11 @@ func (r *run) restoreService(ctx context.Context, a advice.Action) error {
 			c = r.proxyComponents[i]
 		}
 		faults := slices.DeleteFunc(r.inForce(), func(e *episode) bool {
-			return e.target != c || !isLeaderless && (e.effect&exclusive == 0 || actions[e.step.Action].needs&disks != 0)
+			needs := actions[e.step.Action].needs
+			if isLeaderless { // a fault of the network has an episode for each program on the host
+				return e.target != c && (needs&network == 0 || e.target == nil || e.target.host != c.host)
+			}
+			return e.target != c || e.effect&exclusive == 0 || needs&disks != 0
 		})
 		if r.endAll(ctx, faults); len(faults) > 0 {
 			result = nil

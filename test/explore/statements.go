@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/test/judge"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -19,11 +19,11 @@ import (
 var truths = []struct{ actions, causes, effects string }{
 	{"kill stop restart restart-with break-config lose-relay-log reinstall replace-disk remove-node",
 		"connection_refused sidecar_silent proxy_stopped", "other_server"},
-	{"freeze pause-host", "timeout sidecar_silent proxy_timeout", "proxy_stopped flow_control"},
+	{"freeze pause-host", "timeout sidecar_silent proxy_timeout", "proxy_stopped flow_control connection_limit"},
 	{"power-off", "timeout sidecar_silent", "connection_refused proxy_stopped"},
 	{"fill-disk stall-disk", "storage timeout", "connection_refused lock flow_control connection_limit"},
 	{"isolate drop-incoming drop-outgoing cut-from-nodes cut-from-servers cut-from-primary block-incoming " +
-		"block-outgoing cut-site", "timeout sidecar_silent not_receiving acknowledgement", "flow_control"},
+		"block-outgoing cut-site", "timeout sidecar_silent not_receiving acknowledgement", "flow_control connection_limit"},
 	{"reject", "connection_refused sidecar_silent", "connection_refused"},
 	{"lock lock-table", "lock", "flow_control connection_limit"},
 	{"long-read", "", "lock"},

@@ -82,7 +82,8 @@ func (mariadbEngine) follow(source *Server, delay int, encrypted bool) string {
 		position = "MASTER_USE_GTID=no, MASTER_LOG_FILE='" + firstLog + "', MASTER_LOG_POS=4"
 	}
 	return fmt.Sprintf("CHANGE MASTER TO MASTER_HOST='%s', MASTER_PORT=%d, MASTER_USER='%s', MASTER_PASSWORD='%s', "+
-		position+", MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.5, MASTER_DELAY=%d, MASTER_SSL=%d",
+		position+", MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.5, MASTER_DELAY=%d, MASTER_SSL=%d"+
+		", MASTER_SSL_VERIFY_SERVER_CERT=0",
 		source.HostName(), source.Port, ReplUser.Name, ReplUser.Password, delay, bit(encrypted))
 }
 

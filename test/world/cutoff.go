@@ -28,9 +28,13 @@ func (c cutoffMethod) Disconnect(ctx context.Context, _ string, _ []topology.Add
 		return proxy.CutoffResult{}, err
 	}
 	c.x.w.event("%s: cuts its proxy off", c.x.name)
+	end := c.x.w.declare(Fault{Kind: KillProxy, Who: []string{c.x.name}})
 	c.x.crash()
 	c.x.unfreeze()
-	time.AfterFunc(angelTime, c.x.restart)
+	time.AfterFunc(angelTime, func() {
+		c.x.restart()
+		end()
+	})
 	return proxy.CutoffResult{Method: "stopped"}, nil
 }
 

@@ -218,3 +218,39 @@ func TestADivergedReplicaDoesNotBlockAFailoverBesideASilentProxy(t *testing.T) {
 		}
 	})
 }
+
+// A sidecar may be unable to reach the primary for hours. The cluster needs its repairs meanwhile.
+func TestRepairsRunWhileOneSidecarCannotReachThePrimary(t *testing.T) {
+	for name, options := range map[string]Options{
+		"MariaDB with async":   {Seed: 1},
+		"MySQL with semi_sync": {Seed: 1, MySQL: true, SemiSync: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				w := New(options)
+				defer w.Close()
+				if err := w.Start(); err != nil {
+					t.Fatal(err)
+				}
+				w.Wait(4 * time.Second)
+				heal := w.strike(Fault{Kind: Partition, Who: []string{"n3"}, OtherSide: []string{"a"}}, 0)
+				w.Wait(8 * time.Second)
+				primary := w.serverNamed("a")
+				primary.touch(CloseServer)
+				isWritable := func() bool {
+					w.mu.Lock()
+					defer w.mu.Unlock()
+					return !primary.readOnly
+				}
+				if !w.await(10*time.Second, isWritable) {
+					t.Error("the primary is still read-only")
+				}
+				heal()
+				w.Finish()
+				for _, sentence := range w.failures {
+					t.Error(sentence)
+				}
+			})
+		})
+	}
+}

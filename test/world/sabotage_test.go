@@ -175,7 +175,7 @@ var sabotages = []sabotage{
 	{"with a silent proxy, consider only the newest route", twoWriters, 1400, []edit{
 		{"internal/ledger/route.go", "if c.Observed { // no proxy", "if SABOTAGED || c.Observed { // no proxy"},
 	}},
-	{"members: start a fleet although a listed node is silent", "invariant 14", 231, []edit{
+	{"members: start a fleet although a listed node is silent", "invariant 14", 1492, []edit{
 		never("sidecar/greeter.go", "len(silent) > 0"),
 	}},
 	{"members: do not wait for a proxy that is still draining", twoWriters, 90, []edit{

@@ -3005,6 +3005,8 @@ export interface components {
             until?: components["schemas"]["Bound"];
             /** @description Discarded is what a restart may have removed from its relay log. */
             discarded?: components["schemas"]["Bound"];
+            /** @description Run is a later process than that of the record. Discarded already accounts for its start. */
+            run?: string;
         };
         /** @description ActiveFinding is since when a finding has existed without interruption, as far as this leader knows. */
         ActiveFinding: {

@@ -20,10 +20,10 @@ import (
 // logDir gets the events of `go test -json` of each stage.
 const logDir = "bin/test-logs"
 
-// leanMySQL are options that make the start of MySQL a third faster. They leave out statistics that
-// no test reads, and protection against a power failure, which only scenario files simulate.
+// leanMySQL are options that make the start of MySQL faster. They leave out statistics that
+// no test reads. The doublewrite buffer stays on, because a kill can tear a page.
 func leanMySQL() string {
-	options := "--innodb-doublewrite=OFF --innodb-log-writer-threads=OFF --performance-schema-max-file-instances=100"
+	options := "--innodb-doublewrite-pages=8 --innodb-log-writer-threads=OFF --performance-schema-max-file-instances=100"
 	for _, name := range []string{"error-size", "digests-size", "accounts-size", "hosts-size", "users-size",
 		"max-memory-classes", "max-stage-classes", "max-statement-classes", "events-statements-history-size",
 		"events-statements-history-long-size", "events-stages-history-long-size", "events-waits-history-long-size",
