@@ -32,7 +32,7 @@ type LostPart struct {
 func (x LostPart) String() string { return x.Message }
 
 // IsZero says that the part describes no loss.
-func (p LostPart) IsZero() bool { return p.Precision == "" }
+func (x LostPart) IsZero() bool { return x.Precision == "" }
 
 // Loss says which transactions a recovery has lost, as far as it is known.
 type Loss struct {

@@ -1,6 +1,7 @@
 package assess
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -57,6 +58,7 @@ func (c *Cluster) primaryBound() *failover.Bound {
 // updateAcks applies the readings of a server and of the primary to the record of the server.
 func (c *Cluster) updateAcks(i *Server, r *failover.Record) {
 	isNew, a := r.Run == "", &r.Acks
+	r.Run, a.Run = cmp.Or(a.Run, r.Run), "" // that run was accepted when the server began to acknowledge
 	if i.state != nil && i.state.Run() != r.Run && !c.acceptRun(i, r) {
 		a.May, a.Until = true, nil
 		return
@@ -104,7 +106,6 @@ func (c *Cluster) acceptRun(i *Server, r *failover.Record) bool {
 	isIndirect := i.IsReplica() && i.ChannelTo(c.PrimaryAddr) == nil && c.Server(i.Channel().Source) != nil
 	switch {
 	case c.Policy.Server(c.PrimaryAddr).Ignore:
-	case a.Run != "" && a.Run == st.Run(): // it was accepted when the server began to acknowledge
 	case !a.May && (c.isAbsent(i) || isIndirect || c.Policy.Durability != policy.SemiSync):
 	case ref != nil && st.RestartGap > 0 && st.FormerRun == r.Run &&
 		i.ReadAt.Add(-st.RestartGap.D()).After(c.Primary.ReadAt): // it was read while idle, so Lost is complete
@@ -115,7 +116,7 @@ func (c *Cluster) acceptRun(i *Server, r *failover.Record) bool {
 	default:
 		return false
 	}
-	r.Run, a.Run = st.Run(), ""
+	r.Run = st.Run()
 	return true
 }
 

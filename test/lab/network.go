@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
 )
 
 // ErrNoNetwork means that the caller is not allowed to create network namespaces.
@@ -98,8 +97,6 @@ func (n *Network) build(ctx context.Context, roundTrip time.Duration, names []st
 	}
 	return nil
 }
-
-
 
 // NetworkAvailable returns why this process cannot create a Network, or nil if it can.
 func NetworkAvailable() error {
