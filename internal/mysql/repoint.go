@@ -264,7 +264,11 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover
 	if err != nil {
 		return err
 	}
-	return a.do(ctx, semiSync, d.SetSource(p), a.startThreads(p.Channel))
+	a.queue(semiSync, d.SetSource(p), a.startThreads(p.Channel))
+	if wasPrimary := c == nil; wasPrimary {
+		a.queue(d.KillDumpThreads(r, p.User)) // a replica that still uses this server connects again
+	}
+	return a.do(ctx)
 }
 
 // checksOf reads which checks the applier of another replica makes. If that fails, the server

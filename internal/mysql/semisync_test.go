@@ -312,3 +312,23 @@ func TestAReleaseWithoutAnAcknowledgementCanBeRepeated(t *testing.T) {
 	must(t, s.Do(ctx, release))
 	must(t, <-told)
 }
+
+// The frozen replica stands for one behind a partition: its connection is neither used nor closed.
+func TestAnOldPrimaryKeepsNoConnectionOfItsReplicas(t *testing.T) {
+	only(t, lab.MariaDB, "an old dump thread does not block MySQL")
+	top := bare(t, 3)
+	s := servers(t, testConfig())
+	old, next, lost := top.Servers[0], top.Servers[1], top.Servers[2]
+	asReplica := &failover.SemiSyncPlan{Replica: true}
+	twice(t, s, failover.Step{Act: failover.SetSemiSync, Target: addr(lost), SemiSync: asReplica})
+	twice(t, s, failover.Step{Act: failover.SetSemiSync, Target: addr(old),
+		SemiSync: &failover.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}})
+	eventually(t, "a semi-sync client", func() (bool, string) { return look(t, old).SemiSync.Clients == 1, "" })
+	must(t, lost.Freeze())
+	defer func() { must(t, lost.Thaw()) }()
+	must(t, s.Do(testContext(t), failover.Step{Act: failover.Promote, Target: addr(next)}))
+
+	twice(t, s, failover.Step{Act: failover.Repoint, Target: addr(old), Source: addr(next), SemiSync: asReplica})
+
+	eventually(t, "no semi-sync client", func() (bool, string) { return look(t, old).SemiSync.Clients == 0, "" })
+}

@@ -62,6 +62,9 @@ type Dialect interface {
 	// to a limit for its end. It never fails. It is empty unless STOP would otherwise wait for an
 	// unreachable source.
 	KillReceiver(r *Reading, limit time.Duration) sqltext.Statement
+	// KillDumpThreads returns a statement that ends the threads that send the binary log to an
+	// account. It never fails. It is empty unless such a thread could block a later promotion.
+	KillDumpThreads(r *Reading, user string) sqltext.Statement
 
 	// SetSource changes the source of a channel, or without a source in the options only the
 	// heartbeat period and the retries.

@@ -196,6 +196,19 @@ func (mariadb) KillReceiver(r *Reading, limit time.Duration) sqltext.Statement {
 		" DO SLEEP(0.001); SET waits = waits - 1; END WHILE; END", limit.Milliseconds())
 }
 
+// KillDumpThreads: after a partition, the dump thread of a replica remains until TCP gives up. When
+// that replica connects again, it waits until the thread that receives acknowledgements has
+// forgotten the old connection. MariaDB 10.11.19 does not wake that thread. So without another
+// replica, nothing is acknowledged any more.
+func (mariadb) KillDumpThreads(r *Reading, user string) sqltext.Statement {
+	if r.State.SemiSync.Clients == 0 {
+		return sqltext.Statement{}
+	}
+	return sqltext.Plain("BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;"+
+		" FOR thread IN (SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump' AND USER = %s)"+
+		" DO KILL CONNECTION thread.ID; END FOR; END", sqltext.Quote(user))
+}
+
 // SetSource does not change TLS options, a delay and filters unless the options say so. The number
 // of retries is an option of the server.
 func (mariadb) SetSource(o SourceOptions) sqltext.Statement {

@@ -191,6 +191,8 @@ func (*mysql) FirstWorkerError(c Channel) (string, bool) {
 
 func (*mysql) KillReceiver(*Reading, time.Duration) sqltext.Statement { return sqltext.Statement{} }
 
+func (*mysql) KillDumpThreads(*Reading, string) sqltext.Statement { return sqltext.Statement{} }
+
 // SourceRetries is the number of times that a replica tries to connect to its source.
 const SourceRetries = 86400
 

@@ -141,7 +141,8 @@ type said struct{ by, sql string }
 func statementsOf(t *testing.T, d Dialect, semi semiSyncWords, channelName string) []said {
 	t.Helper()
 	var all []said
-	covered := map[string]bool{"Parse": true, "IsReadOnly": true, "KillReceiver": true, "IsBusyWorker": true}
+	covered := map[string]bool{"Parse": true, "IsReadOnly": true, "KillReceiver": true, "IsBusyWorker": true,
+		"KillDumpThreads": true}
 	from := func(name string, statements ...sqltext.Statement) {
 		covered[name] = true
 		for _, st := range statements {
