@@ -72,8 +72,6 @@ const (
 	FenceWrites Act = "fence_writes"
 	// EndClients ends all sessions of applications on Target.
 	EndClients Act = "end_clients"
-	// RevokeRoutes commits in Galera that older routes are invalid, and waits for their leases.
-	RevokeRoutes Act = "revoke_routes"
 	// ElectPrimary asks Group Replication to elect Target.
 	ElectPrimary Act = "elect_primary"
 	// AwaitMember waits until Target can write, and has applied all that its group has committed.
@@ -215,8 +213,6 @@ var actTable = map[Act]ActInfo{
 		Starts: StartsNoReplication},
 	EndClients: {Name: "end the sessions on TARGET", Executor: ByServers, Limit: usual,
 		Starts: StartsNoReplication, Effects: []EffectKind{EndsSessions}},
-	RevokeRoutes: {Name: "revoke the old route through TARGET", Executor: ByServers, Limit: usual,
-		Starts: StartsNoReplication},
 	ElectPrimary: {Name: "ask the group to elect TARGET", Executor: ByServers, Limit: usual,
 		Starts: StartsNoReplication},
 	AwaitMember: {Name: "wait until TARGET can take the writes", Executor: ByServers, Limit: usual,

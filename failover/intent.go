@@ -56,8 +56,8 @@ type Intent struct {
 	// Chosen says that an operator named To. No other instance replaces it; one with more
 	// transactions becomes its donor.
 	Chosen bool `json:"chosen,omitempty"`
-	// ByHand says that an operator promoted To while there was no leader. Nobody knows for how long
-	// writes were impossible.
+	// ByHand says that an operator or the proxies chose To while there was no leader. Nobody knows for
+	// how long writes were impossible.
 	ByHand bool `json:"by_hand,omitempty"`
 	// Replicas are the replicas of From at the time of the decision.
 	Replicas []topology.Addr `json:"replicas,omitempty"`

@@ -22,8 +22,6 @@ type Step struct {
 	Source topology.Addr `json:"source,omitempty"`
 	// SourceID is the server_uuid of Source for AwaitMember.
 	SourceID string `json:"-"`
-	// Epoch is the first one that RevokeRoutes leaves valid.
-	Epoch uint64 `json:"-"`
 	// Until is what Target must have executed for CatchUp. For SaveErrant, Discard and Inject it
 	// contains the transactions concerned, and for ReleaseCommits those that the replicas have.
 	Until gtid.Set `json:"until,omitzero"`
@@ -36,7 +34,7 @@ type Step struct {
 	// Wait is how long the step may take. With zero, the default of the executor applies.
 	Wait policy.Duration `json:"wait,omitempty"`
 	// Drain is how long open transactions may continue before SetReadOnly ends them. 0: it ends them
-	// at once. It is also how long AwaitTransactions and RevokeRoutes wait.
+	// at once. It is also how long AwaitTransactions waits.
 	Drain policy.Duration `json:"drain,omitempty"`
 	// ProxiesDrained says that no proxy can send another statement, so SetReadOnly need not wait until
 	// the sessions are idle.

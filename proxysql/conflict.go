@@ -48,6 +48,9 @@ func removals(claims []claim, c clustering) (list []string) {
 	for _, x := range claims {
 		list = append(list, fmt.Sprintf("delete the row in %s with writer_hostgroup %d, so that ProxySQL's monitor no "+
 			"longer moves servers", strings.TrimPrefix(x.table, "runtime_"), x.writer))
+		if isGroupTable(x.table) {
+			list = append(list, "no longer fill the backup writer hostgroup and the offline hostgroup of that row")
+		}
 	}
 	if c.syncs() {
 		list = append(list, fmt.Sprintf("set %s to 0, so that ProxySQL Cluster no longer overwrites the "+

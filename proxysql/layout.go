@@ -13,6 +13,8 @@ type Layout struct {
 	Servers []Member     // without those that are OFFLINE_HARD
 	Pairs   []Hostgroups // the rows of mysql_replication_hostgroups, and of the tables for groups
 	Used    []int        // the hostgroups of all servers, users and query rules
+	// MaxQueue is max_transactions_behind of the groups, by writer hostgroup.
+	MaxQueue map[int]int
 }
 
 // Member is a server in a hostgroup.
@@ -54,5 +56,11 @@ func (a *Admin) Layout(ctx context.Context) (l Layout, err error) {
 		"UNION SELECT destination_hostgroup FROM mysql_query_rules WHERE destination_hostgroup IS NOT NULL") {
 		l.Used = append(l.Used, ints(r)[0])
 	}
+	if err == nil {
+		l.MaxQueue, err = a.byGroup(ctx, readMaxQueue)
+	}
 	return l, err
 }
+
+const readMaxQueue = "SELECT writer_hostgroup, max_transactions_behind FROM runtime_mysql_galera_hostgroups " +
+	"UNION SELECT writer_hostgroup, max_transactions_behind FROM runtime_mysql_group_replication_hostgroups"

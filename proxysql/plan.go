@@ -20,6 +20,9 @@ type plan struct {
 // makePlan compares a state with a route.
 func makePlan(s *state, route topology.Route, hg Hostgroups, hasAttributes bool) plan {
 	wanted := want(route, hg)
+	if s.isClaimedByGroup() {
+		keepGroupWeights(wanted, s, hg)
+	}
 	p := plan{rows: wantRows(s.memory, s.runtime, wanted, hg)}
 	p.memory = diff(s.memory, p.rows)
 	loaded, runtime := slices.Clone(p.rows), byKey(s.runtime)

@@ -1,6 +1,7 @@
 package proxysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -81,9 +82,10 @@ func (a *Admin) undoRows(ctx context.Context, of subject, table, where, name str
 
 // releasePlan contains the changes of a release in words, and their statements.
 type releasePlan struct {
-	changes []string
-	memory  []string // change memory, and the disk if they name the database main
-	loads   []string
+	changes    []string
+	memory     []string // change memory, and the disk if they name the database main
+	loads      []string
+	groupTable string // the table of the monitor that manages the hostgroups again; empty: none
 }
 
 func (p *releasePlan) add(change string, statements ...string) {
@@ -116,6 +118,9 @@ func (a *Admin) Release(ctx context.Context, route topology.Route, hg Hostgroups
 	var p releasePlan
 	p.addRows(states[0], withNames(route, states[0]), hg)
 	isLast, err := a.addSettings(ctx, &p, of, states[0].hasTable)
+	if p.groupTable != "" {
+		p.keepWriter(withNames(route, states[0]).Writer, hg)
+	}
 	if err != nil || dryRun {
 		return p.changes, err
 	}
@@ -167,6 +172,29 @@ func (p *releasePlan) addRows(s *state, route topology.Route, hg Hostgroups) {
 	p.loads = append(p.loads, loadServers)
 }
 
+// keepWriter makes the monitor of a group continue with the present writer. It prefers the highest
+// weight, and would change each proxy at another moment. Until its first check, all rows of the
+// writer hostgroup get writes. So the other members enter runtime as backup writers.
+func (p *releasePlan) keepWriter(writer topology.Addr, hg Hostgroups) {
+	isWriter := fmt.Sprintf("(LOWER(hostname) = %s AND port = %d)", literal(writer.Host()), writer.Port())
+	backup := fmt.Sprintf("(SELECT backup_writer_hostgroup FROM main.%s WHERE writer_hostgroup = %d)", p.groupTable,
+		hg.Writer)
+	highest := fmt.Sprintf("(SELECT MAX(weight) FROM main.mysql_servers WHERE hostgroup_id IN (%d, %s) AND NOT %s)",
+		hg.Writer, backup, isWriter)
+	move := func(from, to any) string {
+		return fmt.Sprintf("UPDATE OR IGNORE main.mysql_servers SET hostgroup_id = %v WHERE hostgroup_id = %v AND NOT %s "+
+			"AND 'restore the row of mysql_servers for ' || hostname || ':' || port IN (SELECT description FROM %s)",
+			to, from, isWriter, undoTable)
+	}
+	p.add(fmt.Sprintf("give %s the highest weight in hostgroup %d if it has a lower one, so that it stays the writer",
+		writer, hg.Writer),
+		fmt.Sprintf("UPDATE main.mysql_servers SET weight = MIN(%s + 1, %d) WHERE hostgroup_id = %d AND %s AND weight <= "+
+			"%[1]s",
+			highest, maxWeight, hg.Writer, isWriter),
+		move(hg.Writer, backup))
+	p.loads = append(p.loads, move(backup, hg.Writer))
+}
+
 // addSettings plans the changes of the other tables. isLast says that the proxy has no
 // other managed
 // cluster.
@@ -195,6 +223,7 @@ func (a *Admin) addSettings(ctx context.Context, p *releasePlan, of subject, has
 		switch {
 		case isOwn(r):
 			p.add(r[1], r[2])
+			p.groupTable = cmp.Or(p.groupTable, groupTableIn(r[1]))
 		case r[0] != fmt.Sprint(wholeProxy) || !isLast:
 		case a.cluster.copies(adminVariables):
 			p.add(r[1]+"; this takes effect the next time you run `LOAD ADMIN VARIABLES TO RUNTIME`", r[2])

@@ -96,7 +96,11 @@ func (s *state) isClaimedByGroup() bool {
 	return slices.ContainsFunc(s.claims, func(c claim) bool { return isGroupTable(c.table) })
 }
 
-func isGroupTable(name string) bool {
-	return strings.Contains(name, "mysql_galera_hostgroups") ||
-		strings.Contains(name, "mysql_group_replication_hostgroups")
+func isGroupTable(name string) bool { return groupTableIn(name) != "" }
+
+// groupTableIn returns the table for groups that a text names; empty if it names none.
+func groupTableIn(text string) string {
+	table, _ := xslices.Find([]string{"mysql_galera_hostgroups", "mysql_group_replication_hostgroups"},
+		func(table string) bool { return strings.Contains(text, table) })
+	return table
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -82,15 +83,15 @@ func (s *Sidecar) Manage(ctx context.Context, cluster string, r api.ManageReques
 	if err != nil {
 		return api.ManageReply{}, err
 	}
-	var errs []failover.Refusal
+	var report diagnostics.Report
 	if !r.Force && s.observes(cluster) {
-		report, err := s.Examine(ctx, cluster)
-		if err != nil {
+		if report, err = s.Examine(ctx, cluster); err != nil {
 			return api.ManageReply{}, err
 		}
-		errs = doctor.Refusals(&report)
 	}
-	return d.Manage(ctx, r, errs)
+	reply, err := d.Manage(ctx, r, doctor.Refusals(&report))
+	reply.Warnings = append(reply.Warnings, doctor.Warnings(&report)...)
+	return reply, err
 }
 
 // TestHook runs a hook inside the service of the leader.

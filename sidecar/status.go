@@ -163,7 +163,7 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 	if ctl := controllerOf(t, name); ctl == nil {
 		cs.State, cs.Readiness = failover.StateUnknown, failover.NewReadiness(failover.ReadinessUnknown,
 			"only the leader knows")
-		if stored := s.local.Acknowledged.Route(name); stored.Epoch > cs.Epoch { // the ledger is not loaded yet
+		if stored := s.local.Acknowledged.Route(name); stored.Epoch > cs.Epoch || stored.HasOwnWriter() {
 			cs.Epoch, cs.Primary, cs.Mode, cs.Observed = stored.Epoch, stored.Writer, stored.Mode,
 				stored.Mode == topology.Observed
 			cl.Route, c.Snapshot.Route = stored, stored

@@ -3,6 +3,7 @@ package assess
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
@@ -197,15 +198,21 @@ func (c *Cluster) WhyNoWriter(s *Server) *reason.Reason {
 	return s.state.WhyNoWriter(c.Group.ID)
 }
 
+// throttledLag is the limit for the lag of a reader during flow control.
+const throttledLag = topology.Duration(2 * time.Second)
+
 // WhyNotSynced is [Cluster.WhyNotInMajority] for a member that must have current data. A reader may
 // lag twice as much as a new one, so that a lag around the limit does not change the route often.
 func (c *Cluster) WhyNotSynced(s *Server) *reason.Reason {
 	if why := c.WhyNotInMajority(s); why != nil {
 		return why
 	}
-	limit := c.Policy.Readers.MaxLag
+	limit, longestQueue := c.Policy.Readers.MaxLag, uint64(c.Policy.Readers.MaxQueue)
+	if s.Member().IsThrottled { // flow control keeps its queue short, and causal reads wait for it
+		limit = min(limit, throttledLag)
+	}
 	if !c.IsReader(s) {
-		limit /= 2
+		limit, longestQueue = limit/2, (longestQueue+1)/2
 	}
 	switch m := s.Member(); {
 	case m.State == topology.Donor:
@@ -218,6 +225,8 @@ func (c *Cluster) WhyNotSynced(s *Server) *reason.Reason {
 		return reason.New("is " + string(m.State))
 	case m.Lag > limit:
 		return reason.Newf("is %s behind the group", phrase.Duration(m.Lag.D()))
+	case longestQueue > 0 && m.Queue > longestQueue:
+		return reason.Newf("is %s behind the group", phrase.Count(m.Queue, "transaction"))
 	}
 	return nil
 }

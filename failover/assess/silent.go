@@ -136,7 +136,7 @@ func (c *Cluster) Contradiction() *reason.Reason {
 // WhyClosed says why the servers probably do not confirm the route of a proxy whose sidecar is
 // silent; nil if they probably do.
 func (c *Cluster) WhyClosed(p topology.Proxy) *reason.Reason {
-	if p.Writer != "" && c.Resolve(p.Writer) != c.PrimaryAddr {
+	if p.Writer != "" && c.Resolve(p.Writer) != c.PrimaryAddr && !c.Snapshot.Route.AllowsChoice() {
 		return reason.Newf("it does not know that %s has replaced %s", c.PrimaryAddr, p.Writer)
 	}
 	return c.Contradiction()

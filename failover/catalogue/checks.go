@@ -113,6 +113,18 @@ var checks = []Subject{
 		Remedy:  "See docs/how-to/groups.md.",
 	},
 	{
+		Check:   "group_monitor",
+		Meaning: "A user, a query rule or a limit depends on ProxySQL's own monitor of the group.",
+		Why:     "Remora replaces that monitor, and fills only the writer hostgroup and the reader hostgroup.",
+		Remedy:  "Move the users and the query rules to these hostgroups, and set readers.max_queue.",
+	},
+	{
+		Check:   "group_unreplicated",
+		Meaning: "A member has binary log filters, or tables whose engine is not InnoDB.",
+		Why:     "The group does not replicate these data, so a new writer lacks them.",
+		Remedy:  "Remove the filters, and convert the tables to InnoDB.",
+	},
+	{
 		Check:   "host_blocking",
 		Meaning: "max_connect_errors is too low, so the server may block ProxySQL.",
 		Why: "While a server is hung, ProxySQL's connection attempts time out and count toward max_connect_errors. " +

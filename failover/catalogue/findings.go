@@ -71,6 +71,13 @@ var findings = []Subject{
 			"docs/how-to/groups.md#the-group-has-lost-its-majority.",
 	},
 	{
+		Finding: "GroupHasTwoWriters",
+		Meaning: "A proxy without a leader can choose another Galera writer than the rest. Galera certifies the " +
+			"writes of both, so they lose no data, but they can cause deadlocks.",
+		Remedy: "Start each sidecar that is not reporting, or repair the network to it. Remora then returns to one " +
+			"writer. If you cannot, stop ProxySQL on that host.",
+	},
+	{
 		Finding: "GroupReplicaStopped",
 		Meaning: "An asynchronous replica of a member is down or stopped, or its source has left the group. Remora " +
 			"moves it to another member where GTIDs make that safe.",
@@ -124,7 +131,7 @@ var findings = []Subject{
 	},
 	{
 		Finding: "MemberUnknown",
-		Meaning: "The group is larger than the list of its servers. The others may be arbitrators.",
+		Meaning: "The group is larger than the list of its servers. Arbitrators do not count.",
 		Remedy:  "Add each member to the seeds, or to discovery.allow.",
 	},
 	{
@@ -259,7 +266,7 @@ var findings = []Subject{
 		Meaning: "Each ProxySQL chooses the writer of an observed group alone. Concurrent writes on two members " +
 			"cause deadlocks.",
 		Remedy: "Compare the weights in the proxies, and check that each reaches all members. After `remora manage " +
-			"CLUSTER` they always agree.",
+			"CLUSTER` the leader decides for all.",
 	},
 	{
 		Finding: "ProxyBehind",

@@ -22,14 +22,15 @@ func decideOperatorsChoice(c *assess.Cluster, o *topology.Override) failover.Dec
 }
 
 // OverrideToRecord returns an override that can end now, so that its proxy gets the route again;
-// nil if there is none. A proxy that is open for the only writable instance keeps its override
+// nil if there is none. A proxy that is open for the instance `chosen` keeps its override
 // until that instance is the primary of the route. Overrides that are recorded already are skipped.
 // Of the others, the one after the node `previous` comes first, so that no node can delay another.
-func OverrideToRecord(c *assess.Cluster, previous string, isRecorded func(*topology.Override) bool) *topology.Override {
+func OverrideToRecord(c *assess.Cluster, chosen topology.Addr, previous string,
+	isRecorded func(*topology.Override) bool) *topology.Override {
 	var first *topology.Override
 	for _, p := range c.Snapshot.Proxies {
 		switch o := p.Override; {
-		case o == nil || c.Snapshot.Route.Epoch == 0 || isRecorded(o) || !canEnd(c, o):
+		case o == nil || c.Snapshot.Route.Epoch == 0 || isRecorded(o) || !canEnd(c, o, chosen):
 		case o.Node > previous:
 			return o
 		case first == nil:
@@ -39,14 +40,15 @@ func OverrideToRecord(c *assess.Cluster, previous string, isRecorded func(*topol
 	return first
 }
 
-func canEnd(c *assess.Cluster, o *topology.Override) bool {
+func canEnd(c *assess.Cluster, o *topology.Override, chosen topology.Addr) bool {
 	primary := c.Resolve(o.Primary)
-	if o.Mode != topology.Open || c.Observed || c.Intent == nil && primary == c.PrimaryAddr {
+	isRouted := c.Intent == nil && primary == c.PrimaryAddr && !c.Snapshot.HasOwnWriters()
+	if o.Mode != topology.Open || c.Observed || isRouted {
 		return true
 	}
 	isUnread := func(a topology.Addr) bool {
 		i := c.Server(a)
 		return i != nil && (i.Reach == topology.Unclear || i.Reach == topology.Partial)
 	}
-	return primary != c.OnlyWritable() && !slices.ContainsFunc([]topology.Addr{primary, c.PrimaryAddr}, isUnread)
+	return primary != chosen && !slices.ContainsFunc([]topology.Addr{primary, c.PrimaryAddr}, isUnread)
 }

@@ -108,10 +108,10 @@ func firstServerChanges(c *assess.Cluster) (list []failover.ManageChange) {
 	return list
 }
 
-// PlanRelease says what prevents the release of a cluster, and what remains afterwards. Only the
-// sidecars know the changes in their proxies.
+// PlanRelease says what prevents the release of a cluster. Only the sidecars know
+// the changes in their proxies.
 func PlanRelease(c *assess.Cluster) failover.ManagePlan {
-	t := failover.ManagePlan{Changes: []failover.ManageChange{}, Refusals: []failover.Refusal{}, Warnings: Leftovers(c)}
+	t := failover.ManagePlan{Changes: []failover.ManageChange{}, Refusals: []failover.Refusal{}}
 	refuse := func(rule, change, format string, args ...any) {
 		t.Refusals = append(t.Refusals, failover.Refusal{Rule: rule, Subject: c.PrimaryAddr, Remedy: change,
 			Message: fmt.Sprintf(format, args...)})
@@ -151,6 +151,11 @@ func Leftovers(c *assess.Cluster) []string {
 		list = append(list, fmt.Sprintf("Semi-sync stays enabled on %s without a timeout, so commits wait until a "+
 			"replica acknowledges them.", c.PrimaryAddr))
 	}
+	return append(list, LeftInStores(c)...)
+}
+
+// LeftInStores is the part of [Leftovers] that applies to every kind of cluster.
+func LeftInStores(c *assess.Cluster) (list []string) {
 	if len(c.Snapshot.Publications) > 0 {
 		list = append(list, "Remora will stop updating this cluster's keys in KV stores such as Consul. It will not "+
 			"delete the existing keys or the generated files.")

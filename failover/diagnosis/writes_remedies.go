@@ -370,7 +370,7 @@ func ClosedProxy(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, _ [
 	case p.LeaseExpired:
 		return because("The sidecar on NODE is not reporting"+phrase.When(c.WhyClosed(p) != nil,
 			", and its ProxySQL probably blocks writes, because %s", c.WhyClosed(p))+".", advice.CheckSidecar.AtProxy(p))
-	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == c.PrimaryAddr):
+	case p.Mode == topology.Open && (p.Writer == "" || p.Writer == c.PrimaryAddr || p.HasOwnWriter):
 		return nil, nil
 	case p.Conflict != "":
 		return because("Remora cannot manage ProxySQL on NODE: "+p.Conflict+".", advice.RemoveConflict.At(p.Node))

@@ -71,21 +71,33 @@ func refuseMember(c *assess.Cluster, s *assess.Server, kind failover.Kind) (list
 	if kind == failover.KindFailover && groupChooses(c) {
 		return nil
 	}
-	add := func(isBroken bool, rule, remedy, format string, args ...any) {
+	list = refuseByPolicy(c, c.PrimaryAddr, s)
+	if kind == failover.KindFailover {
+		return list
+	}
+	add, m, users := adder(&list, s), s.Member(), c.DescribeRefusedUsers(s.Addr)
+	add(users != nil, "users", "correct these accounts", "%s", users)
+	add(m.State != topology.Synced, "group", "wait until it is synced", "%s %s", s.Addr, c.WhyNotSynced(s))
+	add(m.Lag > c.Policy.Switchover.MaxLag, "lag", "wait until it has caught up", "%s is %s behind the group", s.Addr,
+		phrase.Duration(m.Lag.D()))
+	return list
+}
+
+// adder returns a function that adds an overridable refusal if a rule is broken.
+func adder(list *[]failover.Refusal, s *assess.Server) func(isBroken bool, rule, remedy, format string, args ...any) {
+	return func(isBroken bool, rule, remedy, format string, args ...any) {
 		if isBroken {
-			list = append(list, *overridable(refuse(rule, s.Addr, remedy, format, args...)))
+			*list = append(*list, *overridable(refuse(rule, s.Addr, remedy, format, args...)))
 		}
 	}
+}
+
+// refuseByPolicy returns the reasons against a successor of a writer that depend on no reading.
+func refuseByPolicy(c *assess.Cluster, writer topology.Addr, s *assess.Server) (list []failover.Refusal) {
+	add := adder(&list, s)
+	own, old, dc := c.Policy.Server(s.Addr), c.Policy.Server(writer), c.Policy.DataCenter
 	add(c.Downtime(s.Addr) != nil, "downtime", "return it to service", "%s is drained or in downtime", s.Addr)
-	own, old, dc := c.Policy.Server(s.Addr), c.Policy.Server(c.PrimaryAddr), c.Policy.DataCenter
 	add(own.Promotion == policy.MustNot, "must_not", "change that rule", "%s has `promotion: must_not`", s.Addr)
-	if kind != failover.KindFailover {
-		m, users := s.Member(), c.DescribeRefusedUsers(s.Addr)
-		add(users != nil, "users", "correct these accounts", "%s", users)
-		add(m.State != topology.Synced, "group", "wait until it is synced", "%s %s", s.Addr, c.WhyNotSynced(s))
-		add(m.Lag > c.Policy.Switchover.MaxLag, "lag", "wait until it has caught up", "%s is %s behind the group", s.Addr,
-			phrase.Duration(m.Lag.D()))
-	}
 	add(dc.CrossRegion == policy.Forbid && promotion.Crosses(old.Region, own.Region), "region",
 		"change data_center.cross_region", "%s is in another region", s.Addr)
 	add(dc.Cross == policy.Forbid && promotion.Crosses(old.DataCenter, own.DataCenter), "data_center",
@@ -101,21 +113,13 @@ func groupChooses(c *assess.Cluster) bool {
 	return elects(c) && (!isRequested || !keepsPrimary)
 }
 
-// candidates ranks the members except the writer, the best one first. Of equal members, Group
-// Replication elects the one with the lowest server_uuid.
+// candidates ranks the members except the writer, the best one first.
 func candidates(c *assess.Cluster, kind failover.Kind, isForced bool) []failover.Candidate {
-	preference := []policy.Promotion{policy.Must, policy.Prefer, policy.Neutral, policy.PreferNot, policy.MustNot}
-	old, chosen := c.Policy.Server(c.PrimaryAddr), elected(c)
-	rank := func(s *assess.Server) []int {
-		own, bit := c.Policy.Server(s.Addr), map[bool]int{true: 1}
-		return []int{bit[s != chosen], bit[c.WhyNotSynced(s) != nil],
-			bit[promotion.Crosses(old.Region, own.Region)], bit[promotion.Crosses(old.DataCenter, own.DataCenter)],
-			slices.Index(preference, cmp.Or(own.Promotion, policy.Neutral))}
-	}
-	members := xslices.Filter(c.Members(), func(s *assess.Server) bool { return s != c.Primary })
+	chosen := elected(c)
+	members := xslices.Filter(inOrder(c, c.PrimaryAddr), func(s *assess.Server) bool { return s != c.Primary })
 	slices.SortStableFunc(members, func(a, b *assess.Server) int {
 		return cmp.Or(promotion.CompareRefusals(refuseMember(c, a, kind), refuseMember(c, b, kind)),
-			slices.Compare(rank(a), rank(b)), cmp.Compare(a.ServerUUID, b.ServerUUID))
+			assess.FalseFirst(a != chosen, b != chosen), assess.FalseFirst(c.WhyNotSynced(a) != nil, c.WhyNotSynced(b) != nil))
 	})
 	return xslices.Map(members, func(s *assess.Server) failover.Candidate {
 		if list := refuseMember(c, s, kind); len(list) > 0 && !(isForced && list[0].Overridable) {
@@ -164,8 +168,8 @@ func whyReplace(c *assess.Cluster) (failover.Kind, string) {
 	case elected(c) != nil && elected(c) != c.Primary &&
 		(!c.Primary.Fresh() || c.Primary.Member().View < elected(c).Member().View):
 		return failover.KindFailover, fmt.Sprintf("the group has elected %s", elected(c).Addr)
-	case c.Primary.Fresh() && c.Primary.Member().State == topology.Maintenance:
-		return failover.KindSwitchover, fmt.Sprintf("writer %s is in maintenance mode", c.PrimaryAddr)
+	case c.Primary.Fresh() && c.Primary.Member().WhyLeave() != nil:
+		return failover.KindSwitchover, fmt.Sprintf("writer %s %s", c.PrimaryAddr, c.Primary.Member().WhyLeave())
 	}
 	return "", ""
 }
@@ -180,6 +184,8 @@ func Decide(c *assess.Cluster) failover.Decision {
 	case c.PrimaryAddr == "":
 		no := noRoute(c)
 		return failover.Decision{Message: fmt.Sprintf("%s: %s", name, no), Refusals: []failover.Refusal{no}}
+	case req == nil && chosenWithoutLeader(c) != nil:
+		return follow(c, chosenWithoutLeader(c))
 	case req == nil && kind == "":
 		return failover.Decision{Message: fmt.Sprintf("%s: %s is the writer (epoch %d); %d of %s are in the majority", name,
 			c.PrimaryAddr, c.Snapshot.Route.Epoch, len(inMajority(c)), phrase.Count(len(c.Members()), "member"))}
@@ -212,6 +218,7 @@ func Decide(c *assess.Cluster) failover.Decision {
 		in.Reason = decision.RequestReason(c, in.Forced)
 		d.Overridden = append(d.Overridden, postponements(c, in.Kind)...)
 	}
+	in.ByHand = isUsedWithoutRoute(c, in.To)
 	d.Intent, d.Message = in, fmt.Sprintf("%s: %s; the %s to %s starts", name, in.Reason, in.Kind, in.To)
 	return decision.CheckOverrides(c, d)
 }
@@ -226,6 +233,10 @@ func overriddenBy(c *assess.Cluster, in *failover.Intent) []failover.Refusal {
 	unforced := c.With(func(x *failover.Case) { x.Request = nil })
 	if why := unforced.WhyNotInMajority(unforced.Server(in.To)); why != nil {
 		list = append(list, *overridable(refuse("divergent", in.To, seeStatus, "%s %s", in.To, why)))
+	}
+	if silent := silentProxies(c); len(silent) > 0 && !elects(c) && !c.IsUnusable(c.Primary) {
+		list = append(list, *overridable(refuse(failover.RuleSilentProxy, in.To, "first stop that ProxySQL",
+			"ProxySQL on %s would keep writing to %s, and two writers cause deadlocks", phrase.List(silent), in.From)))
 	}
 	awaitsElection := in.Kind == failover.KindFailover && elects(c) && elected(c) != to
 	if awaitsElection && (in.Chosen || !groupChooses(c)) {
@@ -249,12 +260,18 @@ func refuseAutomatic(c *assess.Cluster, kind failover.Kind) []failover.Refusal {
 		list = append(list, *refuse("group", c.PrimaryAddr, "correct that, or run `remora switchover`",
 			"%s is still the primary of the group", c.PrimaryAddr))
 	}
-	if kind == failover.KindSwitchover && c.Last != nil && c.Last.Outcome == failover.RolledBack &&
-		c.Snapshot.TakenAt.Sub(c.LastRecoveryEnd()) < c.Policy.AntiFlap.D() {
+	if kind == failover.KindSwitchover && hasJustRolledBack(c) {
 		list = append(list, *refuse("anti_flap", c.PrimaryAddr, "run `remora switchover`",
 			"the last attempt was rolled back"))
 	}
 	return list
+}
+
+func hasJustRolledBack(c *assess.Cluster) bool {
+	if c.Last == nil || c.Last.Outcome != failover.RolledBack {
+		return false
+	}
+	return c.Snapshot.TakenAt.Sub(c.LastRecoveryEnd()) < max(c.Policy.AntiFlap, c.Policy.Switchover.Timeout).D()
 }
 
 // checkRequest returns the preconditions of an operator's request, except those of its target.
@@ -313,7 +330,7 @@ func decideOpen(c *assess.Cluster) failover.Decision {
 func inUse(c *assess.Cluster) *assess.Server {
 	count := func(s *assess.Server) int {
 		return len(xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-			return p.Mode == topology.Open && c.Resolve(p.Writer) == s.Addr && c.WhyNoWriter(s) == nil
+			return isOpen(p) && c.Resolve(p.Writer) == s.Addr && c.WhyNoWriter(s) == nil
 		}))
 	}
 	best := slices.MaxFunc(c.Servers, func(a, b *assess.Server) int {
@@ -365,7 +382,9 @@ func Adopt(c *assess.Cluster) (topology.Route, *failover.Refusal) {
 	case writer == nil:
 		return topology.Route{}, refuse("adopt", "", seeStatus, "no member of the group can take the writes")
 	}
-	return routing.RouteTo(c, writer.Addr), nil
+	route := routing.RouteTo(c, writer.Addr)
+	route.Replication = Links(c, writer.Addr)
+	return route, nil
 }
 
 func noRoute(c *assess.Cluster) failover.Refusal {
@@ -389,4 +408,13 @@ func PlanManage(c *assess.Cluster) failover.ManagePlan {
 		t.Refusals = append(t.Refusals, noRoute(c))
 	}
 	return t
+}
+
+// Leftovers describes what stays as it is when Remora stops managing a group.
+func Leftovers(c *assess.Cluster) []string {
+	return append([]string{
+		"After the release, each ProxySQL chooses the writer alone, if it had a row for the group before. Otherwise " +
+			"nothing replaces a failed writer.",
+		"Remora's accounts and the `remora` database remain on the servers.",
+	}, decision.LeftInStores(c)...)
 }

@@ -56,6 +56,9 @@ func readiness(c *assess.Cluster) failover.Readiness {
 			"the group has %s, so it loses its majority if one crashes", phrase.Count(m.Size, "member")))
 	}
 	r := failover.NewReadiness(failover.ReadyWithoutLoss, "")
+	if c.Primary.WasRead() && c.Primary.BinlogFilters != "" {
+		r = failover.NewReadiness(failover.ReadyWithLoss, "the group does not replicate what the binary log filters exclude")
+	}
 	if off := guards(c); len(off) > 0 {
 		r = failover.NewReadiness(failover.ReadinessOff, off[0].Message)
 	} else if len(obstacles) > 0 {
@@ -71,35 +74,33 @@ func writes(c *assess.Cluster) failover.Writes {
 	impossible := func(cause string, actions ...advice.Action) failover.Writes {
 		return failover.Writes{Possible: failover.WritesImpossible, Cause: phrase.Sentence(cause), Actions: actions}
 	}
-	follow := func(no failover.Refusal) advice.Action { return advice.Fix.Now().Saying("%s", no.Remedy) }
+	remedy := func(no failover.Refusal) advice.Action { return advice.Fix.Now().Saying("%s", no.Remedy) }
 	kind, why := whyReplace(c)
 	switch {
 	case c.IsChangingPrimary():
-		return impossible(fmt.Sprintf("the %s from %s to %s is in progress", c.Intent.Kind, c.Intent.From, c.Intent.To),
-			append(diagnosis.BlockingProxyActions(c), advice.Wait.Now())...)
+		cause := fmt.Sprintf("the %s from %s to %s is in progress", c.Intent.Kind, c.Intent.From, c.Intent.To)
+		return withOwnWriters(c, impossible(cause, append(diagnosis.BlockingProxyActions(c), advice.Wait.Now())...))
 	case reachesNoMajority(c):
 		cause, actions := withoutMajority(c)
 		w := impossible(cause, actions...).Because(failover.CauseOn("", topology.CauseNoMajority, c.Snapshot.TakenAt))
-		if possibleMajority(c) != nil && slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-			return p.Silent && p.CanConfirm
-		}) {
-			w.Possible = failover.WritesUnknown // that proxy stays open while those members confirm its route
+		if possibleMajority(c) != nil {
+			return withOwnWriters(c, w)
 		}
 		return w
 	case c.PrimaryAddr == "":
-		w := impossible(noRoute(c).Message, follow(noRoute(c)))
+		w := impossible(noRoute(c).Message, remedy(noRoute(c)))
 		w.Possible = failover.WritesUnknown // Remora does not change the proxies yet
 		return w
 	case kind == failover.KindFailover:
 		if d := Decide(c.With(func(x *failover.Case) { x.Request = nil })); len(d.Refusals) > 0 {
 			no := diagnosis.MainReason(d.Refusals)
-			return impossible(fmt.Sprintf("%s. Remora does not replace it: %s", why, no.Message), follow(no))
+			return withOwnWriters(c, impossible(fmt.Sprintf("%s. Remora does not replace it: %s", why, no.Message), remedy(no)))
 		}
-		return impossible(why, advice.Wait.Now())
+		return withOwnWriters(c, impossible(why, advice.Wait.Now()))
 	case !c.Primary.Fresh():
 		return failover.Writes{Possible: failover.WritesUnknown, Cause: phrase.Sentence(fmt.Sprintf("writer %s %s",
 			c.PrimaryAddr, c.WhyNotInMajority(c.Primary)))}
-	case c.Primary.Member().Stalled >= topology.LongStall:
+	case c.Primary.Member().IsThrottled && c.Primary.Member().Stalled >= topology.LongStall:
 		slowest := slices.MaxFunc(inMajority(c), func(a, b *assess.Server) int {
 			return cmp.Compare(a.Member().Queue, b.Member().Queue)
 		})
@@ -241,6 +242,10 @@ var Problems = []diagnosis.Problem{
 		}),
 	},
 	{
+		Code: "GroupHasTwoWriters", Priority: diagnosis.Urgent, Title: "Two members of the group get writes",
+		Find: once(whyTwoWriters),
+	},
+	{
 		Code: "ProxiesDisagree", Priority: 2, Title: "The proxies send writes to different members",
 		Find: once(func(c *assess.Cluster) *reason.Reason {
 			return reason.If(c.Observed && disagreement(c) != nil, "the proxies have different writers: %s",
@@ -274,7 +279,7 @@ var Problems = []diagnosis.Problem{
 		Code: "MemberUnknown", Priority: diagnosis.Advice, Title: "The group has members that Remora does not know",
 		Find: once(func(c *assess.Cluster) *reason.Reason {
 			m := cmp.Or(c.Primary.Member(), &topology.Member{})
-			return reason.If(m.Size > len(c.Members()), "the group has %d members, and Remora knows %d", m.Size,
+			return reason.If(m.Servers() > len(c.Members()), "the group has %d servers, and Remora knows %d", m.Servers(),
 				len(c.Members()))
 		}),
 	},

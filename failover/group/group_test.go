@@ -13,7 +13,6 @@ import (
 	"github.com/remora-ha/remora/failover/group"
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -102,9 +101,26 @@ func blocksFor(d time.Duration) func(*build) {
 	return func(b *build) {
 		var backlog topology.Backlog
 		m := b.member("a")
-		m.State, m.MayBlock = topology.Donor, true
+		m.State = topology.Donor
 		backlog.Note(noon.Add(-d), m)
 		backlog.Note(noon, m)
+	}
+}
+
+// chose lets proxies choose a member without a leader.
+func chose(name string, proxies ...int) func(*build) {
+	return func(b *build) {
+		for _, n := range proxies {
+			b.Snapshot.Proxies[n].Writer, b.Snapshot.Proxies[n].HasOwnWriter = at(name), true
+		}
+	}
+}
+
+// opened is `remora proxy open`.
+func opened(name string, proxy int) func(*build) {
+	return func(b *build) {
+		p := &b.Snapshot.Proxies[proxy]
+		p.Epoch, p.Writer, p.Override = 0, at(name), &topology.Override{Node: p.Node, Mode: topology.Open, Primary: at(name)}
 	}
 }
 
@@ -135,18 +151,28 @@ func TestWhoIsTheWriter(t *testing.T) {
 		"a preferred member": {galera(func(b *build) {
 			b.Policy.Servers = []policy.ServerRule{{Match: "b:3306", Promotion: policy.Prefer}}
 		}), "stays"},
-		"dead":                  {galera(kill("a")), "failover b"},
-		"outside":               {galera(inState("a", topology.Outside)), "failover b"},
-		"rejecting":             {galera(inState("a", topology.Rejecting)), "failover b"},
-		"read-only":             {galera(func(b *build) { b.Snapshot.State(at("a")).ReadOnly = true }), "failover b"},
-		"bootstrapped alone":    {galera(func(b *build) { b.member("a").Size = 1 }), "failover b"},
-		"in another group":      {galera(func(b *build) { b.member("a").Group = "other" }), "failover b"},
-		"maintenance":           {galera(inState("a", topology.Maintenance)), "switchover b"},
-		"synced before a donor": {galera(kill("a"), inState("b", topology.Donor)), "failover c"},
-		"no majority":           {galera(kill("a", "b"), inState("c", topology.Outside)), "refused no_candidate"},
-		"observed":              {galera(kill("a"), func(b *build) { b.Observed = true }), "refused observed"},
-		"a switchover":          {galera(switchover(at("c"))), "switchover c"},
-		"to a joining member":   {galera(switchover(at("c")), inState("c", topology.Joining)), "refused group"},
+		"dead":               {galera(kill("a")), "failover b"},
+		"outside":            {galera(inState("a", topology.Outside)), "failover b"},
+		"rejecting":          {galera(inState("a", topology.Rejecting)), "failover b"},
+		"read-only":          {galera(func(b *build) { b.Snapshot.State(at("a")).ReadOnly = true }), "failover b"},
+		"bootstrapped alone": {galera(func(b *build) { b.member("a").Size = 1 }), "failover b"},
+		"in another group":   {galera(func(b *build) { b.member("a").Group = "other" }), "failover b"},
+		"maintenance":        {galera(inState("a", topology.Maintenance)), "switchover b"},
+		"desynced":           {galera(inState("a", topology.Desynced)), "switchover b"},
+		"the highest weight": {galera(kill("a"), func(b *build) {
+			b.Snapshot.Route.Rows = []topology.Row{{Server: at("c"), Writer: true, Weight: 5}}
+		}), "failover c"},
+		"the choice of most proxies":   {galera(chose("c", 0, 1)), "switchover c"},
+		"the choice of one proxy":      {galera(chose("c", 0)), "stays"},
+		"its choice after a failure":   {galera(kill("a"), chose("c", 0)), "failover c"},
+		"a choice that has failed":     {galera(chose("c", 0, 1), kill("c")), "stays"},
+		"the choice of an operator":    {galera(chose("c", 0, 1), opened("b", 2)), "switchover b"},
+		"an operator keeps the writer": {galera(chose("c", 0, 1), opened("a", 2)), "stays"},
+		"synced before a donor":        {galera(kill("a"), inState("b", topology.Donor)), "failover c"},
+		"no majority":                  {galera(kill("a", "b"), inState("c", topology.Outside)), "refused no_candidate"},
+		"observed":                     {galera(kill("a"), func(b *build) { b.Observed = true }), "refused observed"},
+		"a switchover":                 {galera(switchover(at("c"))), "switchover c"},
+		"to a joining member":          {galera(switchover(at("c")), inState("c", topology.Joining)), "refused group"},
 		"to a lagging member": {galera(switchover(at("c")), func(b *build) {
 			b.member("c").Lag = topology.Duration(time.Hour)
 		}), "refused lag"},
@@ -162,7 +188,7 @@ func TestWhoIsTheWriter(t *testing.T) {
 		"after a hook has stopped the failover":    {galera(kill("a"), stoppedByHook), "refused hook"},
 		"no hook stops an election":                {electing(kill("a"), stoppedByHook, func(b *build) { b.elect("c") }), "failover c"},
 		"a donor that has just stopped committing": {galera(blocksFor(time.Second)), "stays"},
-		"a donor that blocks commits":              {galera(blocksFor(topology.LongStall.D())), "failover b"},
+		"a donor that blocks commits":              {galera(blocksFor(topology.LongStall.D())), "switchover b"},
 		"a member that lies about the size":        {galera(func(b *build) { b.member("c").Size = 1000 }), "stays"},
 		"a forged election":                        {electing(func(b *build) { b.member("c").Primary, b.member("c").View = "c", 99 }), "stays"},
 		"a primary that is stale":                  {electing(func(b *build) { b.elect("c") }), "failover c"},
@@ -194,7 +220,7 @@ func TestTheStepsOfAChange(t *testing.T) {
 		"the proxies come first":    {galera(kill("a")), func(*build) {}, "close_proxies"},
 		"a failover":                {galera(kill("a")), drained, end},
 		"a pinned session":          {galera(switchover("")), pinned, "await_transactions fence_writes " + end},
-		"a silent sidecar":          {galera(kill("a")), silent, "revoke_routes " + end},
+		"a silent sidecar":          {galera(kill("a")), silent, end},
 		"an election needs no wait": {electing(kill("a"), func(b *build) { b.elect("c") }), func(*build) {}, end},
 		"a planned election":        {electing(switchover("")), drained, "await_transactions elect_primary " + end},
 		"the target dies":           {galera(kill("a")), kill("b"), "retarget"},
@@ -300,7 +326,7 @@ func TestAReplicaThatKeepsConnectingToAMemberIsRestarted(t *testing.T) {
 }
 
 func TestAWriterThatCommitsAloneGetsNothing(t *testing.T) {
-	route := topology.Route{Writer: at("a"), Replication: routing.ReplicationOf(assess.Of(&galera().Case), at("a"))}
+	route := topology.Route{Writer: at("a"), Replication: group.Links(assess.Of(&galera().Case), at("a"))}
 	for name, change := range map[string]func(*topology.State){
 		"healthy":        func(*topology.State) {},
 		"without Galera": func(s *topology.State) { s.Member, s.ManagedBy = nil, "" },
@@ -309,7 +335,7 @@ func TestAWriterThatCommitsAloneGetsNothing(t *testing.T) {
 	} {
 		b := galera(func(b *build) { change(b.Snapshot.State(at("a"))) })
 		c, view := assess.Of(&b.Case), topology.View{Reach: topology.Answered, State: b.Snapshot.State(at("a"))}
-		isFenced, vote := routing.ReplicationOf(c, at("a"))[0].CommitsAlone, route.VoteOf(route.Replication[0], view)
+		isFenced, vote := group.Links(c, at("a"))[0].CommitsAlone, route.VoteOf(route.Replication[0], view)
 		if want := name != "healthy"; isFenced != want || (vote.Against != nil) != want ||
 			diagnosis.PlanHeartbeat(c).Primary != "" {
 			t.Errorf("%s: fenced %v, %+v, %+v", name, isFenced, vote, diagnosis.PlanHeartbeat(c))
@@ -342,6 +368,88 @@ func TestTheLagOfAMemberIsTheAgeOfItsQueue(t *testing.T) {
 		backlog.Note(noon.Add(time.Duration(second)*time.Second), &tt.m)
 		if tt.m.Lag.D() != tt.lag*time.Second || tt.m.Stalled.D() != tt.stalled*time.Second {
 			t.Errorf("second %d: %+v", second, tt.m)
+		}
+	}
+}
+
+func TestTheFindingsAboutMembersAndWriters(t *testing.T) {
+	isSilent := func(b *build) { b.Snapshot.Proxies[2].Silent = true }
+	isWriting := func(b *build) { b.member("c").IsWriting = true }
+	hasFour := func(b *build) { b.member("a").Size = 4 }
+	hasQueue := func(b *build) { b.member("c").Queue, b.member("c").Lag = 200, topology.LongStall }
+	for name, tt := range map[string]struct {
+		b    *build
+		want failover.Code
+	}{
+		"a proxy reports another writer": {galera(chose("c", 0)), "GroupHasTwoWriters"},
+		"commits beside a silent proxy":  {galera(isSilent, isWriting), "GroupHasTwoWriters"},
+		"a silent proxy alone":           {galera(isSilent), ""},
+		"a direct client":                {galera(isWriting), ""},
+		"an unknown member":              {galera(hasFour), "MemberUnknown"},
+		"an arbitrator":                  {galera(hasFour, func(b *build) { b.member("a").Arbitrators = 1 }), ""},
+		"a short lag":                    {galera(hasQueue), ""},
+		"the same in flow control":       {galera(hasQueue, func(b *build) { b.member("c").IsThrottled = true }), "MemberNotSynced"},
+		"the same above max_queue":       {galera(hasQueue, func(b *build) { b.Policy.Readers.MaxQueue = 100 }), "MemberNotSynced"},
+	} {
+		if got := append(tt.b.verdict().Findings, failover.Finding{})[0]; got.Code != tt.want {
+			t.Errorf("%s: got %q, want %q: %s", name, got.Code, tt.want, got.Message)
+		}
+	}
+}
+
+// chosenByProxy returns the writer and the readers of a proxy that has had no leader since the
+// group was healthy.
+func (b *build) chosenByProxy() string {
+	route := b.Snapshot.Route
+	route.Replication, route.Readers = group.Links(assess.Of(&b.Case), at("a")), []topology.Reader{{Addr: at("c")}}
+	votes := map[topology.Addr]topology.Vote{}
+	for _, l := range route.Replication {
+		i := b.Snapshot.Instance(l.Addr)
+		view := i.Views[0]
+		view.State = i.State
+		votes[l.Addr] = route.VoteOf(l, view)
+	}
+	route, why := route.Choose(votes)
+	if why != nil {
+		return "none"
+	}
+	return route.Writer.Host() + " " + xslices.Join(xslices.Filter(route.Listed(), route.Serves), "", topology.Addr.Host)
+}
+
+func TestWhatAProxyChoosesWithoutALeader(t *testing.T) {
+	timesOut := func(times int) func(*build) {
+		return func(b *build) {
+			v := &b.Snapshot.Instance(at("a")).Views[0]
+			v.Reach, v.Failures = topology.TimedOut, times
+		}
+	}
+	desynced := func(name string) func(*build) { return inState(name, topology.Desynced) }
+	elected := func(b *build) { b.elect("b") }
+	for name, tt := range map[string]struct {
+		b    *build
+		want string
+	}{
+		"healthy":            {galera(), "a c"},
+		"a stall":            {galera(func(b *build) { b.member("a").IsThrottled, b.member("a").Stalled = true, 1<<40 }), "a c"},
+		"the reader dies":    {galera(kill("c")), "a a"},
+		"the writer dies":    {galera(kill("a")), "b c"},
+		"one timeout":        {galera(timesOut(1)), "a c"},
+		"three timeouts":     {galera(timesOut(3)), "b c"},
+		"expelled":           {galera(timesOut(1), func(b *build) { b.member("b").Size, b.member("c").Size = 2, 2 }), "b c"},
+		"desynced":           {galera(desynced("a"), desynced("b")), "c c"},
+		"all are desynced":   {galera(desynced("a"), desynced("b"), desynced("c")), "a a"},
+		"bootstrapped alone": {galera(kill("a", "c"), func(b *build) { b.member("b").Size = 1 }), "none"},
+		"must_not": {galera(kill("a"), func(b *build) {
+			b.Policy.Servers = []policy.ServerRule{{Match: "b:3306", Promotion: policy.MustNot}}
+		}), "c c"},
+		"manual":             {galera(kill("a"), func(b *build) { b.Policy.Failover = policy.Manual }), "none"},
+		"during a change":    {galera(func(b *build) { b.Snapshot.Route.Mode, b.Snapshot.Route.Successor = topology.Paused, at("c") }), "c c"},
+		"before an election": {electing(kill("a")), "none"},
+		"after it":           {electing(kill("a"), elected), "b c"},
+		"with a backlog":     {electing(kill("a"), elected, func(b *build) { b.member("b").Queue = 1 }), "none"},
+	} {
+		if got := tt.b.chosenByProxy(); got != tt.want {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}
 	}
 }

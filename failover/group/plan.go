@@ -13,7 +13,6 @@ import (
 	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // balancerTime is how long a load balancer gets to follow a pause. It does not report that.
@@ -131,8 +130,14 @@ func (p *planner) nextTarget() topology.Addr {
 	return p.in.To
 }
 
-func (p *planner) nodes(matches func(topology.Proxy) bool) []string {
-	return xslices.Map(xslices.Filter(p.Snapshot.Proxies, matches), func(x topology.Proxy) string { return x.Node })
+// nodes names the matching proxies, except those that already send their writes to the target.
+func (p *planner) nodes(matches func(topology.Proxy) bool) (names []string) {
+	for _, x := range p.Snapshot.Proxies {
+		if matches(x) && !x.IsOpenedTo(p.in.To) {
+			names = append(names, x.Node)
+		}
+	}
+	return names
 }
 
 // leaveOldWriter makes sure that no client writes to the old writer any more. Group Replication
@@ -207,13 +212,6 @@ func (p *planner) elect(to topology.Addr) {
 }
 
 func (p *planner) openNewWriter(to topology.Addr) {
-	silent := p.nodes(func(x topology.Proxy) bool { return x.MayKeepOlderRoute(p.in.Epoch) && x.Satisfies(p.in.Epoch) })
-	if len(silent) > 0 && !elects(p.Cluster) {
-		p.add(failover.Step{Act: failover.RevokeRoutes, Target: to, Epoch: p.in.Epoch, Drain: p.LeaseTime,
-			Wait: policy.Duration(failover.RevokeRoutes.Info().Limit) + p.LeaseTime},
-			"%s, and ProxySQL there keeps its route while %s confirms it",
-			p.DescribeSilence(silent), p.in.From)
-	}
 	if p.asksForElection() && elected(p.Cluster) != p.Server(to) {
 		p.elect(to)
 	}

@@ -30,14 +30,44 @@ type Kind struct {
 	// DescribeCancel says what happens to writes if the open recovery is cancelled now, and whether it
 	// then ends by itself.
 	DescribeCancel func(*assess.Cluster) (effect string, ends bool)
+	// Links returns the servers that the route to a writer lists.
+	Links func(c *assess.Cluster, writer topology.Addr) []topology.Link
+	// OperatorsPrimary returns the instance for which `remora proxy open` has a lasting effect.
+	OperatorsPrimary func(*assess.Cluster) topology.Addr
+	// NeedsReports says that a new leader must first hear what has happened without one.
+	NeedsReports func(*assess.Cluster) bool
+	Leftovers    func(*assess.Cluster) []string
 }
 
-var (
-	replication = Kind{decision.Examine, routing.Adopt, decision.NewPrimary, decision.PlanManage, diagnosis.DirectWrites,
-		diagnosis.CheckPrimary, decision.HasPassed, decision.DescribeCancel}
-	groups = Kind{group.Examine, group.Adopt, group.NewWriter, group.PlanManage, group.DirectWrites, group.CheckWriter,
-		group.HasPassed, group.DescribeCancel}
-)
+var replication = Kind{
+	Examine:          decision.Examine,
+	Adopt:            routing.Adopt,
+	NewPrimary:       decision.NewPrimary,
+	PlanManage:       decision.PlanManage,
+	DirectWrites:     diagnosis.DirectWrites,
+	CheckPrimary:     diagnosis.CheckPrimary,
+	HasPassed:        decision.HasPassed,
+	DescribeCancel:   decision.DescribeCancel,
+	Links:            routing.ReplicationOf,
+	OperatorsPrimary: (*assess.Cluster).OnlyWritable,
+	NeedsReports:     func(c *assess.Cluster) bool { return decision.NewPrimary(c) != "" },
+	Leftovers:        decision.Leftovers,
+}
+
+var groups = Kind{
+	Examine:          group.Examine,
+	Adopt:            group.Adopt,
+	NewPrimary:       group.NewWriter,
+	PlanManage:       group.PlanManage,
+	DirectWrites:     group.DirectWrites,
+	CheckPrimary:     group.CheckWriter,
+	HasPassed:        group.HasPassed,
+	DescribeCancel:   group.DescribeCancel,
+	Links:            group.Links,
+	OperatorsPrimary: group.OperatorsWriter,
+	NeedsReports:     func(*assess.Cluster) bool { return true },
+	Leftovers:        group.Leftovers,
+}
 
 // Of returns the decisions for a cluster.
 func Of(c *assess.Cluster) *Kind {

@@ -22,10 +22,6 @@ func AllStored(c *assess.Cluster, epoch uint64) bool {
 // While a sidecar is behind, no server is left out that the current route lists. The leader does
 // not know which routes that sidecar gets, so the move of such a server would no longer count.
 func ReplicationOf(c *assess.Cluster, writer topology.Addr) (list []topology.Link) {
-	if c.IsGroup() { // the writer speaks for its majority
-		return []topology.Link{{Addr: writer, GroupKind: c.Group.Kind, Group: c.Group.ID, Members: len(c.Members()),
-			CommitsAlone: c.CommitsAlone(c.Server(writer))}}
-	}
 	isBehind := !AllStored(c, c.Snapshot.Route.Epoch) || slices.ContainsFunc(c.Snapshot.Proxies,
 		func(p topology.Proxy) bool { return p.Silent })
 	before := c.Snapshot.Route.Listed()

@@ -16,12 +16,12 @@ type Link struct {
 	Source Addr `json:"source,omitempty"`
 	// Parent is the address under which the route lists that source, if it is spelled differently.
 	Parent Addr `json:"parent,omitempty"`
-	// GroupKind is "galera" or "group_replication" for the writer of a group, which is listed alone.
+	// GroupKind is "galera" or "group_replication" for a member of a group.
 	GroupKind string `json:"group_kind,omitempty"`
 	// Group identifies that group.
 	Group string `json:"group,omitempty"`
-	// Members is the number of its known members.
-	Members int `json:"members,omitempty"`
+	// IsExcluded says that a proxy must not choose the member as its next writer.
+	IsExcluded bool `json:"is_excluded,omitempty"`
 	// CommitsAlone says that the writer accepts writes outside of that group, so the route is fenced.
 	CommitsAlone bool `json:"commits_alone,omitempty"`
 }
@@ -35,10 +35,18 @@ func (r Route) Listed() []Addr {
 	return SortAddrs(list)
 }
 
-// IsConfirmable says that the servers can confirm the route: it is open, and lists its writer.
+// IsConfirmable says that the servers can confirm the route. It must list its writer, and be open
+// unless a proxy can choose the writer itself.
 func (r Route) IsConfirmable() bool {
-	return r.Mode == Open && !r.NeedsLeader &&
-		slices.ContainsFunc(r.Replication, func(l Link) bool { return l.Addr == r.Writer })
+	if r.NeedsLeader || !r.Lists(r.Writer) {
+		return false
+	}
+	return r.Mode == Open || (r.AllowsChoice() && r.Mode != Observed)
+}
+
+// Lists says that r.Replication contains a server.
+func (r Route) Lists(a Addr) bool {
+	return slices.ContainsFunc(r.Replication, func(l Link) bool { return l.Addr == a })
 }
 
 // Vote is what one listed server contributes to the confirmation of a route.
@@ -49,18 +57,24 @@ type Vote struct {
 	Against *reason.Reason
 	// IsDemoted says that the writer has become a replica, so the route has been replaced.
 	IsDemoted bool
+	// Member is what a member of a group says. It is nil unless its group has most of the members.
+	Member *Member
+	// MayRun says that the server cannot be read, and that this does not show a failure yet.
+	MayRun bool
 }
 
 // VoteOf returns the vote of a listed server from a probe.
 func (r Route) VoteOf(l Link, v View) Vote {
 	against := func(format string, args ...any) Vote { return Vote{Against: reason.Newf(format, args...)} }
 	if v.Reach != Answered || v.State == nil {
-		return against("%s cannot be read: %s", l.Addr, cmp.Or(v.Error, "no response"))
+		vote := against("%s cannot be read: %s", l.Addr, cmp.Or(v.Error, "no response"))
+		vote.MayRun = v.Reach != Refused && v.Failures < toleratedTimeouts
+		return vote
 	}
 	source := cmp.Or(v.State.Source(), &Source{}).Addr
 	switch isWriter := l.Addr == r.Writer; {
 	case l.GroupKind != "":
-		return l.voteOfMember(v.State)
+		return r.voteOfMember(l, v.State)
 	case l.ID != "" && v.State.ID() != l.ID:
 		return against("the server_uuid or server_id of %s has changed", l.Addr)
 	case isWriter && source != "" && source != l.Source:
@@ -82,18 +96,6 @@ func (r Route) VoteOf(l Link, v View) Vote {
 
 func (s *State) isTopServer() bool { return s.Upstream != nil && !s.Writable() }
 
-// voteOfMember is the vote of the writer of a group.
-func (l Link) voteOfMember(s *State) Vote {
-	why := s.WhyNoWriter(l.Group)
-	if why == nil && 2*s.Member.Size <= l.Members { // somebody may have bootstrapped it
-		why = reason.Newf("is in a group of %d of the %d members", s.Member.Size, l.Members)
-	}
-	if why == nil {
-		return Vote{}
-	}
-	return Vote{Against: reason.Newf("writer %s %s", l.Addr, why)}
-}
-
 // Contradiction says why the votes of the listed servers do not confirm the route; nil if they
 // do. A server without a vote counts as unreadable.
 //
@@ -103,6 +105,10 @@ func (l Link) voteOfMember(s *State) Vote {
 // is left, and then waits until earlier confirmations have expired. So a sidecar without a leader
 // may keep a confirmed route for one lease. test/model checks this rule.
 func (r Route) Contradiction(votes map[Addr]Vote) *reason.Reason {
+	if r.AllowsChoice() {
+		_, why := r.Choose(votes)
+		return why
+	}
 	if why := r.dissent(r.Writer, votes); why != nil {
 		return why
 	}
@@ -129,7 +135,7 @@ func (r Route) dissent(a Addr, votes map[Addr]Vote) *reason.Reason {
 			return reason.Newf("%s has not responded", a)
 		case vote.Against != nil || a == r.Writer:
 			return vote.Against
-		case !slices.ContainsFunc(r.Replication, func(l Link) bool { return l.Addr == vote.Source }):
+		case !r.Lists(vote.Source):
 			return reason.Newf("the source of %s is now %s", a, cmp.Or(vote.Source, "none"))
 		}
 		a = vote.Source

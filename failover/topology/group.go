@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/reason"
 )
 
@@ -23,6 +24,8 @@ type Member struct {
 	View uint64 `json:"view,omitempty"`
 	// Size is the number of members in that view.
 	Size int `json:"size,omitempty"`
+	// Arbitrators is how many of them have no data (garbd).
+	Arbitrators int `json:"arbitrators,omitempty"`
 	// Peers are the addresses that these members report for their clients.
 	Peers []Addr `json:"peers,omitempty"`
 	// Primary is the server_uuid of the member that Group Replication has elected.
@@ -42,10 +45,30 @@ type Member struct {
 	Lag Duration `json:"lag,omitempty"`
 	// IsThrottled says that Galera's flow control holds commits.
 	IsThrottled bool `json:"is_throttled,omitempty"`
-	// MayBlock says that it is a donor, with a method of state transfer that blocks commits.
-	MayBlock bool `json:"may_block,omitempty"`
-	// Stalled is how long one of these has lasted without any commit, in whole seconds.
+	// OwnCommits is wsrep_local_commits.
+	OwnCommits uint64 `json:"own_commits,omitempty"`
+	// IsWriting says that clients of this Galera node have committed several times in the last three
+	// seconds.
+	IsWriting bool `json:"is_writing,omitempty"`
+	// Stalled is how long it has been throttled or a donor without any commit, in whole seconds.
 	Stalled Duration `json:"stalled,omitempty"`
+}
+
+// Servers is the number of database servers in the view.
+func (m *Member) Servers() int { return m.Size - m.Arbitrators }
+
+// WhyLeave says why a synced member would be a better writer; nil if it would not. A global read
+// lock also makes a node a donor. An incremental state transfer blocks no commit, and is no reason.
+func (m *Member) WhyLeave() *reason.Reason {
+	switch {
+	case m.State == Maintenance:
+		return reason.New("is in maintenance mode")
+	case m.State == Desynced:
+		return reason.New("is desynced")
+	case m.State == Donor && m.Stalled >= LongStall && !m.IsThrottled:
+		return reason.Newf("is a donor or locked, and has committed nothing for %s", phrase.Duration(m.Stalled.D()))
+	}
+	return nil
 }
 
 // MemberState says what a member can do.
@@ -91,12 +114,14 @@ func (s *State) WhyNoWriter(group string) *reason.Reason {
 // LongStall is how long a member may commit nothing before Remora reports that.
 const LongStall = Duration(3 * time.Second)
 
-// Backlog sets [Member.Lag] and [Member.Stalled] from consecutive readings of one server. It finds
-// the donors that block.
+// Backlog sets [Member.Lag], [Member.Stalled] and [Member.IsWriting] from consecutive readings of
+// one server.
 type Backlog struct {
 	goal, applied       uint64 // goal is what the member had received at goalAt
 	goalAt, committedAt time.Time
 	took                time.Duration // to reach the last goal
+	ownCommits          uint64
+	wroteAt             [2]time.Time // the last two readings with new commits of its own, the older one first
 }
 
 // Note adds a reading; m may be nil.
@@ -105,7 +130,12 @@ func (b *Backlog) Note(at time.Time, m *Member) {
 		*b = Backlog{}
 		return
 	}
-	if !m.IsThrottled && !m.MayBlock || m.Applied != b.applied || b.committedAt.IsZero() {
+	if m.OwnCommits > b.ownCommits && !b.goalAt.IsZero() {
+		b.wroteAt = [2]time.Time{b.wroteAt[1], at}
+	}
+	b.ownCommits, m.IsWriting = m.OwnCommits, at.Sub(b.wroteAt[0]) < LongStall.D()
+	mayBlock := m.IsThrottled || m.State == Donor
+	if !mayBlock || m.Applied != b.applied || b.committedAt.IsZero() {
 		b.committedAt = at
 	}
 	if m.Queue == 0 || b.goalAt.IsZero() || m.Applied < b.applied {
@@ -116,9 +146,7 @@ func (b *Backlog) Note(at time.Time, m *Member) {
 	}
 	b.applied = m.Applied
 	m.Lag, m.Stalled = Duration(max(b.took, at.Sub(b.goalAt))), Duration(at.Sub(b.committedAt).Truncate(time.Second))
-	if m.MayBlock && m.Stalled >= LongStall { // an incremental transfer does not block
-		m.State = Rejecting
-	}
+
 }
 
 // Neighbors returns the replicas of a server, and the members of its group if it has no source.

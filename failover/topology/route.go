@@ -27,8 +27,14 @@ type Route struct {
 	// change only its status.
 	Instances []Addr `json:"instances,omitempty"`
 	// Replication lists the writer and the replicas that could replace it, sorted by address. Without
-	// a leader, a sidecar reads these servers to confirm the route, see [Route.Contradiction].
+	// a leader, a sidecar reads these servers to confirm the route, see [Route.Contradiction]. For a
+	// group, it lists the members in the order in which they become the writer.
 	Replication []Link `json:"replication,omitempty"`
+	// Successor is the member of a group to which a change leads while the route is closed.
+	Successor Addr `json:"successor,omitempty"`
+	// Agreed is what the ledger has at this epoch, if a proxy without a leader has chosen among the
+	// members of a group. Only a stored route has it.
+	Agreed *Assignment `json:"agreed,omitempty"`
 	// LeaseTTL is the last lease.ttl that a leader has granted to the sidecar that stores this route.
 	// A confirmation never lasts longer. It is 0 in the ledger.
 	LeaseTTL Duration `json:"lease_ttl,omitempty"`
@@ -99,8 +105,9 @@ func (r Route) Serves(a Addr) bool {
 
 // SameAssignment says that two routes differ at most in their epoch and times.
 func (r Route) SameAssignment(o Route) bool {
-	return r.Cluster == o.Cluster && r.Writer == o.Writer && r.Mode == o.Mode &&
-		slices.Equal(r.Readers, o.Readers) && slices.Equal(r.Instances, o.Instances)
+	hasSameWriter := r.Writer == o.Writer && r.Mode == o.Mode && r.Successor == o.Successor
+	return r.Cluster == o.Cluster && hasSameWriter && slices.Equal(r.Readers, o.Readers) &&
+		slices.Equal(r.Instances, o.Instances)
 }
 
 // Row is a server's row in one hostgroup of a proxy. The settings are those of ProxySQL's table

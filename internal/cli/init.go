@@ -79,10 +79,15 @@ one ProxySQL host; it prints the commands to run on the other hosts.`,
 		"`PATTERN`")
 	fl.StringVar(&o.cluster, "cluster", "main", "`NAME` of the cluster in Remora")
 	fl.StringSliceVar(&o.peers, "peer", nil, "address of another node, as `[NAME=]HOST[:PORT]`; can be repeated")
-	fl.IntVar(&o.hostgroups.Writer, "writer-hostgroup", 0, "use `ID` as the writer hostgroup; needed if Remora cannot "+
-		"detect it")
-	fl.IntVar(&o.hostgroups.Reader, "reader-hostgroup", 0, "use `ID` as the reader hostgroup; needed if Remora cannot "+
-		"detect it")
+	fl.IntVar(&o.hostgroups.Writer, "writer-hostgroup", setup.NotChosen,
+		"use `ID` as the writer hostgroup; needed if Remora cannot "+
+			"detect it")
+	fl.IntVar(&o.hostgroups.Reader, "reader-hostgroup", setup.NotChosen,
+		"use `ID` as the reader hostgroup; needed if Remora cannot "+
+			"detect it")
+	for _, name := range []string{"writer-hostgroup", "reader-hostgroup"} {
+		fl.Lookup(name).DefValue = "0" // the help shows no default
+	}
 	o.placeFlags(c)
 	c.AddCommand(a.initExportCommand(), a.initJoinCommand())
 	return c

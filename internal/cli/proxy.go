@@ -12,7 +12,6 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
@@ -146,7 +145,7 @@ func (a *app) planOverride(ctx context.Context, d *sidecar.Direct, c *assess.Clu
 			"open`, or until the sidecar reconnects to a leader.")
 	default:
 		plan.Changes, err = d.PlanRelease(ctx, c.Case, plan.Override.Primary)
-		plan.Warnings = slices.Concat(plan.Warnings, decision.Leftovers(assess.Of(c.Case)),
+		plan.Warnings = slices.Concat(plan.Warnings, kind.Of(c).Leftovers(c),
 			[]string{"Disable the sidecar and the watchdog on this host afterwards. Otherwise, Remora will manage this " +
 				"proxy again."})
 	}

@@ -1,10 +1,12 @@
 package doctor
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -44,12 +46,84 @@ var groupChecks = []Check{{
 				"the group has fewer than three members, so a crash ends its majority")
 		}
 		if !m.SharesGTIDs && s.is.HasReplicas() {
-			add(diagnostics.Warning, "Set wsrep_gtid_mode = ON, log_slave_updates = ON and the same wsrep_gtid_domain_id on "+
-				"all members.", "its replicas cannot move to another member").why = "Its GTIDs differ from theirs."
+			add(diagnostics.Warning, "Set wsrep_gtid_mode = ON, log_slave_updates = ON, and the same server_id and "+
+				"wsrep_gtid_domain_id on all members.", "its replicas cannot move to another member").why = "Its GTIDs differ from theirs."
 		}
 		if c.primary(s) {
 			add(diagnostics.Hint, "See docs/how-to/groups.md#what-a-failure-costs.", "%s decides when writes return after "+
 				"a crash", s.is.ManagedBy()).why = "The group needs six seconds or more, and Remora cannot shorten that."
 		}
 	}),
+}, {
+	Name: checkUnreplicated,
+	look: servers(func(_ *Cluster, s *Server, add adder) {
+		if s.isMember() && s.is.BinlogFilters != "" {
+			add(diagnostics.Warning, "Remove binlog_do_db and binlog_ignore_db.",
+				"the group does not replicate what the binary log filters exclude (%s)", s.is.BinlogFilters)
+		}
+		if s.isMember() && len(s.OtherEngines) > 0 {
+			add(diagnostics.Warning, "Convert these tables to InnoDB.",
+				"by default, Galera does not replicate the rows of %s", phrase.List(s.OtherEngines))
+		}
+	}),
+}, {
+	Name: checkGroupMonitor,
+	look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+		for _, c := range f.Clusters {
+			for _, group := range p.hostgroupsLeftBy(&c) {
+				p.reportClientsOf(group, &c, add)
+			}
+			if limit := p.MaxQueue[c.WriterGroup]; limit > 0 && c.Policy.Readers.MaxQueue == 0 {
+				add(diagnostics.Warning, c.Name, fmt.Sprintf("Set readers.max_queue to %d in the policy.", limit),
+					"max_transactions_behind is %d, and no longer applies when Remora manages the group", limit)
+			}
+		}
+	}),
 }}
+
+const checkUnreplicated, checkGroupMonitor = "group_unreplicated", "group_monitor"
+
+// hostgroupsLeftBy returns the hostgroups that ProxySQL's monitor fills for a cluster, and Remora
+// does not.
+func (p *Proxy) hostgroupsLeftBy(c *Cluster) (list []int) {
+	for _, rule := range p.HostgroupRules {
+		if slices.Contains(rule.Groups, c.WriterGroup) {
+			list = append(list, rule.Groups...)
+		}
+	}
+	return slices.DeleteFunc(list, func(group int) bool { return group == c.WriterGroup || group == c.ReaderGroup })
+}
+
+// reportClientsOf reports an error only if queries have gone to the hostgroup. That prevents
+// `manage`.
+func (p *Proxy) reportClientsOf(group int, c *Cluster, add proxyAdder) {
+	var clients []string
+	for _, u := range p.Users {
+		if u.Group == group {
+			clients = append(clients, "user "+u.Name)
+		}
+	}
+	if id, has := p.QueryRules[group]; has {
+		clients = append(clients, fmt.Sprint("query rule ", id))
+	}
+	severity := diagnostics.Warning
+	if p.Queries[group] > 0 {
+		severity = diagnostics.Error
+	}
+	if len(clients) > 0 {
+		add(severity, c.Name, fmt.Sprintf("Use hostgroup %d for reads, or %d for writes.", c.ReaderGroup, c.WriterGroup),
+			"Remora does not fill hostgroup %d, so %s would have no server", group, phrase.List(clients))
+	}
+}
+
+// Warnings returns the findings of a report that `remora manage` shows before it changes anything.
+func Warnings(r *diagnostics.Report) (list []string) {
+	for _, f := range r.Findings {
+		concernsGroup := f.Check == checkUnreplicated || f.Check == checkGroupMonitor
+		text := phrase.Sentence(f.Message) + " " + f.Advice.Text
+		if concernsGroup && f.Severity == diagnostics.Warning && !slices.Contains(list, text) {
+			list = append(list, text)
+		}
+	}
+	return list
+}

@@ -32,7 +32,7 @@ type cluster struct {
 
 var (
 	validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,62}$`)
-	groupPair = regexp.MustCompile(`^([1-9]\d{0,8})/([1-9]\d{0,8})$`)
+	groupPair = regexp.MustCompile(`^(0|[1-9]\d{0,8})/([1-9]\d{0,8})$`)
 )
 
 // splitName splits [CLUSTER=]VALUE.
@@ -70,7 +70,7 @@ func (c *conversion) readClusters() error {
 		name, value := splitName(text)
 		pair, n := groupPair.FindStringSubmatch(value), c.clusterNamed(name)
 		if pair == nil || pair[1] == pair[2] || n < 0 {
-			return fmt.Errorf("invalid --hostgroups %q; expected [CLUSTER=]WRITER/READER with two different positive "+
+			return fmt.Errorf("invalid --hostgroups %q; expected [CLUSTER=]WRITER/READER with two different "+
 				"numbers. The cluster must be defined with --seed", text)
 		}
 		c.clusters[n].groups.Writer, _ = strconv.Atoi(pair[1]) // the pattern has checked them
@@ -90,7 +90,7 @@ func (c *conversion) readClusters() error {
 }
 
 func (c *conversion) usesProxy() bool {
-	return slices.ContainsFunc(c.clusters, func(x cluster) bool { return x.groups.Writer > 0 })
+	return slices.ContainsFunc(c.clusters, func(x cluster) bool { return x.groups.Reader > 0 })
 }
 
 // hostOf returns the host of host:port, or of a host.

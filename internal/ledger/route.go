@@ -75,7 +75,7 @@ func (c *Cluster) setRoute(writer topology.Addr, readers []topology.Reader, repl
 	}
 	c.Route = topology.Route{Cluster: c.Name, Epoch: e.epoch, Writer: writer, Mode: topology.Open, Readers: readers,
 		Replication: append([]topology.Link(nil), replication...), Rows: old.Rows, At: e.at, Since: since}
-	if len(replication) > 0 && replication[0].CommitsAlone {
+	if c.Route.CommitsAlone() {
 		c.Route.Mode = topology.Fenced
 	}
 	c.Route = c.Site.Shape(c.Route)

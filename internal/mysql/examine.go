@@ -49,11 +49,14 @@ func (s *Servers) ExamineDonor(ctx context.Context, addr topology.Addr) doctor.S
 func (s *Servers) examine(ctx context.Context, addr topology.Addr, withTables bool) doctor.Server {
 	found, began := doctor.Server{Addr: addr}, time.Now()
 	err := s.as(ctx, opExamine, addr, func(ctx context.Context, a *actor) error {
-		if withTables {
+		e := &examiner{actor: a, found: &found}
+		if err := e.examine(ctx); err != nil {
+			return err
+		}
+		if withTables || found.State.ManagedBy == topology.Galera {
 			found.OtherEngines = a.tablesWithoutInnoDB(ctx)
 		}
-		e := &examiner{actor: a, found: &found}
-		return e.examine(ctx)
+		return nil
 	})
 	if err != nil {
 		found.State, found.Error, found.Denied = nil, topology.ErrorText(err), client.Reach(err) == topology.Denied

@@ -2,9 +2,7 @@ package mysql
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/remora-ha/remora/failover"
@@ -14,9 +12,6 @@ import (
 	"github.com/remora-ha/remora/internal/mysql/dialect"
 	"github.com/remora-ha/remora/internal/mysql/sqltext"
 )
-
-// revokedTable contains the epochs below which Galera confirms no route.
-const revokedTable = "remora.revoked"
 
 // noteGroup adds the parts for members to the next readings. It returns whether that is a change.
 func (s *session) noteGroup(r *dialect.Reading) bool {
@@ -103,47 +98,4 @@ func (a *actor) awaitMember(ctx context.Context, step failover.Step) error {
 		_, err := a.session.Query(ctx, dialect.CausalRead(kind, "SELECT COUNT(*) FROM "+testTable))
 		return a.fail(sqltext.Plain("causal read"), err)
 	})
-}
-
-// revokeRoutes commits the epoch, and waits until the earlier confirmations have expired. A late
-// statement of a former leader adds an epoch that all later routes exceed.
-func (a *actor) revokeRoutes(ctx context.Context, step failover.Step) error {
-	insert := sqltext.Plain("INSERT IGNORE INTO %s VALUES (%d)", revokedTable, step.Epoch)
-	err := a.untilGroupAnswers(ctx, "", func(string) error {
-		err := a.do(ctx, insert)
-		if client.IsMissingTable(err) {
-			err = a.do(ctx, sqltext.Plain("CREATE DATABASE IF NOT EXISTS remora"), sqltext.Plain(
-				"CREATE TABLE IF NOT EXISTS %s (epoch BIGINT UNSIGNED PRIMARY KEY) ENGINE=InnoDB", revokedTable), insert)
-		}
-		return err
-	})
-	if err == nil && !async.Sleep(ctx, step.Drain.D()) {
-		return a.fail(insert, ctx.Err())
-	}
-	return err
-}
-
-// Revoked returns the epoch below which the leader has revoked all routes of a Galera cluster; 0 if
-// it has revoked none. The answer includes all that the cluster has committed before the call. It
-// needs a successful probe before it.
-func (p *Prober) Revoked(ctx context.Context) (uint64, error) {
-	select {
-	case <-p.turn:
-		defer p.done()
-	case <-ctx.Done():
-		return 0, ctx.Err()
-	}
-	if p.session == nil {
-		return 0, errors.New("the connection has ended")
-	}
-	p.session.prelude = dialect.NoCausalReads
-	res, err := p.session.Query(ctx, dialect.CausalRead(topology.Galera,
-		"SELECT COALESCE(MAX(epoch), 0) AS epoch FROM "+revokedTable))
-	switch {
-	case client.IsMissingTable(err): // the server has waited before it looked for the table
-		return 0, nil
-	case err != nil || len(res) != 1:
-		return 0, fmt.Errorf("read %s: %w", revokedTable, errors.Join(err, sqltext.ErrMalformed))
-	}
-	return strconv.ParseUint(res[0].First()["epoch"], 10, 64)
 }

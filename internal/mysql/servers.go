@@ -89,7 +89,6 @@ var acts = map[failover.Act]func(*actor, context.Context, failover.Step) error{
 
 	failover.AwaitTransactions: (*actor).awaitTransactions,
 	failover.EndClients:        (*actor).endClients,
-	failover.RevokeRoutes:      (*actor).revokeRoutes,
 	failover.ElectPrimary:      (*actor).electPrimary,
 	failover.AwaitMember:       (*actor).awaitMember,
 }

@@ -59,6 +59,9 @@ func (d Document) Observe(clusters ...NewCluster) {
 		if c.Found != nil && c.Found.Group == "" {
 			set(entry, "policy.durability", c.Found.Durability())
 		}
+		if limit := cmp.Or(c.Found, &Cluster{}).Proxy.MaxQueue[c.Hostgroups.Writer]; limit > 0 {
+			set(entry, "policy.readers.max_queue", limit)
+		}
 		entries.Content = append(entries.Content, encode(c.Name), entry)
 	}
 	if len(clusters) > 0 {

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,7 +12,10 @@ import (
 	"github.com/remora-ha/remora/proxysql"
 )
 
-// Hostgroups completes the hostgroups that the operator has chosen; 0 means none. A row of
+// NotChosen stands for a hostgroup that the operator has not named.
+const NotChosen = -1
+
+// Hostgroups completes the hostgroups that the operator has chosen. A row of
 // mysql_replication_hostgroups decides first. Otherwise the writer hostgroup is the one that has
 // only the primary, and the reader hostgroup the one that has replicas. If no hostgroup has
 // replicas, the readers get an unused one. Hostgroups never guesses between several.
@@ -36,6 +40,9 @@ func (c *Cluster) Hostgroups(chosen topology.Hostgroups) (topology.Hostgroups, e
 		readers = []int{unused(c.Proxy, chosen.Writer)}
 	}
 	chosen.Reader, err = only("reader", chosen.Reader, readers)
+	if err == nil && chosen.Reader == 0 {
+		err = errors.New("the reader hostgroup is 0, which Remora cannot manage; see docs/how-to/manage.md#hostgroup-0")
+	}
 	return chosen, err
 }
 
@@ -43,7 +50,7 @@ func (c *Cluster) Hostgroups(chosen topology.Hostgroups) (topology.Hostgroups, e
 func only(role string, chosen int, candidates []int) (int, error) {
 	slices.Sort(candidates)
 	switch candidates = slices.Compact(candidates); {
-	case chosen != 0:
+	case chosen != NotChosen:
 		return chosen, nil
 	case len(candidates) == 0:
 		return 0, fmt.Errorf("no ProxySQL hostgroup contains only the primary; set --%s-hostgroup", role)
@@ -51,9 +58,6 @@ func only(role string, chosen int, candidates []int) (int, error) {
 		return 0, fmt.Errorf("hostgroups %s could each be the %s hostgroup; choose one with --%s-hostgroup",
 			phrase.List(xslices.Map(candidates, strconv.Itoa)), role,
 			role)
-	case candidates[0] == 0:
-		return 0, fmt.Errorf("the %s hostgroup is 0, which Remora cannot manage; see "+
-			"docs/how-to/manage.md#hostgroup-0", role)
 	}
 	return candidates[0], nil
 }

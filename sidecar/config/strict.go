@@ -76,6 +76,9 @@ func isScalar(t reflect.Type) bool {
 }
 
 func (c *problemList) checkMapping(n *yaml.Node, t reflect.Type, at string) {
+	if t == reflect.TypeFor[topology.Hostgroups]() && hasKey(n, "reader") && !hasKey(n, "writer") {
+		c.add(n.Line, "%s.writer: a value is required", at) // it would otherwise be hostgroup 0
+	}
 	seen := map[string]int{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key, value := n.Content[i], n.Content[i+1]
@@ -224,4 +227,11 @@ func stepInto(n *yaml.Node, path string) (next *yaml.Node, rest string) {
 		}
 	}
 	return nil, ""
+}
+
+func hasKey(n *yaml.Node, key string) bool {
+	var values map[string]yaml.Node
+	_ = n.Decode(&values) // other checks report an invalid mapping
+	_, has := values[key]
+	return has
 }

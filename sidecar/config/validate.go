@@ -350,14 +350,14 @@ func (c *Config) validateCluster(name string, used usedValues, report reportFunc
 		used.seeds[seed] = name
 	}
 	for _, g := range []struct {
-		role string
-		hg   int
-	}{{"writer", cl.Hostgroups.Writer}, {"reader", cl.Hostgroups.Reader}} {
+		role      string
+		hg, least int
+	}{{"writer", cl.Hostgroups.Writer, 0}, {"reader", cl.Hostgroups.Reader, 1}} {
 		if !cl.UsesProxy() {
 			break
 		}
-		if g.hg <= 0 {
-			report(at+".hostgroups."+g.role, "invalid hostgroup %d; the minimum is 1", g.hg)
+		if g.hg < g.least {
+			report(at+".hostgroups."+g.role, "invalid hostgroup %d; the minimum is %d", g.hg, g.least)
 		} else if other, twice := used.hostgroups[g.hg]; twice {
 			report(at+".hostgroups."+g.role, "hostgroup %d is already used as the %s; each hostgroup can be used only once",
 				g.hg, other)

@@ -170,9 +170,10 @@ func sameMember(x, y *topology.Member) bool {
 	if x == nil || y == nil {
 		return x == y
 	}
-	return x.Group == y.Group && x.State == y.State && x.View == y.View && x.Size == y.Size && x.Primary == y.Primary &&
-		x.IsMultiPrimary == y.IsMultiPrimary && x.SharesGTIDs == y.SharesGTIDs && x.LocalAddress == y.LocalAddress &&
-		x.Stalled == y.Stalled && similarLags(&x.Lag, &y.Lag) && slices.Equal(x.Peers, y.Peers)
+	other := *y // the counters change all the time
+	other.Applied, other.Queue, other.OwnCommits, other.Lag = x.Applied, x.Queue, x.OwnCommits, x.Lag
+	other.IsThrottled = x.IsThrottled
+	return similarLags(&x.Lag, &y.Lag) && reflect.DeepEqual(x, &other)
 }
 
 func sameUpstream(x, y *topology.Source) bool {

@@ -192,7 +192,7 @@ const (
 	stateRecovering                    // a recovery is open
 	stateDiscovering                   // there is no route, and found instances must be recorded first
 	stateUnadopted                     // there is no route
-	stateUninformed                    // another instance is writable, and a sidecar may still report why
+	stateUninformed                    // a sidecar may still report that it has another writer
 	stateHandingOver                   // a recovery is due, and the next leader starts it
 	stateFailed                        // a recovery is due
 	stateInDoubt                       // some sidecars cannot reach the primary
@@ -214,7 +214,7 @@ func (ctl *Controller) stateOf(ctx context.Context, c *assess.Cluster, v *failov
 	case c.Snapshot.Route.Epoch == 0:
 		return stateUnadopted
 	case !c.Observed && !ctl.Evidence.AllReported(ctl.Ports.Consensus.State().Voters(), time.Now()) &&
-		kind.Of(c).NewPrimary(c) != "":
+		kind.Of(c).NeedsReports(c):
 		return stateUninformed
 	case v.Decision.Intent != nil && isHandingOver:
 		return stateHandingOver

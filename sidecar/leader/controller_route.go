@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
+	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/topology"
@@ -32,14 +33,15 @@ func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []f
 	// The registration of such a sidecar first raises the epochs of the ledger.
 	state, newest := ctl.Ports.Consensus.State(), ctl.Evidence.NewestEpoch(ctl.cluster)
 	lost := newest > cl.Route.Epoch && newest <= state.Base+state.Index
-	if want.SameServers(cl.Route) && !lost {
+	// A new epoch also calls back the proxies whose own writer the leader has not accepted.
+	if want.SameServers(cl.Route) && !lost && !c.Snapshot.HasOwnWriters() {
 		ctl.readersAt = time.Time{}
 		return false
 	}
 	if ctl.readersAt.IsZero() || !want.SameServers(ctl.pending) {
 		ctl.pending, ctl.readersAt = want, time.Now()
 	}
-	isUrgent := lost || c.Moves.Current() != nil || c.IsDraining() || c.IsGroup() && c.CommitsAlone(c.Primary) ||
+	isUrgent := lost || c.Moves.Current() != nil || c.IsDraining() || want.CommitsAlone() ||
 		slices.ContainsFunc(repairs, func(s failover.Step) bool { return routing.MustWithdrawReads(c, s) })
 	if time.Since(ctl.readersAt) < settleReaders && !isUrgent || !ctl.refresher.isCurrent(ctx, c.Case) {
 		return false
@@ -93,7 +95,7 @@ func (ctl *Controller) AwaitEndOfReads(ctx context.Context, a topology.Addr) {
 // wantedRoute returns the servers that the route should have now.
 func (ctl *Controller) wantedRoute(c *assess.Cluster, repairs []failover.Step) topology.Route {
 	return topology.Route{Readers: routing.ReadersOf(c, repairs...), Rows: ctl.names.rows(c.Case),
-		Replication: routing.ReplicationOf(c, c.Snapshot.Route.Writer)}
+		Replication: kind.Of(c).Links(c, c.Snapshot.Route.Writer)}
 }
 
 // settle commits that every sidecar has stored the route, if older routes list other servers.
@@ -107,7 +109,8 @@ func (ctl *Controller) settle(ctx context.Context, c *assess.Cluster) bool {
 // recordOverride commits an operator's change of a proxy when that proxy can get the route again.
 // It skips every second cycle, so that a stream of changes cannot prevent a failover.
 func (ctl *Controller) recordOverride(ctx context.Context, c *assess.Cluster) bool {
-	o := decision.OverrideToRecord(c, ctl.lastOverridden, ctl.Ports.Consensus.State().Clusters[ctl.cluster].HasRecorded)
+	o := decision.OverrideToRecord(c, kind.Of(c).OperatorsPrimary(c), ctl.lastOverridden,
+		ctl.Ports.Consensus.State().Clusters[ctl.cluster].HasRecorded)
 	ctl.hasRecorded = !ctl.hasRecorded && o != nil && ctl.commit(ctx, "cannot record manual proxy override",
 		ledger.Command{RecordOverride: &ledger.RecordOverride{Cluster: ctl.cluster, Override: *o}})
 	if ctl.hasRecorded {

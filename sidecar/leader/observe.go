@@ -26,7 +26,7 @@ func (ctl *Controller) follow(ctx context.Context, c *assess.Cluster) bool {
 	writer := kind.Of(c).NewPrimary(c)
 	if writer == "" || !ctl.commit(ctx, "new primary not recorded", ledger.Command{SetRoute: &ledger.SetRoute{
 		Cluster: ctl.cluster, Expect: c.Snapshot.Route.Epoch, Writer: writer, Readers: routing.RouteTo(c, writer).Readers,
-		Replication: routing.ReplicationOf(c, writer)}}) {
+		Replication: kind.Of(c).Links(c, writer)}}) {
 		return false
 	}
 	ctl.Log.Info("another tool changed the primary", "from", c.Snapshot.Route.Writer, "to", writer)
@@ -84,6 +84,7 @@ func (ctl *Controller) Release(ctx context.Context, r api.ManageRequest) (reply 
 	defer ctl.turn.end()
 	c, _ := ctl.readAll(ctx, nil)
 	reply.ManagePlan = decision.PlanRelease(c)
+	reply.Warnings = kind.Of(c).Leftovers(c)
 	if len(reply.Refusals) == 0 {
 		reply.Changes, reply.Refusals = changes, append(reply.Refusals, unplanned...)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/diagnosis"
+	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/plan"
 	"github.com/remora-ha/remora/failover/routing"
@@ -245,7 +246,7 @@ func (r *recovery) commandOf(c *assess.Cluster, step failover.Step, steps []fail
 	case failover.CommitRoute:
 		route := routing.RouteTo(c, step.Target)
 		cmd.CommitRoute = &ledger.CommitRoute{Cluster: r.cluster, IntentID: id, Writer: step.Target,
-			Readers: route.Readers, Replication: route.Replication, Steps: steps}
+			Readers: route.Readers, Replication: kind.Of(c).Links(c, step.Target), Steps: steps}
 		if st := c.Snapshot.State(step.Target); st != nil {
 			cmd.CommitRoute.Run = st.Run()
 		}

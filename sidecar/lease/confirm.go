@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -38,6 +37,8 @@ type Confirmer struct {
 	// replaced are the epochs of the routes whose writers were seen as replicas, by cluster. If such a
 	// server is promoted again, it must get no writes before its new route is committed.
 	replaced sync.Map
+	// lastVotes are the newest votes by address.
+	lastVotes sync.Map
 	// connected ends with Disconnect. It limits probes that outlast their confirmation.
 	connected  context.Context
 	disconnect context.CancelFunc
@@ -48,35 +49,74 @@ func NewConfirmer(newProber func(cluster string, addr topology.Addr) Prober) *Co
 	return &Confirmer{newProber: newProber, limit: make(async.Limit, maxConfirmations)}
 }
 
-// Confirm reads the servers that a route lists. It returns an error unless they confirm the route
-// before the deadline of ctx, see [topology.Route.Contradiction]. The caller may then keep the
-// route for one TTL from before the call.
-func (c *Confirmer) Confirm(ctx context.Context, route topology.Route) error {
+// Confirm reads the servers that a route lists, and returns the route that the caller may use for
+// one TTL from before the call. Only that of a group can differ, see [topology.Route.Choose]. It
+// returns an error if the servers confirm none before the deadline of ctx.
+func (c *Confirmer) Confirm(ctx context.Context, route topology.Route) (topology.Route, error) {
 	if !route.IsConfirmable() {
-		return errors.New("this node has no stored route that the database servers can confirm")
+		return route, errors.New("this node has no stored route that the database servers can confirm")
 	}
 	if epoch, _ := c.replaced.Load(route.Cluster); epoch == route.Epoch {
-		return fmt.Errorf("%s has been a replica since this route was made, so only a leader can open it", route.Writer)
+		return route, fmt.Errorf("%s has been a replica since this route was made, so only a leader can open it",
+			route.Writer)
 	}
 	end, ok := c.limit.Take(ctx)
 	if !ok {
-		return errors.New("timed out before the database servers could be queried")
+		return route, errors.New("timed out before the database servers could be queried")
 	}
 	defer end()
-	type ballot struct {
-		from topology.Addr
-		vote topology.Vote
-	}
 	ballots := make(chan ballot, len(route.Replication))
 	for _, link := range route.Replication {
-		c.probe(ctx, route.Cluster, link.Addr, func(ctx context.Context, p Prober, v topology.View) {
+		c.probe(ctx, route.Cluster, link.Addr, func(v topology.View) {
 			vote := route.VoteOf(link, v)
-			if link.GroupKind == topology.Galera && vote.Against == nil {
-				vote.Against = whyRevoked(ctx, p, route)
+			if v.Reach != topology.Unknown {
+				c.lastVotes.Store(link.Addr, vote)
 			}
 			ballots <- ballot{link.Addr, vote}
 		})
 	}
+	if route.AllowsChoice() {
+		return c.choose(ctx, route, ballots)
+	}
+	return route, c.count(route, ballots)
+}
+
+type ballot struct {
+	from topology.Addr
+	vote topology.Vote
+}
+
+// choose waits for the present writer. If that must be replaced, it waits for the other members
+// too, but only for half of the time, so that the caller can still apply the result.
+func (c *Confirmer) choose(ctx context.Context, route topology.Route, ballots <-chan ballot) (topology.Route, error) {
+	votes := map[topology.Addr]topology.Vote{}
+	for _, link := range route.Replication {
+		last, _ := c.lastVotes.Load(link.Addr)
+		vote, _ := last.(topology.Vote)
+		votes[link.Addr] = vote.Outdated(link.Addr)
+	}
+	deadline, _ := ctx.Deadline()
+	halfTime, isLate := time.After(time.Until(deadline)/2), false
+	for missing := len(route.Replication); ; {
+		select {
+		case b := <-ballots:
+			votes[b.from] = b.vote
+			missing--
+		case <-halfTime:
+			isLate = true
+		}
+		chosen, why := route.Choose(votes)
+		switch {
+		case why == nil && (missing == 0 || isLate || route.KeepsWriter(votes)):
+			return chosen, nil
+		case missing == 0:
+			return route, errors.New(why.String())
+		}
+	}
+}
+
+// count returns an error unless the ballots confirm the route, see [topology.Route.Contradiction].
+func (c *Confirmer) count(route topology.Route, ballots <-chan ballot) error {
 	votes := map[topology.Addr]topology.Vote{}
 	for range route.Replication {
 		b := <-ballots
@@ -90,24 +130,6 @@ func (c *Confirmer) Confirm(ctx context.Context, route topology.Route) error {
 		c.replaced.Store(route.Cluster, route.Epoch)
 	}
 	return errors.New(route.Contradiction(votes).String())
-}
-
-// whyRevoked says why a usable member of Galera does not confirm a route; nil if it does. All
-// members accept writes, so the leader commits in the cluster itself that it has replaced a route.
-func whyRevoked(ctx context.Context, p Prober, route topology.Route) *reason.Reason {
-	member, ok := p.(interface {
-		Revoked(context.Context) (uint64, error)
-	})
-	if !ok {
-		return reason.New("the revoked routes cannot be read")
-	}
-	switch below, err := member.Revoked(ctx); {
-	case err != nil:
-		return reason.New(topology.ErrorText(err))
-	case route.Epoch < below:
-		return reason.Newf("the leader has revoked the routes before epoch %d", below)
-	}
-	return nil
 }
 
 // Connect starts to log in to the servers of the clusters' routes, for at most the time limit. On a
@@ -125,15 +147,14 @@ func (c *Confirmer) Connect(ctx context.Context, clusters []string, limit time.D
 	defer cancel()
 	for _, cluster := range clusters {
 		for _, link := range routeOf(cluster).Replication {
-			c.probe(ctx, cluster, link.Addr, func(context.Context, Prober, topology.View) {})
+			c.probe(ctx, cluster, link.Addr, func(topology.View) {})
 		}
 	}
 }
 
 // probe starts to read a server until the deadline of ctx, even if ctx is canceled before.
 // Otherwise the slowest server would lose its connection in each confirmation.
-func (c *Confirmer) probe(ctx context.Context, cluster string, a topology.Addr,
-	done func(context.Context, Prober, topology.View)) {
+func (c *Confirmer) probe(ctx context.Context, cluster string, a topology.Addr, done func(topology.View)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.probers == nil {
@@ -148,7 +169,7 @@ func (c *Confirmer) probe(ctx context.Context, cluster string, a topology.Addr,
 	p := c.probers[a]
 	go func() {
 		defer cancel()
-		done(ctx, p, p.Probe(ctx))
+		done(p.Probe(ctx))
 	}()
 }
 
@@ -158,6 +179,7 @@ func (c *Confirmer) Disconnect() {
 	probers := c.probers
 	if c.probers = nil; probers != nil {
 		c.disconnect()
+		c.lastVotes.Clear()
 	}
 	c.mu.Unlock()
 	for _, p := range probers {
@@ -233,7 +255,7 @@ func (k *Keeper) due(ctx context.Context, last map[string]attempt) (routes []top
 	for cluster := range k.Specs().Clusters {
 		route, stored := state.Clusters[cluster].Desired(), k.Stored(cluster)
 		isBehind := route.Epoch < stored.Epoch
-		if isBehind {
+		if isBehind || (stored.Agreed != nil && stored.Epoch == route.Epoch) {
 			route = stored
 		}
 		// A leader waits only for nodes that it knows, and only for the time that it knows.
@@ -243,13 +265,23 @@ func (k *Keeper) due(ctx context.Context, last map[string]attempt) (routes []top
 		case isLed && !isBehind || !route.IsConfirmable() || route.LeaseTTL == 0 || stored.NeedsLeader || isOver:
 			delete(last, cluster)
 		default:
-			if old, left := k.Lease.Confirmed(cluster); old.Epoch != route.Epoch || left <= route.LeaseTTL.D()*3/4 {
-				routes = append(routes, route)
-			}
+			routes = k.appendIfDue(routes, route)
 		}
 	}
 	if len(last)+len(routes) == 0 {
 		k.connectEarly(ctx, isLed)
+	}
+	return routes
+}
+
+// appendIfDue appends a route unless the servers have just confirmed it.
+func (k *Keeper) appendIfDue(routes []topology.Route, route topology.Route) []topology.Route {
+	old, left := k.Lease.Confirmed(route.Cluster)
+	switch {
+	case old.Epoch != route.Epoch || left <= 0:
+		return append(routes, route)
+	case left <= route.LeaseTTL.D()*3/4:
+		return append(routes, route.WithWriter(old.Writer)) // the last choice may not be stored yet
 	}
 	return routes
 }
@@ -270,7 +302,8 @@ func (k *Keeper) confirm(ctx context.Context, route topology.Route) (result stri
 	ctx, cancel := context.WithTimeout(ctx, route.LeaseTTL.D()/2)
 	defer cancel()
 	asked := k.Lease.Ask()
-	if err := k.Confirmer.Confirm(ctx, route); err != nil {
+	route, err := k.Confirmer.Confirm(ctx, route)
+	if err != nil {
 		return err.Error()
 	}
 	k.Lease.Confirm(asked, route, route.LeaseTTL.D())

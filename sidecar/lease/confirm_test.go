@@ -72,7 +72,7 @@ func TestAConfirmationDoesNotWaitForAMinority(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		began := time.Now()
-		err := c.Confirm(ctx, topology.Route{Writer: "a:1", Mode: topology.Open,
+		_, err := c.Confirm(ctx, topology.Route{Writer: "a:1", Mode: topology.Open,
 			Replication: []topology.Link{{Addr: "a:1"}, {Addr: "b:1"}, {Addr: "c:1"}}})
 		if err != nil || time.Since(began) > 0 {
 			t.Errorf("after %s: %v", time.Since(began), err)
@@ -101,10 +101,11 @@ func TestARouteIsNeverConfirmedAfterItsWriterWasAReplica(t *testing.T) {
 	route := topology.Route{Epoch: 5, Writer: "a:1", Mode: topology.Open, Replication: []topology.Link{{Addr: "a:1"}}}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	asReplica := c.Confirm(ctx, route)
+	_, asReplica := c.Confirm(ctx, route)
 	*primary = topology.State{}
-	promotedAgain := c.Confirm(ctx, route)
-	if route.Epoch++; asReplica == nil || promotedAgain == nil || c.Confirm(ctx, route) != nil {
+	_, promotedAgain := c.Confirm(ctx, route)
+	route.Epoch++
+	if _, err := c.Confirm(ctx, route); asReplica == nil || promotedAgain == nil || err != nil {
 		t.Errorf("as a replica: %v; after its promotion: %v", asReplica, promotedAgain)
 	}
 }

@@ -24,6 +24,8 @@ type Dependencies struct {
 	// MustClose says that the node is drained or removed, so that its proxy must route no writes.
 	MustClose func(*ledger.State) bool
 	Lease     *lease.Holder
+	// LastRoute returns the last route that this node has applied, also through its watchdog.
+	LastRoute func(cluster string) topology.Route
 	// WatchdogLeft returns for how long the watchdog's last confirmation permits a cluster's writes.
 	WatchdogLeft  func(cluster string) time.Duration
 	LedgerChanged *async.Signals // notified when the ledger changes, by cluster

@@ -64,7 +64,7 @@ func (p *States) set(cluster string, now topology.Proxy) {
 	if before.Epoch != now.Epoch || before.LedgerEpoch != now.LedgerEpoch || before.Mode != now.Mode ||
 		before.RoutesNothing() != now.RoutesNothing() || before.Hung != now.Hung || before.Error != now.Error ||
 		before.LastReadEpoch != now.LastReadEpoch || before.NewestEpoch != now.NewestEpoch ||
-		(before.Override == nil) != (now.Override == nil) {
+		(before.Override == nil) != (now.Override == nil) || before.HasOwnWriter != now.HasOwnWriter {
 		p.Changed.Notify()
 	}
 }
@@ -243,7 +243,7 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 		k.Lease.Ended(bounded)
 		cancel(errLeaseEnds)
 	}()
-	wait := k.keep(bounded, want)
+	wait := k.keep(bounded, want.Keeping(k.LastRoute(k.cluster)))
 	k.prepare(bounded, cl.Intent)
 	cancel(nil)
 	return max(0, min(k.Lease.Left(), wait))
@@ -364,8 +364,9 @@ func (k *reconciler) apply(ctx context.Context, want topology.Route) time.Durati
 	if k.Config.IsAgent() && want.Mode == topology.Paused { // the leader asks only voters to do this
 		_ = k.AwaitTransactions(whole, k.cluster, k.drainLimit) // the old primary waits for them as well
 	}
-	if k.applied && want.Epoch == k.route.Epoch && !want.SameAssignment(k.route) {
-		p.Drift = nil // not a change by another tool: instances were discovered and have no rows yet
+	hasChanged := k.applied && want.Epoch == k.route.Epoch && !want.SameAssignment(k.route)
+	if hasChanged || want.Agreed != nil {
+		p.Drift = nil // not a change by another tool: instances were discovered, or this node has chosen
 	}
 	k.route, k.applied, k.verifiedEpoch, k.leased, k.since = want, true, p.Epoch, true, began
 	k.report(p)
@@ -423,7 +424,7 @@ func (k *reconciler) notApplied(ctx context.Context, p topology.Proxy, want topo
 		}
 	}
 	if want.Mode == topology.Fenced {
-		err = k.cutOff(err)
+		err = k.cutOff(ctx, err)
 	}
 	if isRefused(err) || k.cut.Method != "" {
 		_ = k.Acknowledged.wait(ctx, k.cluster, want.Epoch) // then the leader need not wait for this proxy
@@ -496,6 +497,7 @@ func (k *reconciler) setState(p topology.Proxy) {
 	p.Node, p.LedgerEpoch, p.CutoffMethod = k.Config.Node, k.ledgerEpoch, k.cut.Method
 	p.Error, p.Override, p.Rows = cmp.Or(p.Error, k.unsaved), k.override, k.rows
 	p.Epoch, p.NewestEpoch = min(p.Epoch, k.Acknowledged.epoch(k.cluster)), max(p.NewestEpoch, k.newestEpoch)
+	p.HasOwnWriter = k.applied && k.route.HasOwnWriter()
 	k.States.set(k.cluster, p)
 }
 

@@ -61,10 +61,10 @@ var options = []string{
 	"NO_DECLINE", // mistake: open because the other site is a standby now
 	"NO_RECHECK", // mistake: undo a seal although the other site has more transactions
 
-	// groups.pml, which also has PAUSE and NO_WAIT. Its first number is the lease time.
+	// groups.pml, which also has NO_WAIT. It always has three members.
 	"GROUPS",
-	"NO_REVOKE", // mistake: a member confirms a route because it is writable
-	"NO_CAUSAL", // mistake: it answers before it has applied its queue
+	"NO_SIZE",   // mistake: a proxy takes a member whose group lacks most of the others
+	"NO_RECALL", // mistake: a returning leader ignores the choice of a proxy
 	"NO_FENCE",  // mistake: ignore sessions that keep their connection in a pause
 	"NO_QUEUE",  // mistake: open the new writer before it has applied its queue
 
@@ -156,9 +156,8 @@ var configurations = []configuration{
 
 	{3, "GROUPS", holds, false},
 	{3, "GROUPS REACH", finishes, true},
-	{3, "GROUPS PAUSE", twoWriters, true},
-	{3, "GROUPS NO_REVOKE", twoWriters, true},
-	{3, "GROUPS NO_CAUSAL", twoWriters, false},
+	{3, "GROUPS NO_SIZE", loss, false},
+	{3, "GROUPS NO_RECALL", twoWriters, false},
 	{3, "GROUPS NO_WAIT", twoWriters, true},
 	{3, "GROUPS NO_FENCE", twoWriters, true},
 	{3, "GROUPS NO_QUEUE", loss, true},
@@ -239,9 +238,10 @@ func (s search) result() (result, states string) {
 	out := s.run("./pan", "-m1000000", "-w24", "-n")
 	states, _, _ = strings.Cut(stored.FindString(out), " ")
 	switch found := violation.FindString(out); {
-	case strings.Contains(found, "new_confirmed"), strings.Contains(found, "writable[(1-s)]"):
+	case strings.Contains(found, "new_confirmed"), strings.Contains(found, "is_second"),
+		strings.Contains(found, "writable[(1-s)]"):
 		return twoWriters, states
-	case strings.Contains(found, "has["):
+	case strings.Contains(found, "has["), strings.Contains(found, "has_all"):
 		return loss, states
 	case found != "":
 		return finishes, states

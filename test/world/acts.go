@@ -186,6 +186,12 @@ var serverActs = map[failover.Act]func(*server, context.Context, failover.Step) 
 	failover.ReleaseCommits: locked(func(s *server) { s.append(&txn{origin: s.id, seq: s.nextSeq()}) }),
 	failover.StopReplica:    locked(func(s *server) { s.stopIO(); s.sql = false; s.notify() }),
 	failover.Detach:         locked((*server).forget),
+
+	failover.AwaitMember:  (*server).awaitMember,
+	failover.ElectPrimary: (*server).electPrimary,
+	// The clients have no open transactions, and use only the proxies.
+	failover.AwaitTransactions: locked(func(*server) {}),
+	failover.EndClients:        locked(func(*server) {}),
 }
 
 // locked turns a change into an act that runs under the mutex.

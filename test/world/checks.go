@@ -14,7 +14,8 @@ import (
 // checks verifies the invariants, with their numbers in docs/architecture.md, after every event.
 // The world's mutex guards its fields.
 type checks struct {
-	hasAgent bool // in the newest ledger
+	unledAt  time.Time // when a sidecar of a group last had no leader
+	hasAgent bool      // in the newest ledger
 
 	actor   *process // who executed the last step on a server
 	actedAt time.Time
@@ -76,7 +77,9 @@ func (c *checks) agreed(state *ledger.State) {
 		c.w.failLocked("invariant 8: the route to %s was committed at epoch %d and nobody had promoted it", writer,
 			c.now.Route.Epoch)
 	}
-	if s := c.w.server(writer); s != nil && !s.blockedSince().IsZero() && s.blockedSince().Before(c.opened[writer]) {
+	s := c.w.server(writer)
+	wasBlocked := s != nil && !s.blockedSince().IsZero() && s.blockedSince().Before(c.opened[writer])
+	if wasBlocked && c.w.group == nil { // Remora ends no lock on a member
 		c.w.failLocked("promotion: the route to %s was committed at epoch %d, and clients cannot write there", writer,
 			c.now.Route.Epoch)
 	}
@@ -86,6 +89,9 @@ func (c *checks) agreed(state *ledger.State) {
 // look checks invariant 1: two instances are never both writable and routed. An instance that waits
 // for acknowledgements with too few replicas does not count as writable.
 func (c *checks) look(format string, args ...any) {
+	if c.w.group != nil {
+		return // see oneWriter
+	}
 	var open []topology.Addr
 	for _, s := range c.w.servers {
 		if s.up && !s.readOnly && c.routed(s) && c.canCommit(s) {
@@ -300,7 +306,7 @@ func (c *checks) acknowledged(id int, writer topology.Addr) {
 	c.w.mu.Lock()
 	defer c.w.mu.Unlock()
 	by := c.w.server(writer)
-	if by.semiSource {
+	if by.semiSource || c.w.group != nil {
 		return
 	}
 	for _, s := range c.w.servers {

@@ -106,6 +106,9 @@ func (f Fault) String() string {
 // strike begins a fault; the returned function ends it.
 func (w *World) strike(f Fault, n int) (heal func()) {
 	w.event("fault: %s", f)
+	if f.Kind == ExpectOneWriter {
+		return w.checks.expectOneWriter(f)
+	}
 	met := append(w.hosts(f.Who), w.hosts(f.OtherSide)...)
 	w.mu.Lock()
 	for _, host := range met {
@@ -181,7 +184,9 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 		return set(failsActs)
 	case TakeLock, KeepLock, TakeConnections:
 		return s.block(f.Kind)
-	case Overload, ChangeSchema, StallDisk, StallSilently, SlowLogin, ChangeAddress:
+	case Bootstrap:
+		return s.bootstrap()
+	case Overload, ChangeSchema, StallDisk, StallSilently, SlowLogin, ChangeAddress, Desync, RejectQueries:
 		return w.afflict(ailment{f.Kind, s.host})
 	case Relocate:
 		move := failover.Move{Instance: s.addr, Action: failover.MoveRelocate, Source: w.serverNamed(f.OtherSide[0]).addr}

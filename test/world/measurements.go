@@ -236,7 +236,7 @@ func (m measurements) ExplainStall(ctx context.Context, a topology.Addr, _ time.
 			found.Cause = topology.CauseAcknowledgement
 		case s.lock != nil:
 			found.Cause = topology.CauseLock
-		case s.suffers(StallDisk):
+		case s.suffers(StallDisk) && s.w.group == nil:
 			found.Cause = topology.CauseStorage
 		}
 	})

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -16,6 +17,7 @@ type Schedule struct {
 	Seed          uint64
 	Servers       int
 	MySQL         bool
+	Group         string
 	SemiSync      bool
 	WaitCount     int
 	KillHungProxy bool
@@ -361,6 +363,7 @@ func (s Schedule) String() string {
 	if s.MySQL {
 		durability += fmt.Sprintf(" on MySQL, wait count %d", max(1, s.WaitCount))
 	}
+	durability = cmp.Or(s.Group, durability)
 	if s.KillHungProxy {
 		durability += ", with a cutoff method"
 	}
@@ -394,7 +397,7 @@ type Outcome struct {
 func (s Schedule) Run(o Options) Outcome {
 	o.Seed, o.Servers, o.SemiSync, o.KillHungProxy, o.Share = s.Seed, s.Servers, s.SemiSync, s.KillHungProxy, s.Share
 	o.MySQL, o.WaitCount, o.Syncs, o.Manual = s.MySQL, s.WaitCount, s.Syncs, s.Manual
-	o.IsJudged = s.IsJudged
+	o.IsJudged, o.Group = s.IsJudged, s.Group
 	w := New(o)
 	if err := w.Start(); err != nil {
 		w.fail("%v", err)

@@ -43,6 +43,8 @@ type server struct {
 	// removed server.
 	foreign bool
 
+	member membership
+
 	up         bool
 	born       int // counts starts: connections from before a restart are broken
 	started    time.Time
@@ -193,6 +195,9 @@ func (s *server) commit(born int, t *txn) (before int, err error) {
 	if s.w.net.thawed(s.w.ctx, s.host, s.w.ctx.Done()) != nil || !s.unlocked(s.w.ctx, t.write != 0) {
 		return 0, errLost
 	}
+	if g := s.w.group; g != nil {
+		return g.commit(s, born, t)
+	}
 	s.w.mu.Lock()
 	switch {
 	case !s.up || s.born != born:
@@ -339,6 +344,9 @@ func (s *server) state() *topology.State {
 	st := s.mariaDBState()
 	if s.w.options.MySQL {
 		s.asMySQL(st)
+	}
+	if g := s.w.group; g != nil {
+		g.describe(s, st)
 	}
 	return st
 }

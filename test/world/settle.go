@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
 )
@@ -84,6 +85,8 @@ func (w *World) unsettledReplica(s, primary *server) string {
 		return ""
 	case !s.up:
 		return fmt.Sprintf("%s is down", s.addr)
+	case w.group != nil:
+		return phrase.When(w.group.stateOf(s) != topology.Synced, "%s is %s", s.addr, w.group.stateOf(s))
 	case !s.readOnly:
 		return fmt.Sprintf("%s accepts writes and is not the primary", s.addr)
 	case !primary.has(s):
@@ -138,7 +141,7 @@ func (w *World) openByHand() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := w.server(w.checks.now.Route.Writer)
-	if w.checks.now.Intent != nil || s == nil || !s.up || !s.readOnly || s.source != "" {
+	if w.checks.now.Intent != nil || s == nil || !s.up || !s.readOnly || s.source != "" || w.group != nil {
 		return false
 	}
 	w.eventLocked("an operator opens %s", s.addr)

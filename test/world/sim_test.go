@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -13,13 +14,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // The environment of `make sim`.
 const (
 	envN      = "SIM_N"      // how many schedules; empty: the 120 of `make test-all`
 	envSeed   = "SIM_SEED"   // the first one's seed
-	envFlavor = "SIM_FLAVOR" // mariadb or mysql; empty: even seeds use MySQL
+	envFlavor = "SIM_FLAVOR" // mariadb, mysql, galera or group_replication; empty: even seeds use MySQL
 	envKeep   = "SIM_KEEP"   // numbers of the faults to be kept, as a shrunk schedule prints them
 )
 
@@ -67,6 +70,17 @@ func TestSchedules(t *testing.T) {
 		short, why, again(*r.failed, short))
 }
 
+// TestGroups plays some schedules for each kind of group, with the judge of statements.
+func TestGroups(t *testing.T) {
+	bin := newSimulator(t)
+	for _, kind := range []string{topology.Galera, topology.GroupReplication} {
+		r := run{bin: bin, n: 30, from: 1, flavor: kind, isJudged: true}
+		if r.play(t); r.failed != nil {
+			t.Errorf("make sim RUN=Statements FLAVOR=%s SEED=%d: %s", kind, r.failed.Seed, r.why)
+		}
+	}
+}
+
 func number(t *testing.T, name string, otherwise uint64) uint64 {
 	v := os.Getenv(name)
 	if v == "" {
@@ -85,6 +99,7 @@ type run struct {
 	n, from  uint64
 	until    []string // not empty: only failures with one of these beginnings count
 	isJudged bool
+	flavor   string // replaces envFlavor
 	began    time.Time
 	next     atomic.Uint64
 	acked    atomic.Int64
@@ -115,7 +130,7 @@ func (r *run) work(ctx context.Context, t *testing.T, found func()) {
 		if over {
 			return
 		}
-		s := scheduleOf(r.from + i)
+		s := scheduleFor(cmp.Or(r.flavor, os.Getenv(envFlavor)), r.from+i)
 		if r.isJudged {
 			s = s.WithJudge()
 		}
@@ -215,7 +230,11 @@ func again(whole, short Schedule) string {
 }
 
 // scheduleOf returns the schedule of a seed for the requested flavor.
-func scheduleOf(seed uint64) Schedule {
-	flavor := os.Getenv(envFlavor)
-	return NewSchedule(seed, flavor == "mysql" || flavor == "" && seed%2 == 0)
+func scheduleOf(seed uint64) Schedule { return scheduleFor(os.Getenv(envFlavor), seed) }
+
+func scheduleFor(flavor string, seed uint64) Schedule {
+	if flavor == topology.Galera || flavor == topology.GroupReplication {
+		return NewSchedule(seed, false).InGroup(flavor)
+	}
+	return NewSchedule(seed, flavor == "mysql" || (flavor == "" && seed%2 == 0))
 }

@@ -33,6 +33,12 @@ func (s Schedule) WithJudge() Schedule {
 	default:
 		f.Who = []string{"primary"}
 	}
+	if slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Kind == ExpectOneWriter }) {
+		return s
+	}
+	if s.Group != "" && f.Kind == ChangeAddress { // it affects only replicas
+		f.Kind = Crash
+	}
 	switch shape {
 	case 0, 1:
 		s.Faults, s.Faulty = []Fault{f}, ""
@@ -52,7 +58,7 @@ type truth struct{ causes, effects string }
 
 const (
 	// unrepaired can be true after each fault that a recovery or a repair may follow.
-	unrepaired = "read_only acknowledgement not_receiving"
+	unrepaired = "read_only acknowledgement not_receiving no_majority"
 	// stoppedClock can be true for a sidecar that continues after a pause, and finds its time is up.
 	stoppedClock = "timeout proxy_timeout sidecar_silent"
 )
@@ -80,7 +86,11 @@ var truths = map[FaultKind]truth{
 	Slow:               {"", "timeout sidecar_silent " + unrepaired},
 	InvalidAnswers:     {"unknown", unrepaired},
 	FailActs:           {"unknown", unrepaired},
-	Lag:                {},
+	Lag:                {"", "flow_control"},
+	Desync:             {"", "flow_control"},
+	RejectQueries:      {},
+	Bootstrap:          {"", "connection_refused " + unrepaired},
+	ExpectOneWriter:    {},
 	StopReplica:        {"stopped_by_person", unrepaired},
 	Hold:               {"stopped_by_person", unrepaired},
 	Detach:             {"stopped_by_person", unrepaired},

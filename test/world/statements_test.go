@@ -38,7 +38,7 @@ func TestStatements(t *testing.T) {
 	for i, r := range results {
 		report.Add(r.Statements)
 		for _, failure := range r.Failures {
-			t.Errorf("make sim RUN=Statements SEED=%d: %s", from+uint64(i), failure)
+			t.Errorf("make sim RUN=Statements FLAVOR=%s SEED=%d: %s", os.Getenv(envFlavor), from+uint64(i), failure)
 		}
 	}
 	t.Logf("%d schedules from seed %d:\n%s", n, from, report)

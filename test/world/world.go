@@ -26,8 +26,9 @@ const Cluster = "main"
 // Options configure a world.
 type Options struct {
 	Seed          uint64
-	Servers       int  // 3 to 5
-	MySQL         bool // otherwise MariaDB
+	Servers       int    // 3 to 5
+	MySQL         bool   // otherwise MariaDB
+	Group         string // the kind of a group; empty for replication
 	SemiSync      bool
 	WaitCount     int  // 0 means 1
 	KillHungProxy bool // a proxy that hangs is killed
@@ -60,6 +61,8 @@ type timing struct {
 	Think         time.Duration // of a client, on average
 }
 
+const leaseTTL, fenceTime = 3 * time.Second, time.Second
+
 var usual = timing{Beat: 500 * time.Millisecond, Election: time.Second, CommitTimeout: 200 * time.Millisecond,
 	Think: 150 * time.Millisecond}
 
@@ -79,6 +82,7 @@ type World struct {
 	checks   *checks
 	nodes    []*node
 	servers  []*server
+	group    *group                    // nil for replication
 	usurpers map[topology.Addr]*server // of other applications, by the address that they got
 
 	mu       sync.Mutex // guards servers, proxies and what follows
@@ -123,6 +127,9 @@ func New(o Options) *World {
 		s.delay = pick(rng, 0, 0, 10*time.Millisecond, 300*time.Millisecond)
 		s.startSQL()
 		s.startIO()
+	}
+	if o.Group != "" {
+		w.group = newGroup(w)
 	}
 	return w
 }
@@ -198,7 +205,7 @@ func (w *World) config(name string) config.Config {
 	for _, n := range nodeNames {
 		cfg.Nodes = append(cfg.Nodes, config.Node{Name: n, Raft: raftAddr(n), API: apiAddr(n)})
 	}
-	cfg.Lease.Heartbeat, cfg.Lease.TTL, cfg.Lease.FenceTime = d(500*time.Millisecond), d(3*time.Second), d(time.Second)
+	cfg.Lease.Heartbeat, cfg.Lease.TTL, cfg.Lease.FenceTime = d(500*time.Millisecond), d(leaseTTL), d(fenceTime)
 	p := policy.Default()
 	p.Detection.Interval, p.Detection.Timeout, p.Detection.MaxAge = d(500*time.Millisecond), d(500*time.Millisecond),
 		d(1500*time.Millisecond)

@@ -21,10 +21,10 @@ var groupParts = []Part{
 		SQL: "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status','wsrep_ready','wsrep_local_state'," +
 			"'wsrep_cluster_state_uuid','wsrep_cluster_conf_id','wsrep_cluster_size','wsrep_incoming_addresses'," +
 			"'wsrep_last_committed','wsrep_local_recv_queue','wsrep_flow_control_active','wsrep_flow_control_status'," +
-			"'wsrep_local_state_comment')"},
+			"'wsrep_local_state_comment','wsrep_local_commits')"},
 	{Name: partGaleraVariables, Of: topology.Galera, Essential: true, Privilege: "a login",
 		SQL: "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_desync','wsrep_reject_queries','wsrep_gtid_mode'," +
-			"'gtid_mode','pxc_maint_mode','wsrep_sst_method')"},
+			"'gtid_mode','pxc_maint_mode')"},
 	{Name: partMembers, Of: topology.GroupReplication, Essential: true,
 		Privilege: "SELECT ON performance_schema.replication_group_members and ..._member_stats",
 		SQL: "SELECT m.MEMBER_ID AS id, MEMBER_HOST AS host, MEMBER_PORT AS port, MEMBER_STATE AS state," +
@@ -60,9 +60,11 @@ func galeraMember(results map[string]sqltext.Result) *topology.Member {
 		Applied: count(status["wsrep_last_committed"]), Queue: count(status["wsrep_local_recv_queue"]),
 		SharesGTIDs: vars.On("wsrep_gtid_mode", "gtid_mode"),
 		IsThrottled: status["wsrep_flow_control_active"] == "true" || status.On("wsrep_flow_control_status")}
-	method := vars["wsrep_sst_method"]
-	m.MayBlock = m.State == topology.Donor && (strings.HasPrefix(method, "rsync") || method == "mysqldump")
+	m.OwnCommits = count(status["wsrep_local_commits"])
 	for name := range strings.SplitSeq(short(status["wsrep_incoming_addresses"]), ",") {
+		if name == "" && m.Servers() > 1 { // garbd has no address for clients
+			m.Arbitrators++
+		}
 		if a, err := topology.ParseAddr(name); err == nil && strings.Contains(name, ":") && len(m.Peers) < maxPeers {
 			m.Peers = append(m.Peers, a)
 		}
