@@ -277,3 +277,14 @@ func (l Records) withEventsDue(rec *Recovery) Records {
 	mark := func(r *Record) { r.EventsDue = due }
 	return l.With(in.From, mark).With(rec.To, mark)
 }
+
+// AcceptedRun returns the run of the server that the record describes.
+func (r *Record) AcceptedRun() Restart { return Restart{Run: r.Run, Discarded: r.Acks.Discarded} }
+
+// MayAcknowledge notes that the server may acknowledge commits in a run.
+func (r *Record) MayAcknowledge(in Restart) {
+	r.Acks.May, r.Acks.Until = true, nil
+	if in.Run != "" && in.Run != r.Run {
+		r.Acks.Run, r.Acks.Discarded = in.Run, cmp.Or(in.Discarded, r.Acks.Discarded)
+	}
+}

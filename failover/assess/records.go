@@ -94,7 +94,7 @@ func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []failover
 	if !c.Primary.Fresh() || slices.Contains(unsettled, c.PrimaryAddr) {
 		for _, i := range c.Acknowledgers(c.PrimaryAddr) {
 			if r := c.Records.Of(i.Addr); !r.Acks.May || r.Acks.Until != nil {
-				r.Acks.May, r.Acks.Until = true, nil
+				r.MayAcknowledge(i.Record.AcceptedRun())
 				changed = append(changed, r)
 			}
 		}

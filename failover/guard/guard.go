@@ -57,7 +57,7 @@ func Check(c *assess.Cluster, step failover.Step, consent Consent) (failover.Ste
 	k := &check{Cluster: c, Consent: consent, step: step, server: c.Server(step.Target)}
 	k.step.Effects, k.step.Limits = nil, failover.Limits{RoundTrip: k.server.RoundTrip()}
 	record := c.Record(step.Target)
-	k.step.Limits.Restart = failover.Restart{Run: record.Run, Discarded: record.Acks.Discarded}
+	k.step.Limits.Restart = record.AcceptedRun()
 	var refusal *failover.Refusal
 	for _, kind := range step.Act.Info().Effects {
 		if !k.server.WasRead() { // only steps that wait or fence are planned for it

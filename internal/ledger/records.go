@@ -103,12 +103,7 @@ func (m *MayAcknowledge) change(_ *State, c *Cluster, _ entry) Result {
 	if !c.knows(m.Instance) {
 		return c.refuseUnknown(m.Instance)
 	}
-	c.Records = c.Records.With(m.Instance, func(r *failover.Record) {
-		r.Acks.May, r.Acks.Until = true, nil
-		if m.Restart.Run != "" && m.Restart.Run != r.Run {
-			r.Acks.Run, r.Acks.Discarded = m.Restart.Run, cmp.Or(m.Restart.Discarded, r.Acks.Discarded)
-		}
-	})
+	c.Records = c.Records.With(m.Instance, func(r *failover.Record) { r.MayAcknowledge(m.Restart) })
 	return Result{}
 }
 

@@ -59,7 +59,7 @@ func (k *reconciler) fence(ctx context.Context, over time.Duration, why string) 
 	k.watchdogCutoffReleased = false
 	if err := k.fenceWriter(ctx, want == hardFenced); err != nil {
 		if !isDeferred {
-			err = k.cutOff(ctx, err)
+			err = k.cutOff(err)
 		}
 		k.failed(topology.Proxy{Mode: topology.Fenced}, err)
 		k.logOnce("proxy not fenced", "reason", why, "error", err)
@@ -124,10 +124,7 @@ func (k *reconciler) stayFenced(ctx context.Context, wait time.Duration) time.Du
 
 // cutOff cuts ProxySQL off after its admin interface failed to fence the writer. It returns the
 // cause together with the result of the cutoff.
-func (k *reconciler) cutOff(request context.Context, cause error) error {
-	if deadline, ok := request.Deadline(); ok && time.Since(deadline) > k.Config.Lease.FenceTime.D() {
-		return cause // this process was stopped, so the timeout says nothing about ProxySQL
-	}
+func (k *reconciler) cutOff(cause error) error {
 	needed := errors.Is(cause, proxysql.ErrUnreachable) || errors.Is(cause, proxysql.ErrRefused) ||
 		errors.Is(cause, proxysql.ErrNotReadBack)
 	switch {

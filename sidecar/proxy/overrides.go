@@ -169,7 +169,7 @@ func (k *reconciler) followOperator(ctx context.Context, o *topology.Override, w
 	if err == nil {
 		err = k.release(ctx)
 	} else if o.Mode == topology.Fenced {
-		err = k.cutOff(ctx, err)
+		err = k.cutOff(err)
 	}
 	if err != nil {
 		k.failed(p, err)

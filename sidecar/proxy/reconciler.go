@@ -424,7 +424,7 @@ func (k *reconciler) notApplied(ctx context.Context, p topology.Proxy, want topo
 		}
 	}
 	if want.Mode == topology.Fenced {
-		err = k.cutOff(ctx, err)
+		err = k.cutOff(err)
 	}
 	if isRefused(err) || k.cut.Method != "" {
 		_ = k.Acknowledged.wait(ctx, k.cluster, want.Epoch) // then the leader need not wait for this proxy
