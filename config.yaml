@@ -586,19 +586,21 @@ clusters: # Required
       # Each of these servers can be the source. Discovery stops there.
       addresses: []
       # A `standby` follows the upstream and is read-only. The upstream of an `active` cluster is
-      # its standby. A `writable` cluster follows the upstream and also accepts writes. After a site
-      # switch, the fleet remembers the new role.
+      # its standby. A `writable` cluster follows the upstream and also accepts writes. Leave the
+      # value as it is after a site switch.
       role: ""
       # The replication account of this entry in mysql.accounts logs in to the upstream. With `site`
       # it is optional, and the default is that of the cluster.
       account: ""
       # This entry of `sites` is the fleet that manages the upstream. Leave it out if there is none.
       site: ""
+      # Only `remora site join` sets this. The fleet then stores what `sites` would contain.
+      paired: false
       # The proxies of a standby send writes to these ProxySQLs of the active site. Without any,
       # they refuse writes.
       forward_to: []
-    # Only Remora may change these hostgroups of ProxySQL. Their numbers begin at 1. Leave them out
-    # if clients use no ProxySQL; see docs/how-to/without-proxysql.md.
+    # Only Remora may change these hostgroups of ProxySQL. Leave them out if clients use no
+    # ProxySQL; see docs/how-to/without-proxysql.md.
     hostgroups:
       # This hostgroup contains the primary.
       writer: 10 # Example

@@ -21,6 +21,8 @@ type Config struct {
 type ConfigRequest struct {
 	// Clusters are added or replaced. They must contain all settings, also those with default values.
 	Clusters map[string]policy.Cluster `json:"clusters,omitempty"`
+	// SiteLinks are for the clusters with a paired upstream, by cluster. No answer contains them.
+	SiteLinks map[string]policy.SiteLink `json:"site_links,omitempty"`
 	// Remove are clusters that are released and removed with their history.
 	Remove []string `json:"remove,omitempty"`
 	// Version is the version on which the change is based. The leader refuses the request if the fleet

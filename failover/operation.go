@@ -28,6 +28,7 @@ const (
 	SiteSwitch          OperationKind = "site_switch"
 	SiteTakeover        OperationKind = "site_takeover"
 	SiteRejoin          OperationKind = "site_rejoin"
+	SiteRebuild         OperationKind = "site_rebuild"
 )
 
 // IsOfSite says that the operation changes the record of the site.
@@ -83,7 +84,7 @@ type Order struct {
 	Donor topology.Addr `json:"donor,omitempty"`
 	// Discard reverts the transactions that the primary lacks (rejoin).
 	Discard bool `json:"discard,omitempty"`
-	// AllowDataLoss continues if such transactions cannot be saved (rejoin).
+	// AllowDataLoss continues if such transactions cannot be saved (rejoin, site rebuild).
 	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
 	// Restored confirms that the data are complete (rejoin).
 	Restored bool `json:"restored,omitempty"`
@@ -201,6 +202,14 @@ type OperationChange struct {
 	Undrain topology.Addr `json:"undrain,omitempty"`
 	// Forget is the server of a refused addition. It leaves the cluster, so that no repair changes it.
 	Forget topology.Addr `json:"forget,omitempty"`
+	Top    *NewTopServer `json:"top,omitempty"`
+}
+
+// NewTopServer is the server of a standby that a rebuild has copied from the upstream.
+type NewTopServer struct {
+	Instance topology.Addr `json:"instance"`
+	// Dropped are the transactions that the servers of the site had, and that the copy lacks.
+	Dropped gtid.Set `json:"dropped,omitzero"`
 }
 
 // String names the operation: "the drain of b:3306".
@@ -212,7 +221,7 @@ func (o *Operation) String() string {
 		return cmp.Or(phrase.When(o.Series != "", "the rolling upgrade to %s", o.Series), "the rolling restart")
 	case ScheduledSwitchover:
 		return "the scheduled switchover"
-	case SiteSwitch, SiteTakeover, SiteRejoin:
+	case SiteSwitch, SiteTakeover, SiteRejoin, SiteRebuild:
 		return "the " + strings.ReplaceAll(string(o.Kind), "_", " ")
 	default:
 		return fmt.Sprintf("the %s of %s", o.Kind, o.Instance)
@@ -258,7 +267,9 @@ func (o *Operation) Uses(a topology.Addr) bool {
 
 // NeedsAdmin says that the operation runs a command of the configuration file, or sends a password
 // to a new server.
-func (k OperationKind) NeedsAdmin() bool { return k == AddServer || k == RollingRestart }
+func (k OperationKind) NeedsAdmin() bool {
+	return k == AddServer || k == RollingRestart || k == SiteRebuild
+}
 
 // IsRejoin says that the operation makes a server a replica.
 func (o *Operation) IsRejoin() bool { return o.Kind == AddServer || o.Kind == RejoinServer }

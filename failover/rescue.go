@@ -34,6 +34,8 @@ type Rescued struct {
 	Heartbeats int `json:"heartbeats,omitempty"`
 	// Idle is the number of further transactions that change no data, such as FLUSH.
 	Idle int `json:"idle,omitempty"`
+	// Irreversible is the number of saved transactions that Remora could not revert, such as DDL.
+	Irreversible int `json:"irreversible,omitempty"`
 	// Data contains the GTIDs of the transactions that change data. It is omitted if it is very large.
 	Data gtid.Set `json:"data,omitzero"`
 	// IsCopy says that an earlier file has the same transactions.

@@ -131,13 +131,17 @@ func (a *Admin) Release(ctx context.Context, route topology.Route, hg Hostgroups
 	if states, err = a.read(ctx, reading{of: []subject{of}}); err != nil {
 		return p.changes, err
 	}
-	if now := withInstances(states[0].proxy(route, hg), route.Rows); !states[0].isClaimedByGroup() &&
-		(now.Mode != topology.Open || now.Writer != route.Writer) {
-		return p.changes, fmt.Errorf("proxysql %s: cannot release cluster %s: %w (writes are not routed to "+
-			"%s)", a.cfg.Addr, route.Cluster,
-			ErrNotReadBack, route.Writer)
+	wanted := withNames(route, states[0]).Destinations()
+	if !states[0].isClaimedByGroup() && !states[0].sendsWritesOnlyTo(wanted, hg) {
+		return p.changes, fmt.Errorf("proxysql %s: cannot release cluster %s: %w (writes are not routed to %s)", a.cfg.Addr,
+			route.Cluster, ErrNotReadBack, topology.JoinAddrs(wanted))
 	}
 	return p.changes, nil
+}
+
+func (s *state) sendsWritesOnlyTo(wanted []topology.Addr, hg Hostgroups) bool {
+	open := xslices.Filter(s.runtime, func(r row) bool { return r.Hostgroup == hg.Writer && r.Status.routed() })
+	return slices.Equal(topology.SortAddrs(xslices.Map(open, row.addr)), topology.SortAddrs(slices.Clone(wanted)))
 }
 
 // addRows plans the changes of mysql_servers. Servers that get no reads keep their status, because
@@ -146,12 +150,12 @@ func (p *releasePlan) addRows(s *state, route topology.Route, hg Hostgroups) {
 	where := func(r row) string {
 		return fmt.Sprintf("WHERE hostgroup_id = %d AND hostname = %s AND port = %d", r.Hostgroup, literal(r.Host), r.Port)
 	}
-	var writer row
+	writers := map[topology.Addr]row{}
 	for _, r := range s.memory {
 		switch isPrimary := r.addr() == route.Writer; {
-		case isPrimary && r.Hostgroup == hg.Writer:
-			writer = r
-		case isPrimary && r.Status != online:
+		case r.Hostgroup == hg.Writer && slices.Contains(route.Destinations(), r.addr()):
+			writers[r.addr()] = r
+		case isPrimary && r.Hostgroup != hg.Writer && r.Status != online:
 			p.add(fmt.Sprintf("remove %s from hostgroup %d, because the primary gets no reads; its weight there was %d",
 				r.addr(), r.Hostgroup, r.Weight), "DELETE FROM main.mysql_servers "+where(r))
 		case r.Hostgroup == hg.Writer:
@@ -162,13 +166,16 @@ func (p *releasePlan) addRows(s *state, route topology.Route, hg Hostgroups) {
 				r.addr(), r.Status, r.Hostgroup))
 		}
 	}
-	if writer.Host == "" {
-		writer = newRow(place{hg.Writer, route.Writer}, s.memory, s.runtime, hg)
-		p.memory = append(p.memory, fmt.Sprintf("INSERT OR IGNORE INTO main.mysql_servers (%s) VALUES %s", columns,
-			writer.values()))
+	for _, a := range route.Destinations() {
+		writer, exists := writers[a]
+		if !exists {
+			writer = newRow(place{hg.Writer, a}, s.memory, s.runtime, hg)
+			p.memory = append(p.memory, fmt.Sprintf("INSERT OR IGNORE INTO main.mysql_servers (%s) VALUES %s", columns,
+				writer.values()))
+		}
+		p.add(fmt.Sprintf("set %s ONLINE in hostgroup %d, at runtime and on disk", a, hg.Writer),
+			fmt.Sprintf("UPDATE main.mysql_servers SET status = '%s' %s", online, where(writer)))
 	}
-	p.add(fmt.Sprintf("set %s ONLINE in hostgroup %d, at runtime and on disk", route.Writer, hg.Writer),
-		fmt.Sprintf("UPDATE main.mysql_servers SET status = '%s' %s", online, where(writer)))
 	p.loads = append(p.loads, loadServers)
 }
 

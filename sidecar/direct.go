@@ -253,8 +253,9 @@ func (d *Direct) Examine(ctx context.Context, clusters []string) diagnostics.Rep
 }
 
 // PlanRelease returns what [Direct.Override] would change to release the proxy.
-func (d *Direct) PlanRelease(ctx context.Context, c *failover.Case, primary topology.Addr) ([]string, error) {
-	return d.admin.Release(ctx, c.Snapshot.Route.OpenTo(primary), d.specs.Clusters[c.Snapshot.Cluster].Hostgroups, true)
+func (d *Direct) PlanRelease(ctx context.Context, c *assess.Cluster, primary topology.Addr) ([]string, error) {
+	route := kind.Of(c).RouteAfterRelease(c.Snapshot.Route, primary)
+	return d.admin.Release(ctx, route, d.specs.Clusters[c.Snapshot.Cluster].Hostgroups, true)
 }
 
 // Override changes this host's proxy. It first stores the override, so that a running sidecar or
@@ -273,7 +274,7 @@ func (d *Direct) Override(ctx context.Context, c *assess.Cluster, o topology.Ove
 	}
 	target := proxy.Target{Admin: d.admin, Hostgroups: d.specs.Clusters[route.Cluster].Hostgroups}
 	if o.Mode == topology.Observed {
-		_, err = d.admin.Release(ctx, route.OpenTo(o.Primary), target.Hostgroups, false)
+		_, err = d.admin.Release(ctx, kind.Of(c).RouteAfterRelease(route, o.Primary), target.Hostgroups, false)
 	} else {
 		_, err = target.ApplyOverride(ctx, &o, route)
 	}

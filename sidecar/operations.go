@@ -29,7 +29,7 @@ var seriesPattern = regexp.MustCompile(`^([1-9]\d?\.\d\d?)?$`)
 // validateOperation refuses the fields that do not belong to the kind of a request.
 func validateOperation(r *api.OperationRequest) error {
 	switch isOfCluster := r.Kind == failover.RollingRestart || r.Kind == failover.ScheduledSwitchover ||
-		r.Kind.IsOfSite(); {
+		r.Kind.IsOfSite() || r.Kind == failover.SiteRebuild; {
 	case usedFields(r) != r.Order || r.Login != nil && r.Kind != failover.AddServer:
 		return fmt.Errorf("the request has a field that does not apply to the operation %q", r.Kind)
 	case r.ID == "" && !r.DryRun:
@@ -61,6 +61,8 @@ func usedFields(r *api.OperationRequest) failover.Order {
 		used.Instance, used.To, used.StartAt, used.SwitchoverTimeout = "", r.To, r.StartAt, r.SwitchoverTimeout
 	case failover.SiteSwitch:
 		used.Instance, used.Holds, used.SwitchoverTimeout = "", r.Holds, r.SwitchoverTimeout
+	case failover.SiteRebuild:
+		used.Instance, used.Donor, used.AllowDataLoss = "", r.Donor, r.AllowDataLoss
 	case failover.SiteTakeover, failover.SiteRejoin:
 		used.Instance = ""
 	}

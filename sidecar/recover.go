@@ -45,7 +45,8 @@ func OpenStoppedNode(cfg *config.Config) (*StoppedNode, error) {
 // CheckBackup returns the errors for which `remora config apply` would refuse the clusters of a
 // backup on this node, with one line for each.
 func (n *StoppedNode) CheckBackup(state *ledger.State) error {
-	return n.cfg.CheckClusters(state.Specs.Clusters, nil)
+	clusters := state.Specs.Clusters
+	return errors.Join(n.cfg.CheckClusters(clusters, nil), n.cfg.CheckSiteLinks(clusters, state.SiteLinks))
 }
 
 // Recover makes this node the only voter of a new fleet that continues a ledger. See

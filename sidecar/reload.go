@@ -22,6 +22,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -39,13 +40,16 @@ type reloader struct {
 
 	turn   sync.Mutex // held during a reload
 	report atomic.Pointer[fileReport]
+	// exact is the last file, if the current configuration has more definitions; otherwise nil.
+	exact *config.Config
 }
 
 // fileReport is what was last found out about the file.
 type fileReport struct {
-	failed      error    // of the last reload
-	restart     []string // keys that need a restart
-	undefined   []string // commands and accounts that the fleet uses and the file lacks
+	failed      error           // of the last reload
+	restart     []string        // keys that need a restart
+	undefined   []string        // commands and accounts that the fleet uses and the file lacks
+	unlisted    []topology.Addr // servers of an upstream that the file does not allow
 	differences []policy.Difference
 }
 
@@ -76,6 +80,7 @@ func (r *reloader) compareAlways(ctx context.Context, agreed *async.Signals) {
 			async.Abandonable(ctx, diskTimeout, func() {
 				r.turn.Lock()
 				defer r.turn.Unlock()
+				r.dropOldDefinitions()
 				r.compare(r.last())
 			})
 		}
@@ -93,13 +98,14 @@ func (r *reloader) compare(report fileReport) fileReport {
 	report.undefined, report.differences = nil, []policy.Difference{}
 	if !cfg.IsAgent() {
 		report.undefined = config.Undefined(specs.Clusters, cfg.Definitions())
+		report.unlisted = cfg.UnlistedSources(specs.Clusters)
 	}
 	clusters, err := config.LoadClusters(cfg.File)
 	if err != nil {
 		clusters = cfg.Clusters
 	}
 	if len(clusters) > 0 && specs.Version > 0 {
-		report.differences = policy.Compare(specs.Clusters, clusters)
+		report.differences = policy.Compare(specs.Clusters, policy.KeepPairings(specs.Clusters, clusters))
 		if r.isUnedited(clusters, len(report.differences) == 0, specs.Version > 1) {
 			report.differences = []policy.Difference{}
 		}
@@ -139,7 +145,7 @@ func (r *reloader) reload() (api.ReloadReply, error) {
 	applied, restart := r.cfg.Compare(next)
 	r.cfg.Reload(next)
 	// Settings that need a restart have not proved to work yet.
-	if report.restart = restart; len(restart) == 0 {
+	if report.restart = restart; len(restart) == 0 && r.exact == nil {
 		if err := next.SaveCopy(); err != nil {
 			r.log.Warn("configuration not copied", "error", err)
 		}
@@ -159,14 +165,44 @@ func (r *reloader) load() (*config.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	missing := slices.DeleteFunc(config.Undefined(r.specs().Clusters, next.Definitions()),
-		func(key string) bool { return next.IsAgent() || slices.Contains(r.last().undefined, key) })
+	used, missing := &next, r.missingIn(&next)
 	if len(missing) > 0 {
-		return nil, fmt.Errorf("the fleet still uses %s, which the configuration file no longer defines; first update "+
-			"the cluster configuration with `remora config apply`",
-			phrase.List(missing))
+		// The clusters of the file may need its new definitions before they can be applied.
+		afterApply := maps.Clone(r.specs().Clusters)
+		maps.Copy(afterApply, next.Clusters)
+		if len(config.Undefined(afterApply, next.Definitions())) > 0 {
+			return nil, fmt.Errorf("the fleet still uses %s, which the configuration file no longer defines; first update "+
+				"the cluster configuration with `remora config apply`", phrase.List(missing))
+		}
+		used = next.WithDefinitions(r.cfg.Current(), missing)
 	}
-	return &next, r.apply(&next)
+	if err := r.apply(used); err != nil {
+		return nil, err
+	}
+	r.exact = nil
+	if len(missing) > 0 {
+		r.exact = &next
+	}
+	return used, nil
+}
+
+// missingIn returns the definitions that the fleet uses, that this node has, and that a file lacks.
+func (r *reloader) missingIn(file *config.Config) []string {
+	return slices.DeleteFunc(config.Undefined(r.specs().Clusters, file.Definitions()),
+		func(key string) bool { return file.IsAgent() || slices.Contains(r.last().undefined, key) })
+}
+
+// dropOldDefinitions completes the last reload when the fleet no longer uses what the file lacks.
+func (r *reloader) dropOldDefinitions() {
+	if r.exact == nil || len(r.missingIn(r.exact)) > 0 {
+		return
+	}
+	if err := r.apply(r.exact); err != nil {
+		r.log.Error("configuration not reloaded", "error", err)
+		return
+	}
+	r.cfg.Reload(r.exact)
+	r.exact = nil
 }
 
 // notices returns what an operator must correct in the file.
@@ -189,6 +225,10 @@ func (r *reloader) notices() (list []string) {
 	if len(report.undefined) > 0 {
 		list = append(list, fmt.Sprintf("the fleet uses %s, which this node's configuration file does not define; "+
 			"update the file and run `remora config reload`", phrase.List(report.undefined)))
+	}
+	if len(report.unlisted) > 0 {
+		list = append(list, fmt.Sprintf("as the leader, this node could not follow %s; add that upstream to "+
+			"discovery.allow, and run `remora config reload`", topology.JoinAddrs(report.unlisted)))
 	}
 	if n := len(report.differences); n > 0 {
 		list = append(list, fmt.Sprintf("the configuration file differs from the fleet's configuration in %s%s. To see "+

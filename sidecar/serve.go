@@ -19,6 +19,7 @@ import (
 	"github.com/remora-ha/remora/internal/consensus"
 	"github.com/remora-ha/remora/internal/dial"
 	"github.com/remora-ha/remora/internal/hooks"
+	"github.com/remora-ha/remora/internal/ledger"
 	"github.com/remora-ha/remora/internal/mysql"
 	"github.com/remora-ha/remora/internal/peer"
 	"github.com/remora-ha/remora/internal/server"
@@ -282,7 +283,8 @@ func openFleet(cfg *config.Config, token string, ports *Ports, log *slog.Logger)
 	}
 	ports.Peer = func(addr string) leader.Peer { return client(addr) }
 	ports.NodeClient = func(addr string) leader.NodeClient { return client(addr) }
-	ports.AskSite = (&siteClients{cfg: cfg, log: log, links: map[string]*siteLink{}}).ask
+	state := func() *ledger.State { return ports.Consensus.State() }
+	ports.AskSite = (&siteClients{cfg: cfg, state: state, log: log, links: map[string]*siteLink{}}).ask
 	ports.Greet = func(ctx context.Context, addr string, h peer.Hello) (peer.HelloReply, error) {
 		return client(addr).Hello(ctx, h)
 	}

@@ -11,7 +11,10 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/access"
+	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -30,15 +33,17 @@ func (s *Sidecar) SiteReport(_ context.Context, cluster string, q api.SiteQuesti
 
 // siteClients asks the fleets of other sites. It is safe for concurrent use.
 type siteClients struct {
-	cfg *config.Config
-	log *slog.Logger
+	cfg   *config.Config
+	state func() *ledger.State
+	log   *slog.Logger
 
 	mu    sync.Mutex
-	links map[string]*siteLink // by the name of the site
+	links map[string]*siteLink // by cluster
 }
 
 // siteLink is the connection to one site.
 type siteLink struct {
+	method    access.Method
 	fleet     *access.Fleet
 	transport *http.Transport
 	next      int // the index of the voter that gets the next request
@@ -52,16 +57,15 @@ const linkKeptFor = 10 * time.Second
 // request goes to another voter.
 func (c *siteClients) ask(ctx context.Context, name, cluster string, hasNews bool) (reply failover.SiteReport,
 	err error) {
-	site := c.cfg.Current().Sites[name]
-	if len(site.API) == 0 {
-		return reply, fmt.Errorf("the configuration file of %s does not define sites.%s", c.cfg.Node, name)
+	site, err := c.find(name, cluster)
+	if err != nil {
+		return reply, err
 	}
-	token, tokenErr := site.Token.Read()
-	link, err := c.link(name, site)
-	if err := errors.Join(tokenErr, err); err != nil {
-		return reply, fmt.Errorf("sites.%s: %w", name, err)
+	link, err := c.link(cluster, site.method)
+	if err != nil {
+		return reply, fmt.Errorf("site %s: %w", name, err)
 	}
-	client := api.NewClient(link.fleet.URL(site.API[link.next%len(site.API)]), token, link.transport)
+	client := api.NewClient(link.fleet.URL(site.api[link.next%len(site.api)]), site.token, link.transport)
 	if reply, err = client.SiteReport(ctx, cluster, api.SiteQuestion{HasNews: hasNews}); err != nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -70,24 +74,52 @@ func (c *siteClients) ask(ctx context.Context, name, cluster string, hasNews boo
 			link.transport.CloseIdleConnections()
 			next.fleet = nil
 		}
-		c.links[name] = &next
+		c.links[cluster] = &next
 	}
 	return reply, err
 }
 
-func (c *siteClients) link(name string, site config.Site) (*siteLink, error) {
+// otherFleet is what a request to another site needs. It has at least one address.
+type otherFleet struct {
+	api    []string
+	token  string
+	method access.Method
+}
+
+// find takes the fleet of a paired site from the ledger, and any other from the file.
+func (c *siteClients) find(name, cluster string) (otherFleet, error) {
+	if state := c.state(); state.Spec(cluster).Upstream.Paired {
+		link := state.SiteLinks[cluster]
+		if len(link.API) == 0 {
+			return otherFleet{}, errors.New("this fleet has no token for it; pair the sites again")
+		}
+		addrs := xslices.Map(link.API, func(a topology.Addr) string { return string(a) })
+		return otherFleet{addrs, link.Token, access.Method{Authority: link.CA}}, nil
+	}
+	site := c.cfg.Current().Sites[name]
+	if len(site.API) == 0 {
+		return otherFleet{}, fmt.Errorf("the configuration file of %s does not define sites.%s", c.cfg.Node, name)
+	}
+	token, err := site.Token.Read()
+	if err != nil {
+		return otherFleet{}, fmt.Errorf("sites.%s: %w", name, err)
+	}
+	return otherFleet{site.API, token, access.Method{Files: access.Files{CA: site.CA}}}, nil
+}
+
+func (c *siteClients) link(cluster string, method access.Method) (*siteLink, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	old := c.links[name]
-	if old != nil && old.fleet != nil {
+	old := c.links[cluster]
+	if old != nil && old.fleet != nil && old.method == method {
 		return old, nil
 	}
-	fleet, err := access.New(access.Settings{Method: access.Method{Files: access.Files{CA: site.CA}}}, c.log)
+	fleet, err := access.New(access.Settings{Method: method}, c.log)
 	if err != nil {
 		return nil, err
 	}
-	link := &siteLink{fleet: fleet, transport: fleet.Transport(dialPeer), made: time.Now()}
-	if c.links[name] = link; old != nil {
+	link := &siteLink{method: method, fleet: fleet, transport: fleet.Transport(dialPeer), made: time.Now()}
+	if c.links[cluster] = link; old != nil {
 		link.next = old.next
 	}
 	return link, nil

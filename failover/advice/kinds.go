@@ -51,6 +51,8 @@ const (
 	OpenByHand       Kind = "open_by_hand"
 	AttachByHand     Kind = "attach_by_hand"
 	TakeOverSite     Kind = "take_over_site"
+	RejoinSite       Kind = "rejoin_site"
+	RebuildSite      Kind = "rebuild_site"
 	PromoteByHand    Kind = "promote_by_hand"
 	ChoosePrimary    Kind = "choose_primary"
 	ForceQuorum      Kind = "force_quorum"
@@ -107,6 +109,11 @@ var kinds = []Info{
 		Command: "remora switchover CLUSTER --to INSTANCE --force"},
 	{Kind: TakeOverSite, Cost: CanLoseData, Page: "docs/how-to/standby.md#take-over",
 		Text: "If the other site is lost, make this one active.", Command: "remora site takeover CLUSTER"},
+	{Kind: RejoinSite, Cost: ReplacesData, Page: "docs/how-to/standby.md#a-diverged-standby", Command: "remora site rejoin CLUSTER",
+		Text: "Review the transactions with `remora rescued list`. If the upstream is the right one, revert them on " +
+			"all servers of this site."},
+	{Kind: RebuildSite, Cost: ReplacesData, Page: "docs/how-to/standby.md#rebuild-a-standby", Command: "remora site rebuild CLUSTER",
+		Text: "Replace the data of all servers of this site with a copy of the upstream. DETAIL"},
 	{Kind: SetWritable, Text: "Make INSTANCE writable, unless somebody has made it read-only on purpose.",
 		Command: "remora set-writable CLUSTER"},
 	{Kind: ForceWritable, Cost: CanLoseData, Forces: SetWritable, Page: afterFailover + "#accept-a-loss",

@@ -124,7 +124,7 @@ func (c *Cluster) acceptRun(i *Server, r *failover.Record) bool {
 // the primary accepts writes without a part of it.
 func (c *Cluster) updatedBound(b *failover.Bound) *failover.Bound {
 	switch ref := c.reference(); {
-	case b == nil || !ref.Writable():
+	case b == nil || !c.wasTakingChanges():
 		return b
 	case !ref.Received().Contains(b.Set):
 		return c.primaryBound()
@@ -270,7 +270,7 @@ func (c *Cluster) mayHaveDiscarded(i *Server) bool {
 // if it was absent then: Remora has not started it since, and the primary has lost nothing.
 func (c *Cluster) canBound(i *Server) bool {
 	ref := c.reference()
-	return c.isSettledAt(i.Addr, c.Primary.ReadAt) && (ref.Writable() || !ref.MayLoseCommits && ref.Lost.Empty())
+	return c.isSettledAt(i.Addr, c.Primary.ReadAt) && (c.wasTakingChanges() || !ref.MayLoseCommits && ref.Lost.Empty())
 }
 
 // hasLastWord says that no client depends on what a server has acknowledged since its last reading:
@@ -343,4 +343,17 @@ func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) *
 		words = topology.JoinAddrs(might) + phrase.When(unknown > 0, " and %s", words)
 	}
 	return reason.New(words + " might acknowledge its transactions")
+}
+
+// NeededAcknowledgers returns for how many replicas a commit on the primary waits, or must wait by
+// the policy; -1 without semi-sync.
+func (c *Cluster) NeededAcknowledgers() int {
+	switch commits := c.Primary.Commits; {
+	case c.IsGroup():
+	case c.Policy.Durability == policy.SemiSync:
+		return max(c.WaitCount(c.Primary), commits.Required)
+	case commits.IsEnabled:
+		return max(1, commits.Required)
+	}
+	return -1
 }

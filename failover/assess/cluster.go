@@ -142,13 +142,16 @@ func (c *Cluster) Promotion() *failover.Handover {
 func Of(input *failover.Case) *Cluster {
 	sorted := *input
 	sorted.Snapshot = input.Snapshot.Sorted()
-	c := &Cluster{Case: &sorted, Site: siteOf(input), snapshot: sorted.Snapshot, doubts: input.Records.Doubts()}
+	c := &Cluster{Case: &sorted, Site: *cmp.Or(input.Site, &failover.Site{}), snapshot: sorted.Snapshot, doubts: input.Records.Doubts()}
 	c.snapshot.Instances = make([]topology.Instance, 0, len(sorted.Snapshot.Instances))
 	for n, i := range sorted.Snapshot.Instances {
 		isTwice := n > 0 && sorted.Snapshot.Instances[n-1].Addr == i.Addr // only possible in an edited snapshot
 		if !isTwice && !c.Policy.Server(i.Addr).Ignore && !c.isOfOtherSite(i.State) {
 			c.snapshot.Instances = append(c.snapshot.Instances, i)
 		}
+	}
+	if c.isNewSite() {
+		c.Site = c.firstSite()
 	}
 	for n := range c.snapshot.Instances {
 		c.Servers = append(c.Servers, c.newServer(&c.snapshot.Instances[n]))
@@ -274,6 +277,9 @@ func (c *Cluster) reference() *topology.State {
 	}
 	return c.Primary.state
 }
+
+// wasTakingChanges says that the primary took changes in its [Cluster.reference].
+func (c *Cluster) wasTakingChanges() bool { return c.reference() != nil && c.Primary.TakesChanges() }
 
 // Reach says whether the sidecars can reach an instance.
 func (c *Cluster) Reach(a topology.Addr) topology.Verdict {

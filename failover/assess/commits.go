@@ -163,7 +163,7 @@ func (s *Server) CanCommit() Verdict {
 // HasEnoughAcknowledgers says that a server is a semi-sync primary, and that as many replicas are
 // connected as its commits wait for.
 func (s *Server) HasEnoughAcknowledgers() bool {
-	return s.Fresh() && s.Writable() && s.Commits.IsEnabled && s.Commits.Clients >= max(1, s.Commits.Required)
+	return s.Fresh() && s.TakesChanges() && s.Commits.IsEnabled && s.Commits.Clients >= max(1, s.Commits.Required)
 }
 
 // Acknowledges says whether a server acknowledges the commits of a source. Yes means that Remora

@@ -83,7 +83,7 @@ func (c *Cluster) whyLacksRows(i *Server) failover.DoubtReason {
 // it can. A reading from the time when it was the primary shows nothing.
 func (c *Cluster) whySkips(i *Server) failover.DoubtReason {
 	if i.Fresh() && i.ReadAt.After(c.LocalTime(c.Snapshot.Route.Began())) &&
-		skipsOwnTransactions(c.Primary.state, i.state) {
+		skipsOwnTransactions(c.Primary, i) {
 		return failover.OwnTransactionsSkipped
 	}
 	if i.Fresh() && c.hasUnloggedRows(i.state) {
@@ -126,7 +126,7 @@ func (c *Cluster) isBelowFilter(i *Server) bool {
 // not.
 func (c *Cluster) whyIncomplete() failover.DoubtReason {
 	switch st := c.Primary.state; {
-	case !st.Writable():
+	case !c.Primary.TakesChanges():
 		return ""
 	case st.LogClosed:
 		return failover.LogWasClosed

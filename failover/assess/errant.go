@@ -20,22 +20,22 @@ func beyond(st *topology.State, known gtid.Set) gtid.Set {
 	return executed.Union(st.MissingFrom(st.Received(), known))
 }
 
-// keepOrigin returns the transactions of a set that a server wrote itself.
-func keepOrigin(set gtid.Set, st *topology.State) gtid.Set {
-	return filterSet(set, func(entry string) bool { return isWrittenBy(entry, st) })
+// keepOrigin returns the transactions of a set that have entered the cluster at a server.
+func keepOrigin(set gtid.Set, s *Server) gtid.Set { return filterSet(set, s.isOriginOf) }
+
+// dropOrigin returns the other transactions of the set.
+func dropOrigin(set gtid.Set, s *Server) gtid.Set {
+	return filterSet(set, func(entry string) bool { return !s.isOriginOf(entry) })
 }
 
-// dropOrigin returns the transactions of a set that other servers wrote.
-func dropOrigin(set gtid.Set, st *topology.State) gtid.Set {
-	return filterSet(set, func(entry string) bool { return !isWrittenBy(entry, st) })
+// isOriginOf says that the server has written an entry of a set, or has relayed it from the upstream.
+func (s *Server) isOriginOf(entry string) bool {
+	return s.hasWritten(entry) || (s.siblings != nil && !slices.Contains(s.siblings, originOf(entry)))
 }
 
-// isWrittenBy says whether an entry of a set, in its text form, has entered the cluster through a
-// server: it was written there, or the server has relayed it from the upstream.
-func isWrittenBy(entry string, st *topology.State) bool {
+func (s *Server) hasWritten(entry string) bool {
 	origin := originOf(entry)
-	return origin == strings.ToLower(st.ServerUUID) || origin == strconv.FormatUint(uint64(st.ServerID), 10) ||
-		st.Siblings != nil && !slices.Contains(st.Siblings, origin)
+	return origin == strings.ToLower(s.ServerUUID) || origin == strconv.FormatUint(uint64(s.ServerID), 10)
 }
 
 func filterSet(set gtid.Set, keep func(entry string) bool) gtid.Set {
@@ -74,7 +74,7 @@ func (c *Cluster) errant(i *Server) gtid.Set {
 func (c *Cluster) ownTransactions(i *Server) gtid.Set {
 	st := i.state
 	if ref := c.reference(); ref != nil {
-		return dropOrigin(beyond(st, ref.Executed), ref)
+		return dropOrigin(beyond(st, ref.Executed), c.Primary)
 	}
 	others, compared := gtid.Set{}, false
 	for _, o := range c.Servers {
@@ -85,7 +85,7 @@ func (c *Cluster) ownTransactions(i *Server) gtid.Set {
 	if !compared {
 		return gtid.Set{}
 	}
-	return keepOrigin(beyond(st, others), st)
+	return keepOrigin(beyond(st, others), i)
 }
 
 // claimSettles is by how much a reading of the primary must be later than that of a replica to
@@ -109,10 +109,10 @@ func (c *Cluster) NextClaims() (list []failover.Claim) {
 // nothing.
 func (c *Cluster) claimOf(i *Server) failover.Claim {
 	ref := c.reference()
-	if c.Intent != nil || !i.Fresh() || !c.Primary.Fresh() || !ref.Writable() || c.hasIDOfPrimary(i) {
+	if c.Intent != nil || !i.Fresh() || !c.Primary.Fresh() || !c.wasTakingChanges() || c.hasIDOfPrimary(i) {
 		return failover.Claim{}
 	}
-	set := keepOrigin(i.state.MissingFrom(i.state.Executed, ref.Executed), ref).Subtract(ref.Lost).
+	set := keepOrigin(i.state.MissingFrom(i.state.Executed, ref.Executed), c.Primary).Subtract(ref.Lost).
 		Subtract(c.Records.Of(i.Addr).Errant)
 	for _, x := range c.Claims {
 		if x.Set = x.Set.Intersect(set); x.Instance == i.Addr && !ref.RestartedSince(x.Run) && !x.Set.Empty() {

@@ -23,7 +23,7 @@ func (c *Cluster) EventsLeft(i *Server) EventsLeft {
 	if due == nil || !i.Fresh() || i.Events == nil {
 		return EventsLeft{}
 	}
-	if i.Writable() != isWriter || i.Events.ReadOnly == isWriter {
+	if i.TakesChanges() != isWriter || i.Events.ReadOnly == isWriter {
 		return EventsLeft{}
 	}
 	if !isWriter {
@@ -60,7 +60,7 @@ func (c *Cluster) EventsBefore(due *failover.EventsDue) *topology.Events {
 // AwaitsEventsOf says that a server has become read-only, and that its events are being listed.
 func (c *Cluster) AwaitsEventsOf(a topology.Addr) bool {
 	i := c.Server(a)
-	if !i.Fresh() || i.Writable() || i.EventsError+i.Unread != "" {
+	if !i.Fresh() || i.TakesChanges() || i.EventsError+i.Unread != "" {
 		return false
 	}
 	return i.Events == nil || !i.Events.ReadOnly

@@ -38,7 +38,7 @@ const stallReportedAfter = 3 * time.Second
 func (c *Cluster) StallOf() *failover.Stall {
 	s := c.Heartbeats.Stall
 	if s == nil || c.IsChangingPrimary() || c.Heartbeats.Primary != c.PrimaryAddr || !c.Primary.Fresh() ||
-		!c.Primary.Writable() || s.Seen.Sub(s.Since) < stallReportedAfter ||
+		!c.Primary.TakesChanges() || s.Seen.Sub(s.Since) < stallReportedAfter ||
 		c.Snapshot.TakenAt.Sub(s.Seen) > measuredFor {
 		return nil
 	}

@@ -112,7 +112,7 @@ func (c *Cluster) history(st *topology.State, set gtid.Set) History {
 
 func (c *Cluster) lastOf(st *topology.State, set gtid.Set) gtid.Set {
 	if st.Flavor == "mysql" && c.Primary.WasRead() && c.Primary.ServerUUID != "" {
-		set = keepOrigin(set, c.Primary.state)
+		set = keepOrigin(set, c.Primary)
 	}
 	return set.Last()
 }
@@ -146,7 +146,7 @@ func (c *Cluster) unavailable(source *Server, position gtid.Set) gtid.Set {
 	// Only the numbers count: a replica that is beyond a position may have no entry for the server
 	// that wrote it.
 	lacking := purged.Union(st.LogGap).Heads().AheadOf(position)
-	if st.Writable() && !position.Empty() { // its logs are not read again, so a domain may have been deleted
+	if source.TakesChanges() && !position.Empty() { // its logs are not read again, so a domain may have been deleted
 		return lacking
 	}
 	return lacking.Union(purged.OutsideDomainsOf(position))
@@ -222,7 +222,7 @@ func (s *Server) Discarded() History {
 		return History{}
 	}
 	lost, primary := s.state.Lost, s.cluster.Primary
-	if !lost.Empty() && primary.Writable() && !primary.Restarted &&
+	if !lost.Empty() && primary.TakesChanges() && !primary.Restarted &&
 		primary.ReadAt.After(s.ReadAt.Add(s.cluster.Policy.Detection.Timeout.D()-s.state.LostFor.D())) { // it began later
 		lost = lost.Intersect(primary.state.Received())
 	}
@@ -233,5 +233,5 @@ func (c *Cluster) writtenByPrimary(set gtid.Set) History {
 	if !c.Primary.WasRead() {
 		return History{}
 	}
-	return whole(keepOrigin(set, c.Primary.state))
+	return whole(keepOrigin(set, c.Primary))
 }

@@ -29,7 +29,7 @@ func (c *Cluster) WhyLastCopy(i *Server) *reason.Reason {
 	case lacking != nil:
 		return reason.Newf("primary %s may lack them. On %s, %s", c.PrimaryAddr, lacking.Origin(), lacking.Reason)
 	case i.Record.Cloning == nil && // a clone deletes the history together with the data
-		(isRecorded(failover.OwnTransactionsSkipped) || skipsOwnTransactions(c.Primary.state, i.state)):
+		(isRecorded(failover.OwnTransactionsSkipped) || skipsOwnTransactions(c.Primary, i)):
 		return reason.New("its GTID history lacks transactions that it wrote, for example after `RESET MASTER` or a " +
 			"crash, so the history does not show which rows it has")
 	case c.wasUnsynced(i) && c.wasPrimary(i):

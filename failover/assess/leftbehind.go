@@ -26,7 +26,7 @@ func (c *Cluster) ProxiesStillWritingTo(i *Server) (nodes []string) {
 	isRecent := in.Kind == failover.KindFailover &&
 		(in != i.Record.Handover || c.Snapshot.TakenAt.Sub(c.endOf(in)) < c.LeaseTime.D())
 	for _, x := range c.Snapshot.Proxies {
-		if x.IsSilentAgent() && in.Kind == failover.KindSwitchover && i.Fresh() && i.IsFullyReadOnly() {
+		if x.IsSilentAgent() && in.Kind == failover.KindSwitchover && i.Fresh() && i.RefusesChanges() {
 			continue
 		}
 		// A sidecar that cannot store the new route never acknowledges it, but its proxy uses it.
@@ -104,7 +104,7 @@ func CloseProxiesAdvice(nodes []string) string {
 // a primary keeps Remora from making it a replica. So a failover can count on its acknowledgements.
 func (c *Cluster) AwaitsRejoin(i *Server) bool {
 	h := i.Record.Handover
-	return i.Fresh() && h != nil && h.From == i.Addr && i.Addr != c.PrimaryAddr && !i.IsReplica() && i.IsFullyReadOnly() &&
+	return i.Fresh() && h != nil && h.From == i.Addr && i.Addr != c.PrimaryAddr && !i.IsReplica() && i.RefusesChanges() &&
 		c.UsesGTID && c.Policy.Rejoin != policy.RejoinManual && c.Downtime(i.Addr) == nil && i.MayBeMoved() &&
 		i.Record.Manual == (failover.ManualState{}) && !i.IsDoubted() && !i.Record.WasUnsynced && i.Errant.Empty() &&
 		len(c.ProxiesStillWritingTo(i)) == 0 && c.RowsMayDiffer(i.Addr, c.PrimaryAddr) == nil

@@ -60,9 +60,9 @@ func (c *Cluster) LostTransactions() []failover.LostPart {
 // leftOn returns the writes of clients that a server has and the new primary lacks.
 func (c *Cluster) leftOn(i, to *Server) gtid.Set {
 	// A replica that was read later can have newer writes of the new primary. They are not lost.
-	rest := dropOrigin(i.state.MissingFrom(i.state.Received(), to.state.Executed), to.state)
+	rest := dropOrigin(i.state.MissingFrom(i.state.Received(), to.state.Executed), to)
 	if i.Addr != c.Intent.From && i.IsReplica() { // no client of the cluster wrote its errant transactions
-		rest = rest.Subtract(keepOrigin(i.Errant, i.state).Subtract(c.stateOf(c.Intent.From).Received()))
+		rest = rest.Subtract(keepOrigin(i.Errant, i).Subtract(c.stateOf(c.Intent.From).Received()))
 	}
 	return rest
 }
@@ -82,8 +82,8 @@ func (c *Cluster) discardedTransactions(to *Server) []failover.LostPart {
 		if i.Addr == c.Intent.From || i.state == nil || i.state.ManagedBy != "" || c.hasForgottenHistory(i) {
 			continue
 		}
-		if rest := keepOrigin(i.state.Lost,
-			from).SubtractCertain(to.state.Executed.Union(from.Executed)); !rest.Empty() {
+		forgotten := keepOrigin(i.state.Lost, c.Server(c.Intent.From))
+		if rest := forgotten.SubtractCertain(to.state.Executed.Union(from.Executed)); !rest.Empty() {
 			lost = append(lost, failover.LostPart{Set: rest, Precision: failover.LossEstimated, Message: fmt.Sprintf(
 				"the new primary %s is missing %s that %s received and later lost: %s",
 				to.Addr, phrase.Count(rest.Count(), "transaction"), i.Addr, ClipSet(rest))})
@@ -184,7 +184,7 @@ func (c *Cluster) handedOver(to *Server) bool {
 	if from.Fresh() {
 		return !c.hasFailedAndReturned(from)
 	}
-	return from != nil && from.IsFullyReadOnly() && to.state.Executed.Contains(from.state.Executed)
+	return from != nil && from.RefusesChanges() && to.state.Executed.Contains(from.state.Executed)
 }
 
 // MayHaveReleasedCommits says that only the primary may have commits that it has confirmed; nil
@@ -192,7 +192,7 @@ func (c *Cluster) handedOver(to *Server) bool {
 // outside, a shutdown looks like a crash.
 func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
 	ref := c.reference()
-	if ref == nil || !c.Traits.ConfirmsOnShutdown || c.Primary.Fresh() || !ref.Writable() || !ref.SemiSync.SourceActive ||
+	if ref == nil || !c.Traits.ConfirmsOnShutdown || c.Primary.Fresh() || !c.wasTakingChanges() || !ref.SemiSync.SourceActive ||
 		ref.SemiSync.Stalled == 0 && (ref.SemiSync.Waiting == 0 || ref.SemiSync.Clients >= ref.SemiSync.WaitCount) {
 		return nil
 	}
@@ -207,7 +207,7 @@ func (c *Cluster) Comparisons() (list []failover.Comparison) {
 	for _, i := range c.Servers {
 		h := i.Record.Handover
 		if h == nil || !h.AwaitsComparison || c.Intent != nil || c.IsGroup() || !c.Primary.Fresh() || !i.Fresh() ||
-			!i.IsFullyReadOnly() || i.Record.Cloning != nil {
+			!i.RefusesChanges() || i.Record.Cloning != nil {
 			continue
 		}
 		x := failover.Comparison{Recovery: h.Recovery, Instance: i.Addr, IsComplete: c.hasWholeHistory(i)}
@@ -273,7 +273,7 @@ func (c *Cluster) hasWholeHistory(i *Server) bool {
 	}
 	mayHaveLostTail := c.wasUnsynced(i) && !h.HasHostSurvived && !i.logsEveryCommit()
 	hasShrunk := !st.Lost.Empty() || !st.Executed.Contains(i.Identity.History)
-	isCopy := !keepOrigin(st.Executed.Subtract(i.Identity.History), c.Primary.state).Empty()
+	isCopy := !keepOrigin(st.Executed.Subtract(i.Identity.History), c.Primary).Empty()
 	return !mayHaveLostTail && !hasShrunk && !isCopy && len(i.Record.Doubts) == 0
 }
 

@@ -68,7 +68,7 @@ func (p Pair) follows(fetch Verdict) Verdict {
 		return verdict(No, SameID, "%s has the same server_id as primary %s", r.Addr, c.PrimaryAddr)
 	case fetch.Answer == No:
 		return fetch
-	case skipsOwnTransactions(from.state, r.state):
+	case skipsOwnTransactions(from, r):
 		return verdict(No, SkipsOwn, "%s has lost transactions that it originally wrote. It cannot get them back through "+
 			"replication, because a replica skips events that have its own server_id", r.Addr)
 	case hasReusedGTIDs(r.state):
@@ -178,10 +178,10 @@ func (s *Server) OnlyInRelayLog(keeper *Server) gtid.Set {
 	only := kept.Missing(s.Received).set
 	switch {
 	case !c.Primary.Fresh():
-	case c.Primary.Writable():
-		only = dropOrigin(only, c.Primary.state)
+	case c.Primary.TakesChanges():
+		only = dropOrigin(only, c.Primary)
 	default:
-		only = dropOrigin(only, c.Primary.state).Union(only.Intersect(s.Below(c.Primary).Lost()))
+		only = dropOrigin(only, c.Primary).Union(only.Intersect(s.Below(c.Primary).Lost()))
 	}
 	if c.IsSaved(s.Addr, only) {
 		return gtid.Set{}
@@ -193,7 +193,7 @@ func (s *Server) OnlyInRelayLog(keeper *Server) gtid.Set {
 func (p Pair) Ahead() gtid.Set {
 	extra := beyond(p.replica.state, p.source.Received.set)
 	if primary := p.replica.cluster.Primary; primary.WasRead() {
-		return dropOrigin(extra, primary.state)
+		return dropOrigin(extra, primary)
 	}
 	return extra
 }
@@ -203,7 +203,7 @@ func (p Pair) Ahead() gtid.Set {
 func (p Pair) Lost() gtid.Set {
 	r, from := p.replica.state, p.source.state
 	return keepOrigin(beyond(r, from.Executed).Union(r.Received().Intersect(from.Lost)),
-		from).Subtract(p.replica.Record.Errant)
+		p.source).Subtract(p.replica.Record.Errant)
 }
 
 // StartDeletesRelayLog is [Server.StartDeletesRelayLogOf] for the default channel.
@@ -241,7 +241,7 @@ func (p Pair) IsContained() bool {
 
 // IsAhead says that the replica has received transactions of other servers that the source lacks.
 func (p Pair) IsAhead() bool {
-	return !p.source.HasApplied(whole(dropOrigin(p.replica.Received.set, p.replica.state)))
+	return !p.source.HasApplied(whole(dropOrigin(p.replica.Received.set, p.replica)))
 }
 
 // HasExtraOfCluster says that a multi-source replica has transactions which a server of the cluster
@@ -249,7 +249,7 @@ func (p Pair) IsAhead() bool {
 func (p Pair) HasExtraOfCluster() bool {
 	extra := beyond(p.replica.state, p.source.Executed.set)
 	return slices.ContainsFunc(p.replica.cluster.Servers, func(o *Server) bool {
-		return o != p.replica && o.WasRead() && !keepOrigin(extra, o.state).Empty()
+		return o != p.replica && o.WasRead() && !keepOrigin(extra, o).Empty()
 	})
 }
 

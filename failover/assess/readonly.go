@@ -52,7 +52,7 @@ func (c *Cluster) WhyOthersKeepItReadOnly() *reason.Reason {
 			// primary that syncs each commit has all that it has sent.
 		case !i.Fresh():
 			return reason.Newf("%s is unavailable (%s) and might be writable", i.Addr, i.Reach.Describe())
-		case i.Writable():
+		case i.TakesChanges():
 			return reason.Newf("%s accepts writes", i.Addr)
 		}
 		if i.Addr == c.PrimaryAddr || i.state == nil {
@@ -104,7 +104,7 @@ func (c *Cluster) mayHaveAcknowledged(i *Server) bool {
 // receive from there.
 func (c *Cluster) wroteOn(i *Server, extra gtid.Set) gtid.Set {
 	known := c.savedBetween(i.Addr, c.LocalTime(c.Snapshot.Route.Began()), c.lastServed())
-	return keepOrigin(extra, i.state).NewerThan(keepOrigin(known, i.state))
+	return keepOrigin(extra, i).NewerThan(keepOrigin(known, i))
 }
 
 // lastServed is when the writer was last known to be in service. What it lacked then it has not
@@ -125,12 +125,12 @@ func (c *Cluster) HasOnlyErrantAhead() (found bool) {
 		return false
 	}
 	for _, i := range c.Others() {
-		if i.state == nil || i.Writable() && i.Fresh() {
+		if i.state == nil || i.TakesChanges() && i.Fresh() {
 			return false
 		}
 		extra := beyond(i.state, c.Primary.state.Executed)
 		if !extra.Empty() && (!c.ReplicatesFrom(i.Addr, c.PrimaryAddr) ||
-			!dropOrigin(extra, i.state).Empty()) {
+			!dropOrigin(extra, i).Empty()) {
 			return false
 		}
 		found = found || !extra.Empty()
@@ -142,7 +142,7 @@ func (c *Cluster) HasOnlyErrantAhead() (found bool) {
 // transactions that another server has.
 func (c *Cluster) HasLostData() Verdict {
 	switch {
-	case !c.HasReturned() || c.Primary.Writable():
+	case !c.HasReturned() || c.Primary.TakesChanges():
 		return Verdict{Answer: No}
 	case !c.UsesGTID:
 		return verdict(Unknown, Incomplete, "%s has restarted, and without GTID Remora cannot tell whether it lost "+

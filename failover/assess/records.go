@@ -51,7 +51,7 @@ const lateFor = time.Minute
 func (c *Cluster) updatePrimary(r *failover.Record) {
 	r.Acks, r.Source, r.StoppedBy, r.Held, r.StartedIdle = failover.Acks{}, "", "", failover.Threads{}, false
 	r.RestartedAsPrimary = r.RestartedAsPrimary || c.Primary.Restarted
-	if c.Primary.Fresh() && c.Primary.Writable() {
+	if c.Primary.Fresh() && c.Primary.TakesChanges() {
 		r.Run = c.Primary.state.Run()
 		if c.Primary.ReadAt.Sub(c.endOf(r.Handover)) > lateFor {
 			r.ClosedBy = ""

@@ -39,7 +39,7 @@ func (c *Cluster) WhyNotReopen() *reason.Reason {
 // mayHaveBeenOpened says that the open recovery may have made a candidate writable. A promotion
 // removes the source first, so a read-only server that still has one was not opened.
 func (c *Cluster) mayHaveBeenOpened(s *Server) bool {
-	isUntouched := s.IsReplica() && !s.Writable()
+	isUntouched := s.IsReplica() && !s.TakesChanges()
 	if c.Promoting(s.Addr) {
 		return !s.Fresh() || !isUntouched
 	}

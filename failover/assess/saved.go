@@ -15,7 +15,7 @@ import (
 // follow it. Empty if unknown.
 func (c *Cluster) ExtraOf(i *Server) gtid.Set {
 	switch {
-	case !c.Primary.Fresh() || !i.Fresh() || i.Addr == c.PrimaryAddr || i.Writable() || i.state.ManagedBy != "":
+	case !c.Primary.Fresh() || !i.Fresh() || i.Addr == c.PrimaryAddr || i.TakesChanges() || i.state.ManagedBy != "":
 		return gtid.Set{}
 	case c.ReplicatesFrom(i.Addr, c.PrimaryAddr):
 		return i.Errant
@@ -103,8 +103,8 @@ func (c *Cluster) LackingErrant(candidate topology.Addr) (list []topology.Addr) 
 		errant = errant.Union(c.savedErrant(to))
 	}
 	if errant.Empty() || c.Policy.ToleratesErrant() || c.IsHarmless(candidate, errant) ||
-		to.Writable() && !to.IsReplica() || // it is promoted, so these can be the writes of clients
-		!errant.SharesDomain(dropOrigin(to.state.Received(), to.state)) {
+		to.TakesChanges() && !to.IsReplica() || // it is promoted, so these can be the writes of clients
+		!errant.SharesDomain(dropOrigin(to.state.Received(), to)) {
 		return nil
 	}
 	for _, i := range c.Servers {
@@ -124,7 +124,7 @@ func (c *Cluster) savedErrant(i *Server) gtid.Set {
 		return gtid.Set{}
 	}
 	saved := c.savedBetween(i.Addr, c.Snapshot.Route.Began(), c.Snapshot.TakenAt).Intersect(i.state.Executed)
-	return keepOrigin(saved, i.state).Subtract(c.stateOf(c.PrimaryAddr).Received())
+	return keepOrigin(saved, i).Subtract(c.stateOf(c.PrimaryAddr).Received())
 }
 
 // HasHeartbeats says that some of the transactions are Remora's own heartbeats.

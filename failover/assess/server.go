@@ -34,6 +34,9 @@ type Server struct {
 	// Restarted says that the server is in another run than the ledger knows. For the primary, that is
 	// the last run in which it accepted writes. No record changes during a recovery.
 	Restarted bool
+	// IsTopServer says that the transactions of an upstream enter a standby here, or may. After a
+	// failover, that is also true for the former top server until its channel is removed.
+	IsTopServer bool
 	// Trust says whether the server has the rows that its history claims. It is no if rows are
 	// certainly missing, and unknown if they may be.
 	Trust Verdict
@@ -43,8 +46,10 @@ type Server struct {
 	Errant gtid.Set
 
 	cluster *Cluster
-	// read is the reading, and state is how the decisions see it; see upstream.go.
-	read, state *topology.State
+	state   *topology.State // nil if it was never read
+	// siblings are the IDs of the other servers if this one relays the transactions of an upstream;
+	// otherwise nil.
+	siblings []string
 }
 
 // Settings describe a server for messages and for rules about its configuration.
@@ -99,7 +104,7 @@ type Channel struct {
 // newServer interprets the reading of one instance, without comparing it with others.
 func (c *Cluster) newServer(i *topology.Instance) *Server {
 	s := &Server{Addr: i.Addr, Identity: i.Identity, Reach: i.Reach, ReadAt: i.ReadAt, Views: i.Views, cluster: c,
-		read: i.State, state: c.present(i), Record: new(c.Records.Of(i.Addr))}
+		state: c.withSiteFacts(i.State), Record: new(c.Records.Of(i.Addr))}
 	st := s.state
 	if st == nil {
 		return s
@@ -107,7 +112,7 @@ func (c *Cluster) newServer(i *topology.Instance) *Server {
 	s.Restarted, s.Traits, s.Commits = s.RestartedSince(s.Record.Run), traitsOf(st.Flavor), commitsOf(st.SemiSync)
 	s.Settings = Settings{Product: st.Flavor, Version: st.Version, ServerID: st.ServerID, ServerUUID: st.ServerUUID,
 		BinlogFormat: st.BinlogFormat, BinlogFilters: st.BinlogFilters, GTIDMode: st.GTIDMode,
-		LogBin: st.LogBin, GTIDStrict: st.GTIDStrict, SuperReadOnly: s.read.SuperReadOnly, ReportedAs: st.ReportedAs,
+		LogBin: st.LogBin, GTIDStrict: st.GTIDStrict, SuperReadOnly: st.SuperReadOnly, ReportedAs: st.ReportedAs,
 		LogsReplicated: st.LogBin && st.LogReplicaUpdates, LogClosed: st.LogClosed, MayLoseCommits: st.MayLoseCommits,
 		PersistedWritable: st.PersistedWritable, Events: st.Events, Connections: st.Connections,
 		MaxConnections: st.MaxConnections, Obstacle: st.Obstacle(), Unread: st.Unread, EventsError: st.EventsError}
@@ -116,6 +121,10 @@ func (c *Cluster) newServer(i *topology.Instance) *Server {
 	}
 	for n := range st.Sources {
 		s.Channels = append(s.Channels, c.newChannel(&st.Sources[n]))
+	}
+	s.IsTopServer = c.isTopServer(s)
+	if c.relaysUpstream(s) {
+		s.siblings = c.originsExcept(s.Addr)
 	}
 	return s
 }
@@ -156,10 +165,16 @@ func (s *Server) RoundTrip() topology.Duration {
 // Writable says that the server is not read-only.
 func (s *Server) Writable() bool { return s != nil && s.state.Writable() }
 
-// IsFullyReadOnly says that the server refuses the writes of applications. On MySQL this requires
-// super_read_only, because accounts with SUPER or CONNECTION_ADMIN can write in spite of read_only.
-func (s *Server) IsFullyReadOnly() bool { return s != nil && isFullyReadOnly(s.state) }
+// TakesChanges says that new transactions can enter the cluster at the server: from clients, or
+// from the upstream of a standby. Only the primary may do that.
+func (s *Server) TakesChanges() bool { return s.Writable() || (s != nil && s.IsTopServer) }
 
+// RefusesChanges says that not even a privileged application can write to the server, and that it
+// is no top server.
+func (s *Server) RefusesChanges() bool { return s != nil && isFullyReadOnly(s.state) && !s.IsTopServer }
+
+// isFullyReadOnly requires super_read_only on MySQL, because accounts with SUPER or
+// CONNECTION_ADMIN can write in spite of read_only.
 func isFullyReadOnly(st *topology.State) bool {
 	return st != nil && (st.SuperReadOnly || st.Flavor != "mysql" && st.ReadOnly)
 }

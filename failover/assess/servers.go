@@ -129,7 +129,7 @@ func (c *Cluster) ReplicatesFromOutside(a topology.Addr) bool {
 // configuration says so: it is writable, has transactions of its own, and has replicas that are
 // unknown here. Setting it read-only could end all writes there.
 func (c *Cluster) MayBeForeignPrimary(i *Server) bool {
-	if !i.Fresh() || !i.Writable() || !i.IsReplica() || i.Addr == c.PrimaryAddr ||
+	if !i.Fresh() || !i.TakesChanges() || !i.IsReplica() || i.Addr == c.PrimaryAddr ||
 		c.Snapshot.Route.Reads(i.Addr) {
 		return false
 	}
@@ -137,7 +137,7 @@ func (c *Cluster) MayBeForeignPrimary(i *Server) bool {
 		return false
 	}
 	stranger := func(a topology.Addr) bool { return c.Server(c.Resolve(a)) == nil }
-	return slices.ContainsFunc(i.state.Replicas, stranger) && !keepOrigin(i.Errant, i.state).Empty()
+	return slices.ContainsFunc(i.state.Replicas, stranger) && !keepOrigin(i.Errant, i).Empty()
 }
 
 // lostConnectionAfter is how long a replica may wait for a source that does not list it.

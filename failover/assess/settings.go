@@ -42,7 +42,7 @@ func (c *Cluster) updateTemporary(i *Server, r *failover.Record) {
 	if i.Restarted {
 		r.Suspended = failover.Suspended{}
 	}
-	if i == c.Primary || (i.IsFullyReadOnly() && i.ReadAt.After(c.endOf(r.Handover))) {
+	if i == c.Primary || (i.RefusesChanges() && i.ReadAt.After(c.endOf(r.Handover))) {
 		r.NeedsSuperReadOnly = false
 	}
 	// Until its time limit, the step may still stop the threads that a reading shows running.
@@ -118,7 +118,7 @@ func (c *Cluster) ManualSettings() (list []failover.ServerSettings) {
 		s := i.Record.Restore
 		s.Stopped = failover.Threads{Receiver: s.Stopped.Receiver || i.Record.Held.Receiver, Applier: i.Record.Held.Applier}
 		s.SemiSync = i == c.Primary && c.UsesOwnSemiSync()
-		s.AllowsAdminWrites = i.IsReplica() && !i.Writable() && !i.IsFullyReadOnly()
+		s.AllowsAdminWrites = i.IsReplica() && !i.TakesChanges() && !i.RefusesChanges()
 		if s != (failover.ManualSettings{}) {
 			list = append(list, failover.ServerSettings{Instance: i.Addr, Settings: s})
 		}

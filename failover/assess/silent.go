@@ -18,7 +18,7 @@ import (
 // unless a late statement of an abandoned reopening can still make it writable.
 func (c *Cluster) ProxiesKeepingRoute() (nodes []string) {
 	mayOpenLate := c.IsChangingPrimary() && c.Intent.Reopening == failover.ReopeningAbandoned
-	if c.Primary.Fresh() && c.Primary.IsFullyReadOnly() && !mayOpenLate {
+	if c.Primary.Fresh() && c.Primary.RefusesChanges() && !mayOpenLate {
 		return nil
 	}
 	epoch, to := c.Snapshot.Route.Epoch+1, topology.Addr("")
@@ -175,7 +175,7 @@ func (c *Cluster) OnlyWritable() (primary topology.Addr) {
 		return ""
 	}
 	for _, i := range c.Servers {
-		if !i.Fresh() || !i.Writable() || i.IsReplica() && !c.ReplicatesFromOutside(i.Addr) {
+		if !i.Fresh() || !i.TakesChanges() || i.IsReplica() && !c.ReplicatesFromOutside(i.Addr) {
 			continue
 		}
 		if primary != "" {

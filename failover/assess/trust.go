@@ -105,12 +105,13 @@ func (c *Cluster) missingDatabases(a, model topology.Addr) (names []string, hold
 
 // ownTransactionsLost returns the transactions that a read-only server once wrote, that a source
 // has, and that the server has lost, for example in a power failure, and has not passed since.
-func ownTransactionsLost(source, st *topology.State) gtid.Set {
-	if !isFullyReadOnly(st) || st.SemiSync.Waiting > 0 || hasSameServerID(source, st) {
+func ownTransactionsLost(from, s *Server) gtid.Set {
+	source, st := from.state, s.state
+	if !s.RefusesChanges() || st.SemiSync.Waiting > 0 || hasSameServerID(source, st) {
 		return gtid.Set{}
 	}
 	// On MariaDB only those after the server's position count: it may have the others from a backup.
-	return keepOrigin(source.Executed, st).Union(st.Executed).Heads().Subtract(st.Executed)
+	return keepOrigin(source.Executed, s).Union(st.Executed).Heads().Subtract(st.Executed)
 }
 
 // acceptsOwnTransactions says that a server does not skip transactions with its own server_id while
@@ -122,12 +123,13 @@ func acceptsOwnTransactions(st *topology.State) bool {
 
 // skipsOwnTransactions says that a server would skip, or has skipped, its own lost transactions as
 // a replica of a source. After it has skipped them, its position is past them and its log is not.
-func skipsOwnTransactions(source, st *topology.State) bool {
-	if !ownTransactionsLost(source, st).Empty() {
+func skipsOwnTransactions(from, s *Server) bool {
+	source, st := from.state, s.state
+	if !ownTransactionsLost(from, s).Empty() {
 		return !acceptsOwnTransactions(st)
 	}
-	return isFullyReadOnly(st) && st.Flavor == "mariadb" && st.GTIDStrict && st.LogReplicaUpdates &&
-		!hasSameServerID(source, st) && !keepOrigin(source.Executed, st).NewerThan(st.Executed).Empty()
+	return s.RefusesChanges() && st.Flavor == "mariadb" && st.GTIDStrict && st.LogReplicaUpdates &&
+		!hasSameServerID(source, st) && !keepOrigin(source.Executed, s).NewerThan(st.Executed).Empty()
 }
 
 // needsOwnTransactions says that an instance has to be a semi-sync replica to get its own lost
@@ -137,7 +139,7 @@ func (c *Cluster) needsOwnTransactions(i *Server) bool {
 		return false
 	}
 	return slices.ContainsFunc(c.Servers, func(o *Server) bool {
-		return o != i && o.state != nil && !ownTransactionsLost(o.state, i.state).Empty()
+		return o != i && o.state != nil && !ownTransactionsLost(o, i).Empty()
 	})
 }
 
@@ -150,7 +152,7 @@ func hasReusedGTIDs(st *topology.State) bool {
 // LostByPrimary returns a replica with transactions that the primary wrote and has lost in its
 // restart, and these transactions; nil if there is none. Such a primary is still read-only.
 func (c *Cluster) LostByPrimary() (*Server, gtid.Set) {
-	if c.Intent != nil || !c.Primary.Fresh() || c.Primary.Writable() || c.Primary.IsReplica() ||
+	if c.Intent != nil || !c.Primary.Fresh() || c.Primary.TakesChanges() || c.Primary.IsReplica() ||
 		c.SetReadOnlyManually() != nil && !hasReusedGTIDs(c.Primary.state) {
 		return nil, gtid.Set{}
 	}
@@ -171,9 +173,9 @@ func (c *Cluster) LostByPrimary() (*Server, gtid.Set) {
 func (c *Cluster) aheadOfPrimary(r *Server) gtid.Set {
 	st := c.Primary.state
 	if st.Flavor == "mariadb" { // it may remember a deleted domain, or have once used the primary's ID
-		return keepOrigin(r.ChannelTo(c.PrimaryAddr).raw.Received.NewerThan(st.Executed), st)
+		return keepOrigin(r.ChannelTo(c.PrimaryAddr).raw.Received.NewerThan(st.Executed), c.Primary)
 	}
-	ahead := keepOrigin(r.state.Received().Subtract(st.Executed), st)
+	ahead := keepOrigin(r.state.Received().Subtract(st.Executed), c.Primary)
 	if st.Connections == 0 || ahead.Count() <= uint64(st.Connections) {
 		return gtid.Set{}
 	}
@@ -201,7 +203,7 @@ func (c *Cluster) confirmedLoss() gtid.Set {
 // before the primary was read without them. These replicas skip new transactions.
 func (c *Cluster) LostUnobserved() (lost gtid.Set) {
 	const longestReading = 2 * time.Second
-	if c.Primary == nil || !c.Primary.Writable() || !c.UsesGTID {
+	if c.Primary == nil || !c.Primary.TakesChanges() || !c.UsesGTID {
 		return gtid.Set{}
 	}
 	for _, r := range c.DirectReplicas {
@@ -237,7 +239,7 @@ func (c *Cluster) RefuseUnread() (list []failover.Refusal) {
 // wasPrimary says that an instance has written a part of the history of the cluster.
 func (c *Cluster) wasPrimary(i *Server) bool {
 	h := i.Record.Handover
-	return h != nil && h.From == i.Addr || !keepOrigin(c.Primary.state.Executed, i.state).Empty()
+	return h != nil && h.From == i.Addr || !keepOrigin(c.Primary.state.Executed, i).Empty()
 }
 
 // trust is the only answer to whether a server lacks data that its history claims. The reasons that

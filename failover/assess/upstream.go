@@ -1,7 +1,6 @@
 package assess
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,21 +14,8 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// The decisions about replication know one way in which new transactions enter a cluster: through a
-// writable server. A channel from the upstream is a second one. So the assessment presents a server
-// with that channel as writable, and as the origin of what it relays. The same rules then fence it,
-// and replace the top server of a standby. Package standby and the guard see the difference.
-
 // upstreamValidFor is how long a reading of the upstream or a report of the other site is current.
 const upstreamValidFor = 3 * time.Second
-
-// siteOf returns the record of the site, or the one with which a new cluster begins.
-func siteOf(x *failover.Case) failover.Site {
-	if x.Site == nil && x.Upstream.Role == policy.RoleStandby && x.Snapshot.Route.Epoch == 0 {
-		return failover.Site{State: failover.SiteStandby}
-	}
-	return *cmp.Or(x.Site, &failover.Site{})
-}
 
 // FollowsUpstream says that the primary must replicate from the upstream.
 func (c *Cluster) FollowsUpstream() bool {
@@ -50,31 +36,36 @@ func (c *Cluster) isOfOtherSite(st *topology.State) bool {
 	return source != nil && !c.Policy.Server(source.Addr).Ignore
 }
 
-// present returns a reading as the decisions about replication see it.
-func (c *Cluster) present(i *topology.Instance) *topology.State {
-	if i.State == nil || !c.Upstream.IsSet() && i.State.Upstream == nil {
-		return i.State
+// withSiteFacts completes a reading with what only the ledger knows: that a person's channel comes
+// from the upstream, and that missing transactions were removed on purpose.
+func (c *Cluster) withSiteFacts(read *topology.State) *topology.State {
+	if read == nil || !c.Upstream.IsSet() {
+		return read
 	}
-	st, writer := *i.State, c.Snapshot.Route.Writer
+	st := *read
 	if n := slices.IndexFunc(st.Sources, func(s topology.Source) bool { return c.Upstream.Has(s.Addr) }); n >= 0 {
 		st.Upstream, st.Sources = &st.Sources[n], slices.Concat(st.Sources[:n], st.Sources[n+1:])
 	}
-	isSettled := c.Intent == nil && i.Addr == writer
-	isTop := !st.IsReplica() && (writer == "" && !c.Site.State.MayWrite() ||
-		isSettled && c.Site.State == failover.SiteStandby)
-	if isTop || st.Upstream != nil && writer != "" && !(isSettled && c.Site.State.MayWrite()) {
-		st.ReadOnly, st.SuperReadOnly = false, false
-	}
 	st.Lost = st.Lost.Subtract(c.Site.Reverting).Subtract(c.Site.Reverted)
-	if c.relaysUpstream(i.Addr, &st) {
-		st.Siblings = c.originsExcept(i.Addr)
-	}
 	return &st
 }
 
+func (c *Cluster) isTopServer(s *Server) bool {
+	writer, hasChannel := c.Snapshot.Route.Writer, s.state.Upstream != nil
+	switch {
+	case writer == "":
+		return !s.IsReplica() && !c.Site.State.MayWrite()
+	case c.Intent != nil || s.Addr != writer:
+		return hasChannel
+	case c.Site.State.MayWrite():
+		return false
+	}
+	return hasChannel || (c.Site.State == failover.SiteStandby && !s.IsReplica())
+}
+
 // relaysUpstream says that the transactions of the upstream enter the cluster at a server.
-func (c *Cluster) relaysUpstream(a topology.Addr, st *topology.State) bool {
-	leads := a == c.Snapshot.Route.Writer || c.Promoting(a) && !st.IsReplica()
+func (c *Cluster) relaysUpstream(s *Server) bool {
+	leads := s.Addr == c.Snapshot.Route.Writer || (c.Promoting(s.Addr) && !s.IsReplica())
 	return leads && (c.FollowsUpstream() || c.Site.State == failover.SiteOpening)
 }
 
@@ -110,12 +101,11 @@ func (c *Cluster) withoutRelayed(set gtid.Set) gtid.Set {
 	return filterSet(set, func(entry string) bool { return slices.Contains(local, originOf(entry)) })
 }
 
-// IsClosed says that a current reading shows that clients cannot write to a server. Unlike
-// [Server.Writable], it ignores a channel from the upstream.
-func (s *Server) IsClosed() bool { return s.Fresh() && isFullyReadOnly(s.read) }
+// IsClosed says that a current reading shows that clients cannot write to a server.
+func (s *Server) IsClosed() bool { return s.Fresh() && isFullyReadOnly(s.state) }
 
 // IsOpen says that a current reading shows that clients can write to a server.
-func (s *Server) IsOpen() bool { return s.Fresh() && s.read.Writable() }
+func (s *Server) IsOpen() bool { return s.Fresh() && s.state.Writable() }
 
 // UpstreamChannel returns the channel from the upstream; nil if there is none.
 func (s *Server) UpstreamChannel() *Channel {
@@ -191,10 +181,33 @@ func (c *Cluster) whyNoSource(wanted topology.Addr, writable int) string {
 	return "the leader has found no writable server in the upstream"
 }
 
-// AheadOfUpstream returns the transactions of the primary that its source lacks, and that prevent
-// it from following that source. The source has lost them, or it has taken over without them. What
-// the servers of this cluster have written counts only after a takeover.
+// AheadOfUpstream returns the transactions that the primary must lose before it can follow its
+// source. Those that were written at a standby count only if they may have stopped the applier, or
+// if an operator gives them up.
 func (c *Cluster) AheadOfUpstream() gtid.Set {
+	x := c.Primary.UpstreamChannel()
+	hasFailed := x != nil && x.SQLErrno != 0
+	if hasFailed || c.OpenOperation(failover.SiteRejoin) != nil {
+		return c.OnlyAtThisSite()
+	}
+	return c.lostByUpstream()
+}
+
+// OnlyAtThisSite returns all transactions of the primary that its source lacks.
+func (c *Cluster) OnlyAtThisSite() gtid.Set {
+	source, _ := c.UpstreamSource()
+	if source == nil || !c.IsStandby() || !c.Primary.Fresh() {
+		return c.lostByUpstream()
+	}
+	if !source.At.After(c.LocalTime(c.Site.Since)) { // it may not show the last writes before a switch
+		return c.lostByUpstream()
+	}
+	return c.lostByUpstream().Union(c.withoutRelayed(c.Primary.state.Executed.SubtractLinear(source.Executed)))
+}
+
+// lostByUpstream returns the transactions of the primary that its source has lost, or without which
+// that has taken over.
+func (c *Cluster) lostByUpstream() gtid.Set {
 	source, _ := c.UpstreamSource()
 	x := c.Primary.UpstreamChannel()
 	if !c.FollowsUpstream() || source == nil || !c.Primary.Fresh() || x != nil && x.Addr == source.Addr &&
@@ -224,13 +237,13 @@ func (c *Cluster) OnlyAtOtherSite() gtid.Set {
 	if c.Primary.IsClosed() && !c.Site.State.MayWrite() {
 		return extra
 	}
-	return dropOrigin(extra, c.Primary.state)
+	return dropOrigin(extra, c.Primary)
 }
 
 // sharedDomain returns the last transactions that a writable MariaDB primary has written in the
 // GTID domains of its source. Both would then use the same sequence numbers.
 func (c *Cluster) sharedDomain(source *failover.UpstreamReading) gtid.Set {
-	own := keepOrigin(c.Primary.state.Executed.Heads(), c.Primary.read)
+	own := filterSet(c.Primary.state.Executed.Heads(), c.Primary.hasWritten)
 	if c.Upstream.Role != policy.RoleWritable || own.Flavor() != gtid.MariaDB {
 		return gtid.Set{}
 	}
@@ -249,6 +262,8 @@ func (c *Cluster) WhyNotFollow() *reason.Reason {
 	source, why := c.UpstreamSource()
 	x := c.Primary.UpstreamChannel()
 	switch {
+	case c.Primary.IsDoubted():
+		return reason.New(c.Primary.Trust.Message)
 	case x != nil && x.SQLErrno != 0:
 		return reason.Newf("its SQL thread has stopped with error %d: %s", x.SQLErrno, x.SQLError)
 	case x != nil && c.isUpstreamHeld(x):
@@ -284,7 +299,7 @@ func (s *Server) UnappliedFromUpstream() gtid.Set {
 	if x == nil {
 		return gtid.Set{}
 	}
-	return x.raw.Received.SubtractLinear(s.read.Executed)
+	return x.raw.Received.SubtractLinear(s.state.Executed)
 }
 
 // OnlyInUpstreamRelayLog returns the part of [Server.UnappliedFromUpstream] that neither the
@@ -302,7 +317,7 @@ func (s *Server) OnlyInUpstreamRelayLog() gtid.Set {
 		only = only.SubtractLinear(r.Executed)
 	}
 	if c.Primary.Fresh() {
-		only = only.SubtractLinear(c.Primary.read.Executed)
+		only = only.SubtractLinear(c.Primary.state.Executed)
 	}
 	return only
 }
@@ -319,4 +334,27 @@ func (c *Cluster) HasDiverged() bool {
 	return !c.AheadOfUpstream().Empty() && slices.ContainsFunc(c.ActiveFindings, func(x failover.ActiveFinding) bool {
 		return x.Code == CodeStandbyDiverged && c.Snapshot.TakenAt.Sub(x.Since) > upstreamValidFor
 	})
+}
+
+// WhyNotRevert says why transactions of the primary cannot be reverted; nil if nothing is known
+// against it.
+func (c *Cluster) WhyNotRevert(extra gtid.Set) *reason.Reason {
+	saved := c.SavingsOf(c.PrimaryAddr, extra)
+	if saved.HasGaps() {
+		return reason.New("Remora could not save all of them")
+	}
+	for _, r := range saved.files {
+		if r.Irreversible > 0 {
+			return reason.Newf("%d of them cannot be undone from the binary log, as is the case for DDL", r.Irreversible)
+		}
+	}
+	return nil
+}
+
+// NeedsNewCopy says that the channel from the upstream will not run again with the present data.
+func (c *Cluster) NeedsNewCopy() bool {
+	x := c.Primary.UpstreamChannel()
+	const cannotSendLog, cannotSendLogMySQL = 1236, 13114
+	isRefused := x != nil && (x.IOErrno == cannotSendLog || x.IOErrno == cannotSendLogMySQL)
+	return c.IsStandby() && (isRefused || c.Site.Obstacle != "" || c.Primary.IsDoubted())
 }

@@ -461,10 +461,11 @@ var findings = []Subject{
 	},
 	{
 		Finding: "UpstreamDiverged",
-		Meaning: "The upstream has lost these transactions, or the other site has taken over without them. Remora " +
-			"saves them as SQL. After a takeover, it also reverts them.",
+		Meaning: "The upstream has lost these transactions, the other site has taken over without them, or somebody " +
+			"has written them at the standby. Remora saves them as SQL. After a takeover, or if they change no data, " +
+			"it also reverts them.",
 		Remedy: "Check that upstream.addresses is right, and review the transactions with `remora rescued list`. " +
-			"Then run `remora site rejoin CLUSTER`, or rebuild the servers. See " +
+			"Then run `remora site rejoin CLUSTER`, or `remora site rebuild CLUSTER`. See " +
 			"docs/how-to/standby.md#a-diverged-standby.",
 	},
 	{
@@ -484,6 +485,7 @@ var findings = []Subject{
 		Meaning: "The channel from the upstream is missing, stopped, or not connected to the right source. Remora " +
 			"starts it again, unless a person has stopped it or its SQL thread has an error.",
 		Remedy: "Correct the cause. To start the channel yourself, run `START REPLICA FOR CHANNEL " +
-			"'remora_upstream'`, or `START SLAVE 'remora_upstream'` on MariaDB.",
+			"'remora_upstream'`, or `START SLAVE 'remora_upstream'` on MariaDB. If the source has purged " +
+			"its logs, or if the rows differ, a standby needs `remora site rebuild CLUSTER`.",
 	},
 }

@@ -201,7 +201,7 @@ func newIntent(c *assess.Cluster, kind failover.Kind, ch *promotion.Choice, reas
 func lastWritable(c *assess.Cluster) time.Time {
 	stopped, lastCommit := c.ObservedWriter.Writes.All, c.SeenCommits().Last
 	hasWorked := !stopped.IsZero() || c.ObservedWriter.Writes.Last.IsNormal()
-	isDead := c.Dead(c.PrimaryAddr) && c.Primary.Writable()
+	isDead := c.Dead(c.PrimaryAddr) && c.Primary.TakesChanges()
 	isMeasured := c.Heartbeats.Primary == c.PrimaryAddr && !c.Heartbeats.CommittedAt.IsZero()
 	switch {
 	case !isDead && c.StallOf() == nil && stopped.IsZero():

@@ -67,7 +67,7 @@ func PlanTakingProxies(c *assess.Cluster) failover.ManagePlan {
 	case c.Dead(c.PrimaryAddr):
 		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will try to fail over at once.",
 			c.PrimaryAddr))
-	case !c.Primary.Fresh() || !c.Primary.Writable():
+	case !c.Primary.Fresh() || !c.Primary.TakesChanges():
 		refuse("primary", "wait until the other tool promotes another instance, or make the primary writable. If the "+
 			"primary is down, start it first",
 			"primary %s is unavailable or read-only", c.PrimaryAddr)
@@ -124,7 +124,9 @@ func PlanRelease(c *assess.Cluster) failover.ManagePlan {
 		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
 	case c.Intent != nil:
 		refuse("open_intent", "wait for the running recovery to finish", "%s %s is in progress", c.Intent.Kind, c.Intent.ID)
-	case !c.Primary.IsOpen():
+	case c.IsSiteClosed():
+		refuse("site", "see `remora status`", "the state of this site is %s", c.Site.State)
+	case !c.Primary.Fresh() || !c.Primary.TakesChanges():
 		refuse("primary", "first follow the advice in `remora status` to restore "+
 			"writes", "primary %s is unavailable or read-only",
 			c.PrimaryAddr)

@@ -85,7 +85,7 @@ func commitsStalled(c *assess.Cluster) *failover.Intent {
 // have lost its last commits; otherwise nil. Nothing shows whether its host has failed.
 func unsyncedRestart(c *assess.Cluster) *failover.Intent {
 	i := c.Server(c.Snapshot.Route.Writer)
-	if c.Intent != nil || !i.Fresh() || i.Writable() || !i.MayLoseCommits ||
+	if c.Intent != nil || !i.Fresh() || i.TakesChanges() || !i.MayLoseCommits ||
 		c.SetReadOnlyManually() != nil {
 		return nil
 	}

@@ -41,7 +41,7 @@ func LocalWrites(c *assess.Cluster) (w failover.Writes) {
 		return failover.Writes{Possible: failover.WritesUnknown}
 	case !c.Primary.Fresh():
 		return unknown("", fmt.Sprintf("Primary %s cannot be read.", c.PrimaryAddr)).Because(c.ProbeFailures(c.Primary)...)
-	case !c.Primary.Writable(), c.IsGroup() && c.IsUnusable(c.Primary): // a leader elsewhere may have replaced it
+	case !c.Primary.TakesChanges(), c.IsGroup() && c.IsUnusable(c.Primary): // a leader elsewhere may have replaced it
 		return unknown("", fmt.Sprintf("The last known primary %s accepts no writes.", c.PrimaryAddr))
 	}
 	w = writesOnServer(c)
@@ -70,8 +70,6 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, failover.Writes) {
 		return primary, unknown("", "Several servers are writable: "+topology.JoinAddrs(writable)+".",
 			advice.ChoosePrimary.On(writable...).Saying("run `SET GLOBAL read_only=1` on all of these servers except the "+
 				"primary"))
-	case c.Snapshot.Route.IsStandby:
-		return primary, LocalWrites(c)
 	}
 	w := impossible("This host cannot reach any writable server.", startFleet, advice.PromoteByHand.On(primary).
 		Saying("if the primary is down, promote a replica manually as described in docs/how-to/emergency.md"))

@@ -24,7 +24,7 @@ func primaryLostTransactions(c *assess.Cluster) []hit {
 // them.
 func MissingHistory(c *assess.Cluster) gtid.Set {
 	if holder, _ := c.LostByPrimary(); !c.Primary.Fresh() || holder != nil || c.IsResetHarmless() ||
-		!c.Site.Reverting.Empty() {
+		c.IsRewritingHistory() {
 		return gtid.Set{}
 	}
 	return c.Primary.Shortened().Union(c.LostUnobserved())

@@ -32,7 +32,7 @@ var rejoinProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				if c.Intent != nil || c.Policy.Rejoin == policy.RejoinManual || !c.Primary.Fresh() || !i.Fresh() ||
-					i.Writable() || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) || !i.Below(c.Primary).IsCovered() {
+					i.TakesChanges() || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) || !i.Below(c.Primary).IsCovered() {
 					return "", false
 				}
 				nodes := c.ProxiesStillWritingTo(i)

@@ -190,7 +190,7 @@ var replicaProblems = []Problem{
 				extra := i.Errant
 				words := fmt.Sprintf("replica %s has %s that primary %s does not have: %s", i.Addr,
 					phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra))
-				if c.Primary.Fresh() && !i.Writable() {
+				if c.Primary.Fresh() && !i.TakesChanges() {
 					words += "; " + repair.DescribeSavedTransactions(c, i, extra)
 				}
 				if why := repair.WhyNotInject(c, i); c.Policy.Errant == policy.ErrantInject && why != nil {
@@ -251,7 +251,7 @@ func hasWhatThePrimaryLost(c *assess.Cluster, i *assess.Server) bool {
 	if !c.Primary.Fresh() {
 		return false
 	}
-	if c.Primary.Writable() {
+	if c.Primary.TakesChanges() {
 		return c.HasLostTransactions(i)
 	}
 	return !i.Below(c.Primary).Lost().Empty()

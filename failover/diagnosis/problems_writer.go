@@ -23,7 +23,7 @@ var writerProblems = []Problem{
 					words += ". The writable server is the old primary, which was replaced because its commits hung. Attempts " +
 						"to set it read-only may also hang until its disk recovers"
 				}
-				return words, i.Fresh() && i.Writable() && !i.IsReplica()
+				return words, i.IsOpen() && !i.IsReplica()
 			})
 		},
 	},
@@ -31,7 +31,7 @@ var writerProblems = []Problem{
 		Code: "NoWriteableMaster", Priority: serious, Repaired: true, Title: "Primary SUBJECT is read-only",
 		causes: shows(topology.CauseReadOnly),
 		match: func(c *assess.Cluster) []hit {
-			return hits(c.Intent == nil && c.Primary.Fresh() && !c.Primary.Writable() && !c.IsSiteClosed(), func() hit {
+			return hits(c.Intent == nil && c.Primary.Fresh() && !c.Primary.TakesChanges() && !c.IsSiteClosed(), func() hit {
 				return hitAt(c.PrimaryAddr, ReadOnlyPrimary(c))
 			})
 		},
@@ -40,7 +40,7 @@ var writerProblems = []Problem{
 		Code: "PrimaryBlocksWrites", Priority: Urgent, Title: "Primary SUBJECT is blocking writes",
 		match: func(c *assess.Cluster) []hit {
 			why := c.RefusesWrites(c.Primary)
-			return hits(c.Intent == nil && why != nil && c.Primary.Writable() &&
+			return hits(c.Intent == nil && why != nil && c.Primary.TakesChanges() &&
 				!c.Primary.HasTooManyConnections(), func() hit {
 				return hitf(c.PrimaryAddr, "clients cannot write to primary %s: %s", c.PrimaryAddr, why)
 			})
@@ -123,7 +123,7 @@ var writerProblems = []Problem{
 						"leaves it writable. If it belongs to another cluster, exclude %s by adding a rule with `ignore: true` "+
 						"to policy.servers. Otherwise run `SET GLOBAL read_only=1` on the replica", i.Addr)
 				}
-				return words, i.Fresh() && i.Writable() && i.IsReplica()
+				return words, i.IsOpen() && i.IsReplica()
 			})
 		},
 	},
@@ -137,7 +137,7 @@ var writerProblems = []Problem{
 					return "", false
 				}
 				extra := i.Below(c.Primary).Extra()
-				if !c.Site.Reverting.Empty() { // StandbyDiverged reports the revert
+				if c.IsRewritingHistory() {
 					return "", false
 				}
 				if extra.Empty() || c.IsHarmless(i.Addr, extra) && c.Policy.Rejoin != policy.RejoinManual {
@@ -145,7 +145,7 @@ var writerProblems = []Problem{
 				}
 				words := fmt.Sprintf("%s has %s that primary %s does not have: %s",
 					i.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra))
-				if !i.Writable() {
+				if !i.TakesChanges() {
 					words += "; " + repair.DescribeSavedTransactions(c, i, extra)
 				}
 				return words, true

@@ -79,7 +79,7 @@ func StoppedSince(c *assess.Cluster, p failover.Possible) time.Time {
 			return held
 		}
 		return c.LocalTime(in.LastWritable)
-	case c.Dead(c.PrimaryAddr) && c.Primary.Writable():
+	case c.Dead(c.PrimaryAddr) && c.Primary.TakesChanges():
 		return c.Primary.ReadAt
 	}
 	return time.Time{}

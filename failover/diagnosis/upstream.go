@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/reason"
+	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -43,13 +44,18 @@ var upstreamProblems = []Problem{
 		Code: assess.CodeStandbyDiverged, Priority: broken, Repaired: true,
 		Title: "SUBJECT has transactions that its upstream lacks",
 		propose: func(c *assess.Cluster, _ hit) []advice.Action {
-			cannotSave := c.SavingsOf(c.PrimaryAddr, c.AheadOfUpstream()).HasGaps()
-			switch {
-			case cannotSave, !c.Site.Reverting.Empty() && c.Upstream.StepError != "":
-				return []advice.Action{advice.RestoreBackup.On(c.PrimaryAddr).Saying("unless you can remove the cause of " +
-					"that error, back up this site and rebuild its servers. See docs/how-to/standby.md#a-diverged-standby")}
-			case !c.Site.Reverting.Empty():
+			extra, isReverting := c.AheadOfUpstream(), !c.Site.Reverting.Empty()
+			switch why := c.WhyNotRevert(extra); {
+			case !c.IsStandby():
+				return nil
+			case isReverting && c.Upstream.StepError != "":
+				return adviseRebuild(c, "that is needed unless you can remove the cause of that error")
+			case why != nil:
+				return adviseRebuild(c, "the transactions cannot be reverted: "+why.String())
+			case c.IsRewritingHistory() || c.OpenOperation(failover.SiteRejoin) != nil:
 				return []advice.Action{advice.Wait.Now()}
+			case c.IsSaved(c.PrimaryAddr, extra) && c.RefuseInactive() == nil:
+				return []advice.Action{advice.RejoinSite.Now()}
 			}
 			return nil
 		},
@@ -68,6 +74,12 @@ var upstreamProblems = []Problem{
 	{
 		Code: assess.CodeUpstreamStopped, Priority: broken, Repaired: true,
 		Title: "SUBJECT does not replicate from the upstream",
+		propose: func(c *assess.Cluster, _ hit) []advice.Action {
+			if !c.NeedsNewCopy() {
+				return nil
+			}
+			return adviseRebuild(c, "a new start of the channel does not help while that cause lasts")
+		},
 		match: func(c *assess.Cluster) []hit {
 			why := whyUpstreamStopped(c)
 			return hits(why != nil, func() hit {
@@ -119,6 +131,18 @@ var upstreamProblems = []Problem{
 			return nil
 		},
 	},
+}
+
+// adviseRebuild proposes the command that would be accepted now.
+func adviseRebuild(c *assess.Cluster, why string) []advice.Action {
+	if c.OpenOperation(failover.SiteRebuild) != nil {
+		return []advice.Action{advice.Wait.Now()}
+	}
+	if no := repair.RefuseRebuild(c, false); no != nil {
+		return []advice.Action{advice.Fix.Now().Saying("this site needs `remora site rebuild %s`, but %s. So %s",
+			c.Snapshot.Cluster, no.Message, no.Remedy)}
+	}
+	return []advice.Action{advice.RebuildSite.Now().Saying("%s", why)}
 }
 
 // whyUpstreamStopped says why the primary does not replicate from the right source with Remora's

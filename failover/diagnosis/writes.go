@@ -63,7 +63,7 @@ func mayWriteUnseen(c *assess.Cluster) bool {
 	if c.Primary == nil || c.Primary.HasEnded() {
 		return false
 	}
-	mayCommit := !c.Primary.Fresh() || (c.IsChangingPrimary() && c.Primary.Writable())
+	mayCommit := !c.Primary.Fresh() || (c.IsChangingPrimary() && c.Primary.TakesChanges())
 	return mayCommit && slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 		isUnread := p.Silent || p.Hung || p.Seen.IsZero()
 		return isUnread && p.CanConfirm && !p.RoutesNothing()
@@ -116,7 +116,7 @@ func explainWrites(c *assess.Cluster) failover.Writes {
 		return withDuplicateID(c, writesBeforeFailover(c))
 	case !c.Primary.Fresh():
 		return withDuplicateID(c, writesUnread(c).Because(c.ProbeFailures(c.Primary)...))
-	case !c.Primary.Writable():
+	case !c.Primary.TakesChanges():
 		why := repair.WhyNotOpen(c)
 		if why == nil {
 			return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora is making it writable.", c.PrimaryAddr,
@@ -136,7 +136,7 @@ func writesWithoutRoute(c *assess.Cluster) failover.Writes {
 	if p, ok := xslices.Find(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 		i := c.Server(c.Resolve(p.Writer))
 		return p.Writer != "" && (p.Mode == "" || p.Mode == topology.Open) &&
-			(i == nil || i.Reach != topology.Down && (!i.Fresh() || i.Writable()))
+			(i == nil || i.Reach != topology.Down && (!i.Fresh() || i.TakesChanges()))
 	}); ok {
 		w.Possible = failover.WritesUnknown
 		w.Cause += fmt.Sprintf(" ProxySQL on %s sends writes to %s, but Remora cannot fail over.", p.Node, p.Writer)

@@ -32,9 +32,9 @@ func manualOpening(c *assess.Cluster) []advice.Action {
 		case i.Reach == topology.Down:
 		case !i.Fresh():
 			list = append(list, advice.Fix.On(i.Addr).Saying("restore the sidecars' access to %s", i.Addr))
-		case i.Writable() && i.IsReplica() && !c.Policy.Repair.WritableReplica:
+		case i.TakesChanges() && i.IsReplica() && !c.Policy.Repair.WritableReplica:
 			list = append(list, advice.SetReadOnly.On(i.Addr).Running("SET GLOBAL read_only=1").Saying(opens))
-		case i.Writable() && !c.Observed:
+		case i.TakesChanges() && !c.Observed:
 			return append(list, advice.Wait.Now().Saying("Remora is making %s read-only", i.Addr))
 		}
 	}

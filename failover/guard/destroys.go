@@ -140,7 +140,7 @@ func (k *check) sessions() (*reason.Reason, *failover.Refusal) {
 func (k *check) clients() string {
 	i, limits := k.server, &k.step.Limits
 	isPlanned := k.Intent != nil && i.Addr == k.Intent.From && !k.isOutage() || k.Intent == nil && k.step.Drain > 0
-	if !isPlanned && (k.Intent != nil || i.Writable() && !i.IsReplica()) {
+	if !isPlanned && (k.Intent != nil || i.TakesChanges() && !i.IsReplica()) {
 		return fmt.Sprintf("ends all sessions of applications on %s", i.Addr)
 	}
 	limits.NeedsEvidence = true

@@ -1,5 +1,5 @@
 // Package kind passes each question to the package that decides about this kind of cluster:
-// replication, or a group.
+// replication, a standby, or a group.
 package kind
 
 import (
@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/group"
 	"github.com/remora-ha/remora/failover/reason"
 	"github.com/remora-ha/remora/failover/routing"
+	"github.com/remora-ha/remora/failover/standby"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -37,42 +38,64 @@ type Kind struct {
 	// NeedsReports says that a new leader must first hear what has happened without one.
 	NeedsReports func(*assess.Cluster) bool
 	Leftovers    func(*assess.Cluster) []string
+	// CheckRelease and RouteAfterRelease are for the release of one proxy without a leader.
+	CheckRelease      func(*assess.Cluster, topology.Addr) (refusal *reason.Reason, warnings []string)
+	RouteAfterRelease func(route topology.Route, primary topology.Addr) topology.Route
 }
 
 var replication = Kind{
-	Examine:          decision.Examine,
-	Adopt:            routing.Adopt,
-	NewPrimary:       decision.NewPrimary,
-	PlanManage:       decision.PlanManage,
-	DirectWrites:     diagnosis.DirectWrites,
-	CheckPrimary:     diagnosis.CheckPrimary,
-	HasPassed:        decision.HasPassed,
-	DescribeCancel:   decision.DescribeCancel,
-	Links:            routing.ReplicationOf,
-	OperatorsPrimary: (*assess.Cluster).OnlyWritable,
-	NeedsReports:     func(c *assess.Cluster) bool { return decision.NewPrimary(c) != "" },
-	Leftovers:        decision.Leftovers,
+	Examine:           decision.Examine,
+	Adopt:             routing.Adopt,
+	NewPrimary:        decision.NewPrimary,
+	PlanManage:        decision.PlanManage,
+	DirectWrites:      diagnosis.DirectWrites,
+	CheckPrimary:      diagnosis.CheckPrimary,
+	HasPassed:         decision.HasPassed,
+	DescribeCancel:    decision.DescribeCancel,
+	Links:             routing.ReplicationOf,
+	OperatorsPrimary:  (*assess.Cluster).OnlyWritable,
+	NeedsReports:      func(c *assess.Cluster) bool { return decision.NewPrimary(c) != "" },
+	Leftovers:         decision.Leftovers,
+	CheckRelease:      diagnosis.CheckPrimary,
+	RouteAfterRelease: topology.Route.OpenTo,
 }
 
+// A standby replaces its top server by the rules of replication.
+var standbys = func() Kind {
+	k := replication
+	k.PlanManage = standby.PlanManage
+	k.DirectWrites = standby.DirectWrites
+	k.CheckPrimary = standby.CheckPrimary
+	k.Leftovers = standby.Leftovers
+	k.CheckRelease = standby.CheckRelease
+	k.RouteAfterRelease = standby.RouteAfterRelease
+	return k
+}()
+
 var groups = Kind{
-	Examine:          group.Examine,
-	Adopt:            group.Adopt,
-	NewPrimary:       group.NewWriter,
-	PlanManage:       group.PlanManage,
-	DirectWrites:     group.DirectWrites,
-	CheckPrimary:     group.CheckWriter,
-	HasPassed:        group.HasPassed,
-	DescribeCancel:   group.DescribeCancel,
-	Links:            group.Links,
-	OperatorsPrimary: group.OperatorsWriter,
-	NeedsReports:     func(*assess.Cluster) bool { return true },
-	Leftovers:        group.Leftovers,
+	Examine:           group.Examine,
+	Adopt:             group.Adopt,
+	NewPrimary:        group.NewWriter,
+	PlanManage:        group.PlanManage,
+	DirectWrites:      group.DirectWrites,
+	CheckPrimary:      group.CheckWriter,
+	HasPassed:         group.HasPassed,
+	DescribeCancel:    group.DescribeCancel,
+	Links:             group.Links,
+	OperatorsPrimary:  group.OperatorsWriter,
+	NeedsReports:      func(*assess.Cluster) bool { return true },
+	Leftovers:         group.Leftovers,
+	CheckRelease:      group.CheckWriter,
+	RouteAfterRelease: topology.Route.OpenTo,
 }
 
 // Of returns the decisions for a cluster.
 func Of(c *assess.Cluster) *Kind {
 	if c.IsGroup() {
 		return &groups
+	}
+	if c.IsStandby() {
+		return &standbys
 	}
 	return &replication
 }

@@ -64,7 +64,7 @@ func refuseReplica(c *assess.Cluster, m failover.Move) *failover.Refusal {
 	case i == c.RingPartner() || i.MultiSource():
 		return refuse("channels", a, "reconfigure its replication manually", "%s either has several sources or is in a "+
 			"replication ring with the primary", a)
-	case i.Writable():
+	case i.TakesChanges():
 		return refuse("writable", a, "make it read-only first", "%s accepts writes", a)
 	case src == nil && !isDetached && (m.Action != failover.MoveDetach || !c.IsMoving(a)):
 		return refuse("no_replica", a, fmt.Sprintf("run `remora rejoin %s %s`", c.Snapshot.Cluster, a.ShellWord()),

@@ -33,6 +33,9 @@ func After(op failover.Operation, steps []failover.StepResult, failure string, n
 		t.Phase = failover.PhaseStarting
 	case failover.PhaseCopying, failover.PhaseReverting:
 		t.Phase = failover.PhaseAttaching
+		if op.Kind == failover.SiteRebuild {
+			t.Phase = failover.PhaseStarting
+		}
 	case failover.PhaseAttaching:
 		if t.Phase = failover.PhaseCatchingUp; op.Kind == failover.RejoinServer {
 			t.Phase = failover.PhaseDone
@@ -145,7 +148,7 @@ func resume(c *assess.Cluster, op failover.Operation, repeats bool, now time.Tim
 			"%s has not restarted since the command began", i.Addr)
 	case t.Phase == failover.PhaseCommand:
 		t.Phase = failover.PhaseStarting
-	case t.Phase == failover.PhaseCatchingUp && !op.IsRejoin():
+	case t.Phase == failover.PhaseCatchingUp && !op.IsRejoin() && op.Kind != failover.SiteRebuild:
 		t.Phase = failover.PhaseAttaching // the server may have been restarted
 	case t.Phase == failover.PhaseSwitching, t.Phase.DependsOnLeader():
 		t.Phase = failover.PhaseWaiting

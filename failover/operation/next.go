@@ -88,6 +88,8 @@ func Next(c *assess.Cluster, op failover.Operation, now time.Time) Action {
 		return Action{Activity: fmt.Sprintf("waiting for the end of %s %s", c.Intent.Kind, c.Intent.ID)}
 	case c.Observed:
 		return t.blocked(new(c.RefuseObserved()))
+	case op.Kind == failover.SiteRebuild:
+		return t.rebuilding()
 	case t.task == nil:
 		return t.begin()
 	case t.server == nil:
@@ -257,7 +259,7 @@ func (t *turn) draining() Action {
 			"the reads on %s to end (ProxySQL on %s)", a, phrase.List(nodes))
 	}
 	switch {
-	case neededAcknowledgers(t.Cluster) > 0 && t.setsGoal():
+	case t.NeededAcknowledgers() > 0 && t.setsGoal():
 		return t.commit()
 	case !hasReceivers(t.Cluster, t.server, t.task.Goal):
 		return t.await("find out why they are slow", "other replicas to receive the commits that %s has acknowledged", a)

@@ -41,7 +41,7 @@ func Plan(c *assess.Cluster, order failover.Order, now time.Time) (failover.Oper
 	}
 	op := failover.Operation{Cluster: c.Snapshot.Cluster, Order: order, State: failover.OperationRunning, StartedAt: now}
 	op.Timeout = cmp.Or(op.Timeout, policy.Duration(defaultTimeout))
-	if op.IsRejoin() {
+	if op.IsRejoin() || op.Kind == failover.SiteRebuild {
 		op.Timeout = cmp.Or(order.Timeout, c.Policy.Clone.Timeout)
 	}
 	if !order.StartAt.IsZero() {
@@ -73,6 +73,8 @@ func planTasks(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 			op.Tasks[0].Donor = step.Source
 		}
 		return no
+	case op.Kind == failover.SiteRebuild:
+		return planRebuild(c, op)
 	case i == nil:
 		return refuse("target", op.Instance, "choose a server that `remora topology` lists",
 			"%s is not a server of cluster %s", op.Tasks[0].Instance, op.Cluster)
@@ -231,7 +233,7 @@ func refuseDrain(c *assess.Cluster, i *assess.Server) *failover.Refusal {
 		return refuse("primary", c.PrimaryAddr, "wait until the primary is reachable", "primary %s is unavailable",
 			c.PrimaryAddr)
 	}
-	if have, want := spareAcknowledgers(c, i), neededAcknowledgers(c); have < want {
+	if have, want := spareAcknowledgers(c, i), c.NeededAcknowledgers(); have < want {
 		return refuse("acknowledgements", i.Addr, "first add, start or undrain another semi-sync replica",
 			"each commit waits for %s, and without %s too few could acknowledge it", phrase.Count(want, "replica"), i.Addr)
 	}
@@ -243,23 +245,12 @@ func refuseDrain(c *assess.Cluster, i *assess.Server) *failover.Refusal {
 	return nil
 }
 
-func neededAcknowledgers(c *assess.Cluster) int {
-	switch commits := c.Primary.Commits; {
-	case c.IsGroup():
-	case c.Policy.Durability == policy.SemiSync:
-		return max(c.WaitCount(c.Primary), commits.Required)
-	case commits.IsEnabled:
-		return max(1, commits.Required)
-	}
-	return -1
-}
-
 // hasReceivers says that enough of the other acknowledging replicas have received some
 // transactions. Otherwise commits would wait for them after the stop of a server.
 func hasReceivers(c *assess.Cluster, i *assess.Server, goal gtid.Set) bool {
 	return countWithout(c, xslices.Filter(c.Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool {
 		return c.CountMissing(o.Received, goal) == 0
-	}), i) >= neededAcknowledgers(c)
+	}), i) >= c.NeededAcknowledgers()
 }
 
 func spareAcknowledgers(c *assess.Cluster, i *assess.Server) int {
@@ -283,7 +274,7 @@ func warnings(c *assess.Cluster, servers []*assess.Server) (list []string) {
 	var needed []topology.Addr
 	for _, i := range servers {
 		if c.Primary.Fresh() && !c.IsGroup() && (countWithout(c, c.DirectReplicas, i) < 1 ||
-			c.Policy.Durability == policy.SemiSync && spareAcknowledgers(c, i) <= neededAcknowledgers(c)) {
+			c.Policy.Durability == policy.SemiSync && spareAcknowledgers(c, i) <= c.NeededAcknowledgers()) {
 			needed = append(needed, i.Addr)
 		}
 		if below := c.ReplicasOf(i.Addr); i != c.Primary && len(below) > 0 {

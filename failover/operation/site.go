@@ -89,7 +89,7 @@ func refuseUnlisted(c *assess.Cluster) *failover.Refusal {
 	other := cmp.Or(c.OtherSite(), &failover.SiteReport{})
 	if unlisted := xslices.Filter(other.Servers,
 		func(a topology.Addr) bool { return !c.Upstream.Has(a) }); len(unlisted) > 0 {
-		return refuse("site", "", "add them, and run `remora config apply`",
+		return refuse("site", "", "pair the sites again, or add them and run `remora config apply`",
 			"upstream.addresses lacks these servers of the other site: %s", topology.JoinAddrs(unlisted))
 	}
 	return nil
@@ -102,14 +102,18 @@ func RefuseActivation(c *assess.Cluster) *failover.Refusal {
 	switch {
 	case c.Site.State != failover.SiteStandby:
 		return refuse("site", "", remedy, "the state of this site is %s", c.Site.State)
+	case c.Observed:
+		return new(c.RefuseObserved())
 	case !c.Primary.Fresh() || x == nil || !x.Runs():
 		return refuse("stopped", c.PrimaryAddr, remedy, "%s does not replicate from the upstream", c.PrimaryAddr)
+	case c.OpenOperation(failover.SiteRebuild) != nil:
+		return refuseConflict(c.OpenOperation(failover.SiteRebuild))
 	case len(gaps) > 0:
 		return gaps[0]
 	case behind == nil || *behind > c.Policy.Switchover.MaxLag:
 		return refuse("lag", c.PrimaryAddr, "wait until it has caught up", "%s is behind its upstream by more than "+
 			"switchover.max_lag (%s)", c.PrimaryAddr, c.Policy.Switchover.MaxLag)
-	case len(c.Acknowledgers(c.PrimaryAddr)) < neededAcknowledgers(c):
+	case len(c.Acknowledgers(c.PrimaryAddr)) < c.NeededAcknowledgers():
 		return refuse("acknowledgements", c.PrimaryAddr, remedy, "too few replicas of %s could acknowledge commits",
 			c.PrimaryAddr)
 	}
@@ -162,7 +166,7 @@ func planTakeover(c *assess.Cluster, op *failover.Operation, site *failover.Site
 	op.Warnings = append(op.Warnings, describeTakeoverLoss(c)...)
 	op.Warnings = append(op.Warnings, "If the other site is only cut off, it accepts writes until it "+
 		"learns of the takeover. Stop its proxies or its primary if you can.")
-	if n := len(c.Acknowledgers(c.PrimaryAddr)); n < neededAcknowledgers(c) {
+	if n := len(c.Acknowledgers(c.PrimaryAddr)); n < c.NeededAcknowledgers() {
 		op.Warnings = append(op.Warnings, "Commits will wait, because too few replicas can acknowledge them.")
 	}
 	// A new or restored ledger does not know the generation of the other site, but the time is higher.
@@ -251,13 +255,20 @@ func describeTakeoverLoss(c *assess.Cluster) []string {
 }
 
 func refuseSiteRejoin(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
-	extra := c.AheadOfUpstream()
-	switch {
-	case c.Site.State != failover.SiteStandby || !c.HasDiverged():
+	extra := c.OnlyAtThisSite().Union(c.Site.Reverting)
+	rebuild := fmt.Sprintf("run `remora site rebuild %s`", op.Cluster)
+	switch why := c.WhyNotRevert(extra); {
+	case !c.IsStandby() || extra.Empty():
 		return refuse("site", "", "check `remora status`", "this site is no standby that has diverged from its upstream")
+	case c.IsRewritingHistory():
+		return refuse("site", "", "wait. If that fails, "+rebuild, "Remora is already changing the data of this site%s",
+			phrase.Colon(c.Upstream.StepError))
+	case why != nil:
+		return refuse("divergent", c.PrimaryAddr, rebuild, "Remora cannot revert the transactions %s: %s",
+			assess.ClipSet(extra), why)
 	case !c.IsSaved(c.PrimaryAddr, extra):
-		return refuse("last_copy", c.PrimaryAddr, "see `remora rescued list`. If they cannot be saved, rebuild the standby",
-			"the transactions %s are not completely saved", assess.ClipSet(extra))
+		return refuse("last_copy", c.PrimaryAddr, "wait until `remora rescued list` shows them, or "+rebuild,
+			"the transactions %s are not saved yet", assess.ClipSet(extra))
 	}
 	op.Tasks[0].Phase = failover.PhaseAttaching
 	op.Warnings = []string{fmt.Sprintf("All servers of this site revert %s (%s), and lose their binary logs.",
@@ -269,7 +280,7 @@ func refuseSiteRejoin(c *assess.Cluster, op *failover.Operation) *failover.Refus
 func (t *turn) ofSite() Action {
 	site, x := t.Site, t.Primary.UpstreamChannel()
 	isOwn, leaves := site.Operation == t.op.ID, t.op.Kind == failover.SiteSwitch && t.Upstream.Site != ""
-	isFollowing := site.State == failover.SiteStandby && x != nil && x.Runs()
+	isFollowing := site.State == failover.SiteStandby && x != nil && x.Runs() && t.AheadOfUpstream().Empty()
 	isLate := t.now.Sub(t.op.StartedAt) > t.op.Timeout.D()
 	switch {
 	case !isOwn, leaves && (site.State == failover.SiteActive || site.WasReplaced),

@@ -114,7 +114,7 @@ func isDrained(p *Planner, x *promotion.Candidate) bool {
 // because only then is the last transaction known.
 func (p byGTID) handOver(from, to *assess.Server, left policy.Duration) {
 	until := gtid.Set{}
-	shut := from.Fresh() && from.IsFullyReadOnly()
+	shut := from.Fresh() && from.RefusesChanges()
 	if shut {
 		until = from.Executed.Set()
 		if to.Fresh() && to.HasApplied(from.Executed) {

@@ -118,7 +118,7 @@ func (p *Planner) planned(do failover.Act, target topology.Addr) bool {
 // closes it when it returns.
 func (p *Planner) Passed() bool {
 	to := p.Server(p.In.To)
-	return !p.In.Regroups() && to != nil && to.Reach != topology.Down && to.Writable() && !to.IsReplica()
+	return !p.In.Regroups() && to != nil && to.Reach != topology.Down && to.TakesChanges() && !to.IsReplica()
 }
 
 // missing names the proxies that may still send writes to From.
@@ -300,7 +300,7 @@ func (p *Planner) repoints(late bool) []failover.Step {
 		dropped := len(p.ProxiesStillWritingTo(i)) == 0 || p.planned(failover.CloseProxies, "")
 		returns := dropped && (i.Addr != p.In.From || p.fromReturns(i))
 		switch {
-		case i.Addr == p.In.From && !i.IsFullyReadOnly() && !p.planned(failover.SetReadOnly, i.Addr):
+		case i.Addr == p.In.From && !i.RefusesChanges() && !p.planned(failover.SetReadOnly, i.Addr):
 			steps = append(steps, p.closeFrom())
 		case returns && p.needsMove(i) && !p.planned(failover.Repoint, i.Addr):
 			if step, may := p.by.follow(i); may {
@@ -368,7 +368,7 @@ func (p *Planner) staysStopped(i *assess.Server) bool {
 // wasDetached says that an instance has lost its source since the recovery began, or that a
 // failover relies on a former primary.
 func (p *Planner) wasDetached(i *assess.Server) bool {
-	return slices.Contains(p.In.Replicas, i.Addr) && !i.IsReplica() && i.IsFullyReadOnly() ||
+	return slices.Contains(p.In.Replicas, i.Addr) && !i.IsReplica() && i.RefusesChanges() ||
 		p.takeOver && p.Policy.Durability == policy.SemiSync && p.AwaitsRejoin(i)
 }
 
@@ -396,7 +396,7 @@ func (p *Planner) closeFrom() failover.Step {
 
 func (p *Planner) fromOpen() bool {
 	from := p.Server(p.In.From)
-	return from.Fresh() && !from.IsFullyReadOnly()
+	return from.Fresh() && !from.RefusesChanges()
 }
 
 // eventsOf lists the scheduled events of an instance by its last reading; nil: unknown.

@@ -82,7 +82,7 @@ func (p byPosition) handOver(from, to *assess.Server, wait policy.Duration) {
 	if !p.anchored() {
 		startReceiver(p.Planner, to, wait)
 	}
-	if !from.Fresh() || !from.IsFullyReadOnly() {
+	if !from.Fresh() || !from.RefusesChanges() {
 		p.add(closePrimary(p.Planner, wait))
 	}
 	p.locate(p.In.From, wait)

@@ -85,7 +85,7 @@ func (p *Planner) reopenOldPrimary() {
 	open := failover.Step{Act: failover.SetWritable, Target: p.In.From, SemiSync: returningSemiSync(p, from),
 		Events: &topology.Events{}, TestsCommit: true, BlocksWrites: true, Reason: p.whyReversed()}
 	end := failover.Step{Act: failover.RollBack, Target: p.In.From, Reason: p.whyReversed()}
-	isOpen := from.Fresh() && from.Writable() && from.Unmet(open.SemiSync) == nil
+	isOpen := from.Fresh() && from.TakesChanges() && from.Unmet(open.SemiSync) == nil
 	if isOpen && from.StillLost().Empty() && !p.Passed() {
 		p.add(end)
 		return

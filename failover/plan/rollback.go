@@ -82,7 +82,7 @@ func ReceiveAgain(p *Planner) []failover.Step {
 func reopen(p *Planner, why string) string {
 	from := p.Server(p.In.From)
 	var obstacle *reason.Reason
-	if p.HasReturned() && (!from.Writable() || !from.StillLost().Empty()) {
+	if p.HasReturned() && (!from.TakesChanges() || !from.StillLost().Empty()) {
 		obstacle = p.WhyOthersKeepItReadOnly()
 	}
 	plan := returningSemiSync(p, from)
@@ -94,13 +94,13 @@ func reopen(p *Planner, why string) string {
 			"again. Reason for the rollback: %s", p.In.From, p.WhyUnreadable(p.In.From), why))
 		wait.EndsWithFailover = p.Dead(p.In.From)
 		p.add(wait)
-	case obstacle != nil && !from.Writable():
+	case obstacle != nil && !from.TakesChanges():
 		return fmt.Sprintf("%s. %s stays read-only after its restart, because %s", why, p.In.From, obstacle)
 	case obstacle != nil && !p.In.Regroups():
 		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.In.From,
 			Reason: fmt.Sprintf("%s has lost transactions and must not accept writes, because %s", p.In.From, obstacle)})
 		return why
-	case from.Writable() && (from.Unmet(plan) == nil || !isPatient(p)):
+	case from.TakesChanges() && (from.Unmet(plan) == nil || !isPatient(p)):
 		return why
 	}
 	p.add(failover.Step{Act: failover.SetWritable, Target: p.In.From, SemiSync: plan, Events: &topology.Events{},
@@ -118,7 +118,7 @@ func isPatient(p *Planner) bool { return p.Snapshot.TakenAt.Before(p.RecoverySta
 func (p *Planner) rollBack(why string) {
 	p.isRollingBack = true
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
-	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.Writable()) {
+	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.TakesChanges()) {
 		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.In.To,
 			Reason: fmt.Sprintf("%s must not accept writes. Reason for the rollback: %s", p.In.To, why)})
 	}

@@ -35,7 +35,7 @@ func (p *Planner) endConfirmations() {
 		p.add(wait)
 		return
 	}
-	if hasSource && to.Writable() {
+	if hasSource && to.TakesChanges() {
 		p.add(failover.Step{Act: failover.SetReadOnly, Target: p.target,
 			Reason: fmt.Sprintf("%s must not accept writes before it is promoted", p.target)})
 	}

@@ -37,7 +37,7 @@ func (p *Planner) continuesWithout() bool {
 	if hasLost && p.isTargetDetached() {
 		return true
 	}
-	handedOver := !hasLost && from.IsFullyReadOnly() && from.ReadAt.After(p.RecoveryStart()) && to.Fresh() &&
+	handedOver := !hasLost && from.RefusesChanges() && from.ReadAt.After(p.RecoveryStart()) && to.Fresh() &&
 		to.HasApplied(from.Executed) && to.Progress().Contains(from.Executed) != assess.Unknown
 	if p.Policy.Durability == policy.SemiSync || p.In.Forced || p.Passed() || handedOver {
 		return true
@@ -180,7 +180,7 @@ func (p *Planner) switchover() {
 func (p *Planner) lostByPromotion() *reason.Reason {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	if !p.Passed() || !p.FirstSeen.Unpromoted || p.In.Forced || p.OperatorsChoice() != nil || !from.Fresh() ||
-		!to.Fresh() || !from.IsFullyReadOnly() || from.IsReplica() || to.HasApplied(from.Executed) {
+		!to.Fresh() || !from.RefusesChanges() || from.IsReplica() || to.HasApplied(from.Executed) {
 		return nil
 	}
 	return reason.Newf("%s was made writable without the last transactions of %s", p.In.To, p.In.From)

@@ -65,7 +65,7 @@ func antiFlap(c *assess.Cluster) *failover.Refusal {
 	if last == nil || last.Intent.Kind != failover.KindFailover || last.Acknowledged != nil {
 		return nil
 	}
-	isLeftReadOnly := last.Outcome == failover.RolledBack && c.Primary.Fresh() && !c.Primary.Writable()
+	isLeftReadOnly := last.Outcome == failover.RolledBack && c.Primary.Fresh() && !c.Primary.TakesChanges()
 	if isLeftReadOnly || last.NewPrimaryDied() || last.Intent.IsReversed() {
 		return nil
 	}

@@ -10,7 +10,7 @@ import (
 // disableEvents is for the events that a recovery has left, and for an old primary that became
 // read-only by its restart. The account of an event may write in spite of read_only.
 func disableEvents(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
-	isAlone := i != c.Primary && i.IsFullyReadOnly() && !i.IsReplica()
+	isAlone := i != c.Primary && i.RefusesChanges() && !i.IsReplica()
 	isDue := c.EventsLeft(i).ToDisable || (isAlone && i.Events != nil && i.Events.Enabled)
 	return failover.Step{Act: failover.DisableEvents, Target: i.Addr,
 			Reason: fmt.Sprintf("scheduled events are enabled on %s, which does not take the writes", i.Addr)},

@@ -16,7 +16,7 @@ import (
 // policy and the current password. Only one replica at a time reconnects, and none that
 // commits wait for.
 func heartbeatRepair(c *assess.Cluster) []failover.Step {
-	if !c.Primary.Fresh() || !c.Primary.Writable() ||
+	if !c.Primary.Fresh() || !c.Primary.TakesChanges() ||
 		c.Primary.IsReplica() {
 		return nil
 	}

@@ -44,7 +44,7 @@ func WhyNotInject(c *assess.Cluster, i *assess.Server) *reason.Reason {
 			"--clone to replace all data")
 	case !i.Record.Errant.Empty():
 		return reason.New("the transactions claim to be from the primary, which may need their GTIDs")
-	case !c.Primary.Fresh() || !c.Primary.Writable():
+	case !c.Primary.Fresh() || !c.Primary.TakesChanges():
 		return reason.Newf("primary %s is not writable", c.PrimaryAddr)
 	case !c.ReplicatesFrom(i.Addr, c.PrimaryAddr):
 		return reason.Newf("the replica does not replicate from primary %s", c.PrimaryAddr)

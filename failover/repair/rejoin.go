@@ -245,7 +245,7 @@ func mayRejoinManaged(c *assess.Cluster, i *assess.Server, r failover.RejoinRequ
 		return no("flavor", "replace the instance with a server that runs the same database product as the "+
 			"primary", "%s runs %s, but primary %s runs %s",
 			i.Addr, i.Product, c.PrimaryAddr, c.Product)
-	case !i.IsFullyReadOnly():
+	case !i.RefusesChanges():
 		return no("writable", "on the instance, run `SET GLOBAL read_only=1` (MariaDB) or "+
 			"`SET GLOBAL super_read_only=1` (MySQL)",
 			"%s is not fully read-only, so some accounts can still write to it", i.Addr)
@@ -355,7 +355,7 @@ func autoClone(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 	leaves := i.IsReplica() && c.Server(c.SourceOf(i.Addr)) == nil
 	wanted := c.Policy.Rejoin == policy.RejoinClone && needed && !leaves &&
 		c.ActiveRejoin(i.Addr) == nil && (i.Record.Cloning == nil || !i.Record.Cloning.AwaitsOperator) &&
-		i.IsFullyReadOnly() && c.Downtime(i.Addr) == nil && len(c.ReplicasOf(i.Addr)) == 0
+		i.RefusesChanges() && c.Downtime(i.Addr) == nil && len(c.ReplicasOf(i.Addr)) == 0
 	if !wanted || !c.Primary.Fresh() || refuseCloneFromPrimary(c, i) != nil {
 		return failover.Step{}, false
 	}

@@ -34,7 +34,7 @@ func Repairs(c *assess.Cluster) []failover.Step {
 
 // WantedRepairs returns all repairs that the policy allows, also those that have failed too often.
 func WantedRepairs(c *assess.Cluster) []failover.Step {
-	if c.Intent != nil || c.PrimaryAddr == "" || !c.Site.Reverting.Empty() {
+	if c.Intent != nil || c.PrimaryAddr == "" || c.IsRewritingHistory() {
 		return nil
 	}
 	var steps []failover.Step
@@ -53,7 +53,7 @@ func WantedRepairs(c *assess.Cluster) []failover.Step {
 			add(openPrimary(c))
 			add(breakRing(c))
 			add(primaryEvents(c))
-		case i.Writable():
+		case i.TakesChanges():
 			add(fenceRogueWriter(c, i))
 		// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
 		case c.ActiveRejoin(i.Addr) != nil && (i.Record.Cloning == nil || c.ActiveRejoin(i.Addr).Current() != nil):
@@ -68,7 +68,7 @@ func WantedRepairs(c *assess.Cluster) []failover.Step {
 				Reason: fmt.Sprintf("%s has incomplete data, and some accounts can still write to it because super_read_only is "+
 					"off",
 					i.Addr)},
-				!i.IsFullyReadOnly())
+				!i.RefusesChanges())
 			add(autoClone(c, i))
 		default:
 			repairReplica(c, i, add)
@@ -184,11 +184,11 @@ func fenceRogueWriter(c *assess.Cluster, i *assess.Server) (failover.Step, bool)
 // accounts write. This is necessary before a rejoin that discards or compares transactions: later
 // writes would be overwritten unnoticed.
 func setSuperReadOnly(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
-	if i.Record.NeedsSuperReadOnly && !i.IsFullyReadOnly() {
+	if i.Record.NeedsSuperReadOnly && !i.RefusesChanges() {
 		return failover.Step{Act: failover.SetReadOnly, Target: i.Addr,
 			Reason: fmt.Sprintf("super_read_only is off on %s since its promotion was rolled back", i.Addr)}, true
 	}
-	if i.IsFullyReadOnly() || c.Downtime(i.Addr) != nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) ||
+	if i.RefusesChanges() || c.Downtime(i.Addr) != nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) ||
 		i.IsReplica() && c.ExtraOf(i).Empty() {
 		return failover.Step{}, false
 	}
@@ -295,7 +295,7 @@ func newSourceFor(c *assess.Cluster, orphan *assess.Server) topology.Addr {
 // pause does not prevent that, because there must be one writer.
 func fences(c *assess.Cluster, s failover.Step) bool {
 	i := c.Server(s.Target)
-	return s.Act == failover.SetReadOnly && i.Writable() && !i.IsReplica()
+	return s.Act == failover.SetReadOnly && i.TakesChanges() && !i.IsReplica()
 }
 
 // moveChannel lets the one channel of a multi-source replica that belongs to the cluster replicate

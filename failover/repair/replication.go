@@ -190,7 +190,7 @@ func wasAheadOfPrimary(c *assess.Cluster, i *assess.Server) bool {
 
 // openPrimary makes a read-only routed writer writable again.
 func openPrimary(c *assess.Cluster) (failover.Step, bool) {
-	if c.Primary.Writable() || WhyNotOpen(c) != nil {
+	if c.Primary.TakesChanges() || WhyNotOpen(c) != nil {
 		return failover.Step{}, false
 	}
 	step := failover.Step{
@@ -244,7 +244,7 @@ func WhyLeftReadOnly(c *assess.Cluster) *reason.Reason {
 func breakRing(c *assess.Cluster) (failover.Step, bool) {
 	co := c.RingPartner()
 	if c.Primary.MultiSource() || c.Policy.Repair.Ring != policy.RingBreak ||
-		!co.Fresh() || !co.Channel().GTID || !co.IsFullyReadOnly() || c.Downtime(c.PrimaryAddr) != nil ||
+		!co.Fresh() || !co.Channel().GTID || !co.RefusesChanges() || c.Downtime(c.PrimaryAddr) != nil ||
 		!co.Below(c.Primary).IsCovered() {
 		return failover.Step{}, false
 	}

@@ -11,7 +11,7 @@ import (
 
 // restoreSettings restores what a person had set before a recovery had to change it.
 func restoreSettings(c *assess.Cluster) (steps []failover.Step) {
-	if !c.Primary.Fresh() || !c.Primary.Writable() {
+	if !c.Primary.Fresh() || !c.Primary.TakesChanges() {
 		return nil
 	}
 	acknowledgers := c.Acknowledgers(c.PrimaryAddr)

@@ -24,7 +24,7 @@ func semiSyncRepairs(c *assess.Cluster) []failover.Step {
 			Reason: fmt.Sprintf("commits on primary %s are waiting for acknowledgements, but the transactions are already on %s",
 				c.PrimaryAddr, topology.JoinAddrs(have))}}
 	}
-	if !c.Policy.SemiSync.Manage || !c.Primary.Fresh() || !c.Primary.Writable() || c.Primary.IsReplica() ||
+	if !c.Policy.SemiSync.Manage || !c.Primary.Fresh() || !c.Primary.TakesChanges() || c.Primary.IsReplica() ||
 		c.Primary.ManagedBy() != "" {
 		return nil
 	}
@@ -88,6 +88,8 @@ func sourceAdjustment(c *assess.Cluster) (*failover.SemiSyncPlan, string) {
 		plan := c.SourceSemiSync(want)
 		return plan, fmt.Sprintf("settings on primary %s do not match the policy: %s. Currently, %s", c.PrimaryAddr,
 			c.Primary.Unmet(plan), readyWords(ready))
+	case c.Primary.IsTopServer && !s.IsEnabled: // no client commits there, and its applier would wait
+		return nil, ""
 	case c.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.IsEnabled && !wasForced(c):
 		return c.SourceSemiSync(want), fmt.Sprintf(
 			"semi-sync is off on primary %s. Remora is turning it on even though commits may block, because "+

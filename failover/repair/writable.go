@@ -46,7 +46,7 @@ func refuseWritable(c *assess.Cluster) *failover.Refusal {
 		return no("route", seeStatus, "the proxies have no primary to send writes to")
 	case !c.Primary.Fresh():
 		return no("stale", seeStatus, "primary %s is unavailable (%s)", c.PrimaryAddr, c.WhyUnreadable(c.PrimaryAddr))
-	case c.Primary.Writable():
+	case c.Primary.TakesChanges():
 		return no("target", seeStatus, "primary %s is already writable", c.PrimaryAddr)
 	case c.Primary.IsReplica() && c.RingPartner() == nil:
 		return no("sources", "if it is the primary, run `STOP REPLICA; RESET REPLICA ALL` on it first",
@@ -56,7 +56,7 @@ func refuseWritable(c *assess.Cluster) *failover.Refusal {
 }
 
 func refuseSecondWriter(c *assess.Cluster) *failover.Refusal {
-	i, ok := xslices.Find(c.Others(), func(i *assess.Server) bool { return i.Reach != topology.Down && i.Writable() })
+	i, ok := xslices.Find(c.Others(), func(i *assess.Server) bool { return i.Reach != topology.Down && i.TakesChanges() })
 	if !ok {
 		return nil
 	}

@@ -18,6 +18,9 @@ import (
 // is. An instance that is neither readable nor down is refused. A dead primary is never adopted:
 // without the ledger, nothing shows how far behind its replicas are, or that it was the last one.
 func Adopt(c *assess.Cluster) (topology.Route, *failover.Refusal) {
+	if no := c.RefuseFirstRoute(); no != nil {
+		return topology.Route{}, no
+	}
 	var writable, down []topology.Addr
 	for _, i := range c.Servers {
 		switch {
@@ -29,10 +32,7 @@ func Adopt(c *assess.Cluster) (topology.Route, *failover.Refusal) {
 			return refuse(i.Addr, "exclude the group or its source: add a rule with `ignore: true` to policy.servers",
 				"%s is managed by %s",
 				i.Addr, i.ManagedBy())
-		case i.IsOpen() && c.Site.State == failover.SiteStandby:
-			return refuse(i.Addr, "if it is a standby, run `SET GLOBAL read_only=1` there. If it has become the active site, "+
-				"change upstream.role", "%s is writable, but the cluster is configured as a standby", i.Addr)
-		case i.Writable():
+		case i.TakesChanges():
 			writable = append(writable, i.Addr)
 		}
 	}
@@ -40,8 +40,14 @@ func Adopt(c *assess.Cluster) (topology.Route, *failover.Refusal) {
 	case len(c.Servers) == 0:
 		return refuse("", "add the address of an instance to the cluster's `seeds`", "cluster %s has no instances",
 			c.Snapshot.Cluster)
+	case len(writable) == 0 && !c.Site.State.MayWrite():
+		return refuse("", "start the top server, and add it to the cluster's seeds",
+			"all reachable servers are replicas%s", c.ForeignSourcesNote())
 	case len(writable) == 0:
 		return topology.Route{}, refuseReadOnly(c)
+	case len(writable) > 1 && !c.Site.State.MayWrite():
+		return refuse("", "let all other servers of this site replicate from one of them",
+			"more than one server could be the top server: %s", topology.JoinAddrs(writable))
 	case len(writable) > 1:
 		return refuse("",
 			"run `SET GLOBAL read_only=1` on all instances except the primary. If an instance belongs to another "+

@@ -54,7 +54,7 @@ func sourceOf(i *assess.Server) topology.Addr {
 // follows says that a chain of living, read-only replicas leads from an instance to the writer.
 func follows(c *assess.Cluster, i *assess.Server, writer topology.Addr) bool {
 	for range c.Servers { // a ring has no end
-		if i == nil || i.Reach == topology.Down || !i.IsReplica() || i.Writable() {
+		if i == nil || i.Reach == topology.Down || !i.IsReplica() || i.TakesChanges() {
 			return false
 		}
 		if i = c.Server(c.SourceOf(i.Addr)); i != nil && i.Addr == writer {

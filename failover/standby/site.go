@@ -299,6 +299,7 @@ func (t *turn) opening() {
 func (t *turn) standby() {
 	t.forward()
 	switch other := t.other; {
+	case t.NextTopServer() != "":
 	case !t.Site.Reverting.Empty():
 		if len(holders(t.Cluster)) == 0 && t.Primary.Fresh() {
 			t.next.Reverted, t.next.Reverting, t.next.Obstacle = t.Site.Reverting, gtid.Set{}, ""
@@ -336,16 +337,26 @@ func (t *turn) forward() {
 // mayRevert says that the transactions that the upstream lacks are saved, and that a takeover or a
 // person has given them up.
 func (t *turn) mayRevert() bool {
-	extra, op := t.AheadOfUpstream(), t.operation()
-	return t.IsSaved(t.PrimaryAddr, extra) && (op != nil && op.Kind == failover.SiteRejoin ||
-		t.Policy.Rejoin != policy.RejoinManual && (t.Site.WasReplaced || t.IsHarmless(t.PrimaryAddr, extra)))
+	extra := t.AheadOfUpstream()
+	if !t.IsSaved(t.PrimaryAddr, extra) || t.WhyNotRevert(extra) != nil {
+		return false
+	}
+	if op := t.operation(); op != nil && op.Kind == failover.SiteRejoin {
+		return true
+	}
+	return t.Policy.Rejoin != policy.RejoinManual && (t.Site.WasReplaced || t.IsHarmless(t.PrimaryAddr, extra))
 }
 
-// hasAll says that the site has a history, also after a failure of its top server.
+// hasAll says that the site has a history, and as many copies of it as each of its commits will get.
 func (t *turn) hasAll(final gtid.Set) bool {
+	if t.Intent != nil || t.RefuseInactive() != nil || final.Empty() {
+		return false
+	}
+	if !t.Primary.Fresh() || t.Primary.IsDoubted() || !t.Primary.Executed.Has(final) {
+		return false
+	}
 	copies := xslices.Filter(t.DirectReplicas, func(r *assess.Server) bool { return r.Fresh() && r.Received.Has(final) })
-	return t.Intent == nil && t.RefuseInactive() == nil && t.Primary.Fresh() && !t.Primary.IsDoubted() &&
-		!final.Empty() && t.Primary.Executed.Has(final) && len(copies) >= min(t.WaitCount(t.Primary), len(t.DirectReplicas))
+	return len(copies) >= t.NeededAcknowledgers()
 }
 
 // leaveUpstream is the switch from an upstream without a fleet.
@@ -428,4 +439,10 @@ func Report(c *assess.Cluster) failover.SiteReport {
 func IsChanging(c *assess.Cluster) bool {
 	other := c.OtherSite()
 	return c.IsSiteClosed() || other != nil && other.State == failover.SiteSealed || (&turn{Cluster: c}).operation() != nil
+}
+
+// IsEndingForwarding says that the site has opened, and that some sessions may still use the other
+// one. They must change their server as in a switchover, or they end after forwardedFor.
+func IsEndingForwarding(c *assess.Cluster) bool {
+	return c.Site.State == failover.SiteActive && len(c.Site.Forward) > 0
 }

@@ -39,12 +39,13 @@ func NextStep(c *assess.Cluster) (*failover.Step, *failover.Refusal) {
 		(!c.Primary.IsClosed() || state == failover.SiteSealing && c.Upstream.StepError != ""):
 		step = closePrimary(c)
 	case c.RefuseInactive() != nil || !state.MayWrite() && state != failover.SiteStandby:
+	case c.NextTopServer() != "":
 	case !c.Site.Reverting.Empty():
 		step = revert(c)
 	case c.HasDiverged():
 		step = save(c)
-	default:
-		step = follow(c)
+	case c.AheadOfUpstream().Empty():
+		step = cmp.Or(follow(c), save(c))
 	}
 	if step == nil {
 		return nil, nil
@@ -134,7 +135,7 @@ func follow(c *assess.Cluster) *failover.Step {
 
 // save saves the transactions that the upstream lacks.
 func save(c *assess.Cluster) *failover.Step {
-	set := c.SavingsOf(c.PrimaryAddr, c.AheadOfUpstream()).Untried
+	set := c.SavingsOf(c.PrimaryAddr, c.OnlyAtThisSite()).Untried
 	if set.Empty() || !c.Policy.Repair.SaveErrant {
 		return nil
 	}

@@ -60,6 +60,14 @@ func (r Route) Began() time.Time {
 	return r.Since
 }
 
+// Destinations returns the servers or proxies that get the writes while the route is open.
+func (r Route) Destinations() []Addr {
+	if r.IsStandby {
+		return r.Forward
+	}
+	return []Addr{r.Writer}
+}
+
 // WithoutForwarding returns the route for programs that cannot forward writes. For them, a standby
 // has no writer.
 func (r Route) WithoutForwarding() Route {

@@ -116,9 +116,6 @@ type State struct {
 	Sources []Source `json:"sources,omitempty"`
 	// Upstream is the channel [UpstreamChannel], which is not in Sources. Nil: there is none.
 	Upstream *Source `json:"upstream,omitempty"`
-	// Siblings are the IDs of the other servers of the cluster, if this one relays the transactions of
-	// an upstream. Only the assessment sets them.
-	Siblings []string `json:"-"`
 	// Replicas are the connected replicas, by their report_host.
 	Replicas []Addr `json:"replicas,omitempty"`
 	// UnnamedReplicas counts the further replicas, which report no address, or that of another one.

@@ -23,6 +23,8 @@ import (
 type Method struct {
 	Secret string
 	Files  Files
+	// Authority is the text of a CA file, for a client that only verifies another fleet.
+	Authority string
 }
 
 // Files are the operator's certificates in PEM form.
@@ -54,6 +56,13 @@ type source interface{ credentials() *credentials }
 // open reads the credentials of a method for the first time. If node is empty, they contain only
 // the authorities, to verify others.
 func (m Method) open(node string, hosts []string, check func(*credentials) error, fleet *Fleet) (source, error) {
+	if m.Authority != "" {
+		roots, id, err := readAuthorities([]byte(m.Authority))
+		if err != nil {
+			return nil, fmt.Errorf("the CA of the other site %w", err)
+		}
+		return &credentials{id: id, what: "CA of the other site", roots: roots}, nil
+	}
 	if m.Secret == "" {
 		f := &fileSource{files: m.Files, check: check, fleet: fleet}
 		return f, f.load()

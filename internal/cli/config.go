@@ -120,7 +120,7 @@ func (a *app) fileAndFleet(ctx context.Context, f *fleet, args []string) (map[st
 		return nil, api.Config{}, err
 	}
 	current, err := f.ask("read the fleet's configuration").Config(ctx)
-	return clusters, current, err
+	return policy.KeepPairings(current.Clusters, clusters), current, err
 }
 
 // modeWarnings names the clusters whose mode differs, because applying a file does not change it.

@@ -228,6 +228,8 @@ func plannedSteps(op *failover.Operation, n int) string {
 	switch task := op.Tasks[n]; {
 	case op.Kind.IsOfSite():
 		return plannedSiteSteps[op.Kind]
+	case op.Kind == failover.SiteRebuild && n == 0:
+		return fmt.Sprintf("copy from %s, become the top server, catch up", task.Donor)
 	case task.Phase == failover.PhaseDone:
 		return "none: it already runs " + op.Series
 	case op.Kind == failover.RollingRestart:

@@ -139,7 +139,7 @@ func (a *app) order(ctx context.Context, f *fleet, args []string, o *orderOption
 			return err
 		}
 	}
-	if (r.Kind == failover.SiteTakeover || r.Kind == failover.SiteRejoin) && !o.yes {
+	if (r.Kind == failover.SiteTakeover || r.Kind == failover.SiteRejoin || r.Kind == failover.SiteRebuild) && !o.yes {
 		if err := a.confirm(what, fmt.Sprintf("To continue, type the cluster's name (%s): ", cluster), cluster); err != nil {
 			return err
 		}

@@ -72,7 +72,8 @@ Use this command when there is no leader. Writes stay blocked until you run
 		command(topology.Observed, &cobra.Command{
 			Use: "release CLUSTER", Short: "Remove Remora's changes from this host's ProxySQL",
 			Long: `Works like ` + "`remora release`" + `, but affects only this host and does not need a leader. ProxySQL
-then sends writes to the writable server, so exactly one server must be writable.
+then sends writes to the writable server, so exactly one server must be writable. At a standby, it
+keeps forwarding or refusing writes.
 
 Afterwards, disable the sidecar and the watchdog. Otherwise, Remora manages this proxy again as
 soon as the sidecar connects to a leader.`,
@@ -144,7 +145,7 @@ func (a *app) planOverride(ctx context.Context, d *sidecar.Direct, c *assess.Clu
 		plan.Warnings = append(plan.Warnings, "The clients of this proxy cannot write until you run `remora proxy "+
 			"open`, or until the sidecar reconnects to a leader.")
 	default:
-		plan.Changes, err = d.PlanRelease(ctx, c.Case, plan.Override.Primary)
+		plan.Changes, err = d.PlanRelease(ctx, c, plan.Override.Primary)
 		plan.Warnings = slices.Concat(plan.Warnings, kind.Of(c).Leftovers(c),
 			[]string{"Disable the sidecar and the watchdog on this host afterwards. Otherwise, Remora will manage this " +
 				"proxy again."})
@@ -170,7 +171,11 @@ func (plan *overridePlan) choosePrimary(c *assess.Cluster, requested string) (er
 		}
 	}
 	plan.Override.Primary = c.Snapshot.Resolve(primary)
-	refusal, warnings := kind.Of(c).CheckPrimary(c, plan.Override.Primary)
+	check := kind.Of(c).CheckPrimary
+	if plan.Override.Mode == topology.Observed {
+		check = kind.Of(c).CheckRelease
+	}
+	refusal, warnings := check(c, plan.Override.Primary)
 	if plan.Warnings = append(plan.Warnings, warnings...); refusal != nil {
 		return refuseOverride(refusal.String())
 	}

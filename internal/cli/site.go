@@ -9,10 +9,11 @@ import (
 )
 
 func (a *app) siteCommand() *cobra.Command {
-	c := &cobra.Command{Use: "site", Short: "Change which of two sites accepts writes",
+	c := &cobra.Command{Use: "site", Short: "Pair two sites, and change which one accepts writes",
 		Long: "A standby cluster follows the active site, and serves reads. `remora status` shows the role of\n" +
 			"this site, and how far it is behind. See docs/how-to/standby.md."}
-	c.AddCommand(a.siteSwitchCommand(), a.siteTakeoverCommand(), a.siteRejoinCommand())
+	c.AddCommand(a.siteInviteCommand(), a.siteJoinCommand(), a.siteUnpairCommand(), a.siteSwitchCommand(),
+		a.siteTakeoverCommand(), a.siteRejoinCommand(), a.siteRebuildCommand())
 	return c
 }
 
@@ -55,10 +56,27 @@ func (a *app) siteRejoinCommand() *cobra.Command {
 	var o orderOptions
 	c := a.orderCommand(&cobra.Command{
 		Use: "rejoin CLUSTER", Short: "Revert the transactions of a standby that its upstream lacks",
-		Long: `A standby cannot follow an upstream that has lost transactions. Remora saves them as SQL. This
-command reverts them on all servers of the standby, which then follows the upstream again.`,
+		Long: `A standby can have transactions that its upstream has lost, or that somebody has written at the
+standby. Remora saves them as SQL. This command reverts them on all servers of the standby, which
+then follows the upstream again. It needs no copy, but cannot undo DDL.`,
 		Args: takes("CLUSTER"),
 	}, failover.SiteRejoin, &o)
+	c.Flags().BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
+	return c
+}
+
+func (a *app) siteRebuildCommand() *cobra.Command {
+	var o orderOptions
+	c := a.orderCommand(&cobra.Command{
+		Use: "rebuild CLUSTER", Short: "Replace the data of a standby with a copy of the active site",
+		Long: `Run this at a standby that can no longer follow the active site. One of its servers gets a copy
+from there, and becomes the top server. The others then get a copy of that one. Reads and forwarded
+writes continue meanwhile. The copy uses MySQL's CLONE, or clone.command of the policy.`,
+		Example: "  remora site rebuild main --dry-run\n  remora site rebuild main --from db3.east:3306",
+		Args:    takes("CLUSTER"),
+	}, failover.SiteRebuild, &o)
+	c.Flags().StringVar(&o.from, "from", "", "copy the server at `HOST:PORT` (default: the primary of the active site)")
+	c.Flags().BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "also delete data that Remora cannot save as SQL")
 	c.Flags().BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
 	return c
 }

@@ -77,7 +77,7 @@ var serverChecks = []Check{
 	{
 		Name: "super_read_only", Fixable: true,
 		look: servers(func(c *Cluster, s *Server, add adder) {
-			if s.is.IsReplica() && !c.primary(s) && !s.is.Writable() && !s.is.IsFullyReadOnly() {
+			if s.is.IsReplica() && !c.primary(s) && !s.is.Writable() && !s.is.RefusesChanges() {
 				add(diagnostics.Warning, "", "read_only is ON on this replica, but super_read_only is OFF").
 					onServer(s.Addr, diagnostics.Setting{Method: diagnostics.Global, Name: "super_read_only", Value: "ON"})
 			}

@@ -13,7 +13,7 @@ func (b *BeginClone) change(_ *State, c *Cluster, e entry) Result {
 	switch {
 	case !c.knows(b.Instance):
 		return c.refuseUnknown(b.Instance)
-	case c.Route.Writer == b.Instance:
+	case c.Route.Writer == b.Instance && (c.Site == nil || c.Site.State != failover.SiteStandby):
 		return refuse(RuleInUse, "%s is the primary", b.Instance)
 	case c.Intent != nil && (c.Intent.From == b.Instance || c.Intent.To == b.Instance):
 		return c.refuseRunning()

@@ -127,6 +127,8 @@ type SetRoute struct {
 	// Replication and Rows are those of [topology.Route]. If they are nil, the route keeps its own.
 	Replication []topology.Link `json:"replication,omitempty"`
 	Rows        []topology.Row  `json:"rows,omitzero"`
+	// Site is the record with which a site begins. Only the first route has one.
+	Site failover.Site `json:"site,omitzero"`
 }
 
 // Settle records that every sidecar has stored the current route, so that all servers in it can be

@@ -88,6 +88,11 @@ func (u *UpdateOperation) change(s *State, c *Cluster, e entry) Result {
 	case u.Drain != nil && (u.Drain.Instance == c.Route.Writer || !c.knows(u.Drain.Instance)):
 		return refuse(RuleInUse, "%s is not a replica", u.Drain.Instance)
 	}
+	if u.Top != nil {
+		if res := s.replaceTop(c, e, u.Top); res.IsRefused() {
+			return res
+		}
+	}
 	if u.Drain != nil {
 		c.setDowntime(c.Downtimes, *u.Drain)
 	}

@@ -25,7 +25,7 @@ func (r *SetRoute) change(s *State, c *Cluster, e entry) Result {
 	if refusal.IsRefused() {
 		return refusal
 	}
-	s.beginAsStandby(c, e)
+	c.beginSite(r.Site, e)
 	// After the first route nothing is promotable: a proxy that has never had one is not fenced.
 	c.setRoute(r.Writer, readers, r.Replication, e)
 	if r.Rows != nil {

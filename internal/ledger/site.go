@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/reason"
+	"github.com/remora-ha/remora/failover/topology"
 )
 
 // SetSite replaces the version of a site's record on which a decision was based.
@@ -97,13 +99,51 @@ func movesEvents(old, next failover.SiteState) bool {
 	return next == failover.SiteStandby || (next == failover.SiteOpening && old != failover.SiteAsking)
 }
 
-// beginAsStandby records the configured role with the first route, so that no proxy ever sends
-// writes to a standby.
-func (s *State) beginAsStandby(c *Cluster, e entry) {
-	if c.Site == nil && c.Route.Epoch == 0 && s.Spec(c.Name).Upstream.Role == policy.RoleStandby {
-		c.Site = &failover.Site{Version: 1, State: failover.SiteStandby, Since: e.at, Epoch: e.epoch,
-			Message: "it is configured as a standby"}
+// beginSite records the role with the first route, so that no proxy ever sends writes to a standby.
+func (c *Cluster) beginSite(site failover.Site, e entry) {
+	if c.Site == nil && c.Route.Epoch == 0 && site.State != "" {
+		site.Version, site.Since, site.Epoch = 1, e.at, e.epoch
+		c.Site = &site
 	}
+}
+
+// replaceTop makes a copy of the upstream the top server of a standby. That needs no fence, because
+// no client writes there. The data of all other servers count as incomplete from now on.
+func (s *State) replaceTop(c *Cluster, e entry, top *failover.NewTopServer) Result {
+	switch {
+	case c.Site == nil || c.Site.State != failover.SiteStandby || c.Observed:
+		return refuse(RuleInUse, "this site is no longer a standby that Remora manages")
+	case c.Intent != nil:
+		return c.refuseRunning()
+	case !c.knows(top.Instance):
+		return c.refuseUnknown(top.Instance)
+	}
+	for _, a := range c.Instances {
+		c.Records = c.Records.With(a, func(r *failover.Record) {
+			*r = failover.Record{Addr: r.Addr, Names: r.Names, Version: r.Version, Identity: r.Identity,
+				EventsDue: &failover.EventsDue{}}
+			r.Identity.History = gtid.Set{}
+			if r.Addr != top.Instance {
+				r.Cloning = &failover.Cloning{Donor: top.Instance, Since: e.at, AwaitsOperator: true}
+			}
+		})
+	}
+	readers := []topology.Reader{{Addr: top.Instance}}
+	for _, r := range c.Route.Readers {
+		if r.Addr != top.Instance {
+			r.Leaving = true
+			readers = append(readers, r)
+		}
+	}
+	readers, refusal := c.checkAssignment(top.Instance, readers)
+	if refusal.IsRefused() {
+		return refusal
+	}
+	c.setRoute(top.Instance, readers, []topology.Link{{Addr: top.Instance}}, e)
+	site := *c.Site
+	site.Follower, site.Obstacle, site.WasReplaced = "", "", false
+	site.Reverting, site.Reverted = gtid.Set{}, top.Dropped
+	return s.setSite(c, e, site)
 }
 
 // restoredSite returns the record of a site in a restored ledger, which may not know of a switch.
@@ -129,4 +169,20 @@ func (c *Cluster) refuseUpstreamChange(d policy.Difference) *reason.Reason {
 			c.Name, c.Site.State)
 	}
 	return nil
+}
+
+// setSiteLinks stores new links, and keeps only those of paired clusters.
+func (s *State) setSiteLinks(added map[string]policy.SiteLink, e entry) {
+	links := map[string]policy.SiteLink{}
+	maps.Copy(links, s.SiteLinks)
+	maps.Copy(links, added)
+	maps.DeleteFunc(links, func(name string, _ policy.SiteLink) bool { return !s.Spec(name).Upstream.Paired })
+	s.SiteLinks = nil
+	if len(links) > 0 {
+		s.SiteLinks = links
+	}
+	for _, name := range slices.Sorted(maps.Keys(added)) {
+		s.note(e, changed(event.ConfigChanged, name, "", e.by, "Paired cluster %s with the fleet at %s.", name,
+			topology.JoinAddrs(added[name].API)))
+	}
 }

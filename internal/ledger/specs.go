@@ -61,9 +61,10 @@ func (s *State) Spec(cluster string) policy.Cluster { return s.Specs.Clusters[cl
 // Configure adds, changes and removes clusters, either all of them or none.
 type Configure struct {
 	// Expect is the version of the configuration on which the change is based.
-	Expect uint64                    `json:"expect"`
-	Put    map[string]policy.Cluster `json:"put,omitempty"`
-	Remove []string                  `json:"remove,omitempty"`
+	Expect    uint64                     `json:"expect"`
+	Put       map[string]policy.Cluster  `json:"put,omitempty"`
+	Remove    []string                   `json:"remove,omitempty"`
+	SiteLinks map[string]policy.SiteLink `json:"site_links,omitempty"`
 }
 
 func (c *Configure) apply(s *State, e entry) Result {
@@ -75,6 +76,7 @@ func (c *Configure) apply(s *State, e entry) Result {
 	next := c.result(s.Specs)
 	changes := policy.Compare(s.Specs.Clusters, next.Clusters)
 	if len(changes) == 0 {
+		s.setSiteLinks(c.SiteLinks, e)
 		return Result{}
 	}
 	var unknown []string
@@ -103,6 +105,7 @@ func (c *Configure) apply(s *State, e entry) Result {
 	}
 	s.Specs = next
 	s.note(e, x)
+	s.setSiteLinks(c.SiteLinks, e)
 	return Result{}
 }
 

@@ -41,6 +41,8 @@ type State struct {
 	Clusters map[string]Cluster `json:"clusters"` // by name
 	// Paused is the pause of all clusters, also later ones; nil: none. It may have ended.
 	Paused *failover.Paused `json:"paused,omitempty"`
+	// SiteLinks are those of the clusters with a paired upstream, by cluster.
+	SiteLinks map[string]policy.SiteLink `json:"site_links,omitempty"`
 	// Tokens are the API tokens, sorted by name; at most [MaxTokens].
 	Tokens []Token `json:"tokens,omitempty"`
 	Events *Events `json:"events,omitempty"`

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/topology"
@@ -17,6 +18,7 @@ type Saved struct {
 	Transactions, Changes int // without those in Heartbeats and Idle
 	// Heartbeats counts Remora's heartbeats, and Idle the transactions that change no data.
 	Heartbeats, Idle int
+	Irreversible     int // the part of Transactions that Discard would refuse
 	// Data are the GTIDs of the transactions that Transactions counts.
 	Data gtid.Set
 	// Purged are the requested transactions whose binary logs were purged.
@@ -60,6 +62,9 @@ func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want
 			written += len(text)
 			saved.Transactions, saved.Data = saved.Transactions+1, saved.Data.Union(t.ID)
 			saved.Changes += len(t.Changes)
+			if slices.ContainsFunc(t.Changes, func(c binlog.Change) bool { return c.Fixed != "" }) {
+				saved.Irreversible++
+			}
 			if saved.Comments += len(notes); saved.Why == "" && len(notes) > 0 {
 				saved.Why = notes[0]
 			}

@@ -301,7 +301,7 @@ func (s *server) operationRoutes() []route {
 		})},
 		begin(failover.AddServer), begin(failover.RollingRestart), begin(failover.DrainServer),
 		begin(failover.UndrainServer), begin(failover.ScheduledSwitchover),
-		begin(failover.SiteSwitch), begin(failover.SiteTakeover), begin(failover.SiteRejoin),
+		begin(failover.SiteSwitch), begin(failover.SiteTakeover), begin(failover.SiteRejoin), begin(failover.SiteRebuild),
 		{"POST /v1/clusters/{cluster}/site-report", access.Site, onCluster(s, s.node.SiteReport)},
 		{"POST " + path + "/{id}/control", access.Operate,
 			onLeader(s, func(r *http.Request, q api.ControlRequest) (any, error) {

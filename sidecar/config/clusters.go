@@ -61,7 +61,7 @@ func (c *Config) CheckClusters(clusters, before map[string]Cluster) error {
 		}
 		for _, a := range c.unlistedUpstream(name, clusters[name].Upstream, before[name].Upstream) {
 			report("clusters."+name+".upstream", "the configuration file of %s does not list %s for this cluster and account; "+
-				"add it there and run `remora config reload`", c.Node, a)
+				"add it there, for example to discovery.allow, and run `remora config reload`", c.Node, a)
 		}
 		for _, seed := range clusters[name].Seeds {
 			if !c.Discovery.Allows(seed) && !c.HasSeed(name, seed) && !slices.Contains(before[name].Seeds, seed) {
@@ -148,7 +148,7 @@ func (c *Config) validateNames(cl Cluster, at string, report reportFunc) {
 	if a, name := c.MySQL.Accounts[cl.Upstream.Account], cl.Upstream.Account; name != "" && a.ReplicationUser == "" {
 		report(at+".upstream.account", "mysql.accounts has no entry %.60q with a replication_user", name)
 	}
-	if _, ok := c.Sites[cl.Upstream.Site]; !ok && cl.Upstream.Site != "" {
+	if _, ok := c.Sites[cl.Upstream.Site]; !ok && cl.Upstream.SiteInFile() != "" {
 		report(at+".upstream.site", "%.60q is not defined in `sites`", cl.Upstream.Site)
 	}
 }
@@ -168,6 +168,25 @@ func (c *Config) Definitions() (keys []string) {
 	return keys
 }
 
+// WithDefinitions returns a copy that also has some of the [Config.Definitions] of an older file.
+func (c *Config) WithDefinitions(old *Config, keys []string) *Config {
+	next := *c
+	next.Commands = withEntries(c.Commands, old.Commands, "commands.", keys)
+	next.MySQL.Accounts = withEntries(c.MySQL.Accounts, old.MySQL.Accounts, "mysql.accounts.", keys)
+	next.Sites = withEntries(c.Sites, old.Sites, "sites.", keys)
+	return &next
+}
+
+func withEntries[T any](now, old map[string]T, prefix string, keys []string) map[string]T {
+	all := maps.Clone(old)
+	maps.DeleteFunc(all, func(name string, _ T) bool { return !slices.Contains(keys, prefix+name) })
+	if len(all) == 0 {
+		return now
+	}
+	maps.Copy(all, now)
+	return all
+}
+
 // Undefined returns the sorted keys of the commands and accounts that clusters use, but that are
 // not among the sorted definitions.
 func Undefined(clusters map[string]Cluster, definitions []string) (keys []string) {
@@ -178,7 +197,7 @@ func Undefined(clusters map[string]Cluster, definitions []string) (keys []string
 	}
 	for _, cl := range clusters {
 		for _, key := range []string{"mysql.accounts." + cl.Account, "mysql.accounts." + cl.Upstream.Account,
-			"sites." + cl.Upstream.Site} {
+			"sites." + cl.Upstream.SiteInFile()} {
 			if !strings.HasSuffix(key, ".") {
 				need(key)
 			}

@@ -1,6 +1,9 @@
 package config
 
 import (
+	"crypto/x509"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -27,6 +30,16 @@ func (c *Config) ListsUpstream(cluster, account string, a topology.Addr) bool {
 	return own.Has(a) && own.Account == account || c.Discovery.Names(a)
 }
 
+// UnlistedSources returns the servers of all upstreams to which this node would send no password.
+func (c *Config) UnlistedSources(clusters map[string]Cluster) (list []topology.Addr) {
+	for name, cl := range clusters {
+		list = append(list, xslices.Filter(cl.Upstream.Addresses, func(a topology.Addr) bool {
+			return !c.ListsUpstream(name, cl.Upstream.Account, a)
+		})...)
+	}
+	return topology.SortAddrs(list)
+}
+
 // unlistedUpstream returns the new addresses of an upstream that this node's own file does not
 // allow for the same purpose.
 func (c *Config) unlistedUpstream(cluster string, now, old policy.Upstream) []topology.Addr {
@@ -37,6 +50,31 @@ func (c *Config) unlistedUpstream(cluster string, now, old policy.Upstream) []to
 		return !slices.Contains(c.Clusters[cluster].Upstream.ForwardTo, a) && !slices.Contains(old.ForwardTo, a) &&
 			!c.Discovery.Names(a)
 	})...)
+}
+
+// CheckSiteLinks returns the errors in links that do not come from this node's file. The other
+// fleet can close this site, so the file must allow its hosts.
+func (c *Config) CheckSiteLinks(clusters map[string]Cluster, links map[string]policy.SiteLink) error {
+	const mostVoters, longestCA, longestToken = 16, 64 << 10, 200
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(links)) {
+		link := links[name]
+		switch {
+		case !clusters[name].Upstream.Paired:
+			return fmt.Errorf("cluster %.60q has no paired upstream", name)
+		case len(link.API) > mostVoters || len(link.CA) > longestCA || len(link.Token) > longestToken:
+			return fmt.Errorf("the link of cluster %s is too large", name)
+		case len(link.API) == 0 || link.Token == "" || !x509.NewCertPool().AppendCertsFromPEM([]byte(link.CA)):
+			return fmt.Errorf("the link of cluster %s needs an address, a token and a CA certificate", name)
+		}
+		for _, a := range link.API {
+			if !c.Discovery.Names(a) {
+				errs = append(errs, fmt.Errorf("discovery.allow on %s does not cover the sidecar at %s; add it there and run "+
+					"`remora config reload`", c.Node, a))
+			}
+		}
+	}
+	return errors.Join(errs...)
 }
 
 func (c *Config) validateSites(report reportFunc) {
@@ -67,7 +105,7 @@ func (c *Config) validateSites(report reportFunc) {
 func validateUpstream(cl Cluster, at string, report reportFunc) {
 	u := cl.Upstream
 	if !u.IsSet() {
-		if u.Role != "" || u.Account+u.Site != "" || len(u.ForwardTo) > 0 {
+		if u.Role != "" || u.Paired || u.Account+u.Site != "" || len(u.ForwardTo) > 0 {
 			report(at+".addresses", "list the servers of the upstream (host:port)")
 		}
 		return
@@ -76,6 +114,9 @@ func validateUpstream(cl Cluster, at string, report reportFunc) {
 		string(policy.RoleWritable))
 	if u.Role == policy.RoleWritable && (u.Site != "" || len(u.ForwardTo) > 0) {
 		report(at+".role", "a writable cluster has no `site` and no `forward_to`")
+	}
+	if u.Paired && !namePattern.MatchString(u.Site) {
+		report(at+".site", "the name may contain only letters, digits, hyphens and underscores")
 	}
 	if u.Role != policy.RoleActive && u.Site == "" && u.Account == "" {
 		report(at+".account", "name an entry of mysql.accounts; an outside server must not get this cluster's own password")

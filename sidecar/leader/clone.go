@@ -123,7 +123,7 @@ func (d *dataCloner) withdrawReads(ctx context.Context, a topology.Addr) error {
 				c.Intent.ID)
 		case !c.Snapshot.Instance(c.Snapshot.Route.Writer).Fresh():
 			return fmt.Errorf("primary %s is no longer available, so nothing was changed", c.Snapshot.Route.Writer)
-		case len(nodes) == 0:
+		case len(nodes) == 0, a == c.Snapshot.Route.Writer: // nothing can replace the only server of a standby
 			return nil
 		}
 		if async.Sleep(ctx, IdleCycle); ctx.Err() != nil {

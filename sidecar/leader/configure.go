@@ -29,10 +29,11 @@ func (t *Term) Configure(ctx context.Context, r api.ConfigRequest) (api.ConfigRe
 	for _, name := range r.Remove {
 		delete(next, name)
 	}
-	if err := t.Config.Current().CheckClusters(next, state.Specs.Clusters); err != nil {
+	cfg := t.Config.Current()
+	if err := errors.Join(cfg.CheckClusters(next, state.Specs.Clusters), cfg.CheckSiteLinks(next, r.SiteLinks)); err != nil {
 		return reply, fmt.Errorf("%w: %w", api.ErrBadInput, err)
 	}
-	if reply.Changes = policy.Compare(state.Specs.Clusters, next); len(reply.Changes) == 0 {
+	if reply.Changes = policy.Compare(state.Specs.Clusters, next); len(reply.Changes)+len(r.SiteLinks) == 0 {
 		return reply, nil
 	}
 	if r.Version != state.Specs.Version {
@@ -41,6 +42,7 @@ func (t *Term) Configure(ctx context.Context, r api.ConfigRequest) (api.ConfigRe
 			state.Specs.Version, r.Version)
 	}
 	cmd, err := commandFor(state, next, reply.Changes)
+	cmd.SiteLinks = r.SiteLinks
 	if err == nil {
 		reply.Warnings, err = t.checkDefinitions(ctx, state, cmd.Put)
 	}
@@ -59,7 +61,7 @@ func (t *Term) Configure(ctx context.Context, r api.ConfigRequest) (api.ConfigRe
 	if err := t.commitConfiguration(ctx, cmd, r.By); err != nil {
 		return reply, errors.Join(err, t.manageAgain(ctx, state, cmd.Remove, r.By))
 	}
-	reply.Version++
+	reply.Version = t.Ports.Consensus.State().Specs.Version
 	return reply, nil
 }
 

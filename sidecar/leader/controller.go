@@ -356,11 +356,12 @@ func (ctl *Controller) adopt(ctx context.Context, c *assess.Cluster) bool {
 		ctl.refresher.expectAnswer()
 		return false
 	}
+	site := c.Site
 	c = ctl.testReaders(ctx, c, route)
 	ctl.names.find(ctx, c.Case)
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{SetRoute: &ledger.SetRoute{
 		Cluster: ctl.cluster, Writer: route.Writer, Readers: routing.RouteTo(c, route.Writer).Readers,
-		Replication: route.Replication, Rows: ctl.names.rows(c.Case),
+		Replication: route.Replication, Rows: ctl.names.rows(c.Case), Site: site,
 	}})
 	if err != nil {
 		ctl.Log.Warn("primary not adopted", "primary", route.Writer, "error", err)

@@ -64,6 +64,8 @@ func (ctl *Controller) BeginOperation(ctx context.Context, r api.OperationReques
 		refusals = append(refusals, *no)
 	case r.Kind == failover.RollingRestart:
 		refusals = o.checkRestarts(ctx, c, &op, r.Force)
+	case r.Kind == failover.SiteRebuild:
+		refusals = o.checkCopies(ctx, &op)
 	}
 	for n := range refusals {
 		refusals[n].Overridable = false // that field is about forced recoveries
@@ -166,6 +168,24 @@ func (o *operations) refuseNewData(ctx context.Context, op *failover.Operation) 
 	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
 	defer cancel()
 	return doctor.RefuseSecondCopy(o.cluster, o.adapters.Provisioner.Inventory(ctx, op.Instance, nil))
+}
+
+// checkCopies checks the donor and the target of each copy of a rebuild.
+func (o *operations) checkCopies(ctx context.Context, op *failover.Operation) []failover.Refusal {
+	for _, t := range op.Tasks {
+		if !o.Config.Current().Lists(t.Donor) {
+			return []failover.Refusal{{Rule: "allow", Subject: t.Donor,
+				Message: fmt.Sprintf("the configuration file on %s does not allow %s to receive Remora's password",
+					o.Config.Node, t.Donor),
+				Remedy: "add it to discovery.allow on each voter, and run `remora config reload`"}}
+		}
+		step := failover.Step{Act: failover.Clone, Target: t.Instance, Source: t.Donor}
+		if _, err := o.readyClone(ctx, []failover.Step{step}, false); err != nil {
+			return []failover.Refusal{{Rule: "clone", Subject: t.Instance, Message: err.Error(),
+				Remedy: "see docs/how-to/servers.md#copy-a-server"}}
+		}
+	}
+	return nil
 }
 
 // checkRestarts checks the command of a rolling restart, and the servers before a major upgrade.

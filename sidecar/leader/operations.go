@@ -272,7 +272,7 @@ func (o *operations) runSteps(ctx context.Context, op *failover.Operation, steps
 				return now == nil || now.IsCancelling, nil
 			})
 		}()
-		if steps, err = o.readyClone(ctx, steps, op.Donor == ""); err != nil {
+		if steps, err = o.readyClone(ctx, steps, op.Donor == "" && op.IsRejoin()); err != nil {
 			return nil, err
 		}
 	}
@@ -322,7 +322,7 @@ func (o *operations) runStep(ctx context.Context, step failover.Step, primary to
 // noteCopy records how far the copy to a server has come. It began at the given time.
 func (o *operations) noteCopy(a topology.Addr, copied, total uint64, began time.Time) {
 	for _, op := range o.list() {
-		if op.IsRejoining() && op.Instance == a {
+		if t := op.Current(); op.IsOpen() && t != nil && t.Instance == a {
 			o.note(op.ID, func(p *failover.Progress) {
 				p.Copied, p.Total, p.Remaining = copied, max(total, copied), 0
 				if copied > 0 {

@@ -90,6 +90,7 @@ func (e *extraTransactions) rescue(ctx context.Context, step failover.Step) erro
 		r.Transactions, r.Changes, r.Note = saved.Transactions, saved.Changes, strings.Join(notes, "; ")
 		r.LacksOnlyUnlogged = len(notes) == 1 && !saved.NotFound.Empty()
 		r.Heartbeats, r.Idle, r.Data = saved.Heartbeats, saved.Idle, unlessTooLarge(saved.Data)
+		r.Irreversible = saved.Irreversible
 		_, err = fmt.Fprintf(w, "\n-- Total: %s, %s. %s\n", phrase.Count(r.Transactions, "transaction"),
 			phrase.Count(r.Changes, "change"), r.Note)
 		return err

@@ -18,7 +18,7 @@ const (
 	// holdLimit limits an attempt to open the session for steps on loopback, if something waits for
 	// it. The others have backgroundLimit.
 	holdLimit, backgroundLimit = 500 * time.Millisecond, 10 * time.Second
-	// holdAgain is the pause after a failed takeover while a recovery is open.
+	// holdAgain is the pause after a failed takeover.
 	holdAgain = time.Second
 )
 
@@ -76,7 +76,7 @@ func (s *sessions) takeOver(ctx context.Context, c *failover.Case, only ...topol
 		switch t := s.at(i.Addr); {
 		case len(only) > 0 && !slices.Contains(only, i.Addr):
 		case t.failed:
-			if c.Intent != nil && t.running == 0 && time.Since(t.triedAt) >= holdAgain {
+			if t.running == 0 && time.Since(t.triedAt) >= holdAgain {
 				s.start(ctx, s.background, &i, s.began)
 			}
 		case t.doneAt.IsZero():

@@ -93,8 +93,13 @@ func (s *site) decide(ctx context.Context) {
 	defer stopNews()
 	var retryAt time.Time
 	var retry time.Duration
+	var prepared uint64 // the last generation for which the proxies were prepared
 	for ctx.Err() == nil {
 		c, limit := s.assessed(), sitePoll
+		if standby.IsEndingForwarding(c) && prepared != c.Site.Generation {
+			prepared = c.Site.Generation
+			s.background.Go(func() { s.preparer.prepareProxies(ctx) })
+		}
 		step, _ := standby.NextStep(c)
 		switch next := standby.Next(c); {
 		case next != nil:
@@ -244,7 +249,7 @@ func (s *site) ask(ctx context.Context) {
 	var refusal error // the last answer, if it has rejected the token
 	for ; ctx.Err() == nil; await(ctx, examined, news, sitePoll) {
 		c := s.assessed()
-		if c.Upstream.Site == "" || c.Site.State == "" || c.PrimaryAddr == "" || s.Ports.AskSite == nil {
+		if c.Upstream.Site == "" || s.Ports.AskSite == nil {
 			continue
 		}
 		now := standby.Report(c)
@@ -262,9 +267,12 @@ func (s *site) ask(ctx context.Context) {
 		case err == nil || errors.Is(err, api.ErrUnauthorized):
 			refusal = err
 		case refusal != nil: // a fleet delays its answers to a rejected token
-			err = fmt.Errorf("its last answer rejected sites.%s.token, and now: %w", c.Upstream.Site, err)
+			err = fmt.Errorf("its last answer rejected the token of this site, and now: %w", err)
 		}
 		s.hear(&reply, err)
+		if c.PrimaryAddr == "" { // the first route waits for this
+			s.wake()
+		}
 	}
 }
 

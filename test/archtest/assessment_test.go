@@ -12,7 +12,7 @@ import (
 )
 
 // deciders are the packages that learn about servers only from the assessment.
-const deciders = "promotion routing repair moves plan diagnosis decision"
+const deciders = "promotion routing repair moves plan diagnosis decision guard group standby kind operation"
 
 // rawSelectors give access to readings, or to what the assessment has already taken into account.
 var rawSelectors = regexp.MustCompile(`^(topology\.(State|Instance|Source|SemiSync)|Policy\.GTID|` +

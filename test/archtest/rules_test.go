@@ -38,8 +38,8 @@ var rules = []rule{
 		tests: "failover/decision failover/diagnosis failover/plan failover/routing test/scene"},
 	{pkg: "failover/moves", pure: true, imports: model + "failover/assess failover/guard failover/repair",
 		tests: "test/scene"},
-	{pkg: "failover/standby", pure: true, imports: model + "failover/assess failover/guard",
-		tests: "failover/decision failover/operation internal/ledger"},
+	{pkg: "failover/standby", pure: true, imports: model + "failover/assess failover/decision failover/diagnosis " +
+		"failover/guard", tests: "failover/kind failover/operation internal/ledger"},
 	{pkg: "failover/plan", pure: true, imports: model + "failover/assess failover/guard failover/promotion",
 		tests: "failover/decision failover/diagnosis failover/repair test/scene"},
 	{
@@ -57,8 +57,9 @@ var rules = []rule{
 	{pkg: "failover/group", pure: true, imports: model + "failover/assess failover/decision failover/diagnosis " +
 		"failover/guard failover/plan failover/promotion failover/repair failover/routing", tests: "internal/ledger"},
 	{pkg: "failover/kind", pure: true,
-		imports: model + "failover/assess failover/decision failover/diagnosis failover/group failover/routing",
-		tests:   "test/scene"},
+		imports: model + "failover/assess failover/decision failover/diagnosis failover/group failover/routing " +
+			"failover/standby",
+		tests: "test/scene"},
 	{pkg: "failover/operation", pure: true,
 		imports: model + "failover/assess failover/decision failover/kind failover/moves failover/repair failover/routing " +
 			"failover/guard failover/standby",

@@ -66,6 +66,8 @@ var operations = []operation{
 		api.OperationRequest{}, failover.Operation{}, ""},
 	{"POST " + cluster + "/operations/site_rejoin", "operate", "Revert the transactions that the upstream lacks",
 		api.OperationRequest{}, failover.Operation{}, ""},
+	{"POST " + cluster + "/operations/site_rebuild", "admin", "Replace the data of a standby with a copy of its upstream",
+		api.OperationRequest{}, failover.Operation{}, ""},
 	{"POST " + cluster + "/site-report", "site", "Ask for the state of this site",
 		api.SiteQuestion{}, failover.SiteReport{}, ""},
 	{"POST " + cluster + "/operations/{id}/control", "operate", "Pause, resume or cancel an operation",

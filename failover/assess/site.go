@@ -1,0 +1,113 @@
+package assess
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/topology"
+)
+
+// isNewSite says that the ledger does not know the role of the site yet.
+func (c *Cluster) isNewSite() bool {
+	hasRole := c.Upstream.IsSet() && c.Upstream.Role != policy.RoleWritable
+	return hasRole && c.Case.Site == nil && c.Snapshot.Route.Epoch == 0
+}
+
+// firstSite returns the record with which a new ledger begins. The role in the file may be older
+// than the last switch, so the servers and the other site decide first.
+func (c *Cluster) firstSite() failover.Site {
+	isWritable, follows := false, false
+	for _, i := range c.snapshot.Instances {
+		if i.Fresh() {
+			isWritable = isWritable || i.State.Writable()
+			follows = follows || c.withSiteFacts(i.State).Upstream != nil
+		}
+	}
+	var active, configured failover.Site
+	if c.Upstream.Role == policy.RoleStandby {
+		configured = failover.Site{State: failover.SiteStandby, Message: "it is configured as a standby"}
+	}
+	asking := failover.Site{State: failover.SiteAsking, Message: "its ledger is new"}
+	switch other := c.OtherSite(); {
+	case follows && !isWritable:
+		return failover.Site{State: failover.SiteStandby, Message: "its servers follow the upstream"}
+	case c.Upstream.Site == "" || c.Observed:
+		return configured
+	case !isWritable:
+		return asking
+	case other == nil && c.Upstream.Role == policy.RoleActive:
+		return active
+	case other == nil:
+		return asking
+	case other.State == failover.SiteStandby:
+		return active
+	case other.Generation == 0: // the sites have never switched
+		return configured
+	}
+	return asking
+}
+
+// RefuseFirstRoute says why the role of a new site is unclear; nil if it is clear.
+func (c *Cluster) RefuseFirstRoute() *failover.Refusal {
+	hasAsked := c.Upstream.Report != nil || c.Upstream.ReportError != ""
+	if c.isNewSite() && c.Upstream.Site != "" && !hasAsked {
+		return &failover.Refusal{Rule: "adopt", Remedy: "wait", Action: new(advice.Wait.Now()),
+			Message: fmt.Sprintf("Remora is asking site %s which site is active", c.Upstream.Site)}
+	}
+	for _, i := range c.Servers {
+		if i.IsOpen() && c.Site.State == failover.SiteStandby {
+			return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
+				Message: fmt.Sprintf("%s is writable, but the cluster is configured as a standby", i.Addr),
+				Remedy: "if it is a standby, run `SET GLOBAL read_only=1` there. If it has left its upstream, remove " +
+					"`upstream` from the cluster"}
+		}
+		if x := i.UpstreamChannel(); x != nil && !i.Writable() && !c.Upstream.IsSet() {
+			return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
+				Message: fmt.Sprintf("%s is the top server of a standby of %s, but the cluster has no upstream", i.Addr, x.Addr),
+				Remedy: "do not make it writable while the other site may accept writes. Pair the sites again; see " +
+					"docs/how-to/standby.md#a-lost-ledger"}
+		}
+	}
+	return nil
+}
+
+// IsStandby says that the cluster is the standby of an upstream. Without a ledger, the last route
+// says so until a server is writable.
+func (c *Cluster) IsStandby() bool {
+	if c.Site.State != "" {
+		return c.Site.State == failover.SiteStandby
+	}
+	return c.Snapshot.Route.IsStandby && !slices.ContainsFunc(c.Servers, (*Server).IsOpen)
+}
+
+// OpenOperation returns the open operation of a kind; nil if there is none.
+func (c *Cluster) OpenOperation(kind failover.OperationKind) *failover.Operation {
+	for n := range c.Operations {
+		if op := &c.Operations[n]; op.Kind == kind && op.IsOpen() {
+			return op
+		}
+	}
+	return nil
+}
+
+// NextTopServer returns the server that a rebuild is filling from the upstream; empty if there is
+// none.
+func (c *Cluster) NextTopServer() topology.Addr {
+	op := c.OpenOperation(failover.SiteRebuild)
+	if op == nil || !c.IsStandby() {
+		return ""
+	}
+	if first := op.Tasks[0]; first.Phase != failover.PhaseCatchingUp && first.Phase != failover.PhaseDone {
+		return first.Instance
+	}
+	return ""
+}
+
+// IsRewritingHistory says that the servers differ on purpose, because a revert or a rebuild has
+// changed only some of them so far. No repair may connect them meanwhile.
+func (c *Cluster) IsRewritingHistory() bool {
+	return !c.Site.Reverting.Empty() || c.NextTopServer() != ""
+}

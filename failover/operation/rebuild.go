@@ -1,0 +1,206 @@
+package operation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
+	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// A rebuild copies the upstream to one server of a standby, while the others keep their data and
+// serve reads. That server becomes the top server. When it follows the upstream, the others get a
+// copy of it. So the data cross the link only once, and the site always has one complete copy.
+
+// planRebuild puts the next top server first, and each other server before its source.
+func planRebuild(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
+	if no := repair.RefuseRebuild(c, op.AllowDataLoss); no != nil {
+		return no
+	}
+	source, _ := c.UpstreamSource()
+	donor := cmp.Or(op.Donor, source.Addr)
+	if !slices.ContainsFunc(c.ReadableUpstream(), func(r failover.UpstreamReading) bool { return r.Addr == donor }) {
+		return refuse("donor", donor, "choose a server of upstream.addresses", "%s is no readable server of the upstream",
+			donor)
+	}
+	servers := slices.SortedStableFunc(slices.Values(c.Servers), func(a, b *assess.Server) int {
+		return cmp.Or(assess.FalseFirst(a == c.Primary, b == c.Primary), len(c.Between(b))-len(c.Between(a)))
+	})
+	top, _ := xslices.Find(servers, func(i *assess.Server) bool { return i == c.Primary || mayBecomeTop(c, i) })
+	op.Tasks = []failover.Task{{Instance: top.Addr, Phase: failover.PhaseWaiting, Donor: donor}}
+	op.Warnings = rebuildWarnings(c, top)
+	for _, i := range servers {
+		switch {
+		case c.OperationOn(i.Addr) != nil:
+			return refuseConflict(c.OperationOn(i.Addr))
+		case i == top:
+		case !i.Fresh() || i.MultiSource() || i.IsDelayed():
+			op.Warnings = append(op.Warnings, fmt.Sprintf("%s is unavailable, is delayed or has several sources. It keeps "+
+				"its data, and gets no reads until you run `remora rejoin %s %s --clone`.", i.Addr, op.Cluster,
+				i.Addr.ShellWord()))
+		default:
+			op.Tasks = append(op.Tasks, failover.Task{Instance: i.Addr, Phase: failover.PhaseWaiting, Donor: top.Addr})
+		}
+	}
+	return nil
+}
+
+func mayBecomeTop(c *assess.Cluster, i *assess.Server) bool {
+	isAvailable := i.Fresh() && c.Downtime(i.Addr) == nil
+	isPlain := isAvailable && !i.MultiSource() && !i.IsDelayed() && c.DescribeOwnFilters(i) == nil
+	return isPlain && i.LogsReplicated && c.Policy.Server(i.Addr).Promotion != policy.MustNot
+}
+
+func rebuildWarnings(c *assess.Cluster, top *assess.Server) []string {
+	list := []string{fmt.Sprintf("This deletes all data of these servers. %s becomes the top server.", top.Addr)}
+	if top == c.Primary {
+		list = append(list, "No replica can take that role, so reads can fail during the first copy, and a takeover is "+
+			"impossible meanwhile.")
+	}
+	if saved := c.SavingsOf(c.PrimaryAddr, c.OnlyAtThisSite()); saved.HasFiles() {
+		list = append(list, fmt.Sprintf("The transactions that the upstream lacks are %s.", saved))
+	}
+	if why := repair.WhySiteHasLastCopy(c); why != nil {
+		list = append(list, fmt.Sprintf("--allow-data-loss gives up data, because %s.", why))
+	}
+	return list
+}
+
+// rebuilding continues a rebuild.
+func (t *turn) rebuilding() Action {
+	n := slices.IndexFunc(t.op.Tasks, func(x failover.Task) bool { return x.Phase != failover.PhaseDone })
+	if n < 0 {
+		return t.begin()
+	}
+	t.task, t.server = &t.op.Tasks[n], t.Server(t.op.Tasks[n].Instance)
+	switch isTop := n == 0; {
+	case t.server == nil && isTop:
+		return t.fail(refuse("target", t.task.Instance, "start a new rebuild, or add it again",
+			"%s is not a server of the cluster", t.task.Instance))
+	case t.server == nil: // an operator has removed it
+		return t.enter(failover.PhaseDone)
+	case t.task.Phase == failover.PhaseWaiting && isTop:
+		return t.copyUpstream()
+	case t.task.Phase == failover.PhaseWaiting:
+		return t.copyTop()
+	case t.task.Phase == failover.PhaseStarting:
+		return t.afterCopy(isTop)
+	case isTop:
+		return t.followingUpstream()
+	}
+	return phases[t.task.Phase](t)
+}
+
+func (t *turn) copyUpstream() Action {
+	if no := repair.RefuseRebuild(t.Cluster, t.op.AllowDataLoss); no != nil {
+		return t.blocked(no)
+	}
+	source, _ := t.UpstreamSource()
+	t.task.Donor = cmp.Or(t.op.Donor, source.Addr)
+	return t.copy()
+}
+
+func (t *turn) copyTop() Action {
+	switch {
+	case t.server.Record.Cloning == nil: // it has got a copy meanwhile
+		return t.enter(failover.PhaseAttaching)
+	case !t.Primary.Fresh():
+		return t.blocked(refuse("primary", t.PrimaryAddr, "start it", "%s is unavailable", t.PrimaryAddr))
+	}
+	t.task.Donor = t.PrimaryAddr
+	return t.copy()
+}
+
+// copy replaces the data of the server of the task. Its replicas must not follow it meanwhile.
+func (t *turn) copy() Action {
+	i := t.server
+	if !i.Fresh() {
+		return t.blocked(refuse("stale", i.Addr, "start the server", "%s is unavailable (%s)", i.Addr, i.Reach.Describe()))
+	}
+	var steps []failover.Step
+	for _, r := range xslices.Filter(t.ReplicasOf(i.Addr), (*assess.Server).Fresh) {
+		steps = append(steps, failover.Step{Act: failover.StopReceiving, Target: r.Addr, Source: r.ChannelTo(i.Addr).Addr})
+	}
+	steps = append(steps, failover.Step{Act: failover.SetReadOnly, Target: i.Addr},
+		failover.Step{Act: failover.Clone, Target: i.Addr, Source: t.task.Donor, Wait: t.op.Timeout})
+	a := t.run(steps)
+	if a.HasWork() {
+		a.Change = t.enter(failover.PhaseCopying).Change
+	}
+	return a
+}
+
+// run lets the guard check steps. [repair.RefuseRebuild] has already looked for the last copy of
+// data, in the whole site.
+func (t *turn) run(steps []failover.Step) Action {
+	for n := range steps {
+		steps[n].Reason = "the site is being rebuilt"
+	}
+	steps, no := guard.CheckAll(t.Cluster, steps, guard.Consent{Settings: true, Loss: true})
+	if no != nil {
+		return t.blocked(no)
+	}
+	return Action{Activity: steps[0].String(), Steps: steps, Primary: t.PrimaryAddr}
+}
+
+// afterCopy removes the channels that a copy has inherited from its donor.
+func (t *turn) afterCopy(isTop bool) Action {
+	i := t.server
+	switch {
+	case !i.Fresh() || i.ReadAt.Before(t.LocalTime(t.task.Since)):
+		return t.await("start the server", "%s to start", i.Addr)
+	case !i.IsClosed() || i.UpstreamChannel() != nil:
+		return t.run([]failover.Step{{Act: failover.SetReadOnly, Target: i.Addr}})
+	case !isTop:
+		return t.enter(failover.PhaseAttaching)
+	case i.IsReplica():
+		return t.run([]failover.Step{{Act: failover.Detach, Target: i.Addr}})
+	case i.Commits.IsEnabled: // its applier would wait for a replica
+		return t.run([]failover.Step{{Act: failover.SetSemiSync, Target: i.Addr, SemiSync: &failover.SemiSyncPlan{}}})
+	}
+	return t.becomeTop()
+}
+
+// becomeTop repeats the checks, because the upstream may have lost transactions during the copy.
+func (t *turn) becomeTop() Action {
+	if no := repair.RefuseRebuild(t.Cluster, t.op.AllowDataLoss); no != nil {
+		return t.blocked(no)
+	}
+	i := t.server
+	source, _ := t.UpstreamSource()
+	if i.Executed.Empty() || !i.Executed.Set().SubtractLinear(source.Executed).Empty() {
+		return t.blocked(refuse("divergent", i.Addr, "check the clone command and the donor, and start a new rebuild",
+			"after the copy, %s does not have the history of %s", i.Addr, source.Addr))
+	}
+	top := &failover.NewTopServer{Instance: i.Addr, Dropped: i.Shortened()}
+	for _, o := range t.Servers {
+		top.Dropped = top.Dropped.Union(o.Received.Set().Subtract(i.Executed.Set()))
+	}
+	a := t.enter(failover.PhaseCatchingUp)
+	t.task.Goal, a.Change.Top = source.Executed, top
+	return a
+}
+
+// followingUpstream waits until the new top server has all that the old one may have had.
+func (t *turn) followingUpstream() Action {
+	source, _ := t.UpstreamSource()
+	x := t.Primary.UpstreamChannel()
+	switch {
+	case !t.IsStandby():
+		return t.fail(refuse("site", "", "rejoin the other servers with --clone, when you no longer need their data",
+			"this site has taken over before %s had caught up", t.task.Instance))
+	case source == nil || x == nil || !x.Runs():
+		return t.blocked(refuse("stopped", t.PrimaryAddr, seeStatus, "%s does not follow the upstream yet", t.PrimaryAddr))
+	case t.task.Goal.Empty():
+		t.task.Goal = source.Executed
+		return t.commit()
+	case !t.Primary.Executed.Has(t.task.Goal):
+		return t.await("find out why it is slow", "%s to catch up with the upstream", t.PrimaryAddr)
+	}
+	return t.enter(failover.PhaseDone)
+}
