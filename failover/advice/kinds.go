@@ -53,6 +53,7 @@ const (
 	TakeOverSite     Kind = "take_over_site"
 	RejoinSite       Kind = "rejoin_site"
 	RebuildSite      Kind = "rebuild_site"
+	ForceRebuildSite Kind = "force_rebuild_site"
 	PromoteByHand    Kind = "promote_by_hand"
 	ChoosePrimary    Kind = "choose_primary"
 	ForceQuorum      Kind = "force_quorum"
@@ -114,6 +115,8 @@ var kinds = []Info{
 			"all servers of this site."},
 	{Kind: RebuildSite, Cost: ReplacesData, Page: "docs/how-to/standby.md#rebuild-a-standby", Command: "remora site rebuild CLUSTER",
 		Text: "Replace the data of all servers of this site with a copy of the upstream. DETAIL"},
+	{Kind: ForceRebuildSite, Cost: CanLoseData, Forces: RebuildSite, Command: "remora site rebuild CLUSTER --allow-data-loss",
+		Text: "Back up this site. Then replace its data with a copy of the upstream. DETAIL"},
 	{Kind: SetWritable, Text: "Make INSTANCE writable, unless somebody has made it read-only on purpose.",
 		Command: "remora set-writable CLUSTER"},
 	{Kind: ForceWritable, Cost: CanLoseData, Forces: SetWritable, Page: afterFailover + "#accept-a-loss",

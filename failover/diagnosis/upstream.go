@@ -138,9 +138,12 @@ func adviseRebuild(c *assess.Cluster, why string) []advice.Action {
 	if c.OpenOperation(failover.SiteRebuild) != nil {
 		return []advice.Action{advice.Wait.Now()}
 	}
-	if no := repair.RefuseRebuild(c, false); no != nil {
+	if no := repair.RefuseRebuild(c, true); no != nil {
 		return []advice.Action{advice.Fix.Now().Saying("this site needs `remora site rebuild %s`, but %s. So %s",
 			c.Snapshot.Cluster, no.Message, no.Remedy)}
+	}
+	if last := repair.WhySiteHasLastCopy(c); last != nil {
+		return []advice.Action{advice.ForceRebuildSite.Now().Saying("%s", last)}
 	}
 	return []advice.Action{advice.RebuildSite.Now().Saying("%s", why)}
 }

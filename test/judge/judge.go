@@ -28,6 +28,8 @@ type Run struct {
 	Writes  []Write
 	Samples []Sample
 	Records []failover.Recovery
+	// OtherRecords are those of the other site.
+	OtherRecords []failover.Recovery
 
 	report Report
 }
@@ -61,6 +63,8 @@ type Write struct {
 	Sent, Done time.Time
 	// IsMissing says that a server may have committed it, and that the primary lacks it at the end.
 	IsMissing bool
+	// IsOfOtherSite says that the client has used a proxy of the other site. Only its loss is judged.
+	IsOfOtherSite bool
 	// IsExcused says that no reading can show its loss, or that a person has accepted the loss.
 	IsExcused bool
 }
@@ -76,6 +80,8 @@ type Sample struct {
 // Judge compares all statements except the advice, which only an operator can test.
 func (r *Run) Judge() Report {
 	r.report = Report{}
+	r.judgeLosses()
+	r.Writes = slices.DeleteFunc(r.Writes, func(w Write) bool { return w.IsOfOtherSite })
 	for n := range r.Samples {
 		r.judgeWrites(&r.Samples[n])
 		r.judgeCauses(&r.Samples[n])
@@ -83,7 +89,6 @@ func (r *Run) Judge() Report {
 	for n := range r.Records {
 		r.judgeOutage(&r.Records[n])
 	}
-	r.judgeLosses()
 	r.judgeReadiness()
 	r.judgeSingleFault()
 	return r.report

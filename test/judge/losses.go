@@ -21,7 +21,8 @@ func (r *Run) judgeLosses() {
 	}
 	isAnyMissing := slices.ContainsFunc(r.Writes, func(w Write) bool { return w.IsMissing })
 	lost := slices.IndexFunc(r.Writes, func(w Write) bool { return w.isLost() })
-	isReported := slices.ContainsFunc(r.Records, func(rec failover.Recovery) bool { return rec.MayHaveLost() })
+	isReported := slices.ContainsFunc(slices.Concat(r.Records, r.OtherRecords),
+		func(rec failover.Recovery) bool { return rec.MayHaveLost() })
 	if lost >= 0 && !isReported {
 		r.report.Refute(Loss, "hidden", "a write that succeeded at %s is lost, and no record says so",
 			r.clock(r.Writes[lost].Done))

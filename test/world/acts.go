@@ -135,7 +135,7 @@ func (a acts) Do(ctx context.Context, step failover.Step) error {
 // announce records which threads a step stops or starts.
 func (a acts) announce(ctx context.Context, s *server, step failover.Step) error {
 	s.w.mu.Lock()
-	running := failover.Threads{Receiver: s.source != "" && s.io != topology.ThreadNo}
+	running := failover.Threads{Receiver: s.source != "" && !s.followsUpstream() && s.io != topology.ThreadNo}
 	s.w.mu.Unlock()
 	change := failover.Change{Stops: running}
 	switch step.Act {
@@ -185,7 +185,11 @@ var serverActs = map[failover.Act]func(*server, context.Context, failover.Step) 
 	failover.EnableEvents:   locked(func(s *server) { s.event = s.event || !s.readOnly; s.notify() }),
 	failover.ReleaseCommits: locked(func(s *server) { s.append(&txn{origin: s.id, seq: s.nextSeq()}) }),
 	failover.StopReplica:    locked(func(s *server) { s.stopIO(); s.sql = false; s.notify() }),
-	failover.Detach:         locked((*server).forget),
+	failover.Detach:         locked((*server).detach),
+
+	failover.FollowUpstream: (*server).followUpstream,
+	failover.StopUpstream:   locked((*server).stopIO),
+	failover.LeaveUpstream:  locked((*server).leaveUpstream),
 
 	failover.AwaitMember:  (*server).awaitMember,
 	failover.ElectPrimary: (*server).electPrimary,
@@ -263,6 +267,7 @@ func (s *server) setReadOnly(ctx context.Context, step failover.Step) error {
 	s.closed = s.closed || !s.readOnly
 	s.event = false
 	s.readOnly = true
+	s.leaveUpstream()
 	s.notify()
 	return nil
 }
@@ -299,6 +304,10 @@ func (s *server) drain(ctx context.Context, _ failover.Step) error {
 func (s *server) promote(_ context.Context, step failover.Step) error {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
+	if s.becomeTop(step) {
+		s.w.checks.promoted(s)
+		return nil
+	}
 	if err := s.admitWrites(); err != nil {
 		return err
 	}
@@ -323,6 +332,9 @@ func (s *server) forget() {
 func (s *server) open(_ context.Context, step failover.Step) error {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
+	if s.becomeTop(step) {
+		return nil
+	}
 	if step.TestsCommit {
 		if err := s.admitWrites(); err != nil {
 			return err
@@ -376,6 +388,9 @@ func (s *server) repoint(ctx context.Context, step failover.Step) error {
 		}
 	}
 	s.w.mu.Lock()
+	if s.followsUpstream() {
+		s.w.failLocked("invariant 1: %s gets a source in its site, and still has one in the other site", s.addr)
+	}
 	s.w.checks.repointed(s, step.Source)
 	same := s.source == step.Source && !s.byFile && s.sqlError == "" && (s.ioError == "" || s.io != topology.ThreadNo)
 	semi := step.SemiSync.Unmet(s.state()) != nil

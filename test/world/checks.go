@@ -63,7 +63,7 @@ func (c *checks) agreed(state *ledger.State) {
 		c.began = time.Now()
 	}
 	writer := c.w.firstAddress(c.now.Route.Writer)
-	if r := c.now.Last(); r != nil && (last == nil || last.Intent.ID != r.Intent.ID) && r.Outcome == failover.RolledBack {
+	if r := c.now.Last(); r != nil && (last == nil || last.Intent.ID != r.Intent.ID) && r.Outcome == failover.RolledBack && c.mayWrite() {
 		if from := c.w.server(r.Intent.From); from.up && from.readOnly && from.closed && !r.IsCancelledWithoutWrites() {
 			c.w.failLocked("invariant 8: the %s to %s was rolled back, and %s was left read-only", r.Intent.Kind,
 				r.Intent.To, from.addr)
@@ -79,7 +79,7 @@ func (c *checks) agreed(state *ledger.State) {
 	}
 	s := c.w.server(writer)
 	wasBlocked := s != nil && !s.blockedSince().IsZero() && s.blockedSince().Before(c.opened[writer])
-	if wasBlocked && c.w.group == nil { // Remora ends no lock on a member
+	if wasBlocked && c.w.group == nil && c.mayWrite() { // Remora ends no lock on a member
 		c.w.failLocked("promotion: the route to %s was committed at epoch %d, and clients cannot write there", writer,
 			c.now.Route.Epoch)
 	}
@@ -92,6 +92,7 @@ func (c *checks) look(format string, args ...any) {
 	if c.w.group != nil {
 		return // see oneWriter
 	}
+	c.oneActiveSite()
 	var open []topology.Addr
 	for _, s := range c.w.servers {
 		if s.up && !s.readOnly && c.routed(s) && c.canCommit(s) {
@@ -189,7 +190,7 @@ func (c *checks) actOn(p *process, s *server, step failover.Step) {
 	c.actor, c.actedAt = p, time.Now()
 	writer := c.now.Route.Writer
 	switch {
-	case s.foreign:
+	case s.foreign || s.w != c.w:
 		c.w.failLocked("invariant 12: %s does %q on a server of another application", p.node.name, step)
 	case step.Source != "" && c.w.server(step.Source) == s:
 		c.w.failLocked("invariant 11: %s does %q, and both are one server", p.node.name, step)
@@ -309,6 +310,7 @@ func (c *checks) acknowledged(id int, writer topology.Addr) {
 	if by.semiSource || c.w.group != nil {
 		return
 	}
+	c = by.w.checks
 	for _, s := range c.w.servers {
 		if s != by && s.up && !s.readOnly && c.routed(s) && c.canCommit(s) {
 			c.w.failLocked("invariant 1: write %d was acknowledged by %s while %s is open", id, by.addr, s.addr)

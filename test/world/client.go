@@ -24,6 +24,7 @@ type client struct {
 type attempt struct {
 	id       int // what was written
 	client   int
+	site     *World
 	began    time.Time
 	ended    time.Time // zero: the outcome is unknown
 	before   int
@@ -50,7 +51,7 @@ var errHeld = errors.New("9001: max connect timeout reached while reaching the h
 var errElsewhere = errors.New("another application's server took the write")
 
 func (c *client) write(ctx context.Context) {
-	a := c.w.history.begin(c.id)
+	a := c.w.history.begin(c.w, c.id)
 	before, by, foreign, err := c.proxy.execute(ctx, a.id)
 	switch {
 	case err == nil:
@@ -70,6 +71,9 @@ func (x *proxyServer) execute(ctx context.Context, id int) (before int, by topol
 	bounded, cancel := context.WithTimeout(ctx, clientPatience)
 	defer cancel()
 	st, err := x.choose(bounded)
+	if errors.Is(err, errForwarded) {
+		return x.forward(bounded, id)
+	}
 	if err != nil {
 		return 0, "", false, err
 	}
@@ -143,7 +147,11 @@ func (x *proxyServer) choose(ctx context.Context) (*statement, error) {
 			x.w.mu.Unlock()
 			return st, nil
 		}
+		forwards := x.forwards && thaw == nil
 		x.w.mu.Unlock()
+		if forwards {
+			return nil, errForwarded
+		}
 		if !up {
 			return nil, errRefused
 		}
@@ -162,10 +170,10 @@ type history struct {
 	attempts []*attempt
 }
 
-func (h *history) begin(client int) *attempt {
+func (h *history) begin(site *World, client int) *attempt {
 	h.w.mu.Lock()
 	defer h.w.mu.Unlock()
-	a := &attempt{id: len(h.attempts) + 1, client: client, began: time.Now()}
+	a := &attempt{id: len(h.attempts) + 1, site: site, client: client, began: time.Now()}
 	h.attempts = append(h.attempts, a)
 	return a
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 )
 
@@ -15,6 +16,7 @@ import (
 type Fault struct {
 	At, For   time.Duration
 	Kind      FaultKind
+	Site      string   // where it happens; empty without a second site
 	Who       []string // hosts of servers, or nodes
 	OtherSide []string // partitions: the other side
 	Traffic   Traffic
@@ -91,6 +93,7 @@ func (f Fault) String() string {
 		}
 		fmt.Fprintf(&b, " %s %s", way, strings.Join(f.OtherSide, ","))
 	}
+	b.WriteString(phrase.When(f.Site != "", " at %s", f.Site))
 	if f.Traffic != AllTraffic {
 		fmt.Fprintf(&b, " (%s)", f.Traffic)
 	}
@@ -108,6 +111,9 @@ func (w *World) strike(f Fault, n int) (heal func()) {
 	w.event("fault: %s", f)
 	if f.Kind == ExpectOneWriter {
 		return w.checks.expectOneWriter(f)
+	}
+	if strike := siteFaults[f.Kind]; strike != nil {
+		return strike(w, f)
 	}
 	met := append(w.hosts(f.Who), w.hosts(f.OtherSide)...)
 	w.mu.Lock()
@@ -230,6 +236,9 @@ func (s *server) touch(kind FaultKind) {
 	case OpenServer:
 		s.readOnly = false
 	case StopReplica:
+		if s.followsUpstream() { // only a person would start that channel again
+			return
+		}
 		s.sql = false
 		s.stopIO()
 	case ClearSemiSync:

@@ -116,7 +116,7 @@ func (p *process) hasSeen(route topology.Route) bool {
 		if route.AllowsChoice() && time.Since(at) <= ttl {
 			return true // any member can speak for its group
 		}
-		if isWriter := r.addr == route.Writer; time.Since(at) <= ttl && r.readOnly != isWriter &&
+		if isWriter := r.addr == route.Writer; time.Since(at) <= ttl && r.readOnly != (isWriter && !route.IsStandby) &&
 			(isWriter || r.source != "") && slices.Contains(route.Listed(), r.addr) {
 			seen[r.addr] = true
 		}

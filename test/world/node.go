@@ -117,8 +117,11 @@ func (n *node) start() error {
 	}
 	if m := (measurements{restarter{p}}); n.w.options.IsJudged {
 		ports.Adapters = func(string) leader.Adapters {
-			return leader.Adapters{Servers: servers, Tester: m, Heartbeater: m, Rescuer: m}
+			return leader.Adapters{Servers: servers, Tester: m, Heartbeater: m, Rescuer: m, Upstream: sitePort{p}}
 		}
+	}
+	if n.w.other != nil {
+		ports.AskSite, ports.Commands = sitePort{p}.ask, sitePort{p}
 	}
 	p.sidecar = sidecar.New(cfg, ports, log, "world")
 	n.w.mu.Lock()

@@ -20,20 +20,21 @@ type proxyServer struct {
 	name string
 	host string
 
-	up      bool
-	born    int
-	rows    map[topology.Addr]rowStatus // of the writer hostgroup, in runtime
-	foreign bool                        // an operator opened a row
-	epoch   uint64                      // remora_epoch, in memory
-	applied uint64                      // 0: voided by a fence
-	newest  uint64                      // highest epoch that its host must remember, for the checks
-	durable uint64                      // the same after a restart of its sidecar
-	saved   bool                        // the disk holds the fenced form
-	disk    map[topology.Addr]rowStatus
-	using   map[*statement]bool
-	thaw    chan struct{} // not nil: the process is stopped until it is closed
-	tickets int           // taken by operations: a late one finds its own taken
-	changed chan struct{}
+	up       bool
+	born     int
+	rows     map[topology.Addr]rowStatus // of the writer hostgroup, in runtime
+	forwards bool                        // it sends writes to the other site
+	foreign  bool                        // an operator opened a row
+	epoch    uint64                      // remora_epoch, in memory
+	applied  uint64                      // 0: voided by a fence
+	newest   uint64                      // highest epoch that its host must remember, for the checks
+	durable  uint64                      // the same after a restart of its sidecar
+	saved    bool                        // the disk holds the fenced form
+	disk     map[topology.Addr]rowStatus
+	using    map[*statement]bool
+	thaw     chan struct{} // not nil: the process is stopped until it is closed
+	tickets  int           // taken by operations: a late one finds its own taken
+	changed  chan struct{}
 	// refusesAdmin says that the admin login fails while clients are still served.
 	refusesAdmin bool
 }
@@ -85,7 +86,7 @@ func (x *proxyServer) crash() {
 	if !x.up {
 		return
 	}
-	x.up = false
+	x.up, x.forwards = false, false
 	x.born++
 	x.end(func(*statement) bool { return true })
 	x.notify()
@@ -257,7 +258,8 @@ func (x *proxyServer) set(route topology.Route, isConfirmed bool) {
 	for _, a := range route.Instances {
 		rows[a] = offlineHard
 	}
-	if route.Writer != "" {
+	x.forwards = route.IsStandby && len(route.Forward) > 0 && !route.HoldsForward
+	if route.Writer != "" && !route.IsStandby {
 		switch route.Mode {
 		case topology.Open:
 			rows[route.Writer] = online
@@ -314,6 +316,9 @@ func (x *proxyServer) read(route topology.Route) topology.Proxy {
 			p.Writer, p.Mode = a, topology.Paused
 		}
 	}
+	if route.IsStandby && p.Writer == "" && p.Epoch == route.Epoch {
+		p.Writer, p.Mode = route.Writer, route.Mode
+	}
 	return p
 }
 
@@ -325,7 +330,7 @@ func (x *proxyServer) drift(route topology.Route) []string {
 	var list []string
 	for _, a := range slices.Sorted(maps.Keys(x.rows)) {
 		want := offlineHard
-		if a == route.Writer {
+		if a == route.Writer && !route.IsStandby {
 			want = map[topology.Mode]rowStatus{topology.Open: online, topology.Paused: offlineSoft,
 				topology.Fenced: offlineHard}[route.Mode]
 		}
@@ -363,7 +368,7 @@ func (a admin) Observe(ctx context.Context, route topology.Route, hg proxysql.Ho
 // close closes the writer without a new epoch and removes the applied one; the caller holds the
 // mutex.
 func (x *proxyServer) close(hard bool) {
-	x.applied = 0
+	x.applied, x.forwards = 0, false
 	for addr, st := range x.rows {
 		if hard || st == online {
 			x.rows[addr] = map[bool]rowStatus{true: offlineHard, false: offlineSoft}[hard]

@@ -63,7 +63,7 @@ func (s *server) receive(ctx context.Context, src *server) {
 func (s *server) attach(ctx context.Context, src *server) (at, born int, ok bool) {
 	bounded, cancel := context.WithTimeout(ctx, connectLimit)
 	defer cancel()
-	there := s.w.net.pass(bounded, s.host, src.host, SQLPort)
+	there := s.send(bounded, src)
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
 	switch {
@@ -71,6 +71,9 @@ func (s *server) attach(ctx context.Context, src *server) (at, born int, ok bool
 		return 0, 0, false
 	case there != nil || !src.up || src.suffers(ChangeAddress):
 		s.io, s.ioError = topology.ThreadConnecting, "2003: cannot connect to "+string(src.addr)
+		return 0, 0, false
+	case s.isOutdated && s.followsUpstream():
+		s.failIO(purgedLogs)
 		return 0, 0, false
 	}
 	head := s.received
@@ -118,7 +121,7 @@ func (s *server) follow(ctx context.Context, src *server, at, born int) {
 		s.w.mu.Unlock()
 		switch {
 		case broken:
-			if s.w.net.pass(ctx, src.host, s.host, SQLPort) != nil { // its reset
+			if src.send(ctx, s) != nil { // its reset
 				return
 			}
 			s.w.mu.Lock()
@@ -149,7 +152,7 @@ func (s *server) follow(ctx context.Context, src *server, at, born int) {
 
 // fetch moves one transaction into the relay log, and acknowledges it.
 func (s *server) fetch(ctx context.Context, src *server, born int, t *txn) bool {
-	if s.w.net.pass(ctx, src.host, s.host, SQLPort) != nil {
+	if src.send(ctx, s) != nil {
 		return false
 	}
 	s.w.mu.Lock()
@@ -167,7 +170,7 @@ func (s *server) fetch(ctx context.Context, src *server, born int, t *txn) bool 
 	if !semi {
 		return true
 	}
-	if s.w.net.pass(ctx, s.host, src.host, SQLPort) != nil {
+	if s.send(ctx, src) != nil {
 		return false
 	}
 	s.w.mu.Lock()

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/test/judge"
 )
 
@@ -18,6 +19,7 @@ type Schedule struct {
 	Servers       int
 	MySQL         bool
 	Group         string
+	HasSites      bool
 	SemiSync      bool
 	WaitCount     int
 	KillHungProxy bool
@@ -364,6 +366,7 @@ func (s Schedule) String() string {
 		durability += fmt.Sprintf(" on MySQL, wait count %d", max(1, s.WaitCount))
 	}
 	durability = cmp.Or(s.Group, durability)
+	durability += phrase.When(s.HasSites, ", two sites")
 	if s.KillHungProxy {
 		durability += ", with a cutoff method"
 	}
@@ -398,19 +401,25 @@ func (s Schedule) Run(o Options) Outcome {
 	o.Seed, o.Servers, o.SemiSync, o.KillHungProxy, o.Share = s.Seed, s.Servers, s.SemiSync, s.KillHungProxy, s.Share
 	o.MySQL, o.WaitCount, o.Syncs, o.Manual = s.MySQL, s.WaitCount, s.Syncs, s.Manual
 	o.IsJudged, o.Group = s.IsJudged, s.Group
-	w := New(o)
+	create := New
+	if s.HasSites {
+		create = NewSites
+	}
+	w := create(o)
 	if err := w.Start(); err != nil {
 		w.fail("%v", err)
 	} else {
 		w.play(s.Faults)
-		if onlySidecars(s.Faults) || s.Faulty != "" {
+		if (onlySidecars(s.Faults) && !s.HasSites) || s.Faulty != "" {
 			w.checks.noHarm(s.Faulty)
 		}
 		w.Finish()
 	}
 	out := Outcome{Writes: len(w.history.attempts), Acked: w.history.acknowledged(), Virtual: time.Since(w.began)}
 	if s.IsJudged {
-		out.Statements = w.judge()
+		for _, site := range w.sites() {
+			out.Statements.Add(site.judge())
+		}
 	}
 	w.Close()
 	out.Failures, out.Trace = w.failures, w.trace
@@ -423,8 +432,9 @@ func (w *World) play(faults []Fault) {
 	for n, f := range faults {
 		all.Go(func() {
 			time.Sleep(f.At - time.Since(w.began))
-			declareEnd := w.declare(f)
-			end := w.strike(f, n)
+			site := w.site(f.Site)
+			declareEnd := site.declare(f)
+			end := site.strike(f, n)
 			time.Sleep(f.For)
 			end()
 			declareEnd()

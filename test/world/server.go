@@ -43,7 +43,8 @@ type server struct {
 	// removed server.
 	foreign bool
 
-	member membership
+	member     membership
+	isOutdated bool // the other site has purged the logs that it needs
 
 	up         bool
 	born       int // counts starts: connections from before a restart are broken
@@ -112,8 +113,12 @@ type commit struct {
 }
 
 func newServer(w *World, host string, id uint32) *server {
+	addr := topology.Addr(host + ":3306")
+	if w.options.Site == west {
+		addr, id = topology.Addr(host+":3307"), id+10
+	}
 	return &server{
-		w: w, addr: topology.Addr(host + ":3306"), name: topology.Addr(host + ":3306"), host: host, id: id, up: true,
+		w: w, addr: addr, name: addr, host: host, id: id, up: true,
 		started: time.Now(), io: topology.ThreadNo,
 		at: map[*txn]int{}, got: map[*txn]time.Time{}, attached: map[topology.Addr]bool{}, row: make(chan struct{}, 1),
 		commits: map[*txn]*commit{},
@@ -347,6 +352,10 @@ func (s *server) state() *topology.State {
 	}
 	if g := s.w.group; g != nil {
 		g.describe(s, st)
+	}
+	if s.followsUpstream() {
+		st.Upstream, st.Sources = &st.Sources[0], nil
+		st.Upstream.Channel = topology.UpstreamChannel
 	}
 	return st
 }

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -9,10 +10,23 @@ import (
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // unsettled says what is still wrong after all faults have ended; empty if nothing is.
 func (w *World) unsettled() string {
+	if w.other == nil {
+		return w.unsettledCluster()
+	}
+	for _, site := range w.sites() {
+		if why := cmp.Or(site.unsettledRole(), site.unsettledCluster()); why != "" {
+			return site.options.Site + ": " + why
+		}
+	}
+	return ""
+}
+
+func (w *World) unsettledCluster() string {
 	if len(w.leaders()) != 1 {
 		return fmt.Sprintf("%d nodes lead", len(w.leaders()))
 	}
@@ -34,6 +48,8 @@ func (w *World) unsettled() string {
 	}
 	primary := w.server(cl.Route.Writer)
 	switch {
+	case cl.Route.IsStandby:
+		return w.unsettledStandby(primary)
 	case primary == nil || !primary.up || primary.readOnly:
 		return fmt.Sprintf("%s is routed and takes no writes", cl.Route.Writer)
 	case primary.source != "":
@@ -52,6 +68,10 @@ func (w *World) unsettled() string {
 				n.proxy.applied, primary.addr, cl.Desired().Epoch)
 		}
 	}
+	return w.unsettledReplicas(primary)
+}
+
+func (w *World) unsettledReplicas(primary *server) string {
 	for _, s := range w.servers {
 		if why := w.unsettledReplica(s, primary); why != "" {
 			return why
@@ -117,7 +137,7 @@ func (w *World) follows(s, primary *server) bool {
 // accounted for.
 func (w *World) Finish() {
 	settled := func() bool { return w.unsettled() == "" }
-	if !w.await(convergence/2, settled) && !(w.openByHand() && w.await(convergence/2, settled)) {
+	if !w.await(convergence/2, settled) && !w.settleByHand(settled) {
 		w.fail("invariant 6: not converged %s after all faults had ended: %s; the leader says: %s", convergence,
 			w.unsettled(), w.sentence())
 		return
@@ -135,13 +155,33 @@ func (w *World) Finish() {
 	w.account()
 }
 
+// settleByHand does what only a person may do, and waits for the result.
+func (w *World) settleByHand(isSettled func() bool) bool {
+	if w.other == nil {
+		return w.openByHand() && w.await(convergence/2, isSettled)
+	}
+	for range 3 { // one remedy can make the next one necessary
+		for _, site := range w.sites() {
+			site.openByHand()
+			site.followLastAdvice()
+		}
+		if w.await(convergence/2, isSettled) {
+			return true
+		}
+	}
+	return false
+}
+
 // openByHand acts as an operator who reads that a routed primary is read-only and why. Making it
 // writable may lose transactions that only a replica has, so Remora does not do that.
 func (w *World) openByHand() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := w.server(w.checks.now.Route.Writer)
-	if w.checks.now.Intent != nil || s == nil || !s.up || !s.readOnly || s.source != "" || w.group != nil {
+	if w.checks.now.Intent != nil || w.group != nil || !w.checks.mayWrite() {
+		return false
+	}
+	if s == nil || !s.up || !s.readOnly || s.source != "" {
 		return false
 	}
 	w.eventLocked("an operator opens %s", s.addr)
@@ -156,6 +196,7 @@ func (w *World) openByHand() bool {
 func (w *World) cloneByHand() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w = w.active()
 	primary := w.server(w.checks.now.Route.Writer)
 	if !w.options.SemiSync || primary == nil {
 		return false
@@ -175,19 +216,26 @@ func (w *World) cloneByHand() bool {
 
 // become copies the data of another server and replicates from it; the caller holds the mutex.
 func (s *server) become(o *server) {
+	s.copyData(o)
+	s.source, s.semiRepl = o.addr, true
+	s.startSQL()
+	s.startIO()
+}
+
+func (s *server) copyData(o *server) {
 	s.log, s.at, s.counted, s.heads = nil, map[*txn]int{}, 0, nil
 	for _, t := range o.log {
 		if o.commits[t] == nil {
 			s.append(t)
 		}
 	}
-	s.synced, s.readOnly, s.source, s.semiSource, s.semiRepl = len(s.log), true, o.addr, false, true
-	s.startSQL()
-	s.startIO()
+	s.synced, s.readOnly, s.semiSource, s.isOutdated = len(s.log), true, false, o.isOutdated && o.w == s.w
 }
 
 // sentence returns the leader's description of its last cycle.
-func (w *World) sentence() string {
+func (w *World) sentence() string { return xslices.Join(w.sites(), " | ", (*World).ownSentence) }
+
+func (w *World) ownSentence() string {
 	n := w.leading()
 	if n == nil || n.running == nil {
 		return "nobody leads"
@@ -202,8 +250,7 @@ func (w *World) sentence() string {
 // reports lost ones. Nobody can know what a primary that kept its role lost in a power failure.
 func (w *World) account() {
 	w.mu.Lock()
-	cl := w.checks.now
-	primary := w.server(cl.Route.Writer)
+	primary := w.server(w.active().checks.now.Route.Writer)
 	held, previous, last := map[int]bool{}, map[int]int{}, 0
 	for _, t := range primary.log {
 		if held[t.write] = true; t.write != 0 {
@@ -214,17 +261,19 @@ func (w *World) account() {
 	for _, a := range w.history.attempts {
 		if !a.ended.IsZero() && !held[a.id] {
 			lost = append(lost, a.id)
-			if !w.options.SemiSync && primary.unsynced[a.id] || w.vouchersLost(a.id) {
+			if !w.options.SemiSync && w.wasUnsynced(a.id) || w.vouchersLost(a.id) {
 				own = append(own, a.id)
 			}
 		}
 	}
 	named := w.opened
-	for _, r := range cl.Recoveries {
-		named = named || len(r.Lost) > 0
+	for _, site := range w.sites() {
+		for _, r := range site.checks.now.Recoveries {
+			named = named || len(r.Lost) > 0
+		}
 	}
 	switch {
-	case len(lost) > len(own) && w.options.SemiSync && !w.opened:
+	case len(lost) > len(own) && w.options.SemiSync && !w.opened && !w.isTakenOver:
 		w.failLocked("invariant 4: acknowledged writes %v are not in the history of %s", lost, primary.addr)
 	case len(lost) > len(own) && !named:
 		w.failLocked(
@@ -235,6 +284,14 @@ func (w *World) account() {
 	if len(lost) == 0 && !w.history.linearizable(previous) {
 		w.fail("invariant 4: the register's history is not linearizable")
 	}
+}
+
+// wasUnsynced says that a primary has lost a write in a power failure, and has kept its role.
+func (w *World) wasUnsynced(id int) bool {
+	return slices.ContainsFunc(w.sites(), func(site *World) bool {
+		primary := site.server(site.checks.now.Route.Writer)
+		return primary != nil && primary.unsynced[id]
+	})
 }
 
 // vouchersLost says that every replica that acknowledged a write has lost its disk since. No wait

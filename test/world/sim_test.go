@@ -22,7 +22,7 @@ import (
 const (
 	envN      = "SIM_N"      // how many schedules; empty: the 120 of `make test-all`
 	envSeed   = "SIM_SEED"   // the first one's seed
-	envFlavor = "SIM_FLAVOR" // mariadb, mysql, galera or group_replication; empty: even seeds use MySQL
+	envFlavor = "SIM_FLAVOR" // mariadb, mysql, galera, group_replication or sites
 	envKeep   = "SIM_KEEP"   // numbers of the faults to be kept, as a shrunk schedule prints them
 )
 
@@ -70,11 +70,11 @@ func TestSchedules(t *testing.T) {
 		short, why, again(*r.failed, short))
 }
 
-// TestGroups plays some schedules for each kind of group, with the judge of statements.
-func TestGroups(t *testing.T) {
+// TestKinds plays some schedules for each kind of group and for two sites, with the judge of statements.
+func TestKinds(t *testing.T) {
 	bin := newSimulator(t)
-	for _, kind := range []string{topology.Galera, topology.GroupReplication} {
-		r := run{bin: bin, n: 30, from: 1, flavor: kind, isJudged: true}
+	for _, kind := range []string{topology.Galera, topology.GroupReplication, sitesFlavor} {
+		r := run{bin: bin, n: 20, from: 1, flavor: kind, isJudged: true}
 		if r.play(t); r.failed != nil {
 			t.Errorf("make sim RUN=Statements FLAVOR=%s SEED=%d: %s", kind, r.failed.Seed, r.why)
 		}
@@ -232,9 +232,14 @@ func again(whole, short Schedule) string {
 // scheduleOf returns the schedule of a seed for the requested flavor.
 func scheduleOf(seed uint64) Schedule { return scheduleFor(os.Getenv(envFlavor), seed) }
 
+const sitesFlavor = "sites"
+
 func scheduleFor(flavor string, seed uint64) Schedule {
 	if flavor == topology.Galera || flavor == topology.GroupReplication {
 		return NewSchedule(seed, false).InGroup(flavor)
+	}
+	if flavor == sitesFlavor {
+		return NewSchedule(seed, seed%2 == 0).AtSites()
 	}
 	return NewSchedule(seed, flavor == "mysql" || (flavor == "" && seed%2 == 0))
 }

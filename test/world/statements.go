@@ -18,6 +18,9 @@ import (
 // WithJudge returns the schedule with a judge of the statements. Some schedules get one more fault
 // that only measurements show. Others become one long fault, whose cause Remora should name.
 func (s Schedule) WithJudge() Schedule {
+	if s.IsJudged {
+		return s
+	}
 	s.IsJudged = true
 	d := drawer{r: draws(s.Seed, 40), s: &s}
 	f := Fault{At: d.between(6*time.Second, 8*time.Second), For: d.between(13*time.Second, 18*time.Second),
@@ -102,6 +105,13 @@ var truths = map[FaultKind]truth{
 	Relocate:           {"", unrepaired},
 	Cancel:             {"", unrepaired},
 
+	SwitchSites:   {"", unrepaired},
+	TakeOver:      {"", unrepaired},
+	CutLink:       {"", unrepaired},
+	RefuseReports: {},
+	PurgeLogs:     {"", unrepaired},
+	LoseLedger:    {"", "sidecar_silent proxy_stopped connection_refused " + unrepaired},
+
 	Kill:        {"sidecar_silent", ""},
 	KillHost:    {"sidecar_silent proxy_stopped connection_refused", ""},
 	FreezeNode:  {"sidecar_silent", stoppedClock},
@@ -148,10 +158,16 @@ func (w *World) declare(f Fault) (end func()) {
 	defer w.mu.Unlock()
 	n := len(w.truth.Faults)
 	w.truth.Faults = append(w.truth.Faults, x)
+	if w.other != nil { // it concerns the clients there too, but that site need not name it
+		w.other.truth.Faults = append(w.other.truth.Faults,
+			judge.Fault{Name: "the other site: " + x.Name, Begin: x.Begin, Effects: judge.Kinds(unrepaired)})
+	}
 	return func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.truth.Faults[n].End = time.Now()
+		for _, site := range w.sites() {
+			site.truth.Faults[n].End = time.Now()
+		}
 	}
 }
 
@@ -215,8 +231,11 @@ func (w *World) judge() judge.Report {
 	defer w.mu.Unlock()
 	run := &w.truth
 	run.Start, run.End, run.Records = w.began, time.Now(), w.checks.now.Recoveries
+	if w.other != nil {
+		run.OtherRecords = w.other.checks.now.Recoveries
+	}
 	run.Delay, run.Retry = 6*time.Second, clientPatience+time.Second/2
-	primary, held := w.server(w.checks.now.Route.Writer), map[int]bool{}
+	primary, held := w.server(w.active().checks.now.Route.Writer), map[int]bool{}
 	if primary == nil {
 		return judge.Report{}
 	}
@@ -224,8 +243,9 @@ func (w *World) judge() judge.Report {
 		held[t.write] = true
 	}
 	for _, a := range w.history.attempts {
-		run.Writes = append(run.Writes, judge.Write{Node: w.nodes[a.client].name, Sent: a.began, Done: a.ended,
-			IsMissing: a.isLogged && !held[a.id], IsExcused: w.opened || primary.unsynced[a.id] || w.vouchersLost(a.id)})
+		run.Writes = append(run.Writes, judge.Write{Node: w.nodes[a.client].name, IsOfOtherSite: a.site != w,
+			Sent: a.began, Done: a.ended,
+			IsMissing: a.isLogged && !held[a.id], IsExcused: w.opened || w.wasUnsynced(a.id) || w.vouchersLost(a.id)})
 	}
 	report := run.Judge()
 	report.Add(w.advice)
@@ -286,7 +306,7 @@ func (w *World) follow(a advice.Action) error {
 		return errors.ErrUnsupported
 	}
 	w.mu.Lock()
-	w.opened = w.opened || a.Cost == advice.CanLoseData
+	w.opened = w.opened || (a.Cost == advice.CanLoseData && w.checks.mayWrite())
 	w.mu.Unlock()
 	return w.command(a.Command, func(ctx context.Context, p *process) error {
 		return send(ctx, p, a, fmt.Sprint("advice-", time.Since(w.began)))
@@ -308,8 +328,12 @@ func (w *World) endLock(a topology.Addr) error {
 
 // commands send the request of an action to the leader.
 var commands = map[advice.Kind]func(ctx context.Context, p *process, a advice.Action, id string) error{
-	advice.SetWritable:   setWritable,
-	advice.ForceWritable: setWritable,
+	advice.TakeOverSite:     order(failover.SiteTakeover),
+	advice.RejoinSite:       order(failover.SiteRejoin),
+	advice.RebuildSite:      order(failover.SiteRebuild),
+	advice.ForceRebuildSite: order(failover.SiteRebuild),
+	advice.SetWritable:      setWritable,
+	advice.ForceWritable:    setWritable,
 	advice.Switchover: func(_ context.Context, p *process, a advice.Action, id string) error {
 		return p.node.w.Switchover(id, a.Instance())
 	},

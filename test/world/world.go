@@ -12,6 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -29,6 +30,7 @@ type Options struct {
 	Servers       int    // 3 to 5
 	MySQL         bool   // otherwise MariaDB
 	Group         string // the kind of a group; empty for replication
+	Site          string // east or west; empty without a second site
 	SemiSync      bool
 	WaitCount     int  // 0 means 1
 	KillHungProxy bool // a proxy that hangs is killed
@@ -74,27 +76,35 @@ type World struct {
 	began    time.Time
 	ctx      context.Context
 	end      context.CancelFunc
-	running  sync.WaitGroup
 	news     chan struct{} // wakes the reader of the status after an event
 	net      *network
 	exchange *exchange
-	history  *history
 	checks   *checks
 	nodes    []*node
 	servers  []*server
 	group    *group                    // nil for replication
 	usurpers map[topology.Addr]*server // of other applications, by the address that they got
 
-	mu       sync.Mutex // guards servers, proxies and what follows
-	trace    []string
-	failures []string
-	steps    int                            // of recoveries
-	vouchers map[int]map[topology.Addr]bool // who acknowledged a client's write and has not lost its disk since
-	struck   map[string]bool                // hosts affected by any fault
-	truth    judge.Run
-	advice   judge.Report
-	ailing   map[ailment]int // how many faults cause each one
-	opened   bool            // an operator chose to lose what the routed primary lacked
+	other *World // the other site; nil if there is none
+
+	*shared
+	steps  int             // of recoveries
+	struck map[string]bool // hosts affected by any fault
+	truth  judge.Run
+	advice judge.Report
+	ailing map[ailment]int // how many faults cause each one
+}
+
+// shared is what two sites have in common.
+type shared struct {
+	running     sync.WaitGroup
+	mu          sync.Mutex // guards servers, proxies, and the fields that follow here and in [World]
+	history     *history
+	trace       []string
+	failures    []string
+	vouchers    map[int]map[topology.Addr]bool // who acknowledged a client's write and has not lost its disk since
+	opened      bool                           // an operator chose to lose what the routed primary lacked
+	isTakenOver bool                           // an operator has ordered a takeover
 }
 
 // nodeNames are the machines.
@@ -102,15 +112,17 @@ var nodeNames = []string{"n1", "n2", "n3"}
 
 // New returns a world without faults: a is the primary, and all others replicate from it. Call it
 // in a bubble of testing/synctest.
-func New(o Options) *World {
+func New(o Options) *World { return newWorld(o, &shared{vouchers: map[int]map[topology.Addr]bool{}}) }
+
+func newWorld(o Options, common *shared) *World {
 	rng := draws(o.Seed, 1)
-	w := &World{options: o, timing: usual, began: time.Now(), vouchers: map[int]map[topology.Addr]bool{},
+	w := &World{options: o, timing: usual, began: time.Now(), shared: common,
 		usurpers: map[topology.Addr]*server{}, struck: map[string]bool{}, ailing: map[ailment]int{}}
 	w.ctx, w.end = context.WithCancel(context.Background())
 	w.news = make(chan struct{}, 1)
 	w.net = newNetwork(rng)
 	w.exchange = newExchange(w.net)
-	w.history = &history{w: w}
+	w.history = cmp.Or(w.history, &history{w: w})
 	w.checks = newChecks(w)
 	for i := range max(o.Servers, 3) {
 		w.servers = append(w.servers, newServer(w, string(rune('a'+i)), uint32(i+1)))
@@ -136,15 +148,24 @@ func New(o Options) *World {
 
 // Start starts sidecars and clients and waits until the cluster is routed.
 func (w *World) Start() error {
-	founders := w.nodes[:len(nodeNames)]
-	for _, n := range founders {
-		if err := n.start(); err != nil {
-			return err
+	for _, site := range w.sites() {
+		for _, n := range site.nodes[:len(nodeNames)] {
+			if err := n.start(); err != nil {
+				return err
+			}
 		}
 	}
 	if !w.await(20*time.Second, func() bool { return w.unsettled() == "" }) {
 		return fmt.Errorf("the world did not settle at its beginning: %s", w.unsettled())
 	}
+	for _, site := range w.sites() {
+		site.startPeople()
+	}
+	return nil
+}
+
+// startPeople starts the clients and the operators of one site.
+func (w *World) startPeople() {
 	w.running.Go(w.schedule)
 	if w.options.IsJudged {
 		w.running.Go(w.readStatus)
@@ -153,10 +174,9 @@ func (w *World) Start() error {
 	if w.options.Manual {
 		w.running.Go(w.followAdvice)
 	}
-	for _, n := range founders {
+	for _, n := range w.nodes[:len(nodeNames)] {
 		w.startUsers(n)
 	}
-	return nil
 }
 
 // startUsers starts the watchdog of a node and the client of its proxy.
@@ -169,13 +189,15 @@ func (w *World) startUsers(n *node) {
 
 // Close ends everything and waits for it.
 func (w *World) Close() {
-	w.end()
-	for _, n := range w.nodes {
-		n.proxy.unfreeze()
-		n.kill()
-	}
-	for _, s := range w.servers {
-		w.net.freeze(s.host, false)
+	for _, site := range w.sites() {
+		site.end()
+		for _, n := range site.nodes {
+			n.proxy.unfreeze()
+			n.kill()
+		}
+		for _, s := range site.servers {
+			site.net.freeze(s.host, false)
+		}
 	}
 	w.running.Wait()
 	if w.options.IsJudged {
@@ -232,6 +254,9 @@ func (w *World) config(name string) config.Config {
 	}
 	cfg.Clusters = map[string]config.Cluster{
 		Cluster: {Seeds: seeds, Hostgroups: proxysql.Hostgroups{Writer: 10, Reader: 20}, Policy: p, Mode: policy.Manage}}
+	if w.other != nil {
+		w.configureSite(&cfg)
+	}
 	cfg.ProxySQL.DrainTime = d(time.Second / 2)
 	if !slices.Contains(nodeNames, name) {
 		configureSpare(&cfg)
@@ -244,9 +269,11 @@ func (w *World) server(a topology.Addr) *server {
 	if s := w.usurpers[a]; s != nil {
 		return s
 	}
-	for _, s := range w.servers {
-		if s.addr == a || s.host == string(a) || secondAddress(s.host) == a {
-			return s
+	for _, site := range w.sites() {
+		for _, s := range site.servers {
+			if s.addr == a || s.host == string(a) || secondAddress(s.host) == a {
+				return s
+			}
 		}
 	}
 	return nil
@@ -295,6 +322,7 @@ func (w *World) eventLocked(format string, args ...any) {
 	case w.news <- struct{}{}:
 	default:
 	}
+	format = phrase.When(w.other != nil, "%s: ", w.options.Site) + format
 	w.trace = append(w.trace, fmt.Sprintf("%8.3fs ", time.Since(w.began).Seconds())+fmt.Sprintf(format, args...))
 }
 
@@ -344,7 +372,10 @@ func (w *World) committed(p *process, cmd ledger.Command, res ledger.Result) {
 	case cmd.UpdateOperation != nil:
 		op := &cmd.UpdateOperation.Operation
 		task := cmp.Or(op.Current(), &failover.Task{})
-		what = fmt.Sprintf("operation %s %s %s", op.State, task.Phase, task.Instance)
+		what = fmt.Sprintf("operation %s %s %s", op.State, task.Phase, task.Instance) + phrase.Colon(op.Message)
+	case cmd.SetSite != nil:
+		site := &cmd.SetSite.Site
+		what = fmt.Sprintf("the site is %s in generation %d, and forwards to %v", site.State, site.Generation, site.Forward)
 	case cmd.SetRoute != nil:
 		what = "set the route to " + string(cmd.SetRoute.Writer)
 	default:
