@@ -207,6 +207,9 @@ func ShowVerdict(cs *api.ClusterStatus, c *failover.Case, v *failover.Verdict, n
 	cs.Message, cs.Refusals, cs.Activity = v.Decision.Message, v.Decision.Refusals, v.Decision.Activity
 	cs.Findings, cs.Next = append(cs.Findings, v.Findings...), v.Next
 	cs.State, cs.Writes, cs.FailoverBlockers = v.State, v.Writes, append(cs.FailoverBlockers, v.Blockers...)
+	if c.Heartbeats.CommittedAt.IsZero() { // only a heartbeat that hangs starts a new cycle in a large fleet
+		cs.Writes = v.Writes.At(now)
+	}
 	cs.Downtimes, cs.Readiness, cs.Site = running(c.Downtime, now), v.Readiness, v.Site
 	cs.Paused, cs.Suppressed = c.Paused.Current(now), v.Suppressed.Actions()
 	return v.Warnings

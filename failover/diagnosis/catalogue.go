@@ -47,13 +47,18 @@ func (p *Problem) Subject() catalogue.Subject { return catalogue.OfFinding(strin
 type Found struct {
 	Instance topology.Addr // empty: the cluster
 	Message  string
+	Causes   []failover.Cause
 }
 
 func (p *Problem) hits(c *assess.Cluster) []hit {
 	if p.Find == nil {
 		return p.match(c)
 	}
-	return xslices.Map(p.Find(c), func(x Found) hit { return hitAt(x.Instance, x.Message) })
+	return xslices.Map(p.Find(c), func(x Found) hit {
+		h := hitAt(x.Instance, x.Message)
+		h.causes = x.Causes
+		return h
+	})
 }
 
 // Common returns the problems that every kind of cluster can have.
@@ -66,6 +71,7 @@ func Common() []Problem {
 
 // hit is one place where a problem was found.
 type hit struct {
+	causes   []failover.Cause // of [Found]
 	instance topology.Addr
 	node     string
 	sentence string
@@ -137,7 +143,7 @@ func Match(c *assess.Cluster, problems []Problem) []failover.Finding {
 				Code: p.Code, Instance: h.instance, Node: h.node, Priority: p.Priority,
 				Title:   phrase.Title(p.Title, cmp.Or(string(h.instance), h.node)),
 				Message: h.sentence, Evidence: h.evidence, Recovery: p.Recovery,
-				Actions: p.actionsFor(c, h),
+				Actions: p.actionsFor(c, h), Causes: h.causes,
 			}
 			if h.variant != "" && h.variant != p.Code {
 				x.Code, x.Situation = h.variant, p.Code

@@ -254,8 +254,7 @@ func (t *turn) sealed() {
 // withdrawn waits until the other site has recorded the withdrawal as a standby. It can then no
 // longer accept the seal. No timeout replaces that.
 func (t *turn) withdrawn() {
-	if t.other == nil || t.other.State != failover.SiteStandby || t.other.Declined < t.Site.Generation ||
-		!t.other.IsClosed || t.Intent != nil {
+	if !t.isDeclined() || t.Intent != nil {
 		return
 	}
 	if !t.Primary.Fresh() || !t.OnlyAtOtherSite().Empty() {
@@ -268,6 +267,11 @@ func (t *turn) withdrawn() {
 	} else {
 		t.next.Message = "the other site is still a standby"
 	}
+}
+
+func (t *turn) isDeclined() bool {
+	isStandby := t.other != nil && t.other.State == failover.SiteStandby
+	return isStandby && t.other.IsClosed && t.other.Declined >= t.Site.Generation
 }
 
 // asking withdraws a seal that this ledger may not know of. That is the next generation of the

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,6 +14,9 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/decision"
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/kind"
+	"github.com/remora-ha/remora/failover/operation"
+	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/standby"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/test/suite"
@@ -273,4 +277,78 @@ func TestATakeoverWinsAlthoughItsLedgerIsOld(t *testing.T) {
 	if w.settle(); w.active() != west {
 		t.Error("the old site has stayed active")
 	}
+}
+
+func TestANewLedgerFindsItsRole(t *testing.T) {
+	const active, standby, asking = failover.SiteActive, failover.SiteStandby, failover.SiteAsking
+	for name, tc := range map[string]struct {
+		role                policy.UpstreamRole
+		isWritable, follows bool
+		other, want         failover.SiteState // other is empty without an answer
+	}{
+		"the old site after a switch": {role: policy.RoleActive, follows: true, want: standby},
+		"the new site after a switch": {role: policy.RoleStandby, isWritable: true, other: standby, want: active},
+		"the same without an answer":  {role: policy.RoleStandby, isWritable: true, want: asking},
+		"read-only without an answer": {role: policy.RoleActive, want: asking},
+		"writable without an answer":  {role: policy.RoleActive, isWritable: true, want: active},
+		"after a takeover elsewhere":  {role: policy.RoleActive, isWritable: true, other: active, want: asking},
+	} {
+		west := newWorld(t).sites[1]
+		west.server.ReadOnly, west.server.SuperReadOnly = !tc.isWritable, !tc.isWritable
+		if !tc.follows {
+			west.server.Upstream = nil
+		}
+		c := west.assessed().With(func(x *failover.Case) {
+			x.Site, x.Snapshot.Route, x.Upstream.Role, x.Upstream.Report = nil, topology.Route{}, tc.role, nil
+		})
+		wantRefusal(t, c.RefuseFirstRoute(), "is asking site east")
+		c = c.With(func(x *failover.Case) {
+			x.Upstream.ReportError = "timeout"
+			if tc.other != "" {
+				x.Upstream.Report = &failover.SiteReport{State: tc.other, Generation: 1}
+			}
+		})
+		if _, no := kind.Of(c).Adopt(c); no != nil || cmp.Or(c.Site.State, active) != tc.want {
+			t.Errorf("%s: the site is %q, want %s: %v", name, c.Site.State, tc.want, no)
+		}
+	}
+}
+
+// Under async, nothing says before the switch that the standby needs a running replica.
+func TestAStandbyThatReportsNoObstacleAcceptsASeal(t *testing.T) {
+	w := newWorld(t)
+	west := w.sites[1]
+	west.upstream.Report.State, west.upstream.Report.Generation = failover.SiteSealed, 1
+	replica := west.server
+	replica.ServerUUID, replica.Upstream = "00000000-0000-0000-0000-000000000003", nil
+	replica.Sources = []topology.Source{{Addr: west.addr(), GTID: true}}
+	c := west.assessed().With(func(x *failover.Case) {
+		x.Policy.Durability = policy.Async
+		x.Snapshot.Instances = append(slices.Clone(x.Snapshot.Instances),
+			topology.Instance{Addr: "replica:3306", Reach: topology.Down, State: &replica})
+	})
+	if no, next := operation.RefuseActivation(c), standby.Next(c); no != nil || next == nil ||
+		next.State != failover.SiteOpening {
+		t.Errorf("the obstacle is %v, and the next record %+v", no, next)
+	}
+}
+
+func TestARebuildKeepsTheLastCopy(t *testing.T) {
+	w := newWorld(t)
+	east, west := w.sites[0], w.sites[1]
+	rebuild := func(s *site, allowsLoss bool) *failover.Refusal {
+		_, no := operation.Plan(s.assessed(), failover.Order{Kind: failover.SiteRebuild, AllowDataLoss: allowsLoss}, w.now)
+		return no
+	}
+	wantRefusal(t, rebuild(east, true), "not a standby")
+	west.server.Executed = west.server.Executed.Union(gtid.MustParse(west.server.ServerUUID + ":1"))
+	wantRefusal(t, rebuild(west, false), "not completely saved")
+	if no := rebuild(west, true); no != nil {
+		t.Errorf("with consent: %v", no)
+	}
+	if w.settle(); rebuild(west, false) != nil {
+		t.Errorf("after saving: %v", rebuild(west, false))
+	}
+	west.upstream.Report.State = failover.SiteAsking
+	wantRefusal(t, rebuild(west, true), "does not report that it is active")
 }

@@ -146,7 +146,6 @@ func (b *Backlog) Note(at time.Time, m *Member) {
 	}
 	b.applied = m.Applied
 	m.Lag, m.Stalled = Duration(max(b.took, at.Sub(b.goalAt))), Duration(at.Sub(b.committedAt).Truncate(time.Second))
-
 }
 
 // Neighbors returns the replicas of a server, and the members of its group if it has no source.

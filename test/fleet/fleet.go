@@ -43,6 +43,8 @@ type Options struct {
 	Config string
 	// Upstream is YAML in one line for the cluster's `upstream:`.
 	Upstream string
+	// HasNoPrimary says that all servers are read-only, so that Start does not wait for a route.
+	HasNoPrimary bool
 	// Host is where all processes run; nil for the machine itself.
 	Host *lab.Host
 	// Variables are set in every ProxySQL, by their full name.
@@ -154,6 +156,9 @@ func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 	}
 	if err := f.startSidecars(ctx, opts); err != nil {
 		return nil, err
+	}
+	if opts.HasNoPrimary {
+		return f, nil
 	}
 	if opts.Observe {
 		return f, f.observed(ctx)
@@ -345,7 +350,7 @@ func (f *Fleet) config(i int, nodes, dataDir string, opts Options) string {
 	if opts.ServerTLS {
 		tls = "\n  tls: {mode: required}\n  replication_tls: \"on\""
 	}
-	if opts.Upstream != "" || opts.Host != nil {
+	if opts.Upstream != "" {
 		tls += "\n  accounts: {upstream: {replication_user: " + lab.ReplUser.Name +
 			", replication_password: {env: REMORA_REPLICATION_PASSWORD}}}"
 	}

@@ -184,7 +184,7 @@ func TestPlannedWorkInAGroup(t *testing.T) {
 	g.verify()
 }
 
-// A proxy stays open without its leader, until the leader revokes its route.
+// A proxy stays open without its leader, and follows a failover on its own.
 func TestAGroupConfirmsRoutes(t *testing.T) {
 	t.Parallel()
 	suite.Long(t, "it depends on the timeouts of the group")
@@ -215,15 +215,9 @@ func TestAGroupConfirmsRoutes(t *testing.T) {
 	g.await("a silent sidecar", func(c *api.ClusterStatus) bool { return len(c.Findings) > 0 && c.Primary != "" })
 	g.harmless("a sidecar that is cut off", func() { during(5 * time.Second) })
 	g.run("switchover", fleet.Cluster).want(t, 3, "not reporting")
-	g.run("switchover", fleet.Cluster, "--force", "--yes").want(t, 0)
-	db, err := g.Nodes[2].Connect(g.Proxies[2].ClientAddr, lab.AppUser)
-	must(t, err)
-	defer db.Close()
-	bounded, cancel := context.WithTimeout(g.ctx, 3*time.Second)
-	defer cancel()
-	if _, err := db.ExecContext(bounded, "INSERT INTO lab.writes VALUES (1000, 1)"); err == nil {
-		t.Errorf("the proxy of the silent sidecar still writes to %s", old.Name)
-	}
+	must(t, old.Stop(g.ctx))
+	_, err := g.load.AwaitWrites(g.ctx, time.Now()) // through each proxy
+	must(t, errors.Join(err, old.Start(g.ctx)))
 	must(t, g.Network.Cut(g.ctx))
 	g.healthy()
 

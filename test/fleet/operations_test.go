@@ -48,22 +48,27 @@ func newWorkshop(t *testing.T, version, upgrade lab.Version) *workshop {
 		return w.serve(ctx, args[0], args[1], newer)
 	})
 	must(t, err)
-	script, err := filepath.Abs("../../packaging/tools/clone-mariadb")
-	must(t, err)
 	o := fleet.Options{Policy: "anti_flap: 0s", Commands: map[string]string{"patch": w.service + " restart {instance}",
 		"upgrade": w.service + " upgrade {instance}", "fence": "false {donorPort}"},
 		Topology: lab.Spec{Server: lab.ServerOptions{Flavor: version.Flavor(), Program: program, SemiSync: true,
 			ExtraArgs: []string{"--innodb-fast-shutdown=1"}}}}
-	if version.Flavor() == lab.MariaDB {
-		o.Policy += fmt.Sprintf("\nclone:\n  command: 'DONOR_SHELL=%[1]s/ssh-{donorPort} "+
-			"TARGET_SHELL=%[1]s/ssh-{instancePort} %[2]s'",
-			l.Dir(), script)
-	}
+	o.Policy += clonePolicy(t, l, version.Flavor())
 	w.Fleet, err = fleet.Start(ctx, l, o)
 	must(t, err)
 	w.load, err = w.Load(ctx, forSwitchover(lab.LoadOptions{Writers: 3, Pace: 20 * time.Millisecond}))
 	must(t, err)
 	return w
+}
+
+// clonePolicy returns the lines of a policy with which a flavor can copy servers.
+func clonePolicy(t *testing.T, l *lab.Lab, flavor lab.Flavor) string {
+	if flavor != lab.MariaDB {
+		return ""
+	}
+	script, err := filepath.Abs("../../packaging/tools/clone-mariadb")
+	must(t, err)
+	return fmt.Sprintf("\nclone:\n  command: 'DONOR_SHELL=%[1]s/ssh-{donorPort} TARGET_SHELL=%[1]s/ssh-{instancePort} %[2]s'",
+		l.Dir(), script)
 }
 
 func (w *workshop) serve(ctx context.Context, verb, addr, newer string) error {

@@ -1,6 +1,7 @@
 package fleet_test
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -63,15 +64,14 @@ func startSites(t *testing.T) *sites {
 	s.network, err = l.SlowNetwork(ctx, 30*time.Millisecond, "east", "west")
 	must(t, err)
 	server := lab.ServerOptions{SemiSync: true, Appliers: 4}
-	s.east, err = fleet.Start(ctx, l, fleet.Options{Host: s.network.Hosts[0], Policy: sitePolicy,
+	policy := sitePolicy + clonePolicy(t, l, lab.DefaultFlavor())
+	s.east, err = fleet.Start(ctx, l, fleet.Options{Host: s.network.Hosts[0], Policy: policy,
 		Topology: lab.Spec{Server: server}})
 	must(t, err)
 	s.west, err = fleet.Start(ctx, lab.ForTest(t, lab.Options{Logf: t.Logf}), fleet.Options{Host: s.network.Hosts[1],
-		Policy: sitePolicy, Topology: standbyServers(server),
-		Upstream: "{role: standby, account: upstream, addresses: " + yamlList(addressesOf(s.east.DB)) + "}"})
+		Policy: policy, Topology: standbyServers(server), HasNoPrimary: true})
 	must(t, err)
-	s.link(s.east, s.west, "active")
-	s.link(s.west, s.east, "standby")
+	s.pair(s.east, s.west)
 	s.settled(s.east, s.west)
 	s.newLoad()
 	return s
@@ -86,42 +86,28 @@ func (s *sites) newLoad() {
 	must(s.t, err)
 }
 
-var upstreamLine = regexp.MustCompile(`(?m)^(    upstream: .*\n)?    policy:`)
-
-// link gives a fleet the token, the authority and the addresses of the other one.
-func (s *sites) link(f, other *fleet.Fleet, role string) {
-	dir := s.t.TempDir()
-	for file, args := range map[string][]string{"token": {"token", "create", "other-site", "--role", "site"},
-		"ca": {"secret", "ca"}} {
-		out := remora(s.t, s.ctx, other, "", args...)
-		out.want(s.t, 0)
-		must(s.t, os.WriteFile(filepath.Join(dir, file), []byte(out.stdout), 0o600))
-	}
-	for _, sidecar := range f.Sidecars {
-		text, err := os.ReadFile(sidecar.ConfigFile())
-		must(s.t, err)
-		text = upstreamLine.ReplaceAll(text, fmt.Appendf(nil,
-			"    upstream: {role: %s, site: other, account: upstream, addresses: %s, forward_to: %s}\n    policy:", role,
-			yamlList(addressesOf(other.DB)), yamlList(other.ClientAddrs())))
-		text = fmt.Appendf(text, "\nsites: {other: {api: %s, token: {file: %s/token}, ca: %[2]s/ca}}\n",
-			yamlList(other.APIs), dir)
-		must(s.t, os.WriteFile(sidecar.ConfigFile(), text, 0o600))
-	}
-	for n := range f.Sidecars {
-		remoraOn(s.t, s.ctx, f, n, "", "config", "reload").want(s.t, 0)
-	}
-	eventually(s.t, s.ctx, "the configuration", func() (bool, string) {
-		out := remora(s.t, s.ctx, f, "", "config", "apply", f.Sidecars[0].ConfigFile(), "--yes")
-		return out.code == 0, fmt.Sprint(out)
-	})
+// pair runs one command at each site. Each calls the other one "other".
+func (s *sites) pair(active, standby *fleet.Fleet) {
+	proxiesOf := func(f *fleet.Fleet) string { return "--proxies=" + strings.Join(f.ClientAddrs(), ",") }
+	out := remora(s.t, s.ctx, active, "", "site", "invite", fleet.Cluster, "other", proxiesOf(active))
+	out.want(s.t, 0)
+	file := filepath.Join(s.t.TempDir(), "invitation")
+	must(s.t, os.WriteFile(file, []byte(out.stdout), 0o600))
+	s.await(standby, "all servers", func(c *api.ClusterStatus) bool { return len(c.Instances) == len(standby.DB.Servers) })
+	s.run(active, "site", "join", fleet.Cluster, "other", file, proxiesOf(active)).want(s.t, 3, "has a primary")
+	s.run(standby, "site", "join", fleet.Cluster, "other", file, proxiesOf(standby)).want(s.t, 0, "is now the standby")
+	s.run(standby, "site", "join", fleet.Cluster, "other", file, proxiesOf(standby)).want(s.t, 1, "was used")
+	s.run(active, "config", "diff").want(s.t, 0, "No changes")
 }
 
 func clusterOf(ctx context.Context, f *fleet.Fleet) api.ClusterStatus {
 	status, err := f.Status(ctx)
-	if err != nil || len(status.Clusters) == 0 || status.Clusters[0].Site == nil {
+	if err != nil || len(status.Clusters) == 0 {
 		return api.ClusterStatus{Site: &failover.SiteStatus{Message: fmt.Sprint(err)}}
 	}
-	return status.Clusters[0]
+	c := status.Clusters[0]
+	c.Site = cmp.Or(c.Site, &failover.SiteStatus{})
+	return c
 }
 
 func (s *sites) await(f *fleet.Fleet, what string, is func(*api.ClusterStatus) bool) {
@@ -284,6 +270,91 @@ func TestTwoSites(t *testing.T) {
 	}
 	s.takeOver()
 	s.restartAlone()
+	s.repairWithoutCopy()
+	s.rebuild()
+	s.release()
+}
+
+// writeAtStandby runs a statement on the top server, and returns the standby.
+func (s *sites) writeAtStandby(statement string) *fleet.Fleet {
+	f, statements := s.other(s.active()), []string{statement}
+	if lab.DefaultFlavor() == lab.MySQL {
+		statements = []string{"SET GLOBAL super_read_only=0", statement, "SET GLOBAL super_read_only=1"}
+	}
+	count := func() int {
+		return strings.Count(remora(s.t, s.ctx, f, "", "rescued", "list", "--json").stdout, `"file"`)
+	}
+	before := count()
+	must(s.t, s.primary(f).Exec(s.ctx, statements...))
+	eventually(s.t, s.ctx, "a saved transaction", func() (bool, string) { return count() > before, "" })
+	return f
+}
+
+func (s *sites) repairWithoutCopy() {
+	f := s.writeAtStandby("INSERT INTO lab.writes VALUES (1000, 1)")
+	s.run(f, "site", "rejoin", fleet.Cluster, "--yes").want(s.t, 0, "succeeded")
+	s.settled(s.other(f), f)
+}
+
+// rebuild follows a statement that no revert can undo.
+func (s *sites) rebuild() {
+	s.allowCopies()
+	s.newLoad()
+	began := time.Now()
+	f := s.writeAtStandby("CREATE TABLE lab.stray (id INT PRIMARY KEY)")
+	s.run(f, "site", "rejoin", fleet.Cluster, "--yes").want(s.t, 3, "remora site rebuild main")
+	s.run(s.other(f), "site", "rebuild", fleet.Cluster, "--yes").want(s.t, 3, "not a standby")
+	s.run(f, "site", "rebuild", fleet.Cluster, "--yes").want(s.t, 0, "succeeded")
+	s.settled(s.other(f), f)
+	if failures := s.load.Window(began, time.Now()).Failures; len(failures) > 0 {
+		s.t.Errorf("the rebuild has disturbed writes: %v", failures)
+	}
+	s.switchSites()
+	if lost := s.verify(); len(lost) > 0 {
+		s.t.Errorf("acknowledged writes are lost: %v", lost)
+	}
+}
+
+// allowCopies gives the servers of the standby what the packages of their flavor provide.
+func (s *sites) allowCopies() {
+	standby, l := s.other(s.active()).DB, s.east.Lab
+	if lab.DefaultFlavor() == lab.MySQL {
+		must(s.t, s.primary(s.active()).Exec(s.ctx, "GRANT CLONE_ADMIN, BACKUP_ADMIN ON *.* TO remora@`%`"))
+		for _, server := range standby.Servers {
+			go func(ended <-chan struct{}) {
+				<-ended
+				_ = server.Start(s.ctx) // the test notices a server that is missing
+			}(server.Ended())
+		}
+		return
+	}
+	service, err := l.Service(s.ctx, "servers", func(ctx context.Context, args []string) error {
+		if args[0] == "stop" {
+			return standby.ByAddr(args[1]).Stop(ctx)
+		}
+		return standby.ByAddr(args[1]).Start(ctx)
+	})
+	forced, missing := filepath.Abs("../../packaging/tools/remora-host")
+	must(s.t, errors.Join(err, missing))
+	for _, server := range slices.Concat(s.east.DB.Servers, s.west.DB.Servers) {
+		must(s.t, server.WriteShell(filepath.Join(l.Dir(), fmt.Sprint("ssh-", server.Port)), forced, service))
+	}
+}
+
+// release gives up the standby, whose proxies go on forwarding.
+func (s *sites) release() {
+	active := s.active()
+	s.newLoad()
+	began := time.Now()
+	s.run(s.other(active), "release", fleet.Cluster, "--yes").want(s.t, 0, "keep forwarding")
+	s.run(active, "site", "unpair", fleet.Cluster, "--yes").want(s.t, 0)
+	s.await(active, "a cluster without a site", func(c *api.ClusterStatus) bool {
+		return c.Site.State == "" && c.State == failover.StateHealthy
+	})
+	_, err := s.load.AwaitWrites(s.ctx, time.Now())
+	if failures := s.load.Window(began, time.Now()).Failures; err != nil || len(failures) > 0 {
+		s.t.Errorf("the release has disturbed writes: %v, %v", failures, err)
+	}
 }
 
 var savedRow = regexp.MustCompile("INSERT INTO `lab`.`writes` .*VALUES \\((\\d+), ?(\\d+)\\)")

@@ -208,12 +208,16 @@ func (m measurements) ReadHeartbeats(ctx context.Context, a topology.Addr, _ str
 }
 
 func (m measurements) CheckCommits(ctx context.Context, a topology.Addr) (locked int, err error) {
+	var hanging error
 	err = m.query(ctx, a, func(s *server) {
+		if s.w.group != nil && s.suffers(StallDisk) && len(s.row) > 0 { // elsewhere, the heartbeat shows that first
+			hanging = mysql.ErrCannotCommit
+		}
 		if s.lock != nil || s.suffers(ChangeSchema) {
 			locked = len(s.row)
 		}
 	})
-	return locked, err
+	return locked, cmp.Or(err, hanging)
 }
 
 func (m measurements) Inspect(ctx context.Context, a topology.Addr, _ bool) (b failover.Blockage, err error) {

@@ -17,7 +17,7 @@ import (
 // sabotage is a mistake that the simulation must find. The product has no switch for it. One
 // simulator is built from edited copies of the source files, and contains all mistakes.
 type sabotage struct {
-	name   string
+	name   string // it begins with the kind of cluster, unless that is replication
 	breaks string // how the failures that count begin, separated by |
 	seed   uint64 // where the search starts: a seed that has found it before
 	edits  []edit // in the new text, SABOTAGED is true while this mistake is played
@@ -152,8 +152,7 @@ var sabotages = []sabotage{
 		prefix("sidecar/lease/holder.go", "if SABOTAGED {\nasked.At = now\n}\n", "if asked.jumps == l.jumps {"),
 	}},
 	{"without a leader, let the watchdog keep any route", twoWriters, 10, []edit{
-		{"sidecar/proxy/watchdog.go", "Confirm(ctx, route); err != nil {\n",
-			"Confirm(ctx, route); err != nil {\nif SABOTAGED {\nreturn nil\n}\n"},
+		{"sidecar/proxy/watchdog.go", "Confirm(ctx, route)\n", "Confirm(ctx, route)\nif SABOTAGED && err != nil {\nreturn nil\n}\n"},
 	}},
 	{"without a leader, never confirm", "invariant 13", 1309, []edit{
 		skip("sidecar/lease/confirm.go", "k.Lease.Confirm(asked, route, route.LeaseTTL.D())"),
@@ -198,6 +197,24 @@ var sabotages = []sabotage{
 	{"statements: invent a loss", judged + "loss: invented", 33, []edit{
 		always("failover/lost.go", "known > 0"),
 	}},
+	{"galera: choose a member that was bootstrapped alone", "invariant 4|invariant 13", 1, []edit{
+		never("failover/topology/choice.go", "2*m.Size <= len(r.Replication)"),
+	}},
+	{"galera: keep a proxy's own writer against the leader", "invariant 1:|invariant 6", 1, []edit{
+		always("failover/topology/choice.go", "r.Epoch == own.Epoch"),
+	}},
+	{"group_replication: follow no election without a leader", "invariant 13", 1, []edit{
+		always("failover/topology/choice.go", "v.Member.Queue > 0"),
+	}},
+	{"group_replication: do not wait for the queue of the new writer", "invariant 8", 1, []edit{
+		skip("failover/group/plan.go", `p.add(await, "waiting until the group can commit, and %s has applied its queue", to)`),
+	}},
+	{"sites: open without all transactions of the seal", "invariant 4", 1, []edit{
+		always("failover/standby/site.go", "t.hasAll(other.Executed)"),
+	}},
+	{"sites: undo a seal without an answer", "invariant 1:", 1, []edit{
+		never("failover/standby/site.go", "!t.isDeclined()"),
+	}},
 }
 
 // envMistake contains the name of the sabotage that a simulator plays.
@@ -216,6 +233,9 @@ func TestSabotages(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) {
 			r := run{bin: simulator{bin.path, s.name}, n: number(t, envN, 10000), from: number(t, envSeed, s.seed),
 				until: strings.Split(s.breaks, "|"), isJudged: strings.HasPrefix(s.breaks, judged)}
+			if kind, _, _ := strings.Cut(s.name, ":"); slices.Contains(otherKinds, kind) {
+				r.flavor = kind
+			}
 			r.play(t)
 			if r.failed == nil {
 				t.Fatalf("not found in %d schedules", r.n)

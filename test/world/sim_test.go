@@ -73,7 +73,7 @@ func TestSchedules(t *testing.T) {
 // TestKinds plays some schedules for each kind of group and for two sites, with the judge of statements.
 func TestKinds(t *testing.T) {
 	bin := newSimulator(t)
-	for _, kind := range []string{topology.Galera, topology.GroupReplication, sitesFlavor} {
+	for _, kind := range otherKinds {
 		r := run{bin: bin, n: 20, from: 1, flavor: kind, isJudged: true}
 		if r.play(t); r.failed != nil {
 			t.Errorf("make sim RUN=Statements FLAVOR=%s SEED=%d: %s", kind, r.failed.Seed, r.why)
@@ -233,6 +233,9 @@ func again(whole, short Schedule) string {
 func scheduleOf(seed uint64) Schedule { return scheduleFor(os.Getenv(envFlavor), seed) }
 
 const sitesFlavor = "sites"
+
+// otherKinds are the flavors besides plain replication.
+var otherKinds = []string{topology.Galera, topology.GroupReplication, sitesFlavor}
 
 func scheduleFor(flavor string, seed uint64) Schedule {
 	if flavor == topology.Galera || flavor == topology.GroupReplication {

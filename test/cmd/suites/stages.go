@@ -131,6 +131,12 @@ func isSequential(pkg string) bool {
 		func(prefix string) bool { return strings.HasPrefix(pkg, prefix) })
 }
 
+func kindStage(kind string, seed uint64) stage {
+	return stage{name: "simulated-" + kind, about: "1,000 random schedules for this kind, with the judge of statements",
+		env: []string{"SIM_N=1000", "SIM_FLAVOR=" + kind, fmt.Sprint("SIM_SEED=", seed)}, packages: simulation,
+		flags: "-run ^TestStatements$"}
+}
+
 func longStages(unit []string, seed uint64) []stage {
 	return []stage{
 		{name: "properties", about: "the unit tests with a random seed and ten times as many cases",
@@ -139,6 +145,7 @@ func longStages(unit []string, seed uint64) []stage {
 			env: []string{"SIM_N=2000", fmt.Sprint("SIM_SEED=", seed)}, packages: simulation, flags: "-run ^TestSchedules$"},
 		{name: "statements", about: "2,000 random schedules with the judge of statements",
 			env: []string{"SIM_N=2000", fmt.Sprint("SIM_SEED=", seed)}, packages: simulation, flags: "-run ^TestStatements$"},
+		kindStage("galera", seed), kindStage("group_replication", seed), kindStage("sites", seed),
 		{name: "sabotage", about: "the simulation must find each deliberate mistake",
 			packages: simulation, flags: "-run ^TestSabotages$"},
 		{name: "model", about: "all configurations of the models", packages: model},
