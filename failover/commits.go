@@ -33,13 +33,12 @@ func (s *SeenCommits) Note(snapshot *topology.Snapshot, h *Heartbeats) {
 		s.add(h.CommittedAt, h.CommittedAt)
 	}
 	i := snapshot.Instance(s.Primary)
-	if !i.Fresh() || !i.State.Writable() || i.State.GTIDMode != "ON" || !i.ReadAt.After(s.readAt) {
+	if !i.Fresh() || !i.State.Writable() || !i.ReadAt.After(s.readAt) {
 		return
 	}
-	all := i.State.Executed.Count()
-	committed := all
-	if i.State.SemiSync.Waiting > 0 { // MariaDB shows a GTID before its commit has been acknowledged
-		committed = i.State.ReceivedEarlier().Count()
+	all, committed, ok := countCommits(i.State)
+	if !ok {
+		return
 	}
 	switch {
 	case s.readAt.IsZero() || i.State.RestartedSince(s.run):
@@ -49,6 +48,19 @@ func (s *SeenCommits) Note(snapshot *topology.Snapshot, h *Heartbeats) {
 		s.count = committed
 	}
 	s.readAt = i.ReadAt
+}
+
+// countCommits returns the number of transactions of a server, and of those that wait for nothing.
+func countCommits(st *topology.State) (all, committed uint64, ok bool) {
+	if st.ManagedBy == topology.Galera && st.Member != nil { // it needs no binary log
+		return st.Member.OwnCommits, st.Member.OwnCommits, true
+	}
+	all = st.Executed.Count()
+	committed = all
+	if st.SemiSync.Waiting > 0 { // MariaDB shows a GTID before its commit has been acknowledged
+		committed = st.ReceivedEarlier().Count()
+	}
+	return all, committed, st.GTIDMode == "ON"
 }
 
 // add notes a commit between two times.

@@ -280,6 +280,27 @@ func (o *Operation) IsRejoining() bool {
 	return o.IsOpen() && o.IsRejoin() && (t == nil || t.Phase != PhaseCatchingUp)
 }
 
+// Replaces returns the servers whose data or source an open operation is about to replace. Those of
+// a rebuild all count from when the first one is the top server.
+func (o *Operation) Replaces() (list []topology.Addr) {
+	if o.IsRejoining() {
+		return []topology.Addr{o.Instance}
+	}
+	if o.Kind != SiteRebuild || !o.IsOpen() {
+		return nil
+	}
+	for n, t := range o.Tasks {
+		if t.Phase == PhaseCatchingUp || t.Phase == PhaseDone {
+			continue
+		}
+		list = append(list, t.Instance)
+		if n == 0 {
+			break
+		}
+	}
+	return list
+}
+
 // Repeats says that the operation has the same purpose as another one.
 func (o *Operation) Repeats(other *Operation) bool {
 	return o.Instance == other.Instance && (o.Kind == other.Kind || o.IsRejoin() && other.IsRejoin())

@@ -78,7 +78,7 @@ type Site struct {
 	Obstacle string `json:"obstacle,omitempty"`
 	// Reverting are the transactions that the servers are reverting, because the upstream lacks them.
 	Reverting gtid.Set `json:"reverting,omitzero"`
-	// Reverted are those of the last revert.
+	// Reverted are those that reverts and rebuilds have removed.
 	Reverted gtid.Set `json:"reverted,omitzero"`
 	Takeover Takeover `json:"takeover,omitzero"`
 	// Witnesses identify the sidecar processes that have run while the site was active.

@@ -49,8 +49,10 @@ func (c *Cluster) ForeignSourcesNote() string {
 
 // ActiveRejoin returns the operation that is making an instance a replica; nil if there is none.
 func (c *Cluster) ActiveRejoin(a topology.Addr) *failover.Operation {
-	if op := c.OperationOn(a); op != nil && op.Instance == a && op.IsRejoining() {
-		return op
+	for n := range c.Operations {
+		if op := &c.Operations[n]; slices.Contains(op.Replaces(), a) {
+			return op
+		}
 	}
 	return nil
 }

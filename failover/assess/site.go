@@ -6,6 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
+	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -110,4 +111,11 @@ func (c *Cluster) NextTopServer() topology.Addr {
 // changed only some of them so far. No repair may connect them meanwhile.
 func (c *Cluster) IsRewritingHistory() bool {
 	return !c.Site.Reverting.Empty() || c.NextTopServer() != ""
+}
+
+// RemovedFrom returns all that a server lacks on purpose, directly after a revert or a copy. On
+// MariaDB, that includes the numbers that other servers had used between its own ones.
+func (c *Cluster) RemovedFrom(s *Server) gtid.Set {
+	earlier := c.Site.Reverted.Subtract(s.Executed.Set())
+	return earlier.Union(c.Site.Reverting).Union(s.Shortened())
 }

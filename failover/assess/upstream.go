@@ -182,11 +182,11 @@ func (c *Cluster) whyNoSource(wanted topology.Addr, writable int) string {
 }
 
 // AheadOfUpstream returns the transactions that the primary must lose before it can follow its
-// source. Those that were written at a standby count only if they may have stopped the applier, or
+// source. Those that were written at a standby count only if they may have stopped the channel, or
 // if an operator gives them up.
 func (c *Cluster) AheadOfUpstream() gtid.Set {
 	x := c.Primary.UpstreamChannel()
-	hasFailed := x != nil && x.SQLErrno != 0
+	hasFailed := x != nil && (x.SQLErrno != 0 || x.isRefused())
 	if hasFailed || c.OpenOperation(failover.SiteRejoin) != nil {
 		return c.OnlyAtThisSite()
 	}
@@ -354,7 +354,12 @@ func (c *Cluster) WhyNotRevert(extra gtid.Set) *reason.Reason {
 // NeedsNewCopy says that the channel from the upstream will not run again with the present data.
 func (c *Cluster) NeedsNewCopy() bool {
 	x := c.Primary.UpstreamChannel()
-	const cannotSendLog, cannotSendLogMySQL = 1236, 13114
-	isRefused := x != nil && (x.IOErrno == cannotSendLog || x.IOErrno == cannotSendLogMySQL)
+	isRefused := x != nil && x.isRefused()
 	return c.IsStandby() && (isRefused || c.Site.Obstacle != "" || c.Primary.IsDoubted())
+}
+
+// isRefused says that the source cannot continue at the position of the channel.
+func (x *Channel) isRefused() bool {
+	const cannotSendLog, cannotSendLogMySQL = 1236, 13114
+	return x.IOErrno == cannotSendLog || x.IOErrno == cannotSendLogMySQL
 }

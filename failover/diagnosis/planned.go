@@ -19,7 +19,13 @@ func isOutOfService(c *assess.Cluster, a topology.Addr) bool {
 	}
 	op := c.OperationOn(a)
 	isWorkedOn := op != nil && op.Current() != nil && op.Current().Instance == a && !op.IsResting()
-	return isWorkedOn || c.Downtime(a) != nil
+	return isWorkedOn || awaitsCopy(c, a) || c.Downtime(a) != nil
+}
+
+// awaitsCopy says that a running rebuild has given up the data of a server.
+func awaitsCopy(c *assess.Cluster, a topology.Addr) bool {
+	op := c.ActiveRejoin(a)
+	return op != nil && op.Kind == failover.SiteRebuild && !op.IsResting()
 }
 
 // isLeaving says that a proxy closes on purpose, and that nothing keeps it from doing so.
@@ -38,7 +44,7 @@ func markPlanned(c *assess.Cluster, list []failover.Finding) {
 		x := &list[n]
 		isExpected := slices.Contains(expected, x.Problem()) && isOutOfService(c, x.Instance)
 		lacksReplicas := x.Problem() == "AllMasterReplicasNotReplicating" && lacksOnlyPlanned(c)
-		if isExpected || lacksReplicas {
+		if isExpected || lacksReplicas || (awaitsCopy(c, x.Instance) && x.Priority > Urgent) {
 			x.IsPlanned, x.Actions = true, []advice.Action{awaitWork(c)}
 		}
 	}

@@ -491,8 +491,9 @@ func refuseUntested(c *assess.Cluster, i *assess.Server) *failover.Refusal {
 func (t *turn) refuseUnused() *failover.Refusal {
 	i := t.server
 	acknowledges := t.Policy.Durability == policy.SemiSync && i.CanAcknowledge() && i.ChannelTo(t.PrimaryAddr) != nil
+	mayLackCommits := i.Record.Acks.Discarded != nil && !t.Primary.IsTopServer // the upstream has those of a standby
 	switch {
-	case acknowledges && (i.Acknowledges(t.PrimaryAddr).Answer != assess.Yes || i.Record.Acks.Discarded != nil):
+	case acknowledges && (i.Acknowledges(t.PrimaryAddr).Answer != assess.Yes || mayLackCommits):
 		return refuse("acknowledgements", i.Addr, "see `remora doctor`", "%s does not acknowledge commits yet", i.Addr)
 	case i.IsDelayed() || t.DescribeOwnFilters(i) != nil:
 	case !routing.AllSendReads(&t.Snapshot, i.Addr):

@@ -177,7 +177,7 @@ func (t *turn) becomeTop() Action {
 		return t.blocked(refuse("divergent", i.Addr, "check the clone command and the donor, and start a new rebuild",
 			"after the copy, %s does not have the history of %s", i.Addr, source.Addr))
 	}
-	top := &failover.NewTopServer{Instance: i.Addr, Dropped: i.Shortened()}
+	top := &failover.NewTopServer{Instance: i.Addr, Dropped: t.RemovedFrom(i)}
 	for _, o := range t.Servers {
 		top.Dropped = top.Dropped.Union(o.Received.Set().Subtract(i.Executed.Set()))
 	}

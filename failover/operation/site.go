@@ -110,7 +110,9 @@ func RefuseActivation(c *assess.Cluster) *failover.Refusal {
 		return refuseConflict(c.OpenOperation(failover.SiteRebuild))
 	case len(gaps) > 0:
 		return gaps[0]
-	case behind == nil || *behind > c.Policy.Switchover.MaxLag:
+	case behind == nil:
+		return refuse("lag", c.PrimaryAddr, remedy, "the lag of %s has not been measured", c.PrimaryAddr)
+	case *behind > c.Policy.Switchover.MaxLag:
 		return refuse("lag", c.PrimaryAddr, "wait until it has caught up", "%s is behind its upstream by more than "+
 			"switchover.max_lag (%s)", c.PrimaryAddr, c.Policy.Switchover.MaxLag)
 	case len(c.Acknowledgers(c.PrimaryAddr)) < c.NeededAcknowledgers():

@@ -225,6 +225,8 @@ func WhyNotOpen(c *assess.Cluster) *reason.Reason {
 func WhyLeftReadOnly(c *assess.Cluster) *reason.Reason {
 	hand := c.SetReadOnlyManually()
 	switch rules := c.Policy.Repair.ReadOnlyPrimary; {
+	case c.IsSiteClosed():
+		return reason.Newf("the state of this site is %s", c.Site.State)
 	case rules == policy.ReadOnlyNever:
 		return reason.New("`repair.read_only_primary` is set to `never` in the policy")
 	case rules == policy.ReadOnlyRestarted && hand != nil:

@@ -306,7 +306,7 @@ func (t *turn) standby() {
 	case t.NextTopServer() != "":
 	case !t.Site.Reverting.Empty():
 		if len(holders(t.Cluster)) == 0 && t.Primary.Fresh() {
-			t.next.Reverted, t.next.Reverting, t.next.Obstacle = t.Site.Reverting, gtid.Set{}, ""
+			t.next.Reverted, t.next.Reverting, t.next.Obstacle = t.RemovedFrom(t.Primary), gtid.Set{}, ""
 		}
 	case t.HasDiverged() && t.Intent == nil && t.RefuseInactive() == nil && t.mayRevert():
 		t.next.Reverting = t.AheadOfUpstream()

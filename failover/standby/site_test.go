@@ -2,10 +2,7 @@ package standby_test
 
 import (
 	"cmp"
-	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -19,63 +16,7 @@ import (
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/standby"
 	"github.com/remora-ha/remora/failover/topology"
-	"github.com/remora-ha/remora/test/suite"
 )
-
-// TestRandomSchedules switches sites while links are cut, reports are late, leaders change, sites
-// restart and one ledger is restored. SIM_N sets the number of schedules.
-func TestRandomSchedules(t *testing.T) {
-	count, _ := strconv.Atoi(os.Getenv("SIM_N"))
-	if count == 0 && testing.Short() {
-		count = 10
-	}
-	switches := 0
-	for seed := range cmp.Or(count, 60) {
-		t.Run(strconv.Itoa(seed), func(t *testing.T) {
-			w, dice := newWorld(t), rand.New(rand.NewPCG(uint64(seed), suite.Seed()))
-			backups, mayRestore := [2]*site{new(*w.sites[0]), new(*w.sites[1])}, true
-			for range 1200 {
-				n := dice.IntN(2)
-				s := w.sites[n]
-				switch roll := dice.IntN(1000); {
-				case roll < 40:
-					s.order(failover.SiteSwitch)
-				case roll < 45:
-					w.isCut = !w.isCut && roll == 44
-				case roll < 50:
-					s.changeLeader()
-				case roll < 52:
-					s.restart()
-				case roll < 56:
-					backups[n] = new(*s)
-				case roll < 58 && mayRestore && backups[n].cluster().Site != nil:
-					s.restore(backups[n].state)
-					mayRestore = false
-				case roll < 61:
-					w.now = w.now.Add(11 * time.Second)
-				case roll < 120:
-					s.write()
-				default:
-					s.actions()[dice.IntN(len(s.actions()))]()
-				}
-				w.now = w.now.Add(10 * time.Millisecond)
-				w.check()
-			}
-			w.isCut = false
-			w.settle()
-			w.settle()
-			w.check()
-			switches += strings.Count(strings.Join(w.trace, "\n"), "the other site is sealed")
-			// Only after a restore may the sites need a person.
-			if mayRestore {
-				w.active()
-			}
-		})
-	}
-	if t.Logf("%d switches", switches); switches == 0 {
-		t.Error("no schedule has switched")
-	}
-}
 
 func wantRefusal(t *testing.T, no *failover.Refusal, words string) {
 	t.Helper()

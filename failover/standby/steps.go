@@ -42,6 +42,8 @@ func NextStep(c *assess.Cluster) (*failover.Step, *failover.Refusal) {
 	case c.NextTopServer() != "":
 	case !c.Site.Reverting.Empty():
 		step = revert(c)
+	case receivesFromOldSource(c):
+		step = &failover.Step{Act: failover.LeaveUpstream, Reason: "its source is no longer the primary of the upstream"}
 	case c.HasDiverged():
 		step = save(c)
 	case c.AheadOfUpstream().Empty():
@@ -131,6 +133,17 @@ func follow(c *assess.Cluster) *failover.Step {
 		return nil
 	}
 	return &failover.Step{Act: failover.FollowUpstream, Source: source.Addr, Reason: why}
+}
+
+// receivesFromOldSource says that a diverged top server could get more transactions. It would apply
+// them to wrong rows, and no comparison with the upstream would be final.
+func receivesFromOldSource(c *assess.Cluster) bool {
+	x := c.Primary.UpstreamChannel()
+	if !c.IsStandby() || x == nil || x.IsStopped() || c.AheadOfUpstream().Empty() {
+		return false
+	}
+	source, _ := c.UpstreamSource()
+	return x.Addr != source.Addr && c.WhyNotReplaceChannel() == nil
 }
 
 // save saves the transactions that the upstream lacks.

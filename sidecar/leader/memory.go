@@ -259,9 +259,7 @@ func (m *memory) newIdentities(operations failover.Operations) (list []topology.
 		list = append(list, m.restored)
 	}
 	for _, op := range operations {
-		if op.IsRejoining() {
-			list = append(list, op.Instance)
-		}
+		list = append(list, op.Replaces()...)
 	}
 	return list
 }

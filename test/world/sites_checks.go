@@ -11,6 +11,8 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/topology"
+	"github.com/remora-ha/remora/internal/consensus"
+	"github.com/remora-ha/remora/internal/ledger"
 )
 
 // The faults and commands that only two sites have.
@@ -21,6 +23,8 @@ const (
 	RefuseReports FaultKind = "refuse the questions of the other fleet"
 	PurgeLogs     FaultKind = "miss purged logs"
 	LoseLedger    FaultKind = "lose the ledger" // all sidecars start with an empty disk
+	// RestoreLedger is the same, but one sidecar gets the ledger from the start of the schedule.
+	RestoreLedger FaultKind = "restore an old ledger"
 )
 
 var siteFaults = map[FaultKind]func(*World, Fault) (end func()){
@@ -30,6 +34,7 @@ var siteFaults = map[FaultKind]func(*World, Fault) (end func()){
 	CutLink:       (*World).cutLink,
 	PurgeLogs:     (*World).missPurgedLogs,
 	LoseLedger:    (*World).loseLedger,
+	RestoreLedger: (*World).loseLedger,
 }
 
 // notAtSites change what the configuration of the other site lists, or open a server by hand.
@@ -89,7 +94,7 @@ func (d *drawer) brokenStandby(at time.Duration) []Fault {
 func (d *drawer) newLedger(at time.Duration) []Fault {
 	site, loss := pick(d.r, east, west), at+3*time.Second
 	d.s.Faults = nil
-	faults := []Fault{{At: at, Kind: SwitchSites, Site: east}, {At: loss, For: time.Second, Kind: LoseLedger, Site: site},
+	faults := []Fault{{At: at, Kind: SwitchSites, Site: east}, {At: loss, For: time.Second, Kind: pick(d.r, LoseLedger, RestoreLedger), Site: site},
 		{At: loss, For: d.between(0, 12*time.Second), Kind: CutLink, Site: site},
 		{At: loss, For: time.Second, Kind: Crash, Who: []string{"a"}, Site: site}}
 	return faults[d.r.IntN(2) : 3+d.r.IntN(2)]
@@ -169,7 +174,7 @@ func (w *World) missPurgedLogs(Fault) (end func()) {
 	return func() {}
 }
 
-func (w *World) loseLedger(Fault) (end func()) {
+func (w *World) loseLedger(f Fault) (end func()) {
 	nodes := w.nodes[:len(nodeNames)]
 	for _, n := range nodes {
 		n.kill()
@@ -182,10 +187,23 @@ func (w *World) loseLedger(Fault) (end func()) {
 			n.disk, n.lease, n.proxy.newest, n.proxy.durable = newDisk(), nil, 0, 0
 		}
 		w.mu.Unlock()
+		if f.Kind == RestoreLedger {
+			w.restoreOn(nodes[0])
+		}
 		for _, n := range nodes {
 			n.proxy.restart()
 			n.restart()
 		}
+	}
+}
+
+// restoreOn is `remora fleet recover` from the backup, followed by `remora resume`.
+func (w *World) restoreOn(n *node) {
+	self := ledger.Node{Name: n.name, ID: n.disk.idOf(n.name), Raft: raftAddr(n.name), API: apiAddr(n.name), Proxy: true}
+	state := w.backup.Recovered(ledger.Recovery{Fleet: "restored", At: time.Now(), Node: self})
+	state.Paused = nil
+	if err := consensus.Seed(&n.disk.stores, state, consensus.Peer{ID: self.ID, Addr: self.Raft}); err != nil {
+		w.fail("the ledger cannot be restored: %v", err)
 	}
 }
 
@@ -230,6 +248,9 @@ func (w *World) unsettledRole() string {
 // The caller holds the mutex.
 func (w *World) unsettledStandby(top *server) string {
 	source := w.server(w.other.checks.now.Route.Writer)
+	if source == nil {
+		return "the other site has no primary"
+	}
 	if w.server(top.source) != source || top.io != topology.ThreadYes || !top.sql || !top.readOnly {
 		return fmt.Sprintf("%s does not follow %s: %s%s", top.addr, source.addr, top.ioError, top.sqlError)
 	}

@@ -110,6 +110,7 @@ var truths = map[FaultKind]truth{
 	CutLink:       {"", unrepaired},
 	RefuseReports: {},
 	PurgeLogs:     {"", unrepaired},
+	RestoreLedger: {"", "sidecar_silent proxy_stopped connection_refused " + unrepaired},
 	LoseLedger:    {"", "sidecar_silent proxy_stopped connection_refused " + unrepaired},
 
 	Kill:        {"sidecar_silent", ""},

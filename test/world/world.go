@@ -85,7 +85,8 @@ type World struct {
 	group    *group                    // nil for replication
 	usurpers map[topology.Addr]*server // of other applications, by the address that they got
 
-	other *World // the other site; nil if there is none
+	backup *ledger.State // from before the first fault
+	other  *World        // the other site; nil if there is none
 
 	*shared
 	steps  int             // of recoveries
@@ -159,6 +160,7 @@ func (w *World) Start() error {
 		return fmt.Errorf("the world did not settle at its beginning: %s", w.unsettled())
 	}
 	for _, site := range w.sites() {
+		site.backup = site.nodes[0].running.raft.State()
 		site.startPeople()
 	}
 	return nil

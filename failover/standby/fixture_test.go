@@ -19,15 +19,14 @@ import (
 	"github.com/remora-ha/remora/internal/ledger"
 )
 
-// world simulates two sites in virtual time. Each has a real ledger, one MySQL server and one
-// proxy. The decisions are the real ones.
+// world builds the states for the tables of this package: two sites with a real ledger, one MySQL
+// server and one proxy each. Random schedules are in test/world.
 type world struct {
-	t            *testing.T
-	now          time.Time
-	sites        [2]*site
-	isCut        bool
-	acknowledged gtid.Set
-	trace        []string
+	t     *testing.T
+	now   time.Time
+	sites [2]*site
+	isCut bool
+	trace []string
 }
 
 type site struct {
@@ -191,7 +190,6 @@ func (s *site) write() {
 	s.written++
 	id, _ := gtid.ParseMySQL(fmt.Sprint(s.server.ServerUUID, ":", s.written))
 	s.server.Executed = s.server.Executed.Union(id)
-	s.acknowledged = s.acknowledged.Union(id)
 }
 
 func (s *site) replicate() {
@@ -277,21 +275,6 @@ func (w *world) settle() {
 }
 
 func (s *site) forwards() bool { return len(s.proxy.Forward) > 0 && !s.proxy.HoldsForward }
-
-// check asserts what holds at every moment without a takeover.
-func (w *world) check() {
-	w.t.Helper()
-	for _, s := range w.sites {
-		switch {
-		case s.server.Writable() && s.other.server.Writable():
-			w.fail("both sites are writable")
-		case s.server.Writable() && !s.server.Executed.Contains(w.acknowledged):
-			w.fail("%s is writable, and lacks %s", s.name, w.acknowledged.Subtract(s.server.Executed))
-		case s.forwards() && s.other.forwards():
-			w.fail("the proxies forward writes to each other")
-		}
-	}
-}
 
 // active returns the site that accepts writes, after it has checked that the other one follows it.
 func (w *world) active() *site {
