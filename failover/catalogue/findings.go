@@ -460,6 +460,12 @@ var findings = []Subject{
 		Remedy: "Check the load on the primary, and the network between it and the sidecars.",
 	},
 	{
+		Finding: "StandbyWasWritten",
+		Meaning: "These transactions were written at this site, and the active site does not have them. Remora saves " +
+			"them as SQL. Replication continues, but the rows of the sites may differ.",
+		Remedy: "Review them with `remora rescued list`. See docs/how-to/standby.md#transactions-of-the-standby.",
+	},
+	{
 		Finding: "UpstreamDiverged",
 		Meaning: "The upstream has lost these transactions, the other site has taken over without them, or somebody " +
 			"has written them at the standby. Remora saves them as SQL. After a takeover, or if they change no data, " +

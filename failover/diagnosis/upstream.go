@@ -42,23 +42,8 @@ var upstreamProblems = []Problem{
 	},
 	{
 		Code: assess.CodeStandbyDiverged, Priority: broken, Repaired: true,
-		Title: "SUBJECT has transactions that its upstream lacks",
-		propose: func(c *assess.Cluster, _ hit) []advice.Action {
-			extra, isReverting := c.AheadOfUpstream(), !c.Site.Reverting.Empty()
-			switch why := c.WhyNotRevert(extra); {
-			case !c.IsStandby():
-				return nil
-			case isReverting && c.Upstream.StepError != "":
-				return adviseRebuild(c, "that is needed unless you can remove the cause of that error")
-			case why != nil:
-				return adviseRebuild(c, "the transactions cannot be reverted: "+why.String())
-			case c.IsRewritingHistory() || c.OpenOperation(failover.SiteRejoin) != nil:
-				return []advice.Action{advice.Wait.Now()}
-			case c.IsSaved(c.PrimaryAddr, extra) && c.RefuseInactive() == nil:
-				return []advice.Action{advice.RejoinSite.Now()}
-			}
-			return nil
-		},
+		Title:   "SUBJECT has transactions that its upstream lacks",
+		propose: adviseRevert,
 		match: func(c *assess.Cluster) []hit {
 			extra := c.AheadOfUpstream().Union(c.Site.Reverting)
 			return hits(!extra.Empty(), func() hit {
@@ -103,6 +88,21 @@ var upstreamProblems = []Problem{
 		},
 	},
 	{
+		Code: "StandbyWasWritten", Priority: weak, Title: "SUBJECT has transactions that the active site lacks",
+		propose: adviseRevert,
+		match: func(c *assess.Cluster) []hit {
+			other := c.OtherSite()
+			if other == nil || other.State != failover.SiteActive || c.IsRewritingHistory() {
+				return nil
+			}
+			own := c.OnlyAtThisSite()
+			return hits(!own.Empty() && c.AheadOfUpstream().Empty(), func() hit {
+				return hitf(c.PrimaryAddr, "%s has %s that site %s lacks (%s), so a site switch is refused", c.PrimaryAddr,
+					phrase.Count(own.Count(), "transaction"), c.Upstream.Site, assess.ClipSet(own))
+			})
+		},
+	},
+	{
 		Code: "UpstreamLagging", Priority: weak, Title: "SUBJECT is behind the upstream",
 		match: func(c *assess.Cluster) []hit {
 			behind := c.Upstream.Behind
@@ -131,6 +131,24 @@ var upstreamProblems = []Problem{
 			return nil
 		},
 	},
+}
+
+// adviseRevert proposes how a standby loses the transactions that its upstream lacks.
+func adviseRevert(c *assess.Cluster, _ hit) []advice.Action {
+	extra, isReverting := c.OnlyAtThisSite(), !c.Site.Reverting.Empty()
+	switch why := c.WhyNotRevert(extra); {
+	case !c.IsStandby():
+		return nil
+	case isReverting && c.Upstream.StepError != "":
+		return adviseRebuild(c, "that is needed unless you can remove the cause of that error")
+	case why != nil:
+		return adviseRebuild(c, "the transactions cannot be reverted: "+why.String())
+	case c.IsRewritingHistory() || c.OpenOperation(failover.SiteRejoin) != nil:
+		return []advice.Action{advice.Wait.Now()}
+	case c.IsSaved(c.PrimaryAddr, extra) && c.RefuseInactive() == nil:
+		return []advice.Action{advice.RejoinSite.Now()}
+	}
+	return nil
 }
 
 // adviseRebuild proposes the command that would be accepted now.

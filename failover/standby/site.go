@@ -97,7 +97,10 @@ func (t *turn) yield() {
 		false: "is " + string(t.other.State)}[t.other.IsTakeover], t.other.Generation)
 	t.next.WasReplaced, t.next.IsTakeover, t.next.Follower = t.other.IsTakeover, false, ""
 	if t.other.IsTakeover {
-		t.next.Takeover = failover.Takeover{Generation: t.other.Generation, From: t.PrimaryAddr, To: t.other.Primary}
+		t.next.Takeover = failover.Takeover{Generation: t.other.Generation, To: t.other.Primary}
+		if len(t.Site.Witnesses) > 0 { // a new ledger does not know whether the servers were rebuilt
+			t.next.Takeover.From = t.PrimaryAddr
+		}
 	}
 	t.next.Final, t.next.Witnesses, t.next.Forward = gtid.Set{}, nil, nil
 	t.forward()

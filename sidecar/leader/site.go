@@ -93,6 +93,7 @@ func (s *site) decide(ctx context.Context) {
 	defer stopNews()
 	var retryAt time.Time
 	var retry time.Duration
+	var lastStep string
 	var prepared uint64 // the last generation for which the proxies were prepared
 	for ctx.Err() == nil {
 		c, limit := s.assessed(), sitePoll
@@ -104,19 +105,21 @@ func (s *site) decide(ctx context.Context) {
 		switch next := standby.Next(c); {
 		case next != nil:
 			if s.record(ctx, c, next) {
-				retry, retryAt = 0, time.Time{}
+				retry, retryAt, lastStep = 0, time.Time{}, ""
 				continue
 			}
 		case step == nil:
 			s.note(func(u *failover.Upstream) { u.StepError = "" })
-			if retry = 0; standby.IsChanging(c) && c.Site.State == failover.SiteStandby {
+			if retry, lastStep = 0, ""; standby.IsChanging(c) && c.Site.State == failover.SiteStandby {
 				s.executor.read(ctx, assess.Addrs(xslices.Filter(c.Servers, (*assess.Server).Fresh))...)
 				if limit = switchPoll; standby.Next(s.assessed()) != nil {
 					continue
 				}
 			}
 		case time.Now().After(retryAt):
-			if s.runNextStep(ctx) {
+			isRepeated := step.String() == lastStep // it has had no effect
+			lastStep = step.String()
+			if s.runNextStep(ctx) && !isRepeated {
 				continue
 			}
 			retry = min(max(2*retry, siteRetry), longestSiteRetry)

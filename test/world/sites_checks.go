@@ -139,6 +139,13 @@ func (w *World) followLastAdvice() {
 	actions := s.Next.Actions
 	for _, x := range s.Findings {
 		actions = slices.Concat(actions, x.Actions)
+		if x.Code == "RejoinFailed" { // a rebuild has left it out
+			r := failover.RejoinRequest{Instance: x.Instance, Clone: true, AllowDataLoss: true}
+			_ = w.command("rejoin --clone", func(ctx context.Context, p *process) error {
+				_, err := p.sidecar.Rejoin(ctx, Cluster, api.RejoinRequest{RejoinRequest: r})
+				return err
+			})
+		}
 	}
 	for _, a := range actions {
 		if strings.HasPrefix(a.Command, "remora site ") && w.follow(a) == nil {
