@@ -728,6 +728,57 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/clusters/{cluster}/operations/site_rebuild": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Replace the data of a standby with a copy of its upstream */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["OperationRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Operation"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/clusters/{cluster}/operations/site_rejoin": {
         parameters: {
             query?: never;
@@ -3460,6 +3511,10 @@ export interface components {
             clusters?: {
                 [key: string]: components["schemas"]["PolicyCluster"];
             };
+            /** @description SiteLinks are for the clusters with a paired upstream, by cluster. No answer contains them. */
+            site_links?: {
+                [key: string]: components["schemas"]["PolicySiteLink"];
+            };
             /** @description Remove are clusters that are released and removed with their history. */
             remove?: string[];
             /**
@@ -4039,8 +4094,8 @@ export interface components {
              */
             chosen?: boolean;
             /**
-             * @description ByHand says that an operator promoted To while there was no leader. Nobody knows for how long
-             *     writes were impossible.
+             * @description ByHand says that an operator or the proxies chose To while there was no leader. Nobody knows for
+             *     how long writes were impossible.
              */
             by_hand?: boolean;
             /** @description Replicas are the replicas of From at the time of the decision. */
@@ -4446,7 +4501,7 @@ export interface components {
             donor?: string;
             /** @description Discard reverts the transactions that the primary lacks (rejoin). */
             discard?: boolean;
-            /** @description AllowDataLoss continues if such transactions cannot be saved (rejoin). */
+            /** @description AllowDataLoss continues if such transactions cannot be saved (rejoin, site rebuild). */
             allow_data_loss?: boolean;
             /** @description Restored confirms that the data are complete (rejoin). */
             restored?: boolean;
@@ -4528,7 +4583,7 @@ export interface components {
             donor?: string;
             /** @description Discard reverts the transactions that the primary lacks (rejoin). */
             discard?: boolean;
-            /** @description AllowDataLoss continues if such transactions cannot be saved (rejoin). */
+            /** @description AllowDataLoss continues if such transactions cannot be saved (rejoin, site rebuild). */
             allow_data_loss?: boolean;
             /** @description Restored confirms that the data are complete (rejoin). */
             restored?: boolean;
@@ -4838,6 +4893,11 @@ export interface components {
         PolicyReaders: {
             /** @description MaxLag is the lag above which a replica gets no reads. */
             max_lag: string;
+            /**
+             * @description MaxQueue is the number of unapplied transactions above which a member of a group gets no reads;
+             *     0: no limit.
+             */
+            max_queue?: number;
             /** @description This setting is described in docs/reference/configuration.md. */
             writer: string;
         };
@@ -4916,6 +4976,14 @@ export interface components {
             /** @description Ignore excludes the server from the cluster. Remora does not probe, route or promote it. */
             ignore?: boolean;
         };
+        /** @description SiteLink is how a fleet asks that of a paired site for its state. */
+        PolicySiteLink: {
+            api: string[] | null;
+            /** @description CA is its authority in PEM format. */
+            ca: string;
+            /** @description Token is one of its API tokens, with the role site. */
+            token: string;
+        };
         /** @description Switchover contains the time limits of a switchover. */
         PolicySwitchover: {
             /** @description Timeout is the longest pause of writes. After it, the switchover is rolled back. */
@@ -4930,8 +4998,8 @@ export interface components {
             /** @description Addresses are all servers that can be the source. Discovery stops there. */
             addresses?: string[];
             /**
-             * @description Role is standby, active or writable. A site switch changes the first two without changing this
-             *     setting.
+             * @description Role is standby, active or writable. The first two only say how the sites have begun. The ledger
+             *     has the present role.
              */
             role?: string;
             /**
@@ -4941,6 +5009,11 @@ export interface components {
             account?: string;
             /** @description Site names an entry of `sites`: the fleet that manages these servers. Empty: there is none. */
             site?: string;
+            /**
+             * @description Paired says that `remora site join` has made these settings. The fleet then has its own copy of
+             *     the other site's addresses and token, and Site is only a name.
+             */
+            paired?: boolean;
             /**
              * @description ForwardTo are the addresses to which the proxies of a standby send writes. Without any, they
              *     refuse writes.
@@ -5437,6 +5510,8 @@ export interface components {
             heartbeats?: number;
             /** @description Idle is the number of further transactions that change no data, such as FLUSH. */
             idle?: number;
+            /** @description Irreversible is the number of saved transactions that Remora could not revert, such as DDL. */
+            irreversible?: number;
             /** @description Data contains the GTIDs of the transactions that change data. It is omitted if it is very large. */
             data?: string;
             /** @description IsCopy says that an earlier file has the same transactions. */
@@ -5484,6 +5559,8 @@ export interface components {
             heartbeats?: number;
             /** @description Idle is the number of further transactions that change no data, such as FLUSH. */
             idle?: number;
+            /** @description Irreversible is the number of saved transactions that Remora could not revert, such as DDL. */
+            irreversible?: number;
             /** @description Data contains the GTIDs of the transactions that change data. It is omitted if it is very large. */
             data?: string;
             /** @description IsCopy says that an earlier file has the same transactions. */
@@ -5757,7 +5834,7 @@ export interface components {
             obstacle?: string;
             /** @description Reverting are the transactions that the servers are reverting, because the upstream lacks them. */
             reverting?: string;
-            /** @description Reverted are those of the last revert. */
+            /** @description Reverted are those that reverts and rebuilds have removed. */
             reverted?: string;
             /** @description See the description of Takeover. */
             takeover?: components["schemas"]["Takeover"];
@@ -5898,7 +5975,7 @@ export interface components {
             wait?: string;
             /**
              * @description Drain is how long open transactions may continue before SetReadOnly ends them. 0: it ends them
-             *     at once. It is also how long AwaitTransactions and RevokeRoutes wait.
+             *     at once. It is also how long AwaitTransactions waits.
              */
             drain?: string;
             /** @description Mode is what the proxies must acknowledge for CloseProxies. */
@@ -6089,6 +6166,13 @@ export interface components {
              */
             expires?: string;
         };
+        /** @description Assignment is the part of a route that a proxy without a leader can change. */
+        TopologyAssignment: {
+            /** @description Writer is the instance that gets writes. */
+            writer: string;
+            /** @description Readers are sorted by address. */
+            readers?: components["schemas"]["TopologyReader"][];
+        };
         /** @description Change is a key in an external store whose value differs from the correct one. */
         TopologyChange: {
             /** @description Cluster is the name of the cluster. */
@@ -6249,12 +6333,12 @@ export interface components {
             source?: string;
             /** @description Parent is the address under which the route lists that source, if it is spelled differently. */
             parent?: string;
-            /** @description GroupKind is "galera" or "group_replication" for the writer of a group, which is listed alone. */
+            /** @description GroupKind is "galera" or "group_replication" for a member of a group. */
             group_kind?: string;
             /** @description Group identifies that group. */
             group?: string;
-            /** @description Members is the number of its known members. */
-            members?: number;
+            /** @description IsExcluded says that a proxy must not choose the member as its next writer. */
+            is_excluded?: boolean;
             /** @description CommitsAlone says that the writer accepts writes outside of that group, so the route is fenced. */
             commits_alone?: boolean;
         };
@@ -6277,6 +6361,8 @@ export interface components {
             view?: number;
             /** @description Size is the number of members in that view. */
             size?: number;
+            /** @description Arbitrators is how many of them have no data (garbd). */
+            arbitrators?: number;
             /** @description Peers are the addresses that these members report for their clients. */
             peers?: string[];
             /** @description Primary is the server_uuid of the member that Group Replication has elected. */
@@ -6298,9 +6384,14 @@ export interface components {
             lag?: string;
             /** @description IsThrottled says that Galera's flow control holds commits. */
             is_throttled?: boolean;
-            /** @description MayBlock says that it is a donor, with a method of state transfer that blocks commits. */
-            may_block?: boolean;
-            /** @description Stalled is how long one of these has lasted without any commit, in whole seconds. */
+            /** @description OwnCommits is wsrep_local_commits. */
+            own_commits?: number;
+            /**
+             * @description IsWriting says that clients of this Galera node have committed several times in the last three
+             *     seconds.
+             */
+            is_writing?: boolean;
+            /** @description Stalled is how long it has been throttled or a donor without any commit, in whole seconds. */
             stalled?: string;
         };
         /** @description Override is an operator's change of one proxy while its sidecar had no leader. */
@@ -6434,6 +6525,11 @@ export interface components {
             stored_epoch?: number;
             /** @description NewestEpoch is the highest epoch that the proxy or its sidecar has, even if it is not applied. */
             newest_epoch?: number;
+            /**
+             * @description HasOwnWriter says that the proxy has chosen Writer among the members of a group, while it had no
+             *     leader. It keeps that writer until the next epoch.
+             */
+            has_own_writer?: boolean;
             /** @description Override is an operator's change that replaces the route in this proxy; nil: none. */
             override?: components["schemas"]["TopologyOverride"];
             /** @description Rows are the rows that have other settings than the defaults, or whose name is no instance. */
@@ -6544,9 +6640,17 @@ export interface components {
             instances?: string[];
             /**
              * @description Replication lists the writer and the replicas that could replace it, sorted by address. Without
-             *     a leader, a sidecar reads these servers to confirm the route, see [Route.Contradiction].
+             *     a leader, a sidecar reads these servers to confirm the route, see [Route.Contradiction]. For a
+             *     group, it lists the members in the order in which they become the writer.
              */
             replication?: components["schemas"]["TopologyLink"][];
+            /** @description Successor is the member of a group to which a change leads while the route is closed. */
+            successor?: string;
+            /**
+             * @description Agreed is what the ledger has at this epoch, if a proxy without a leader has chosen among the
+             *     members of a group. Only a stored route has it.
+             */
+            agreed?: components["schemas"]["TopologyAssignment"];
             /**
              * @description LeaseTTL is the last lease.ttl that a leader has granted to the sidecar that stores this route.
              *     A confirmation never lasts longer. It is 0 in the ledger.
@@ -7009,8 +7113,8 @@ export interface components {
             /** @description Addresses are all servers that can be the source. Discovery stops there. */
             addresses?: string[];
             /**
-             * @description Role is standby, active or writable. A site switch changes the first two without changing this
-             *     setting.
+             * @description Role is standby, active or writable. The first two only say how the sites have begun. The ledger
+             *     has the present role.
              */
             role?: string;
             /**
@@ -7020,6 +7124,11 @@ export interface components {
             account?: string;
             /** @description Site names an entry of `sites`: the fleet that manages these servers. Empty: there is none. */
             site?: string;
+            /**
+             * @description Paired says that `remora site join` has made these settings. The fleet then has its own copy of
+             *     the other site's addresses and token, and Site is only a name.
+             */
+            paired?: boolean;
             /**
              * @description ForwardTo are the addresses to which the proxies of a standby send writes. Without any, they
              *     refuse writes.
@@ -7219,6 +7328,7 @@ export type PolicyReaders = components['schemas']['PolicyReaders'];
 export type PolicyRepair = components['schemas']['PolicyRepair'];
 export type PolicySemiSyncPolicy = components['schemas']['PolicySemiSyncPolicy'];
 export type PolicyServerRule = components['schemas']['PolicyServerRule'];
+export type PolicySiteLink = components['schemas']['PolicySiteLink'];
 export type PolicySwitchover = components['schemas']['PolicySwitchover'];
 export type PolicyUpstream = components['schemas']['PolicyUpstream'];
 export type PrivilegedSession = components['schemas']['PrivilegedSession'];
@@ -7275,6 +7385,7 @@ export type Threads = components['schemas']['Threads'];
 export type TokenReply = components['schemas']['TokenReply'];
 export type TokenRequest = components['schemas']['TokenRequest'];
 export type TokenStatus = components['schemas']['TokenStatus'];
+export type TopologyAssignment = components['schemas']['TopologyAssignment'];
 export type TopologyChange = components['schemas']['TopologyChange'];
 export type TopologyConnection = components['schemas']['TopologyConnection'];
 export type TopologyCoordinates = components['schemas']['TopologyCoordinates'];
