@@ -142,7 +142,8 @@ func (c *Cluster) Promotion() *failover.Handover {
 func Of(input *failover.Case) *Cluster {
 	sorted := *input
 	sorted.Snapshot = input.Snapshot.Sorted()
-	c := &Cluster{Case: &sorted, Site: *cmp.Or(input.Site, &failover.Site{}), snapshot: sorted.Snapshot, doubts: input.Records.Doubts()}
+	c := &Cluster{Case: &sorted, Site: *cmp.Or(input.Site, &failover.Site{}), snapshot: sorted.Snapshot,
+		doubts: input.Records.Doubts()}
 	c.snapshot.Instances = make([]topology.Instance, 0, len(sorted.Snapshot.Instances))
 	for n, i := range sorted.Snapshot.Instances {
 		isTwice := n > 0 && sorted.Snapshot.Instances[n-1].Addr == i.Addr // only possible in an edited snapshot

@@ -192,7 +192,8 @@ func (c *Cluster) handedOver(to *Server) bool {
 // outside, a shutdown looks like a crash.
 func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
 	ref := c.reference()
-	if ref == nil || !c.Traits.ConfirmsOnShutdown || c.Primary.Fresh() || !c.wasTakingChanges() || !ref.SemiSync.SourceActive ||
+	if ref == nil || !c.Traits.ConfirmsOnShutdown || c.Primary.Fresh() || !c.wasTakingChanges() ||
+		!ref.SemiSync.SourceActive ||
 		ref.SemiSync.Stalled == 0 && (ref.SemiSync.Waiting == 0 || ref.SemiSync.Clients >= ref.SemiSync.WaitCount) {
 		return nil
 	}

@@ -150,6 +150,11 @@ func (a Set) Heads() Set {
 	return Set{streams: out}
 }
 
+// HasServer says that a MariaDB set has a transaction with a server_id.
+func (a Set) HasServer(id uint32) bool {
+	return a.Flavor() == MariaDB && slices.ContainsFunc(a.streams, func(s stream) bool { return s.lo == uint64(id) })
+}
+
 // Last returns only the last position: for MariaDB that of Heads, for MySQL the highest number of
 // each origin. So earlier gaps do not affect a comparison with it.
 func (a Set) Last() Set {

@@ -107,7 +107,7 @@ func RefuseActivation(c *assess.Cluster) *failover.Refusal {
 	case !c.Primary.Fresh() || x == nil || !x.Runs():
 		return refuse("stopped", c.PrimaryAddr, remedy, "%s does not replicate from the upstream", c.PrimaryAddr)
 	case c.OpenOperation(failover.SiteRebuild) != nil:
-		return refuseConflict(c.OpenOperation(failover.SiteRebuild))
+		return refuse("site", "", remedy, "its rebuild has not ended")
 	case len(gaps) > 0:
 		return gaps[0]
 	case behind == nil:

@@ -34,7 +34,7 @@ func Repairs(c *assess.Cluster) []failover.Step {
 
 // WantedRepairs returns all repairs that the policy allows, also those that have failed too often.
 func WantedRepairs(c *assess.Cluster) []failover.Step {
-	if c.Intent != nil || c.PrimaryAddr == "" || c.IsRewritingHistory() {
+	if c.Intent != nil || c.PrimaryAddr == "" {
 		return nil
 	}
 	var steps []failover.Step
@@ -49,12 +49,13 @@ func WantedRepairs(c *assess.Cluster) []failover.Step {
 			continue
 		}
 		switch {
+		case i.Addr != c.PrimaryAddr && i.TakesChanges():
+			add(fenceRogueWriter(c, i))
+		case c.IsRewritingHistory():
 		case i.Addr == c.PrimaryAddr:
 			add(openPrimary(c))
 			add(breakRing(c))
 			add(primaryEvents(c))
-		case i.TakesChanges():
-			add(fenceRogueWriter(c, i))
 		// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
 		case c.ActiveRejoin(i.Addr) != nil && (i.Record.Cloning == nil || c.ActiveRejoin(i.Addr).Current() != nil):
 		case i.MultiSource():
@@ -73,6 +74,9 @@ func WantedRepairs(c *assess.Cluster) []failover.Step {
 		default:
 			repairReplica(c, i, add)
 		}
+	}
+	if c.IsRewritingHistory() {
+		return allowed(c, steps)
 	}
 	settings := semiSyncRepairs(c)
 	if len(settings) == 0 {
@@ -175,8 +179,11 @@ func repairReplica(c *assess.Cluster, i *assess.Server, add func(step failover.S
 // fenceRogueWriter sets an instance read-only that is writable and no replica. The policy cannot
 // prevent this, because there must be one writer.
 func fenceRogueWriter(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
-	return failover.Step{Act: failover.SetReadOnly, Target: i.Addr,
-			Reason: fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, c.PrimaryAddr)},
+	why := fmt.Sprintf("%s is writable, but %s is the primary", i.Addr, c.PrimaryAddr)
+	if !i.Writable() {
+		why = fmt.Sprintf("%s has a channel from the upstream, but %s is the top server", i.Addr, c.PrimaryAddr)
+	}
+	return failover.Step{Act: failover.SetReadOnly, Target: i.Addr, Reason: why},
 		!i.IsReplica() || c.Policy.Repair.WritableReplica && !c.MayBeForeignPrimary(i)
 }
 

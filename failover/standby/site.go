@@ -354,7 +354,8 @@ func (t *turn) mayRevert() bool {
 	return t.Policy.Rejoin != policy.RejoinManual && (t.Site.WasReplaced || t.IsHarmless(t.PrimaryAddr, extra))
 }
 
-// hasAll says that the site has a history, and as many copies of it as each of its commits will get.
+// hasAll says that the site has a history, and as many copies of it as each of its commits will
+// get.
 func (t *turn) hasAll(final gtid.Set) bool {
 	if t.Intent != nil || t.RefuseInactive() != nil || final.Empty() {
 		return false

@@ -165,7 +165,15 @@ func extraOn(c *assess.Cluster, i *assess.Server) gtid.Set {
 func holders(c *assess.Cluster) []*assess.Server {
 	isPending := c.Primary.Fresh() && !extraOn(c, c.Primary).Empty()
 	list := xslices.Filter(c.Servers, func(i *assess.Server) bool {
-		return i.Fresh() && (!extraOn(c, i).Empty() || isPending && i.IsReplica())
+		switch {
+		case !i.Fresh():
+			return false
+		case i.IsReplica():
+			return isPending || !extraOn(c, i).Empty()
+		case i != c.Primary && !c.Site.Reverting.Contains(c.ExtraOf(i)):
+			return false // a former primary with later transactions needs `remora rejoin` afterwards
+		}
+		return !extraOn(c, i).Empty()
 	})
 	slices.SortStableFunc(list, func(a, b *assess.Server) int {
 		return cmp.Or(assess.FalseFirst(a == c.Primary, b == c.Primary), assess.FalseFirst(a.IsReplica(), b.IsReplica()),

@@ -138,6 +138,8 @@ func (h *History) lost(s *State) (lost gtid.Set) {
 	switch {
 	case s.IsReplica() || s.Upstream != nil || s.Writable() || s.RestartedSince(before.Run()):
 		return lost
+	case s.isRestoredSince(before):
+		return lost
 	case s.LogEmpty, before.LogEmpty && s.Flavor == string(gtid.MariaDB):
 		// A reset removes all GTIDs until the position is set again, but no rows. On MariaDB, the log no
 		// longer looks empty when it has that position.
@@ -146,6 +148,13 @@ func (h *History) lost(s *State) (lost gtid.Set) {
 	// Without a source it cannot get them back. If it has their GTIDs again, a privileged session has
 	// written other transactions.
 	return lost.Union(before.Lost)
+}
+
+// isRestoredSince says that a MariaDB server has started from a backup, which has no binary log,
+// and has written nothing itself. GTIDs that it gains are the history of that backup.
+func (s *State) isRestoredSince(before *State) bool {
+	hasStartedWithoutLog := s.Flavor == string(gtid.MariaDB) && before.LostInRestart && before.LogEmpty
+	return hasStartedWithoutLog && !s.Executed.Heads().HasServer(s.ServerID)
 }
 
 // noteGuarded sets Unguarded and GuardedFor from the reading before, which is `age` older. Only

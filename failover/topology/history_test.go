@@ -280,3 +280,16 @@ func TestHistoryFindsTheTruncatedLogOfAPrimary(t *testing.T) {
 		}
 	}
 }
+
+func TestARestoreSetsGTIDsAndASessionReusesThem(t *testing.T) {
+	for after, isReused := range map[string]bool{"0-1-25,0-2-40": false, "0-1-3": true} {
+		var h History
+		for n, reading := range []struct{ boot, executed string }{{"1", "0-1-25"}, {"2", ""}, {"2", after}} {
+			h.Note(&State{ServerID: 1, Boot: reading.boot, ReadOnly: true, GTIDStrict: true, Flavor: "mariadb",
+				LogEmpty: reading.executed == "", Executed: gtid.MustParse(reading.executed)}, time.Unix(int64(n), 0))
+		}
+		if reused := h.last.Lost.Intersect(h.last.Executed); reused.Empty() == isReused {
+			t.Errorf("at %s, it has reused %q", after, reused)
+		}
+	}
+}

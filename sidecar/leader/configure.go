@@ -30,7 +30,8 @@ func (t *Term) Configure(ctx context.Context, r api.ConfigRequest) (api.ConfigRe
 		delete(next, name)
 	}
 	cfg := t.Config.Current()
-	if err := errors.Join(cfg.CheckClusters(next, state.Specs.Clusters), cfg.CheckSiteLinks(next, r.SiteLinks)); err != nil {
+	if err := errors.Join(cfg.CheckClusters(next, state.Specs.Clusters),
+		cfg.CheckSiteLinks(next, r.SiteLinks)); err != nil {
 		return reply, fmt.Errorf("%w: %w", api.ErrBadInput, err)
 	}
 	if reply.Changes = policy.Compare(state.Specs.Clusters, next); len(reply.Changes)+len(r.SiteLinks) == 0 {

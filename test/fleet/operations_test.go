@@ -67,7 +67,8 @@ func clonePolicy(t *testing.T, l *lab.Lab, flavor lab.Flavor) string {
 	}
 	script, err := filepath.Abs("../../packaging/tools/clone-mariadb")
 	must(t, err)
-	return fmt.Sprintf("\nclone:\n  command: 'DONOR_SHELL=%[1]s/ssh-{donorPort} TARGET_SHELL=%[1]s/ssh-{instancePort} %[2]s'",
+	return fmt.Sprintf("\nclone:\n  command: 'DONOR_SHELL=%[1]s/ssh-{donorPort} TARGET_SHELL=%[1]s/ssh-{instancePort} "+
+		"%[2]s'",
 		l.Dir(), script)
 }
 

@@ -63,7 +63,8 @@ func (c *checks) agreed(state *ledger.State) {
 		c.began = time.Now()
 	}
 	writer := c.w.firstAddress(c.now.Route.Writer)
-	if r := c.now.Last(); r != nil && (last == nil || last.Intent.ID != r.Intent.ID) && r.Outcome == failover.RolledBack && c.mayWrite() {
+	if r := c.now.Last(); r != nil && (last == nil || last.Intent.ID != r.Intent.ID) &&
+		r.Outcome == failover.RolledBack && c.mayWrite() {
 		if from := c.w.server(r.Intent.From); from.up && from.readOnly && from.closed && !r.IsCancelledWithoutWrites() {
 			c.w.failLocked("invariant 8: the %s to %s was rolled back, and %s was left read-only", r.Intent.Kind,
 				r.Intent.To, from.addr)

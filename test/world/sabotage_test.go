@@ -207,7 +207,8 @@ var sabotages = []sabotage{
 		always("failover/topology/choice.go", "v.Member.Queue > 0"),
 	}},
 	{"group_replication: do not wait for the queue of the new writer", "invariant 8", 1, []edit{
-		skip("failover/group/plan.go", `p.add(await, "waiting until the group can commit, and %s has applied its queue", to)`),
+		skip("failover/group/plan.go", `p.add(await, "waiting until the group can commit, and %s has applied its queue",
+			to)`),
 	}},
 	{"sites: open without all transactions of the seal", "invariant 4", 1, []edit{
 		always("failover/standby/site.go", "t.hasAll(other.Executed)"),

@@ -66,7 +66,8 @@ func (w *World) configureSite(cfg *config.Config) {
 	spec, name := cfg.Clusters[Cluster], w.other.options.Site
 	spec.Policy.Clone.Command, cfg.Commands["clone"] = "clone", "{instance} {donor}"
 	spec.Policy.Switchover.MaxLag = policy.Duration(2 * time.Second)
-	spec.Upstream = policy.Upstream{Role: policy.RoleActive, Site: name, ForwardTo: []topology.Addr{topology.Addr(name + ":6033")},
+	spec.Upstream = policy.Upstream{Role: policy.RoleActive, Site: name,
+		ForwardTo: []topology.Addr{topology.Addr(name + ":6033")},
 		Addresses: xslices.Map(w.other.servers, func(s *server) topology.Addr { return s.addr })}
 	if w.options.Site == west {
 		spec.Upstream.Role = policy.RoleStandby

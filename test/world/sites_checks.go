@@ -94,7 +94,8 @@ func (d *drawer) brokenStandby(at time.Duration) []Fault {
 func (d *drawer) newLedger(at time.Duration) []Fault {
 	site, loss := pick(d.r, east, west), at+3*time.Second
 	d.s.Faults = nil
-	faults := []Fault{{At: at, Kind: SwitchSites, Site: east}, {At: loss, For: time.Second, Kind: pick(d.r, LoseLedger, RestoreLedger), Site: site},
+	faults := []Fault{{At: at, Kind: SwitchSites, Site: east},
+		{At: loss, For: time.Second, Kind: pick(d.r, LoseLedger, RestoreLedger), Site: site},
 		{At: loss, For: d.between(0, 12*time.Second), Kind: CutLink, Site: site},
 		{At: loss, For: time.Second, Kind: Crash, Who: []string{"a"}, Site: site}}
 	return faults[d.r.IntN(2) : 3+d.r.IntN(2)]
