@@ -210,6 +210,8 @@ type NewTopServer struct {
 	Instance topology.Addr `json:"instance"`
 	// Dropped are the transactions that the servers of the site had, and that the copy lacks.
 	Dropped gtid.Set `json:"dropped,omitzero"`
+	// Unchecked are the servers whose data could not be compared with the upstream.
+	Unchecked []topology.Addr `json:"unchecked,omitempty"`
 }
 
 // String names the operation: "the drain of b:3306".

@@ -104,7 +104,13 @@ type Cloning struct {
 	// AwaitsOperator says that the policy must not repeat the clone. An operator has cancelled it, or
 	// its command may still be running.
 	AwaitsOperator bool `json:"awaits_operator,omitempty"`
+	// IsUnchecked says that the instance was unavailable when its site was rebuilt. It still has its old
+	// data, which may be the only copy of some rows.
+	IsUnchecked bool `json:"is_unchecked,omitempty"`
 }
+
+// HasUncheckedData returns [Cloning.IsUnchecked]; x may be nil.
+func (x *Cloning) HasUncheckedData() bool { return x != nil && x.IsUnchecked }
 
 // RejoinRequest asks to make an instance a replica of the primary again.
 type RejoinRequest struct {

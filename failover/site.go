@@ -146,6 +146,8 @@ type SiteReport struct {
 	Primary topology.Addr `json:"primary,omitempty"`
 	// Servers are all servers of the cluster at that site.
 	Servers []topology.Addr `json:"servers,omitempty"`
+	// Donors are its replicas that have all rows.
+	Donors []topology.Addr `json:"donors,omitempty"`
 	// Executed are the transactions of Primary. Those of a sealed site are final.
 	Executed gtid.Set `json:"executed,omitzero"`
 	// Events are the scheduled events of a sealed site.
@@ -172,6 +174,8 @@ func (r *SiteReport) Validate(u policy.Upstream) error {
 		len(r.Executed.String()) > longestSet ||
 		slices.ContainsFunc(events.Idle, func(name string) bool { return len(name) > longestText }):
 		return errors.New("the report is too large")
+	case len(r.Donors) > len(r.Servers) || slices.ContainsFunc(r.Donors, isInvalid):
+		return errors.New("the report contains an invalid donor")
 	case r.Takeover.isTooLarge():
 		return errors.New("the report of the takeover is too large")
 	case r.Primary != "" && isInvalid(r.Primary) || slices.ContainsFunc(r.Servers, isInvalid):

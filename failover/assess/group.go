@@ -132,7 +132,7 @@ func (c *Cluster) isOutnumbered(s *Server) bool {
 	return 2*s.Member().Size <= 1+len(rivals)
 }
 
-func (c *Cluster) hasMostMembers(s *Server) bool { return 2*s.Member().Size > len(c.Members()) }
+func (c *Cluster) hasMostMembers(s *Server) bool { return s.Member().HasMostOf(len(c.Members())) }
 
 // isWithWriter says that a member is the writer, or in its group.
 func (c *Cluster) isWithWriter(s *Server) bool {
@@ -233,7 +233,27 @@ func (c *Cluster) WhyNotSynced(s *Server) *reason.Reason {
 
 // IsUnusable says that a member is known to be unable to take the writes.
 func (c *Cluster) IsUnusable(s *Server) bool {
-	return s != nil && (c.Dead(s.Addr) || s.Fresh() && c.WhyNoWriter(s) != nil)
+	switch {
+	case s == nil:
+		return false
+	case c.Dead(s.Addr):
+		return true
+	case s.Fresh():
+		return c.WhyNoWriter(s) != nil
+	}
+	return c.isExpelled(s)
+}
+
+// isExpelled says that most members have a newer view without a member. That needs no agreement of
+// the sidecars.
+func (c *Cluster) isExpelled(s *Server) bool {
+	if s.Member() == nil || !c.sees(s, s) { // the views may have other addresses than Remora
+		return false
+	}
+	witnesses := xslices.Filter(c.Servers, func(o *Server) bool {
+		return c.isRival(o, s) && o.Member().View > s.Member().View
+	})
+	return 2*len(witnesses) > len(c.Members())
 }
 
 // CommitsAlone says that a server would commit writes that never reach the group.

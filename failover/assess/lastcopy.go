@@ -20,6 +20,8 @@ func (c *Cluster) WhyLastCopy(i *Server) *reason.Reason {
 		})
 	}
 	switch lacking := c.lacksRowsOf(c.PrimaryAddr, i.Addr); {
+	case i.Record.Cloning.HasUncheckedData():
+		return reason.New("it was unavailable when its site was rebuilt, so Remora has not checked its data")
 	case c.HasLostTransactions(i) || c.mayHoldLostHistory(i):
 		return reason.New("the primary lost transactions, or a GTID history was reset")
 	case hasReusedGTIDs(i.state):
@@ -107,4 +109,12 @@ func (c *Cluster) ForgottenToRestore(i *Server) gtid.Set {
 		return gtid.Set{}
 	}
 	return applied
+}
+
+// MayDonate says that a replica is in service, and has the same rows as the primary.
+func (c *Cluster) MayDonate(r *Server) bool {
+	if !r.Replicates() || c.Downtime(r.Addr) != nil || r.IsDelayed() {
+		return false
+	}
+	return !r.IsDoubted() && r.Channel().Filters == "" && r.Errant.Empty()
 }

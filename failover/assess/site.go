@@ -37,14 +37,12 @@ func (c *Cluster) firstSite() failover.Site {
 		return failover.Site{State: failover.SiteStandby, Message: "its servers follow the upstream"}
 	case c.Upstream.Site == "" || c.Observed:
 		return configured
-	case !isWritable:
-		return asking
-	case other == nil && c.Upstream.Role == policy.RoleActive:
-		return active
-	case other == nil:
+	case !isWritable || other == nil:
 		return asking
 	case other.State == failover.SiteStandby:
 		return active
+	case other.State.MayWrite() && c.Upstream.Role == policy.RoleActive:
+		return asking
 	case other.Generation == 0: // the sites have never switched
 		return configured
 	}
@@ -58,7 +56,15 @@ func (c *Cluster) RefuseFirstRoute() *failover.Refusal {
 		return &failover.Refusal{Rule: "adopt", Remedy: "wait", Action: new(advice.Wait.Now()),
 			Message: fmt.Sprintf("Remora is asking site %s which site is active", c.Upstream.Site)}
 	}
+	isUnanswered := c.isNewSite() && c.Site.State == failover.SiteAsking && c.OtherSite() == nil
 	for _, i := range c.Servers {
+		if i.IsOpen() && isUnanswered { // closing it could stop the only active site
+			return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
+				Message: fmt.Sprintf("%s is writable, but site %s has not said whether it has taken over", i.Addr,
+					c.Upstream.Site),
+				Remedy: "check the sidecars of that site, and its token. If it is certainly not active, remove `upstream` " +
+					"from the cluster until it answers"}
+		}
 		if i.IsOpen() && c.Site.State == failover.SiteStandby {
 			return &failover.Refusal{Rule: "adopt", Subject: i.Addr,
 				Message: fmt.Sprintf("%s is writable, but the cluster is configured as a standby", i.Addr),

@@ -425,7 +425,7 @@ func writesThroughProxies(c *assess.Cluster) failover.Writes {
 		case cause == nil:
 			paths.Open = append(paths.Open, p.Node)
 			continue
-		case !mayBeOpen(p):
+		case !mayBeOpen(p) && !mayHaveChosen(c, p):
 			paths.Closed, w.Certainty = append(paths.Closed, p.Node), failover.CertaintyKnown
 		case isProbablyClosed:
 			paths.Closed = append(paths.Closed, p.Node)
@@ -447,6 +447,12 @@ func writesThroughProxies(c *assess.Cluster) failover.Writes {
 // mayBeOpen reports whether Remora cannot read a proxy, and nothing shows that it blocks writes.
 func mayBeOpen(p topology.Proxy) bool {
 	return (p.LeaseExpired || p.Seen.IsZero() || p.Hung) && !p.ProcessEnded && p.CutoffMethod == "" && !p.NeverReached
+}
+
+// mayHaveChosen says that a proxy may have found the writer itself since its last report.
+func mayHaveChosen(c *assess.Cluster, p topology.Proxy) bool {
+	canChoose := c.Snapshot.Route.AllowsChoice() && p.CanConfirm && p.Fault() == ""
+	return canChoose && p.Mode != topology.Fenced && p.Writer != c.PrimaryAddr
 }
 
 func others(n int) string {

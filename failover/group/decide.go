@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
@@ -202,9 +203,8 @@ func Decide(c *assess.Cluster) failover.Decision {
 	}
 	if in.Kind == failover.KindSwitchover {
 		in.Deadline = in.At.Add(plan.SwitchoverTimeout(c).D())
-	} else if c.Dead(c.PrimaryAddr) {
-		in.LastWritable = c.Primary.ReadAt
 	}
+	in.LastWritable = lastWritable(c)
 	var refusals []failover.Refusal
 	d.Candidates = candidates(c, in.Kind, in.Forced)
 	in.To, refusals = choose(c, d.Candidates, in.To)
@@ -221,6 +221,20 @@ func Decide(c *assess.Cluster) failover.Decision {
 	in.ByHand = isUsedWithoutRoute(c, in.To)
 	d.Intent, d.Message = in, fmt.Sprintf("%s: %s; the %s to %s starts", name, in.Reason, in.Kind, in.To)
 	return decision.CheckOverrides(c, d)
+}
+
+// lastWritable returns [failover.Intent.LastWritable].
+func lastWritable(c *assess.Cluster) time.Time {
+	switch {
+	case c.Dead(c.PrimaryAddr):
+		return c.Primary.ReadAt
+	case c.WhyNoWriter(c.Primary) != nil:
+		return time.Time{}
+	}
+	if w := diagnosis.WritesToWritable(c); w.Possible == failover.WritesImpossible || waitsForLock(w) {
+		return c.SeenCommits().Last
+	}
+	return time.Time{}
 }
 
 // overriddenBy returns the refusals that the request lifts for the target of its intent.

@@ -111,13 +111,17 @@ func writes(c *assess.Cluster) failover.Writes {
 	case c.Observed && len(disagreement(c)) > 0: // each proxy has a writer of its own
 		return diagnosis.WritesToWritable(c.With(func(x *failover.Case) { x.Snapshot.Proxies, x.NeedsProxy = nil, false }))
 	}
-	return withOtherWriter(c, diagnosis.WritesToWritable(c))
+	return withOwnWriters(c, withOtherWriter(c, diagnosis.WritesToWritable(c)))
+}
+
+func waitsForLock(w failover.Writes) bool {
+	return slices.ContainsFunc(w.Causes, func(x failover.Cause) bool { return x.Kind == topology.CauseLock })
 }
 
 // withOtherWriter advises a switchover before the kill of a lock's holder, because that keeps both
 // the backup and the writes.
 func withOtherWriter(c *assess.Cluster, w failover.Writes) failover.Writes {
-	if !slices.ContainsFunc(w.Causes, func(x failover.Cause) bool { return x.Kind == topology.CauseLock }) {
+	if !waitsForLock(w) {
 		return w
 	}
 	request := &failover.Request{ID: "advice", Kind: failover.KindSwitchover}

@@ -56,16 +56,20 @@ func weightOf(c *assess.Cluster, s *assess.Server) int {
 // Links returns the members for the route to a writer. A proxy may choose only those that the
 // leader could choose on its own.
 func Links(c *assess.Cluster, writer topology.Addr) []topology.Link {
-	isOff := c.Paused != nil || c.Policy.Failover == policy.Manual
 	return xslices.Map(inOrder(c, writer), func(s *assess.Server) topology.Link {
 		link := topology.Link{Addr: s.Addr, GroupKind: c.Group.Kind, Group: c.Group.ID}
 		if s.Addr == writer {
 			link.CommitsAlone = c.CommitsAlone(s)
 		} else if !elects(c) {
-			link.IsExcluded = isOff || len(refuseByPolicy(c, writer, s)) > 0
+			link.IsExcluded = isExcluded(c, writer, s)
 		}
 		return link
 	})
+}
+
+// isExcluded says that only an operator may make a member the successor of a writer.
+func isExcluded(c *assess.Cluster, writer topology.Addr, s *assess.Server) bool {
+	return c.Paused != nil || c.Policy.Failover == policy.Manual || len(refuseByPolicy(c, writer, s)) > 0
 }
 
 func isOpen(p topology.Proxy) bool { return p.Mode == topology.Open && !p.Silent }
@@ -118,7 +122,9 @@ func chosenWithoutLeader(c *assess.Cluster) *assess.Server {
 	}
 	s := c.Server(OperatorsWriter(c))
 	if s == nil && c.Snapshot.HasOwnWriters() {
-		s = inUse(c)
+		if s = inUse(c); s != nil && isExcluded(c, c.PrimaryAddr, s) {
+			return nil
+		}
 	}
 	if s == c.Primary || !canFollow(c, s) {
 		return nil
@@ -126,8 +132,7 @@ func chosenWithoutLeader(c *assess.Cluster) *assess.Server {
 	return s
 }
 
-// follow makes a member the writer that clients already use. Neither the policy nor a pause
-// prevents that, because the alternative is a change too.
+// follow makes a member the writer that clients already use.
 func follow(c *assess.Cluster, to *assess.Server) failover.Decision {
 	in := &failover.Intent{ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: failover.KindFailover,
 		From: c.PrimaryAddr, To: to.Addr, At: c.Snapshot.TakenAt, IsInGroup: true, ByHand: true,

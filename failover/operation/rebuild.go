@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
+	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -24,9 +25,8 @@ func planRebuild(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 	}
 	source, _ := c.UpstreamSource()
 	donor := cmp.Or(op.Donor, source.Addr)
-	if !slices.ContainsFunc(c.ReadableUpstream(), func(r failover.UpstreamReading) bool { return r.Addr == donor }) {
-		return refuse("donor", donor, "choose a server of upstream.addresses", "%s is no readable server of the upstream",
-			donor)
+	if no := refuseDonor(c, donor); no != nil {
+		return no
 	}
 	servers := slices.SortedStableFunc(slices.Values(c.Servers), func(a, b *assess.Server) int {
 		return cmp.Or(assess.FalseFirst(a == c.Primary, b == c.Primary), len(c.Between(b))-len(c.Between(a)))
@@ -46,6 +46,23 @@ func planRebuild(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 		default:
 			op.Tasks = append(op.Tasks, failover.Task{Instance: i.Addr, Phase: failover.PhaseWaiting, Donor: top.Addr})
 		}
+	}
+	return nil
+}
+
+// refuseDonor accepts a replica of the upstream only if the fleet there knows it to be complete.
+func refuseDonor(c *assess.Cluster, donor topology.Addr) *failover.Refusal {
+	source, _ := c.UpstreamSource()
+	isDonor := func(r failover.UpstreamReading) bool { return r.Addr == donor }
+	switch other := c.OtherSite(); {
+	case donor == source.Addr:
+		return nil
+	case !slices.ContainsFunc(c.ReadableUpstream(), isDonor):
+		return refuse("donor", donor, "choose a server of upstream.addresses", "%s is no readable server of the upstream",
+			donor)
+	case other == nil || !slices.Contains(other.Donors, donor):
+		return refuse("donor", donor, "choose another server, or omit --from",
+			"no fleet of the upstream reports that %s has all rows", donor)
 	}
 	return nil
 }
@@ -102,6 +119,9 @@ func (t *turn) copyUpstream() Action {
 	}
 	source, _ := t.UpstreamSource()
 	t.task.Donor = cmp.Or(t.op.Donor, source.Addr)
+	if no := refuseDonor(t.Cluster, t.task.Donor); no != nil {
+		return t.blocked(no)
+	}
 	return t.copy()
 }
 
@@ -111,9 +131,19 @@ func (t *turn) copyTop() Action {
 		return t.enter(failover.PhaseAttaching)
 	case !t.Primary.Fresh():
 		return t.blocked(refuse("primary", t.PrimaryAddr, "start it", "%s is unavailable", t.PrimaryAddr))
+	case t.hasUncheckedData() && !t.op.AllowDataLoss:
+		return t.blocked(refuse("last_copy", t.server.Addr, "back it up, cancel this rebuild, and rejoin the remaining "+
+			"servers with --clone --allow-data-loss", "%s has data that the rebuild has not checked", t.server.Addr))
 	}
 	t.task.Donor = t.PrimaryAddr
 	return t.copy()
+}
+
+// hasUncheckedData says that the server of the task was unavailable during the checks, or has been
+// written since.
+func (t *turn) hasUncheckedData() bool {
+	known := t.Primary.Executed.Set().Union(t.Site.Reverted)
+	return t.server.Fresh() && (t.server.Record.Cloning.HasUncheckedData() || !known.Contains(t.server.Executed.Set()))
 }
 
 // copy replaces the data of the server of the task. Its replicas must not follow it meanwhile.
@@ -180,6 +210,9 @@ func (t *turn) becomeTop() Action {
 	top := &failover.NewTopServer{Instance: i.Addr, Dropped: t.RemovedFrom(i)}
 	for _, o := range t.Servers {
 		top.Dropped = top.Dropped.Union(o.Received.Set().Subtract(i.Executed.Set()))
+		if !o.Fresh() {
+			top.Unchecked = append(top.Unchecked, o.Addr)
+		}
 	}
 	a := t.enter(failover.PhaseCatchingUp)
 	t.task.Goal, a.Change.Top = source.Executed, top

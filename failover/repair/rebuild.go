@@ -44,7 +44,7 @@ func RefuseRebuild(c *assess.Cluster, allowsLoss bool) *failover.Refusal {
 // Remora knows of none.
 func WhySiteHasLastCopy(c *assess.Cluster) *reason.Reason {
 	for _, i := range c.Servers {
-		isReplaced := i.Record.Cloning != nil || isNewCopy(c, i)
+		isReplaced := (i.Record.Cloning != nil && !i.Record.Cloning.IsUnchecked) || isNewCopy(c, i)
 		if !i.Fresh() || isReplaced {
 			continue
 		}

@@ -340,8 +340,8 @@ func donorFor(c *assess.Cluster, i *assess.Server) topology.Addr {
 
 func canDonate(c *assess.Cluster, r, i *assess.Server) bool {
 	op := c.OperationOn(r.Addr)
-	return r != i && r.Replicates() && c.Downtime(r.Addr) == nil && !r.IsDelayed() && !r.IsDoubted() &&
-		(op == nil || op.Instance == i.Addr) && r.Channel().Filters == "" && i.Below(r).CanCopy() && r.Errant.Empty()
+	isFree := op == nil || op.Instance == i.Addr
+	return r != i && isFree && c.MayDonate(r) && i.Below(r).CanCopy()
 }
 
 // autoClone clones a diverged instance if the policy allows it and all its transactions are saved,

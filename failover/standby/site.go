@@ -428,7 +428,7 @@ func Report(c *assess.Cluster) failover.SiteReport {
 	s := c.Site
 	r := failover.SiteReport{Version: s.Version, State: s.State, Generation: s.Generation, IsTakeover: s.IsTakeover,
 		Declined: s.Declined, Primary: c.PrimaryAddr, Servers: assess.Addrs(c.Servers), IsClosed: c.Primary.IsClosed(),
-		Takeover: s.Takeover}
+		Takeover: s.Takeover, Donors: assess.Addrs(xslices.Filter(c.Servers, c.MayDonate))}
 	if s.State == failover.SiteSealed {
 		r.Executed, r.Events = s.Final, s.Events
 	} else if c.Primary.WasRead() {

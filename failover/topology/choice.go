@@ -59,8 +59,8 @@ func (r Route) voteOfMember(l Link, s *State) (vote Vote) {
 	why, m := s.WhyNoWriter(l.Group), s.Member
 	switch {
 	case m == nil || m.State == Outside || m.Group != l.Group:
-	case 2*m.Size <= len(r.Replication): // somebody may have bootstrapped it
-		why = reason.Newf("is in a group of %d of the %d members", m.Size, len(r.Replication))
+	case !m.HasMostOf(len(r.Replication)): // somebody may have bootstrapped it
+		why = reason.Newf("is in a group of %d of the %d members", m.Servers(), len(r.Replication))
 	default:
 		vote.Member = m
 	}
@@ -84,8 +84,15 @@ func (r Route) presentWriter() Addr { return cmp.Or(r.Successor, r.Writer) }
 
 // KeepsWriter says that the vote of the present writer makes those of the others irrelevant.
 func (r Route) KeepsWriter(votes map[Addr]Vote) bool {
-	v := votes[r.presentWriter()]
-	return v.canWrite() && v.Member.WhyLeave() == nil
+	present := r.presentWriter()
+	return r.mayOpen(present, votes[present]) && votes[present].Member.WhyLeave() == nil
+}
+
+// mayOpen says that a member can write. A new primary of Group Replication would read old rows until
+// it has applied its queue.
+func (r Route) mayOpen(a Addr, v Vote) bool {
+	isNewPrimary := a != r.Writer && r.Replication[0].GroupKind == GroupReplication
+	return v.canWrite() && (!isNewPrimary || v.Member.Queue == 0)
 }
 
 // Choose returns the route that a proxy without a leader applies, or why no member can take its
@@ -106,14 +113,13 @@ func (r Route) chooseWriter(votes map[Addr]Vote) Addr {
 		return present
 	}
 	var fallback Addr
-	if votes[present].canWrite() {
+	if r.mayOpen(present, votes[present]) {
 		fallback = present
 	}
 	for _, l := range r.Replication {
 		v := votes[l.Addr]
 		switch {
-		case l.IsExcluded || !v.canWrite():
-		case l.GroupKind == GroupReplication && v.Member.Queue > 0: // it would read old rows
+		case l.IsExcluded || !r.mayOpen(l.Addr, v):
 		case v.isSynced():
 			return l.Addr
 		default:

@@ -57,6 +57,9 @@ type Member struct {
 // Servers is the number of database servers in the view.
 func (m *Member) Servers() int { return m.Size - m.Arbitrators }
 
+// HasMostOf says that the view has most of a number of servers and of its own arbitrators.
+func (m *Member) HasMostOf(servers int) bool { return 2*m.Size > servers+m.Arbitrators }
+
 // WhyLeave says why a synced member would be a better writer; nil if it would not. A global read
 // lock also makes a node a donor. An incremental state transfer blocks no commit, and is no reason.
 func (m *Member) WhyLeave() *reason.Reason {

@@ -306,11 +306,22 @@ func (a *app) checkPair(ctx context.Context, active, standby *pairedSite) error 
 			return refusePairing("%s is a member of a group, which cannot have a standby site", i.Addr)
 		}
 	}
-	if err := cmp.Or(refuseSameIDs(active, standby), reachProxies(ctx, active.card.Proxies)); err != nil {
+	if err := cmp.Or(active.refuseOtherUpstream(standby), standby.refuseOtherUpstream(active),
+		refuseSameIDs(active, standby), reachProxies(ctx, active.card.Proxies)); err != nil {
 		return err
 	}
 	check := api.ConfigRequest{DryRun: true, By: a.user()}
 	return errors.Join(active.link(ctx, standby, "dry run", check), standby.link(ctx, active, "dry run", check))
+}
+
+// refuseOtherUpstream keeps an earlier pairing. Without it, nobody would notice a takeover there.
+func (s *pairedSite) refuseOtherUpstream(other *pairedSite) error {
+	u := s.config.Clusters[s.cluster].Upstream
+	if !u.IsSet() || u.Site == other.name || slices.ContainsFunc(other.servers(), u.Has) {
+		return nil
+	}
+	return refusePairing("%s already has the upstream %s; see docs/how-to/standby.md#give-up-a-standby", s.name,
+		cmp.Or(u.Site, topology.JoinAddrs(u.Addresses)))
 }
 
 // refuseSameIDs refuses two servers with one server_id, which would skip each other's transactions.
@@ -328,6 +339,9 @@ func refuseSameIDs(active, standby *pairedSite) error {
 
 // pair configures the active site first, so that it never takes the other servers for its own.
 func (a *app) pair(ctx context.Context, active, standby *pairedSite) error {
+	if err := cmp.Or(active.tryToken(ctx, a.user()), standby.tryToken(ctx, a.user())); err != nil {
+		return err
+	}
 	for _, sites := range [][2]*pairedSite{{active, standby}, {standby, active}} {
 		own, other := sites[0], sites[1]
 		token, err := other.replaceToken(ctx, api.TokenRequest{Name: siteToken(own.cluster), Role: string(access.Site),
@@ -354,6 +368,15 @@ func (s *pairedSite) link(ctx context.Context, other *pairedSite, token string, 
 	r.SiteLinks = map[string]policy.SiteLink{s.cluster: {API: other.card.API, CA: other.card.CA, Token: token}}
 	_, err := s.fleet.ask("configure site "+s.name).Configure(ctx, r)
 	return err
+}
+
+// tryToken checks that the fleet creates tokens, before the pairing revokes one that works.
+func (s *pairedSite) tryToken(ctx context.Context, by string) error {
+	r := api.TokenRequest{Name: "pairing-" + s.cluster, Role: string(access.Site), By: by}
+	if _, err := s.replaceToken(ctx, r); err != nil {
+		return err
+	}
+	return s.revokeToken(ctx, r.Name)
 }
 
 func (s *pairedSite) replaceToken(ctx context.Context, r api.TokenRequest) (string, error) {

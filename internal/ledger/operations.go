@@ -101,7 +101,7 @@ func (u *UpdateOperation) change(s *State, c *Cluster, e entry) Result {
 	}
 	if x := c.Records.Of(op.Instance).Cloning; x != nil && op.IsRejoin() {
 		c.Records = c.Records.With(op.Instance, func(r *failover.Record) {
-			r.Cloning = &failover.Cloning{Donor: x.Donor, Since: x.Since,
+			r.Cloning = &failover.Cloning{Donor: x.Donor, Since: x.Since, IsUnchecked: x.IsUnchecked,
 				AwaitsOperator: op.IsInterrupted || op.State == failover.OperationCancelled}
 		})
 	}

@@ -124,7 +124,8 @@ func (s *State) replaceTop(c *Cluster, e entry, top *failover.NewTopServer) Resu
 				EventsDue: &failover.EventsDue{}}
 			r.Identity.History = gtid.Set{}
 			if r.Addr != top.Instance {
-				r.Cloning = &failover.Cloning{Donor: top.Instance, Since: e.at, AwaitsOperator: true}
+				r.Cloning = &failover.Cloning{Donor: top.Instance, Since: e.at, AwaitsOperator: true,
+					IsUnchecked: slices.Contains(top.Unchecked, r.Addr)}
 			}
 		})
 	}

@@ -346,6 +346,7 @@ func (h *heartbeats) checkStall(ctx context.Context, began time.Time, failure er
 	switch {
 	case errors.Is(failure, mysql.ErrStorage) && !stall.IsExcused():
 		stall.Cause, stall.IsProven = topology.CauseStorage, true
+	case errors.Is(failure, mysql.ErrCannotCommit): // reads do not delay a write that has reached its commit
 	case isOverloaded && stall.Cause == topology.CauseUnknown:
 		stall.Cause = topology.CauseOverload
 	}

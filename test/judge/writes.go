@@ -9,7 +9,10 @@ import (
 )
 
 // experience counts the writes through one proxy in a period.
-type experience struct{ sent, succeeded, prompt int }
+type experience struct {
+	sent, succeeded, prompt int
+	hasCommitted            bool // within the period
+}
 
 // promptly is the longest time of a write that has met no obstacle.
 const promptly = time.Second
@@ -32,13 +35,14 @@ func (r *Run) experiences(from, to time.Time, unused []string) (failing, working
 		if isPrompt {
 			e.prompt++
 		}
+		e.hasCommitted = e.hasCommitted || hasSucceeded
 		byNode[w.Node] = e
 	}
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
 		switch e := byNode[node]; {
 		case e.succeeded == 0:
 			failing = append(failing, node)
-		case e.prompt == e.sent:
+		case e.prompt == e.sent && e.hasCommitted:
 			working = append(working, node)
 		}
 	}

@@ -228,6 +228,9 @@ func (g *group) commit(s *server, born int, t *txn) (before int, err error) {
 // awaitMember is the causal read on the next writer.
 func (s *server) awaitMember(ctx context.Context, step failover.Step) error {
 	g, goal := s.w.group, -1
+	s.w.mu.Lock()
+	g.update() // a member may have failed since the last tick
+	s.w.mu.Unlock()
 	return s.await(ctx, func() (bool, error) {
 		switch _, err := g.isReady(s); {
 		case err != nil:

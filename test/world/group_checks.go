@@ -78,9 +78,15 @@ func (c *checks) expectOneWriter(f Fault) (end func()) {
 		defer c.w.mu.Unlock()
 		var writers []topology.Addr
 		waiting := slices.Clone(f.Who)
+		hasLeft := map[int]bool{} // a proxy keeps the first writer if that recovers in time
 		for _, a := range c.w.history.attempts {
-			if a.ended.After(began) && a.began.After(began) {
-				writers, waiting = append(writers, a.server), without(waiting, c.w.nodes[a.client].name)
+			hasLeft[a.client] = hasLeft[a.client] || (a.server != "" && a.server.Host() != "a")
+			if !a.ended.After(began) || !a.began.After(began) {
+				continue
+			}
+			waiting = without(waiting, c.w.nodes[a.client].name)
+			if hasLeft[a.client] {
+				writers = append(writers, a.server)
 			}
 		}
 		if len(waiting) > 0 {
