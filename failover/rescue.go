@@ -104,8 +104,8 @@ type Cloning struct {
 	// AwaitsOperator says that the policy must not repeat the clone. An operator has cancelled it, or
 	// its command may still be running.
 	AwaitsOperator bool `json:"awaits_operator,omitempty"`
-	// IsUnchecked says that the instance was unavailable when its site was rebuilt. It still has its old
-	// data, which may be the only copy of some rows.
+	// IsUnchecked says that the instance was unavailable when its site was rebuilt. It still has its
+	// old data, which may be the only copy of some rows.
 	IsUnchecked bool `json:"is_unchecked,omitempty"`
 }
 

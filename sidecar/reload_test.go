@@ -40,6 +40,7 @@ func TestAReloadKeepsADefinitionUntilTheFleetNoLongerUsesIt(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "config.yaml")
 	write := func(cluster, command string) config.Config {
 		text := fmt.Sprintf(`{node: a, data_dir: %q, nodes: [{name: a, raft: "127.0.0.1:3031", api: "127.0.0.1:3030"}],
+proxysql: {admin: "127.0.0.1:6032"},
 commands: {%s: "true"}, clusters: {%s: {seeds: ["db1:3306"], policy: {clone: {command: %[2]s}}}}}`,
 			filepath.Dir(file), command, cluster)
 		written := os.WriteFile(file, []byte(text), 0o600)

@@ -193,3 +193,15 @@ func (s *Server) CannotApply() bool {
 	return x != nil && x.SQL == topology.ThreadNo && x.SQLError != "" && !s.HasAppliedAll() &&
 		!s.cluster.stoppedInTransaction(s) && !s.state.IsPastStrictError(x.raw)
 }
+
+// WithNewServer assesses the cluster as it is after the ledger has recorded an addition.
+func (c *Cluster) WithNewServer(i topology.Instance, isCopied bool) *Cluster {
+	return c.With(func(x *failover.Case) {
+		x.Snapshot.Instances = append(xslices.Filter(x.Snapshot.Instances, func(o topology.Instance) bool {
+			return o.Addr != i.Addr
+		}), i)
+		if isCopied {
+			x.Records = x.Records.With(i.Addr, func(r *failover.Record) { r.Cloning = &failover.Cloning{Since: i.ReadAt} })
+		}
+	})
+}

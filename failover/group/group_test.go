@@ -162,7 +162,13 @@ func TestWhoIsTheWriter(t *testing.T) {
 		"the highest weight": {galera(kill("a"), func(b *build) {
 			b.Snapshot.Route.Rows = []topology.Row{{Server: at("c"), Writer: true, Weight: 5}}
 		}), "failover c"},
-		"the choice of most proxies":   {galera(chose("c", 0, 1)), "switchover c"},
+		"the choice of most proxies": {galera(chose("c", 0, 1)), "switchover c"},
+		"a forbidden choice": {galera(chose("c", 0, 1), func(b *build) {
+			b.Policy.Servers = []policy.ServerRule{{Match: "c:3306", Promotion: policy.MustNot}}
+		}), "stays"},
+		"expelled, while the sidecars disagree": {galera(view(1, "a", "b", "c"), view(1, "b", "c"), func(b *build) {
+			b.Snapshot.Instance(at("a")).Reach, b.member("b").View, b.member("c").View = topology.Unclear, 1, 1
+		}), "failover b"},
 		"the choice of one proxy":      {galera(chose("c", 0)), "stays"},
 		"its choice after a failure":   {galera(kill("a"), chose("c", 0)), "failover c"},
 		"a choice that has failed":     {galera(chose("c", 0, 1), kill("c")), "stays"},
@@ -442,8 +448,12 @@ func TestWhatAProxyChoosesWithoutALeader(t *testing.T) {
 		"must_not": {galera(kill("a"), func(b *build) {
 			b.Policy.Servers = []policy.ServerRule{{Match: "b:3306", Promotion: policy.MustNot}}
 		}), "c c"},
-		"manual":             {galera(kill("a"), func(b *build) { b.Policy.Failover = policy.Manual }), "none"},
-		"during a change":    {galera(func(b *build) { b.Snapshot.Route.Mode, b.Snapshot.Route.Successor = topology.Paused, at("c") }), "c c"},
+		"manual":                   {galera(kill("a"), func(b *build) { b.Policy.Failover = policy.Manual }), "none"},
+		"during a change":          {galera(func(b *build) { b.Snapshot.Route.Mode, b.Snapshot.Route.Successor = topology.Paused, at("c") }), "c c"},
+		"alone with an arbitrator": {galera(kill("a", "c"), func(b *build) { b.member("b").Size, b.member("b").Arbitrators = 2, 1 }), "none"},
+		"a successor with a backlog": {electing(kill("a"), elected, func(b *build) {
+			b.Snapshot.Route.Mode, b.Snapshot.Route.Successor, b.member("b").Queue = topology.Fenced, at("b"), 1
+		}), "none"},
 		"before an election": {electing(kill("a")), "none"},
 		"after it":           {electing(kill("a"), elected), "b c"},
 		"with a backlog":     {electing(kill("a"), elected, func(b *build) { b.member("b").Queue = 1 }), "none"},

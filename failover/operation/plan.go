@@ -128,18 +128,6 @@ func planRestarts(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 	return nil
 }
 
-// WithNewServer assesses the cluster as it is after the ledger has recorded an addition.
-func WithNewServer(c *assess.Cluster, i topology.Instance, isCopied bool) *assess.Cluster {
-	return c.With(func(x *failover.Case) {
-		x.Snapshot.Instances = append(xslices.Filter(x.Snapshot.Instances, func(o topology.Instance) bool {
-			return o.Addr != i.Addr
-		}), i)
-		if isCopied {
-			x.Records = x.Records.With(i.Addr, func(r *failover.Record) { r.Cloning = &failover.Cloning{Since: i.ReadAt} })
-		}
-	})
-}
-
 // planRejoin returns the steps that replace the data of a server, or else the one that attaches it.
 func planRejoin(c *assess.Cluster, op *failover.Operation) ([]failover.Step, *failover.Refusal) {
 	c = without(c, op)

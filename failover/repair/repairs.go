@@ -48,32 +48,7 @@ func WantedRepairs(c *assess.Cluster) []failover.Step {
 		if !i.Fresh() || mayBeMember(c, i) {
 			continue
 		}
-		switch {
-		case i.Addr != c.PrimaryAddr && i.TakesChanges():
-			add(fenceRogueWriter(c, i))
-		case c.IsRewritingHistory():
-		case i.Addr == c.PrimaryAddr:
-			add(openPrimary(c))
-			add(breakRing(c))
-			add(primaryEvents(c))
-		// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
-		case c.ActiveRejoin(i.Addr) != nil && (i.Record.Cloning == nil || c.ActiveRejoin(i.Addr).Current() != nil):
-		case i.MultiSource():
-			step, wanted := moveChannel(c, i)
-			if !wanted {
-				step, wanted = Resume(c, i)
-			}
-			add(step, wanted)
-		case i.Record.Cloning != nil:
-			add(failover.Step{Act: failover.SetReadOnly, Target: i.Addr,
-				Reason: fmt.Sprintf("%s has incomplete data, and some accounts can still write to it because super_read_only is "+
-					"off",
-					i.Addr)},
-				!i.RefusesChanges())
-			add(autoClone(c, i))
-		default:
-			repairReplica(c, i, add)
-		}
+		repairServer(c, i, add)
 	}
 	if c.IsRewritingHistory() {
 		return allowed(c, steps)
@@ -83,6 +58,35 @@ func WantedRepairs(c *assess.Cluster) []failover.Step {
 		settings = heartbeatRepair(c)
 	}
 	return allowed(c, slices.Concat(steps, settings, restoreSettings(c)))
+}
+
+func repairServer(c *assess.Cluster, i *assess.Server, add func(step failover.Step, wanted bool)) {
+	switch {
+	case i.Addr != c.PrimaryAddr && i.TakesChanges():
+		add(fenceRogueWriter(c, i))
+	case c.IsRewritingHistory():
+	case i.Addr == c.PrimaryAddr:
+		add(openPrimary(c))
+		add(breakRing(c))
+		add(primaryEvents(c))
+	// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
+	case c.ActiveRejoin(i.Addr) != nil && (i.Record.Cloning == nil || c.ActiveRejoin(i.Addr).Current() != nil):
+	case i.MultiSource():
+		step, wanted := moveChannel(c, i)
+		if !wanted {
+			step, wanted = Resume(c, i)
+		}
+		add(step, wanted)
+	case i.Record.Cloning != nil:
+		add(failover.Step{Act: failover.SetReadOnly, Target: i.Addr,
+			Reason: fmt.Sprintf("%s has incomplete data, and some accounts can still write to it because super_read_only is "+
+				"off",
+				i.Addr)},
+			!i.RefusesChanges())
+		add(autoClone(c, i))
+	default:
+		repairReplica(c, i, add)
+	}
 }
 
 // mayBeMember says that a server is in a group, or may be joining that of the primary.

@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/operation"
 	"github.com/remora-ha/remora/failover/policy"
+	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/standby"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -231,7 +232,7 @@ func TestANewLedgerFindsItsRole(t *testing.T) {
 		"the new site after a switch": {role: policy.RoleStandby, isWritable: true, other: standby, want: active},
 		"the same without an answer":  {role: policy.RoleStandby, isWritable: true, want: asking},
 		"read-only without an answer": {role: policy.RoleActive, want: asking},
-		"writable without an answer":  {role: policy.RoleActive, isWritable: true, want: active},
+		"writable without an answer":  {role: policy.RoleActive, isWritable: true, want: asking},
 		"after a takeover elsewhere":  {role: policy.RoleActive, isWritable: true, other: active, want: asking},
 	} {
 		west := newWorld(t).sites[1]
@@ -249,7 +250,8 @@ func TestANewLedgerFindsItsRole(t *testing.T) {
 				x.Upstream.Report = &failover.SiteReport{State: tc.other, Generation: 1}
 			}
 		})
-		if _, no := kind.Of(c).Adopt(c); no != nil || cmp.Or(c.Site.State, active) != tc.want {
+		getsNoRoute := tc.isWritable && tc.other == ""
+		if _, no := kind.Of(c).Adopt(c); (no != nil) != getsNoRoute || cmp.Or(c.Site.State, active) != tc.want {
 			t.Errorf("%s: the site is %q, want %s: %v", name, c.Site.State, tc.want, no)
 		}
 	}
@@ -290,6 +292,14 @@ func TestARebuildKeepsTheLastCopy(t *testing.T) {
 	if w.settle(); rebuild(west, false) != nil {
 		t.Errorf("after saving: %v", rebuild(west, false))
 	}
+	c := west.assessed().With(func(x *failover.Case) {
+		missed := west.server
+		missed.ServerUUID, missed.Upstream = "00000000-0000-0000-0000-000000000003", nil
+		x.Snapshot.Instances = append(slices.Clone(x.Snapshot.Instances),
+			topology.Instance{Addr: "missed:3306", Reach: topology.Up, State: &missed})
+		x.Records = x.Records.With("missed:3306", func(r *failover.Record) { r.Cloning = &failover.Cloning{IsUnchecked: true} })
+	})
+	wantRefusal(t, repair.RefuseRebuild(c, false), "missed:3306 may have the only copy")
 	west.upstream.Report.State = failover.SiteAsking
 	wantRefusal(t, rebuild(west, true), "does not report that it is active")
 }

@@ -35,8 +35,7 @@ func NextStep(c *assess.Cluster) (*failover.Step, *failover.Refusal) {
 	switch state := c.Site.State; {
 	case state == failover.SiteOpening:
 		step = open(c)
-	case slices.Contains([]failover.SiteState{failover.SiteSealing, failover.SiteSealed, failover.SiteStandby}, state) &&
-		(!c.Primary.IsClosed() || state == failover.SiteSealing && c.Upstream.StepError != ""):
+	case mustClose(c):
 		step = closePrimary(c)
 	case c.RefuseInactive() != nil || !state.MayWrite() && state != failover.SiteStandby:
 	case c.NextTopServer() != "":
@@ -61,6 +60,18 @@ func NextStep(c *assess.Cluster) (*failover.Step, *failover.Refusal) {
 // acceptsLoss says that an operator has forced the running takeover without its relay log.
 func acceptsLoss(site failover.Site) bool {
 	return site.State == failover.SiteOpening && site.IsTakeover && site.DiscardsRelayLog
+}
+
+// mustClose says that the primary must be made read-only. A seal needs a step without an error.
+func mustClose(c *assess.Cluster) bool {
+	switch c.Site.State {
+	case failover.SiteSealing:
+		return !c.Primary.IsClosed() || c.Upstream.StepError != ""
+	case failover.SiteSealed, failover.SiteStandby:
+		return !c.Primary.IsClosed()
+	default:
+		return false
+	}
 }
 
 func closePrimary(c *assess.Cluster) *failover.Step {

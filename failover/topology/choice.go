@@ -88,8 +88,8 @@ func (r Route) KeepsWriter(votes map[Addr]Vote) bool {
 	return r.mayOpen(present, votes[present]) && votes[present].Member.WhyLeave() == nil
 }
 
-// mayOpen says that a member can write. A new primary of Group Replication would read old rows until
-// it has applied its queue.
+// mayOpen says that a member can write. A new primary of Group Replication would read old rows
+// until it has applied its queue.
 func (r Route) mayOpen(a Addr, v Vote) bool {
 	isNewPrimary := a != r.Writer && r.Replication[0].GroupKind == GroupReplication
 	return v.canWrite() && (!isNewPrimary || v.Member.Queue == 0)

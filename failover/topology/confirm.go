@@ -88,10 +88,17 @@ func (r Route) VoteOf(l Link, v View) Vote {
 	case !isWriter && v.State.Writable():
 		return against("replica %s is writable", l.Addr)
 	}
-	if n := slices.IndexFunc(r.Replication, func(o Link) bool { return o.Source == source && o.Parent != "" }); n >= 0 {
-		source = r.Replication[n].Parent
+	return Vote{Source: r.listedAs(source)}
+}
+
+// listedAs returns the address under which the route lists the source of a replica.
+func (r Route) listedAs(source Addr) Addr {
+	for _, l := range r.Replication {
+		if l.Source == source && l.Parent != "" {
+			return l.Parent
+		}
 	}
-	return Vote{Source: source}
+	return source
 }
 
 func (s *State) isTopServer() bool { return s.Upstream != nil && !s.Writable() }

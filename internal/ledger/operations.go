@@ -99,17 +99,22 @@ func (u *UpdateOperation) change(s *State, c *Cluster, e entry) Result {
 	if u.Undrain != "" {
 		c.Downtimes = without(c.Downtimes, u.Undrain)
 	}
+	c.updateCloning(&op)
+	s.storeOperation(c, e, op)
+	if u.Forget != "" { // a server that is already in use stays
+		(&Forget{Cluster: c.Name, Addr: u.Forget}).change(s, c, e)
+	}
+	return Result{}
+}
+
+// updateCloning records whether the policy may repeat the clone of a rejoin.
+func (c *Cluster) updateCloning(op *failover.Operation) {
 	if x := c.Records.Of(op.Instance).Cloning; x != nil && op.IsRejoin() {
 		c.Records = c.Records.With(op.Instance, func(r *failover.Record) {
 			r.Cloning = &failover.Cloning{Donor: x.Donor, Since: x.Since, IsUnchecked: x.IsUnchecked,
 				AwaitsOperator: op.IsInterrupted || op.State == failover.OperationCancelled}
 		})
 	}
-	s.storeOperation(c, e, op)
-	if u.Forget != "" { // a server that is already in use stays
-		(&Forget{Cluster: c.Name, Addr: u.Forget}).change(s, c, e)
-	}
-	return Result{}
 }
 
 // storeOperation replaces an operation, and adds an event for a new state or a finished server.

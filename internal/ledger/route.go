@@ -12,7 +12,7 @@ import (
 
 func (r *SetRoute) cluster() string { return r.Cluster }
 
-func (r *SetRoute) change(s *State, c *Cluster, e entry) Result {
+func (r *SetRoute) change(_ *State, c *Cluster, e entry) Result {
 	switch {
 	case c.Intent != nil:
 		return c.refuseRunning()

@@ -237,8 +237,8 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover
 			return err
 		}
 	}
-	switch {
-	case c == nil:
+	switch c {
+	case nil:
 		p.TLS = a.cfg.channelTLS()
 		p.RequestKey, p.Checks = !p.TLS.On, a.checksOf(ctx, step.Model)
 		if !p.At.IsZero() {
@@ -249,13 +249,14 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover
 			return a.finalError("clone the server", "the server cannot become a replica: %w", err)
 		}
 		a.queue(adopt...)
-	case c.IO != topology.ThreadNo || c.SQL != topology.ThreadNo:
+	default:
 		p.Channel, p.RequestKey = c.Channel, !c.TLS.On && c.PublicKeyFile == ""
+		if c.IO == topology.ThreadNo && c.SQL == topology.ThreadNo {
+			break
+		}
 		if p.Running, err = a.stopForNewSource(ctx, r, *c, p); err != nil {
 			return err
 		}
-	default:
-		p.Channel, p.RequestKey = c.Channel, !c.TLS.On && c.PublicKeyFile == ""
 	}
 	if err := a.restoreSettings(ctx); err != nil {
 		return err

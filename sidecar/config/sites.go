@@ -121,6 +121,11 @@ func validateUpstream(cl Cluster, at string, report reportFunc) {
 	if u.Role != policy.RoleActive && u.Site == "" && u.Account == "" {
 		report(at+".account", "name an entry of mysql.accounts; an outside server must not get this cluster's own password")
 	}
+	validateUpstreamAddresses(cl, at, report)
+}
+
+func validateUpstreamAddresses(cl Cluster, at string, report reportFunc) {
+	u := cl.Upstream
 	if len(u.ForwardTo) > 0 && !cl.UsesProxy() {
 		report(at+".forward_to", "only ProxySQL forwards writes, and the cluster has no hostgroups")
 	}

@@ -36,7 +36,7 @@ func (o *operations) planAdmission(ctx context.Context, c *assess.Cluster, order
 			Remedy:  "make sure that it is a database server, and that the sidecars can log in"}}
 	}
 	read := topology.Instance{Addr: a, State: target.State, Reach: topology.Up, ReadAt: time.Now()}
-	op, no := operation.PlanAdmission(operation.WithNewServer(c, read, false), order, o.now())
+	op, no := operation.PlanAdmission(c.WithNewServer(read, false), order, o.now())
 	if no != nil {
 		return op, []failover.Refusal{*no}
 	}

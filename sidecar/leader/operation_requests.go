@@ -272,7 +272,7 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 	}
 	order := r.Order
 	order.Clone = needsCopy
-	op, no := operation.Plan(operation.WithNewServer(c, topology.Instance{Addr: r.Instance, State: x.Target.State,
+	op, no := operation.Plan(c.WithNewServer(topology.Instance{Addr: r.Instance, State: x.Target.State,
 		Reach: topology.Up, ReadAt: c.Snapshot.TakenAt}, needsCopy), order, o.now())
 	switch {
 	case no != nil && !needsCopy:

@@ -157,18 +157,21 @@ func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 	if err := f.startSidecars(ctx, opts); err != nil {
 		return nil, err
 	}
-	if opts.HasNoPrimary {
-		return f, nil
-	}
-	if opts.Observe {
-		return f, f.observed(ctx)
-	}
-	if opts.HAProxy {
+	return f, f.awaitService(ctx, opts)
+}
+
+func (f *Fleet) awaitService(ctx context.Context, opts Options) error {
+	switch {
+	case opts.HasNoPrimary:
+		return nil
+	case opts.Observe:
+		return f.observed(ctx)
+	case opts.HAProxy:
 		if err := f.startHAProxys(ctx); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return f, f.Converged(ctx)
+	return f.Converged(ctx)
 }
 
 func startServers(ctx context.Context, l *lab.Lab, opts *Options) (*lab.Topology, error) {

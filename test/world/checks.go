@@ -70,9 +70,12 @@ func (c *checks) agreed(state *ledger.State) {
 				r.Intent.To, from.addr)
 		}
 	}
-	if before == "" || writer == before {
-		return
+	if before != "" && writer != before {
+		c.writerChanged(writer)
 	}
+}
+
+func (c *checks) writerChanged(writer topology.Addr) {
 	// A route may open only a promoted server, even if that server has died since.
 	if _, ok := c.opened[writer]; !ok {
 		c.w.failLocked("invariant 8: the route to %s was committed at epoch %d and nobody had promoted it", writer,

@@ -197,7 +197,16 @@ func (g *group) isReady(s *server) (bool, error) {
 
 // commit orders a transaction, and gives it to all members.
 func (g *group) commit(s *server, born int, t *txn) (before int, err error) {
+	earlier := -1
 	err = s.await(g.w.ctx, func() (bool, error) {
+		if earlier < 0 {
+			earlier = len(g.log)
+		}
+		if delay := s.delay; len(s.log) >= earlier && len(s.relay) > 0 { // it does not wait for later transactions
+			s.delay = 0
+			s.apply()
+			s.delay = delay
+		}
 		isReady, err := g.isReady(s)
 		switch {
 		case s.born != born:

@@ -198,13 +198,13 @@ var sabotages = []sabotage{
 		always("failover/lost.go", "known > 0"),
 	}},
 	{"galera: choose a member that was bootstrapped alone", "invariant 4|invariant 13", 1, []edit{
-		never("failover/topology/choice.go", "2*m.Size <= len(r.Replication)"),
+		never("failover/topology/choice.go", "!m.HasMostOf(len(r.Replication))"),
 	}},
 	{"galera: keep a proxy's own writer against the leader", "invariant 1:|invariant 6", 1, []edit{
 		always("failover/topology/choice.go", "r.Epoch == own.Epoch"),
 	}},
 	{"group_replication: follow no election without a leader", "invariant 13", 1, []edit{
-		always("failover/topology/choice.go", "v.Member.Queue > 0"),
+		never("failover/topology/choice.go", "v.Member.Queue == 0"),
 	}},
 	{"group_replication: do not wait for the queue of the new writer", "invariant 8", 1, []edit{
 		skip("failover/group/plan.go", `p.add(await, "waiting until the group can commit, and %s has applied its queue",

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/topology"
 	"github.com/remora-ha/remora/internal/ledger"
@@ -266,12 +267,7 @@ func (w *World) account() {
 			}
 		}
 	}
-	named := w.opened
-	for _, site := range w.sites() {
-		for _, r := range site.checks.now.Recoveries {
-			named = named || len(r.Lost) > 0
-		}
-	}
+	named := w.opened || slices.ContainsFunc(w.sites(), (*World).reportsLoss)
 	switch {
 	case len(lost) > len(own) && w.options.SemiSync && !w.opened && !w.isTakenOver:
 		w.failLocked("invariant 4: acknowledged writes %v are not in the history of %s", lost, primary.addr)
@@ -284,6 +280,10 @@ func (w *World) account() {
 	if len(lost) == 0 && !w.history.linearizable(previous) {
 		w.fail("invariant 4: the register's history is not linearizable")
 	}
+}
+
+func (w *World) reportsLoss() bool {
+	return slices.ContainsFunc(w.checks.now.Recoveries, func(r failover.Recovery) bool { return len(r.Lost) > 0 })
 }
 
 // wasUnsynced says that a primary has lost a write in a power failure, and has kept its role.
