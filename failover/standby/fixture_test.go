@@ -66,7 +66,8 @@ func newWorld(t *testing.T) *world {
 				ForwardTo: []topology.Addr{topology.Addr(s.other.name + ":6033")},
 				Role:      []policy.UpstreamRole{policy.RoleActive, policy.RoleStandby}[n]}}}}})
 		s.commit(ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{s.addr()}}})
-		s.commit(ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: s.addr(), Site: s.assessed().Site}})
+		s.commit(ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: s.addr(),
+			Site: []failover.Site{{}, {State: failover.SiteStandby}}[n]}})
 	}
 	w.settle()
 	w.sites[0].write()

@@ -297,7 +297,9 @@ func TestARebuildKeepsTheLastCopy(t *testing.T) {
 		missed.ServerUUID, missed.Upstream = "00000000-0000-0000-0000-000000000003", nil
 		x.Snapshot.Instances = append(slices.Clone(x.Snapshot.Instances),
 			topology.Instance{Addr: "missed:3306", Reach: topology.Up, State: &missed})
-		x.Records = x.Records.With("missed:3306", func(r *failover.Record) { r.Cloning = &failover.Cloning{IsUnchecked: true} })
+		x.Records = x.Records.With("missed:3306", func(r *failover.Record) {
+			r.Cloning = &failover.Cloning{IsUnchecked: true}
+		})
 	})
 	wantRefusal(t, repair.RefuseRebuild(c, false), "missed:3306 may have the only copy")
 	west.upstream.Report.State = failover.SiteAsking
