@@ -164,8 +164,8 @@ var findings = []Subject{
 	{
 		Finding: "OtherSiteUnavailable",
 		Meaning: "The fleet of the other site does not answer, or its standby could not take the writes.",
-		Remedy: "Run `remora status` at the other site, and check `sites` in the configuration file. If the active " +
-			"site is lost, see docs/how-to/standby.md#take-over.",
+		Remedy: "Run `remora status` at the other site. docs/how-to/standby.md says how to pair the sites again, to take " +
+			"over from a lost active site, and to give up a standby.",
 	},
 	{
 		Finding: "OutsideSourceStopped",

@@ -60,10 +60,13 @@ var upstreamProblems = []Problem{
 		Code: assess.CodeUpstreamStopped, Priority: broken, Repaired: true,
 		Title: "SUBJECT does not replicate from the upstream",
 		propose: func(c *assess.Cluster, _ hit) []advice.Action {
-			if !c.NeedsNewCopy() {
-				return nil
+			switch {
+			case c.NeedsNewCopy():
+				return adviseRebuild(c, "a new start of the channel does not help while that cause lasts")
+			case whyChannelFails(c) == nil && c.RefuseInactive() == nil:
+				return []advice.Action{advice.Wait.Now()}
 			}
-			return adviseRebuild(c, "a new start of the channel does not help while that cause lasts")
+			return nil
 		},
 		match: func(c *assess.Cluster) []hit {
 			why := whyUpstreamStopped(c)
@@ -115,7 +118,7 @@ var upstreamProblems = []Problem{
 		Code: "OtherSiteUnavailable", Priority: weak, Title: "A site switch is not possible",
 		match: func(c *assess.Cluster) []hit {
 			switch other := c.OtherSite(); {
-			case c.Upstream.Site == "":
+			case c.Upstream.Site == "" || c.Observed:
 			case other == nil && c.Site.IsTakeover && !c.Site.Takeover.IsCompared:
 				return []hit{hitf("", "site %s does not answer, so it may still accept writes%s", c.Upstream.Site,
 					phrase.Colon(c.Upstream.ReportError))}
@@ -178,8 +181,12 @@ func whyUpstreamStopped(c *assess.Cluster) *reason.Reason {
 		(source == nil || source.Addr == x.Addr) {
 		return nil
 	}
-	return cmp.Or(c.WhyNotFollow(), reason.Reported(c.Upstream.StepError), reason.Reported(x.IOError),
-		reason.New("the channel is not running yet"))
+	return cmp.Or(whyChannelFails(c), reason.New("the channel is not running yet"))
+}
+
+func whyChannelFails(c *assess.Cluster) *reason.Reason {
+	x := cmp.Or(c.Primary.UpstreamChannel(), &assess.Channel{})
+	return cmp.Or(c.WhyNotFollow(), reason.Reported(c.Upstream.StepError), reason.Reported(x.IOError))
 }
 
 // writesOfSite is the answer to whether clients can write if the site is not active.

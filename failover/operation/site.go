@@ -253,7 +253,7 @@ func describeTakeoverLoss(c *assess.Cluster) []string {
 		return []string{text, "This site has received all transactions that Remora has seen there, and opens when it " +
 			"has applied them."}
 	}
-	return []string{text, "This site has all transactions that Remora has seen there."}
+	return []string{text, "This site has all transactions that Remora has seen there, but there may be later ones."}
 }
 
 func refuseSiteRejoin(c *assess.Cluster, op *failover.Operation) *failover.Refusal {

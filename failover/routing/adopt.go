@@ -220,7 +220,8 @@ func adviseReadOnlyPrimary(c *assess.Cluster, top *assess.Server) (remedy string
 		}
 	}
 	return fmt.Sprintf("%s is not a replica, and it has every transaction that the other instances have%s. "+
-			"If %[1]s is the primary, run `SET GLOBAL read_only=0` on it", top.Addr,
+			"If %[1]s is the primary, run `SET GLOBAL read_only=0` on it. Do not do that at a standby site"+
+			"; see `remora site join`", top.Addr,
 			phrase.When(len(errant) > 0, ", except for errant transactions on %s", topology.JoinAddrs(errant))),
 		advice.OpenByHand.On(top.Addr).Running("SET GLOBAL read_only=0")
 }

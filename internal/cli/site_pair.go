@@ -140,7 +140,7 @@ func (a *app) siteUnpairCommand() *cobra.Command {
 			case !spec.Upstream.Paired:
 				return refusePairing("`remora site join` has not paired this cluster; see its `upstream` in the file")
 			case !own.isActive:
-				return refusePairing("this site is not active; to give up a standby, run `remora release`")
+				return refusePairing("this site is not active; see docs/how-to/standby.md#give-up-a-standby")
 			case !yes:
 				question := fmt.Sprintf("If site %s takes over later, both sites accept writes. Continue? [y/N] ",
 					spec.Upstream.Site)
@@ -148,16 +148,29 @@ func (a *app) siteUnpairCommand() *cobra.Command {
 					return err
 				}
 			}
-			spec.Upstream = policy.Upstream{}
-			r := api.ConfigRequest{Clusters: map[string]policy.Cluster{own.cluster: spec}, Version: own.config.Version}
-			if err := a.configure(ctx, f, r, true, nil); err != nil {
-				return err
-			}
-			return own.revokeToken(ctx, siteToken(own.cluster))
+			return a.unpair(ctx, own)
 		}),
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c
+}
+
+// unpair keeps ignoring the servers of the standby, because its top server may still be a replica.
+func (a *app) unpair(ctx context.Context, own *pairedSite) error {
+	spec := own.config.Clusters[own.cluster]
+	standby := spec.Upstream
+	spec.Policy, spec.Upstream = spec.Policy.Excluding(standby), policy.Upstream{}
+	r := api.ConfigRequest{Clusters: map[string]policy.Cluster{own.cluster: spec}, Version: own.config.Version,
+		By: a.user()}
+	own.fleet.timeout = max(own.fleet.timeout, slowRequest)
+	if _, err := own.fleet.ask("end the pairing").Configure(ctx, r); err != nil {
+		return err
+	}
+	if err := own.revokeToken(ctx, siteToken(own.cluster)); err != nil {
+		return err
+	}
+	return a.done("This site no longer knows site %s. New rules in the policy ignore its servers. Remove its hosts from "+
+		"discovery.allow before the next `remora config apply`, which deletes these rules.", standby.Site)
 }
 
 func refusePairing(format string, args ...any) error {

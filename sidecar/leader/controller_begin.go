@@ -31,7 +31,7 @@ func (ctl *Controller) begin(ctx context.Context, c *failover.Case, dec failover
 	epoch := c.Snapshot.Route.Epoch
 	if dec.Intent.Regroups() { // a later step pauses the writes
 		epoch = ctl.preparer.withdrawReads(ctx, c, dec.Intent)
-	} else {
+	} else if dec.Intent.Request != "" { // before an automatic one, writes may already hang
 		ctl.preparer.awaitShortTransactions(ctx, dec.Intent)
 	}
 	if err := ctl.Ports.Consensus.Confirm(ctx); err != nil {

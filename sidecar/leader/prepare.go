@@ -166,11 +166,9 @@ func mayCatchUp(c *failover.Case, a topology.Addr) bool {
 // awaitShortTransactions waits for the end of long transactions on the primary before writes are
 // paused. Otherwise all other sessions would have to wait for them too. It waits at most for the
 // policy's switchover.drain. After the pause, the remaining transactions get the same time before
-// Remora ends their sessions. Remora starts a switchover itself only if writes may already hang,
-// and then it does not wait here.
+// Remora ends their sessions.
 func (p *preparer) awaitShortTransactions(ctx context.Context, in *failover.Intent) {
-	isPlanned := in.Kind == failover.KindSwitchover && in.Request != ""
-	if !isPlanned || p.tester == nil {
+	if in.Kind != failover.KindSwitchover || p.tester == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.raft.State().Spec(p.cluster).Policy.Switchover.Drain.D())

@@ -135,8 +135,12 @@ func notesAbout(saved mysql.Saved, limit int) []string {
 }
 
 func (e *extraTransactions) rescueHeader(step failover.Step) string {
-	primary := e.raft.State().Clusters[e.cluster].Route.Writer
-	return fmt.Sprintf(`-- Transactions on %s (cluster %s) that primary %s does not have:
+	writer := e.raft.State().Clusters[e.cluster].Route.Writer
+	primary := "primary " + string(writer)
+	if step.Target == writer { // the top server of a standby
+		primary = "the primary of the active site"
+	}
+	return fmt.Sprintf(`-- Transactions on %s (cluster %s) that %s does not have:
 -- %s
 -- Extracted from the binary logs at %s by %s (Remora %s).
 -- Compare each transaction with the primary's data, and run

@@ -267,8 +267,10 @@ func (s *site) ask(ctx context.Context) {
 			err = reply.Validate(c.Upstream.Upstream)
 		}
 		switch {
-		case err == nil || errors.Is(err, api.ErrUnauthorized):
-			refusal = err
+		case err == nil:
+			refusal = nil
+		case errors.Is(err, api.ErrUnauthorized):
+			refusal, err = err, errors.New("its fleet rejects the token of this site")
 		case refusal != nil: // a fleet delays its answers to a rejected token
 			err = fmt.Errorf("its last answer rejected the token of this site, and now: %w", err)
 		}
