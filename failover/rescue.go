@@ -104,6 +104,8 @@ type Cloning struct {
 	// AwaitsOperator says that the policy must not repeat the clone. An operator has cancelled it, or
 	// its command may still be running.
 	AwaitsOperator bool `json:"awaits_operator,omitempty"`
+	// IsOutdated says that no copy has begun. A rebuild of the site has given up the data.
+	IsOutdated bool `json:"is_outdated,omitempty"`
 	// IsUnchecked says that the instance was unavailable when its site was rebuilt. It still has its
 	// old data, which may be the only copy of some rows.
 	IsUnchecked bool `json:"is_unchecked,omitempty"`

@@ -69,14 +69,7 @@ func (s *state) proxy(route topology.Route, hg Hostgroups) topology.Proxy {
 			p.Writer, p.Mode = a, topology.Paused
 		}
 	}
-	isForwarding := slices.ContainsFunc(s.runtime, func(r row) bool {
-		return r.Hostgroup == hg.Writer && forwards(route, r) && r.Status.routed()
-	})
-	switch {
-	case !route.IsStandby || p.Writer != "":
-	case route.Mode == topology.Observed && isForwarding:
-		p.Writer, p.Mode = route.Writer, topology.Open
-	case p.Epoch == route.Epoch: // it does what the route says for the top server
+	if route.IsStandby && p.Writer == "" && p.Epoch == route.Epoch { // it does what the route says for the top server
 		p.Writer, p.Mode = route.Writer, route.Mode
 	}
 	return p

@@ -213,8 +213,12 @@ func (c *Cluster) Comparisons() (list []failover.Comparison) {
 		}
 		x := failover.Comparison{Recovery: h.Recovery, Instance: i.Addr, IsComplete: c.hasWholeHistory(i)}
 		for _, r := range c.Rescued {
-			if r.Instance == i.Addr && !r.IsCopy && !r.At.Before(h.EndedAt) {
-				x.Extra, x.Lost = x.Extra.Union(r.Set), append(x.Lost, savedParts(r, i.logsEveryCommit())...)
+			if r.Instance != i.Addr || r.IsCopy || r.At.Before(h.EndedAt) {
+				continue
+			}
+			x.Extra = x.Extra.Union(r.Set)
+			if !c.Primary.hasAsItsOwn(r.Set) { // a former top server can get those through the other site
+				x.Lost = append(x.Lost, savedParts(r, i.logsEveryCommit())...)
 			}
 		}
 		unsaved := c.ExtraOf(i).Subtract(x.Extra)
@@ -228,6 +232,11 @@ func (c *Cluster) Comparisons() (list []failover.Comparison) {
 		list = append(list, x)
 	}
 	return list
+}
+
+// hasAsItsOwn says that the server has written all transactions of a set, and has lost none.
+func (s *Server) hasAsItsOwn(set gtid.Set) bool {
+	return s.state.Lost.Empty() && filterSet(set, s.hasWritten).Equal(set)
 }
 
 // logsEveryCommit says that the binary log of an old primary has each transaction that succeeded.

@@ -247,6 +247,8 @@ func (c *Cluster) wasPrimary(i *Server) bool {
 func (c *Cluster) trust(s *Server, doubts []failover.Doubt) Verdict {
 	a, h, x := s.Addr, c.heartbeatOf(s.Addr), s.Record.Cloning
 	switch doubt := c.doubtAbout(a, doubts); {
+	case x != nil && x.IsOutdated:
+		return verdict(No, Cloning, "%s still has its data from before the rebuild of the site", a)
 	case x != nil:
 		return verdict(No, Cloning, "the clone from %s to %s started %s and has not finished, so Remora treats the "+
 			"cloned data as incomplete", x.Donor, a, c.Ago(x.Since))

@@ -210,8 +210,12 @@ func (c *Cluster) OnlyAtThisSite() gtid.Set {
 func (c *Cluster) lostByUpstream() gtid.Set {
 	source, _ := c.UpstreamSource()
 	x := c.Primary.UpstreamChannel()
-	if !c.FollowsUpstream() || source == nil || !c.Primary.Fresh() || x != nil && x.Addr == source.Addr &&
-		x.IO == topology.ThreadYes {
+	if !c.FollowsUpstream() || source == nil || !c.Primary.Fresh() {
+		return gtid.Set{}
+	}
+	// A running channel delivers what is newer than the reading of the source. After a release, it
+	// stays with a former primary.
+	if isReceiving := x != nil && x.IO == topology.ThreadYes; isReceiving && (x.Addr == source.Addr || c.Observed) {
 		return gtid.Set{}
 	}
 	has := c.Primary.state.Executed

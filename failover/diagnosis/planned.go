@@ -44,7 +44,8 @@ func markPlanned(c *assess.Cluster, list []failover.Finding) {
 		x := &list[n]
 		isExpected := slices.Contains(expected, x.Problem()) && isOutOfService(c, x.Instance)
 		lacksReplicas := x.Problem() == "AllMasterReplicasNotReplicating" && lacksOnlyPlanned(c)
-		if isExpected || lacksReplicas || (awaitsCopy(c, x.Instance) && x.Priority > Urgent) {
+		endsWithCopy := awaitsCopy(c, x.Instance) && x.Priority > Urgent && x.Problem() != "LogInRefused"
+		if isExpected || lacksReplicas || endsWithCopy {
 			x.IsPlanned, x.Actions = true, []advice.Action{awaitWork(c)}
 		}
 	}

@@ -43,7 +43,7 @@ var rejoinProblems = []Problem{
 		},
 	},
 	{
-		Code: "RejoinFailed", Priority: broken, Title: "The rejoin of SUBJECT failed",
+		Code: "RejoinFailed", Priority: broken, Title: "SUBJECT {has|have} not rejoined",
 		match: func(c *assess.Cluster) []hit {
 			var found []hit
 			for _, i := range c.Servers {

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/guard"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/topology"
@@ -41,8 +42,8 @@ func planRebuild(c *assess.Cluster, op *failover.Operation) *failover.Refusal {
 		case i == top:
 		case !i.Fresh() || i.MultiSource() || i.IsDelayed():
 			op.Warnings = append(op.Warnings, fmt.Sprintf("%s is unavailable, is delayed or has several sources. It keeps "+
-				"its data, and gets no reads until you run `remora rejoin %s %s --clone`.", i.Addr, op.Cluster,
-				i.Addr.ShellWord()))
+				"its data, and gets no reads until you run `remora rejoin %s %s --clone%s`.", i.Addr, op.Cluster,
+				i.Addr.ShellWord(), phrase.When(!i.Fresh(), " --allow-data-loss")))
 		default:
 			op.Tasks = append(op.Tasks, failover.Task{Instance: i.Addr, Phase: failover.PhaseWaiting, Donor: top.Addr})
 		}
@@ -78,6 +79,10 @@ func rebuildWarnings(c *assess.Cluster, top *assess.Server) []string {
 	if top == c.Primary {
 		list = append(list, "No replica can take that role, so reads can fail during the first copy, and a takeover is "+
 			"impossible meanwhile.")
+	}
+	if needed := c.NeededAcknowledgers(); needed > 0 && len(c.Acknowledgers(c.PrimaryAddr)) <= needed {
+		list = append(list, fmt.Sprintf("During the first copy, %s may stop applying, because too few replicas "+
+			"acknowledge its commits.", c.PrimaryAddr))
 	}
 	if saved := c.SavingsOf(c.PrimaryAddr, c.OnlyAtThisSite()); saved.HasFiles() {
 		list = append(list, fmt.Sprintf("The transactions that the upstream lacks are %s.", saved))
@@ -133,7 +138,7 @@ func (t *turn) copyTop() Action {
 		return t.blocked(refuse("primary", t.PrimaryAddr, "start it", "%s is unavailable", t.PrimaryAddr))
 	case t.hasUncheckedData() && !t.op.AllowDataLoss:
 		return t.blocked(refuse("last_copy", t.server.Addr, "back it up, cancel this rebuild, and rejoin the remaining "+
-			"servers with --clone --allow-data-loss", "%s has data that the rebuild has not checked", t.server.Addr))
+			"servers with --clone", "%s has data that the rebuild has not checked", t.server.Addr))
 	}
 	t.task.Donor = t.PrimaryAddr
 	return t.copy()
@@ -201,6 +206,9 @@ func (t *turn) becomeTop() Action {
 	if no := repair.RefuseRebuild(t.Cluster, t.op.AllowDataLoss); no != nil {
 		return t.blocked(no)
 	}
+	if other := cmp.Or(t.OpenOperation(failover.RejoinServer), t.OpenOperation(failover.AddServer)); other != nil {
+		return t.blocked(refuseConflict(other)) // it copies old data, which would then count as new
+	}
 	i := t.server
 	source, _ := t.UpstreamSource()
 	if i.Executed.Empty() || !i.Executed.Set().SubtractLinear(source.Executed).Empty() {
@@ -209,8 +217,10 @@ func (t *turn) becomeTop() Action {
 	}
 	top := &failover.NewTopServer{Instance: i.Addr, Dropped: t.RemovedFrom(i)}
 	for _, o := range t.Servers {
-		top.Dropped = top.Dropped.Union(o.Received.Set().Subtract(i.Executed.Set()))
-		if !o.Fresh() {
+		wasChecked := slices.ContainsFunc(t.op.Tasks, func(x failover.Task) bool { return x.Instance == o.Addr })
+		if o.Fresh() {
+			top.Dropped = top.Dropped.Union(o.Received.Set().Subtract(i.Executed.Set()))
+		} else if !wasChecked {
 			top.Unchecked = append(top.Unchecked, o.Addr)
 		}
 	}

@@ -283,7 +283,6 @@ func (t *turn) ofSite() Action {
 	site, x := t.Site, t.Primary.UpstreamChannel()
 	isOwn, leaves := site.Operation == t.op.ID, t.op.Kind == failover.SiteSwitch && t.Upstream.Site != ""
 	isFollowing := site.State == failover.SiteStandby && x != nil && x.Runs() && t.AheadOfUpstream().Empty()
-	isLate := t.now.Sub(t.op.StartedAt) > t.op.Timeout.D()
 	switch {
 	case !isOwn, leaves && (site.State == failover.SiteActive || site.WasReplaced),
 		t.op.Kind == failover.SiteTakeover && site.State == failover.SiteStandby:
@@ -294,10 +293,22 @@ func (t *turn) ofSite() Action {
 		t.task.Phase, t.task.Since = failover.PhaseDone, t.now
 		t.op.State, t.op.IsCancelling, t.op.Message, t.op.Remedy = failover.OperationSucceeded, false, "", ""
 		return t.commit()
-	case site.State != failover.SiteStandby:
+	case site.State == failover.SiteStandby:
+		return t.untilFollowing(leaves)
+	}
+	return Action{Activity: standby.Activity(t.Cluster)}
+}
+
+// untilFollowing waits for the channel of a standby. hasLeft says that it has just been active.
+func (t *turn) untilFollowing(hasLeft bool) Action {
+	isLate := t.now.Sub(t.op.StartedAt) > t.op.Timeout.D()
+	isReverted := t.op.Kind == failover.SiteRejoin && t.OnlyAtThisSite().Empty() && !t.IsRewritingHistory()
+	switch {
 	case t.op.State == failover.OperationPaused:
 		return t.endOfSite(t.op.Message)
-	case isLate || leaves && t.Snapshot.TakenAt.Sub(t.LocalTime(site.Since)) > patience:
+	case isReverted && t.NeedsNewCopy():
+		return t.endOfSite("the transactions are reverted, but this site cannot follow the upstream")
+	case isLate || (hasLeft && t.Snapshot.TakenAt.Sub(t.LocalTime(t.Site.Since)) > patience):
 		return t.endOfSite("this site is a standby, and Remora is still " + standby.Activity(t.Cluster))
 	}
 	return Action{Activity: standby.Activity(t.Cluster)}

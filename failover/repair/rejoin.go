@@ -238,6 +238,9 @@ func mayRejoinManaged(c *assess.Cluster, i *assess.Server, r failover.RejoinRequ
 		return no("channels", "remove all replication channels except one, or configure the replica manually",
 			"%s replicates from several sources: %s. Remora does not reconfigure multi-source "+
 				"replicas", i.Addr, i.ChannelNames())
+	case c.NextTopServer() != "":
+		return no("busy", "wait for the end of the rebuild", "the site is being rebuilt, and %s still has the old data",
+			c.PrimaryAddr)
 	case c.ActiveRejoin(i.Addr) != nil:
 		return no("busy", "wait for the rejoin to finish", "%s is already running (operation %s)%s",
 			c.ActiveRejoin(i.Addr), c.ActiveRejoin(i.Addr).ID, phrase.Colon(c.ActiveRejoin(i.Addr).Progress.String()))

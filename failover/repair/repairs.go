@@ -50,6 +50,9 @@ func WantedRepairs(c *assess.Cluster) []failover.Step {
 		}
 		repairServer(c, i, add)
 	}
+	if next := c.NextTopServer(); next != "" { // the old top server keeps applying
+		steps = append(steps, xslices.Filter(semiSyncRepairs(c), func(s failover.Step) bool { return s.Target != next })...)
+	}
 	if c.IsRewritingHistory() {
 		return allowed(c, steps)
 	}
@@ -64,6 +67,8 @@ func repairServer(c *assess.Cluster, i *assess.Server, add func(step failover.St
 	switch {
 	case i.Addr != c.PrimaryAddr && i.TakesChanges():
 		add(fenceRogueWriter(c, i))
+	case c.NextTopServer() != "" && c.NextTopServer() != i.Addr: // the rebuild waits for these files
+		add(saveExtra(c, i))
 	case c.IsRewritingHistory():
 	case i.Addr == c.PrimaryAddr:
 		add(openPrimary(c))

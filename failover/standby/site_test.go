@@ -302,6 +302,12 @@ func TestARebuildKeepsTheLastCopy(t *testing.T) {
 		})
 	})
 	wantRefusal(t, repair.RefuseRebuild(c, false), "missed:3306 may have the only copy")
+	c = c.With(func(x *failover.Case) {
+		x.Operations = failover.Operations{{ID: "main-op1", Order: failover.Order{Kind: failover.SiteRebuild},
+			State: failover.OperationRunning, Tasks: []failover.Task{{Instance: "next:3306", Phase: failover.PhaseCopying}}}}
+	})
+	_, no := operation.Plan(c, failover.Order{Kind: failover.RejoinServer, Instance: "missed:3306", Clone: true}, w.now)
+	wantRefusal(t, no, "still has the old data")
 	west.upstream.Report.State = failover.SiteAsking
 	wantRefusal(t, rebuild(west, true), "does not report that it is active")
 }

@@ -179,6 +179,8 @@ func holders(c *assess.Cluster) []*assess.Server {
 		switch {
 		case !i.Fresh():
 			return false
+		case i.IsReplica() && i.Record.Manual.Action == failover.MoveStop: // no repair would attach it again
+			return false
 		case i.IsReplica():
 			return isPending || !extraOn(c, i).Empty()
 		case i != c.Primary && !c.Site.Reverting.Contains(c.ExtraOf(i)):

@@ -111,8 +111,8 @@ func (u *UpdateOperation) change(s *State, c *Cluster, e entry) Result {
 func (c *Cluster) updateCloning(op *failover.Operation) {
 	if x := c.Records.Of(op.Instance).Cloning; x != nil && op.IsRejoin() {
 		c.Records = c.Records.With(op.Instance, func(r *failover.Record) {
-			r.Cloning = &failover.Cloning{Donor: x.Donor, Since: x.Since, IsUnchecked: x.IsUnchecked,
-				AwaitsOperator: op.IsInterrupted || op.State == failover.OperationCancelled}
+			r.Cloning = new(*x)
+			r.Cloning.AwaitsOperator = x.IsOutdated || op.IsInterrupted || op.State == failover.OperationCancelled
 		})
 	}
 }

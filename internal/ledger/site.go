@@ -125,7 +125,7 @@ func (s *State) replaceTop(c *Cluster, e entry, top *failover.NewTopServer) Resu
 			r.Identity.History = gtid.Set{}
 			if r.Addr != top.Instance {
 				r.Cloning = &failover.Cloning{Donor: top.Instance, Since: e.at, AwaitsOperator: true,
-					IsUnchecked: slices.Contains(top.Unchecked, r.Addr)}
+					IsOutdated: true, IsUnchecked: slices.Contains(top.Unchecked, r.Addr)}
 			}
 		})
 	}

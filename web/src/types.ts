@@ -3393,6 +3393,11 @@ export interface components {
              *     its command may still be running.
              */
             awaits_operator?: boolean;
+            /**
+             * @description IsUnchecked says that the instance was unavailable when its site was rebuilt. It still has its
+             *     old data, which may be the only copy of some rows.
+             */
+            is_unchecked?: boolean;
         };
         /** @description ClusterRow is the overview of one cluster. */
         ClusterRow: {
@@ -5862,6 +5867,8 @@ export interface components {
             primary?: string;
             /** @description Servers are all servers of the cluster at that site. */
             servers?: string[];
+            /** @description Donors are its replicas that have all rows. */
+            donors?: string[];
             /** @description Executed are the transactions of Primary. Those of a sealed site are final. */
             executed?: string;
             /** @description Events are the scheduled events of a sealed site. */
