@@ -452,7 +452,8 @@ func mayBeOpen(p topology.Proxy) bool {
 // mayHaveChosen says that a proxy may have found the writer itself since its last report.
 func mayHaveChosen(c *assess.Cluster, p topology.Proxy) bool {
 	canChoose := c.Snapshot.Route.AllowsChoice() && p.CanConfirm && p.Fault() == ""
-	return canChoose && p.Mode != topology.Fenced && p.Writer != c.PrimaryAddr
+	isFencedNow := p.Mode == topology.Fenced && p.Epoch >= c.Snapshot.Route.Epoch
+	return canChoose && !isFencedNow && p.Writer != c.PrimaryAddr
 }
 
 func others(n int) string {

@@ -9,10 +9,7 @@ import (
 )
 
 // experience counts the writes through one proxy in a period.
-type experience struct {
-	sent, succeeded, prompt int
-	hasCommitted            bool // within the period
-}
+type experience struct{ sent, succeeded, prompt int }
 
 // promptly is the longest time of a write that has met no obstacle.
 const promptly = time.Second
@@ -35,14 +32,13 @@ func (r *Run) experiences(from, to time.Time, unused []string) (failing, working
 		if isPrompt {
 			e.prompt++
 		}
-		e.hasCommitted = e.hasCommitted || hasSucceeded
 		byNode[w.Node] = e
 	}
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
 		switch e := byNode[node]; {
 		case e.succeeded == 0:
 			failing = append(failing, node)
-		case e.prompt == e.sent && e.hasCommitted:
+		case e.prompt == e.sent:
 			working = append(working, node)
 		}
 	}

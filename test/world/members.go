@@ -312,8 +312,9 @@ func (s *server) resume() {
 	defer s.w.mu.Unlock()
 	cl := s.w.checks.now
 	primary := s.w.server(cl.Route.Writer)
+	isClosed := primary != nil && primary.readOnly && !primary.followsUpstream()
 	if !cl.Records.Of(s.addr).Manual.IsHold() && !cl.Records.Of(s.name).Manual.IsHold() || cl.Intent != nil || !s.up ||
-		s == primary || !primary.up || primary.readOnly || !primary.has(s) || s.ioStop != nil && s.sql {
+		s == primary || !primary.up || isClosed || !primary.has(s) || s.ioStop != nil && s.sql {
 		return
 	}
 	s.w.eventLocked("an operator lets %s replicate again", s.addr)

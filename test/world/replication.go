@@ -113,7 +113,8 @@ func (s *server) follow(ctx context.Context, src *server, at, born int) {
 		if at < len(src.log) {
 			next = src.log[at]
 		}
-		broken, changed := !src.up || src.born != born, src.changed
+		wasReset := at > len(src.log)
+		broken, changed := !src.up || src.born != born || wasReset, src.changed
 		if src.suffers(ChangeAddress) {
 			broken = true
 			delete(src.attached, s.addr)

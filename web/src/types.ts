@@ -3393,6 +3393,8 @@ export interface components {
              *     its command may still be running.
              */
             awaits_operator?: boolean;
+            /** @description IsOutdated says that no copy has begun. A rebuild of the site has given up the data. */
+            is_outdated?: boolean;
             /**
              * @description IsUnchecked says that the instance was unavailable when its site was rebuilt. It still has its
              *     old data, which may be the only copy of some rows.
