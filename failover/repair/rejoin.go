@@ -238,12 +238,8 @@ func mayRejoinManaged(c *assess.Cluster, i *assess.Server, r failover.RejoinRequ
 		return no("channels", "remove all replication channels except one, or configure the replica manually",
 			"%s replicates from several sources: %s. Remora does not reconfigure multi-source "+
 				"replicas", i.Addr, i.ChannelNames())
-	case c.NextTopServer() != "":
-		return no("busy", "wait for the end of the rebuild", "the site is being rebuilt, and %s still has the old data",
-			c.PrimaryAddr)
-	case c.ActiveRejoin(i.Addr) != nil:
-		return no("busy", "wait for the rejoin to finish", "%s is already running (operation %s)%s",
-			c.ActiveRejoin(i.Addr), c.ActiveRejoin(i.Addr).ID, phrase.Colon(c.ActiveRejoin(i.Addr).Progress.String()))
+	case refuseBusy(c, i) != nil:
+		return refuseBusy(c, i)
 	case i.Product != c.Product:
 		return no("flavor", "replace the instance with a server that runs the same database product as the "+
 			"primary", "%s runs %s, but primary %s runs %s",
@@ -280,6 +276,19 @@ func refuseClone(c *assess.Cluster, i *assess.Server, donor topology.Addr) *fail
 	case donor != "" && (d == nil || d != c.Primary && !canDonate(c, d, i)):
 		return no("donor", "choose another donor, or let Remora choose", "%s is not a healthy replica with all data and "+
 			"the version of %s", donor, i.Addr)
+	}
+	return nil
+}
+
+// refuseBusy refuses a rejoin beside another operation that replaces data.
+func refuseBusy(c *assess.Cluster, i *assess.Server) *failover.Refusal {
+	if c.NextTopServer() != "" {
+		return &failover.Refusal{Rule: "site", Subject: i.Addr, Remedy: "wait for the end of the rebuild",
+			Message: fmt.Sprintf("the site is being rebuilt, and %s still has the old data", c.PrimaryAddr)}
+	}
+	if op := c.ActiveRejoin(i.Addr); op != nil {
+		return &failover.Refusal{Rule: "busy", Subject: i.Addr, Remedy: "wait for the rejoin to finish",
+			Message: fmt.Sprintf("%s is already running (operation %s)%s", op, op.ID, phrase.Colon(op.Progress.String()))}
 	}
 	return nil
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/operation"
 	"github.com/remora-ha/remora/failover/policy"
-	"github.com/remora-ha/remora/failover/repair"
 	"github.com/remora-ha/remora/failover/standby"
 	"github.com/remora-ha/remora/failover/topology"
 )
@@ -301,12 +300,13 @@ func TestARebuildKeepsTheLastCopy(t *testing.T) {
 			r.Cloning = &failover.Cloning{IsUnchecked: true}
 		})
 	})
-	wantRefusal(t, repair.RefuseRebuild(c, false), "missed:3306 may have the only copy")
+	_, no := operation.Plan(c, failover.Order{Kind: failover.SiteRebuild}, w.now)
+	wantRefusal(t, no, "missed:3306 may have the only copy")
 	c = c.With(func(x *failover.Case) {
 		x.Operations = failover.Operations{{ID: "main-op1", Order: failover.Order{Kind: failover.SiteRebuild},
 			State: failover.OperationRunning, Tasks: []failover.Task{{Instance: "next:3306", Phase: failover.PhaseCopying}}}}
 	})
-	_, no := operation.Plan(c, failover.Order{Kind: failover.RejoinServer, Instance: "missed:3306", Clone: true}, w.now)
+	_, no = operation.Plan(c, failover.Order{Kind: failover.RejoinServer, Instance: "missed:3306", Clone: true}, w.now)
 	wantRefusal(t, no, "still has the old data")
 	west.upstream.Report.State = failover.SiteAsking
 	wantRefusal(t, rebuild(west, true), "does not report that it is active")
