@@ -417,6 +417,9 @@ func Activity(c *assess.Cluster) string {
 		if c.Upstream.Site == "" && why != nil {
 			return phrase.When(c.Site.Holds, "holding writes, and ") + why.String()
 		}
+		if !c.Site.Reverting.Empty() {
+			return "reverting the transactions" + phrase.Colon(c.Upstream.StepError)
+		}
 		return fmt.Sprintf("waiting until %s follows the upstream and has caught up", c.PrimaryAddr)
 	case failover.SiteActive:
 	}

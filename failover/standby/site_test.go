@@ -311,3 +311,16 @@ func TestARebuildKeepsTheLastCopy(t *testing.T) {
 	west.upstream.Report.State = failover.SiteAsking
 	wantRefusal(t, rebuild(west, true), "does not report that it is active")
 }
+
+// On MySQL, a transaction of the standby does not stop its channel.
+func TestARevertFirstStopsTheUpstream(t *testing.T) {
+	west := newWorld(t).sites[1]
+	extra := gtid.MustParse(west.server.ServerUUID + ":1")
+	west.server.Executed = west.server.Executed.Union(extra)
+	site := west.record()
+	site.Reverting = extra
+	step, no := standby.NextStep(west.assessed().With(func(x *failover.Case) { x.Site = &site }))
+	if step == nil || no != nil || step.Act != failover.StopUpstream {
+		t.Errorf("the step is %v: %v", step, no)
+	}
+}

@@ -202,6 +202,16 @@ func revert(c *assess.Cluster) *failover.Step {
 	if len(list) == 0 {
 		return nil
 	}
+	// A top server that still applies would wait for its detached replicas. And they could not get
+	// those transactions later, because the revert deletes its binary logs.
+	if x := c.Primary.UpstreamChannel(); x != nil && x.SQL == topology.ThreadYes {
+		if x.IO != topology.ThreadNo {
+			return &failover.Step{Act: failover.StopUpstream, Reason: "a revert begins"}
+		}
+		if isApplying(c.Primary) || isCatchingUp(c, list) {
+			return nil
+		}
+	}
 	i := list[0]
 	step := &failover.Step{Act: failover.Discard, Target: i.Addr, Until: extraOn(c, i),
 		Reason: "the upstream lacks " + assess.ClipSet(c.Site.Reverting)}
@@ -212,4 +222,11 @@ func revert(c *assess.Cluster) *failover.Step {
 		step.Act, step.Until = failover.LeaveUpstream, gtid.Set{}
 	}
 	return step
+}
+
+// isCatchingUp says that a running replica has not applied all transactions of the top server yet.
+func isCatchingUp(c *assess.Cluster, servers []*assess.Server) bool {
+	return slices.ContainsFunc(servers, func(r *assess.Server) bool {
+		return r.Replicates() && !r.IsDelayed() && !r.HasApplied(c.Primary.Executed)
+	})
 }
