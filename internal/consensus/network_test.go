@@ -9,12 +9,12 @@ import (
 
 // network contains the connections between the nodes. Nodes can be disconnected.
 type network struct {
-	mu    sync.Mutex
-	cut   map[string]bool
-	wires map[*wire]bool
-	held  string        // this node does not read answers
-	free  chan struct{} // closed when it reads them again
-	wrote int           // number of writes by the held node
+	mu     sync.Mutex
+	cut    map[string]bool
+	wires  map[*wire]bool
+	held   string          // this node does not read answers
+	free   chan struct{}   // closed when it reads them again
+	unread map[string]bool // the peers whose answers wait for that
 
 	refused int // number of refused connections to or from disconnected nodes
 }
@@ -68,22 +68,14 @@ func (w *network) dialer(from string, peers []Peer) func(string, time.Duration) 
 	}
 }
 
-// Write counts the messages of a held node.
-func (w *wire) Write(p []byte) (int, error) {
-	n, err := w.Conn.Write(p)
-	w.in.mu.Lock()
-	defer w.in.mu.Unlock()
-	if w.from == w.in.held {
-		w.in.wrote++
-	}
-	return n, err
-}
-
 // Read delays data that arrives while the node is held.
 func (w *wire) Read(p []byte) (int, error) {
 	n, err := w.Conn.Read(p)
 	w.in.mu.Lock()
 	held, free := w.from == w.in.held, w.in.free
+	if held && n > 0 {
+		w.in.unread[w.to] = true
+	}
 	w.in.mu.Unlock()
 	if held {
 		<-free
@@ -95,14 +87,14 @@ func (w *wire) Read(p []byte) (int, error) {
 func (w *network) hold(name string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.held, w.free = name, make(chan struct{})
+	w.held, w.free, w.unread = name, make(chan struct{}), map[string]bool{}
 }
 
-// asked returns how many messages the held node has written.
-func (w *network) asked() int {
+// answered returns how many peers have sent an answer that the held node has not read.
+func (w *network) answered() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.wrote
+	return len(w.unread)
 }
 
 // refusals returns the number of refused connections.

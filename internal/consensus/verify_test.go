@@ -20,10 +20,7 @@ func TestVerifyTakesNoOldAnswer(t *testing.T) {
 	leader, _ := c.leader()
 	c.apply(discover(1))
 	c.net.hold(leader.cfg.Name)
-	asked := c.net.asked()
-	eventually(t, "both followers have answered what The leader has not checked", func() bool {
-		return c.net.asked() >= asked+4
-	})
+	eventually(t, "both followers have an unread answer", func() bool { return c.net.answered() == 2 })
 	c.net.isolate(leader.cfg.Name)
 
 	var verified error
