@@ -141,7 +141,7 @@ var sabotages = []sabotage{
 		never("failover/topology/merge.go", "marked != nil"), admitAll,
 	}},
 	{"without a leader, ignore the source of a replica", twoWriters, 10, []edit{
-		prefix("failover/topology/confirm.go", "if SABOTAGED {\nsource = r.Writer\n}\n", "return Vote{Source: source}"),
+		prefix("failover/topology/confirm.go", "if SABOTAGED {\nsource = r.Writer\n}\n", "return Vote{Source: r.listedAs(source)}"),
 	}},
 	{"without a leader, ignore a replica that cannot be read", twoWriters, 308, []edit{
 		prefix("failover/topology/confirm.go",
