@@ -141,7 +141,8 @@ var sabotages = []sabotage{
 		never("failover/topology/merge.go", "marked != nil"), admitAll,
 	}},
 	{"without a leader, ignore the source of a replica", twoWriters, 10, []edit{
-		prefix("failover/topology/confirm.go", "if SABOTAGED {\nsource = r.Writer\n}\n", "return Vote{Source: r.listedAs(source)}"),
+		prefix("failover/topology/confirm.go", "if SABOTAGED {\nsource = r.Writer\n}\n",
+			"return Vote{Source: r.listedAs(source)}"),
 	}},
 	{"without a leader, ignore a replica that cannot be read", twoWriters, 308, []edit{
 		prefix("failover/topology/confirm.go",
@@ -207,8 +208,8 @@ var sabotages = []sabotage{
 		never("failover/topology/choice.go", "v.Member.Queue == 0"),
 	}},
 	{"group_replication: do not wait for the queue of the new writer", "invariant 8", 1, []edit{
-		skip("failover/group/plan.go", `p.add(await, "waiting until the group can commit, and %s has applied its queue",
-			to)`),
+		skip("failover/group/plan.go",
+			`p.add(await, "waiting until the group can commit, and %s has applied its queue", to)`),
 	}},
 	{"sites: open without all transactions of the seal", "invariant 4", 1, []edit{
 		always("failover/standby/site.go", "t.hasAll(other.Executed)"),
