@@ -96,6 +96,9 @@ type ClusterStatus struct {
 	Writes failover.Writes `json:"writes"`
 	// PrimaryWrites is the answer for the primary alone. Only a sidecar without a leader sets it.
 	PrimaryWrites failover.Writes `json:"primary_writes,omitzero"`
+	// ProxiesChooseWriter says that each proxy replaces a failed writer itself, as it does in a group.
+	// Only a sidecar without a leader sets it.
+	ProxiesChooseWriter bool `json:"proxies_choose_writer,omitempty"`
 	// Availability is the same answer for people, with what Remora is doing.
 	Availability failover.Availability `json:"availability"`
 	// Next is the most urgent problem with the next step, also if clients can write.
@@ -494,4 +497,13 @@ type Session struct {
 	Role string `json:"role"`
 	// Needed says that the API requires a token.
 	Needed bool `json:"needed"`
+}
+
+// FailoverWithoutLeader says in a sentence what happens if the primary fails while no sidecar
+// leads.
+func (c *ClusterStatus) FailoverWithoutLeader() string {
+	if c.ProxiesChooseWriter {
+		return "If the writer fails, each proxy chooses another member."
+	}
+	return "No failover is possible."
 }

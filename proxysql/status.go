@@ -3,6 +3,7 @@ package proxysql
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/topology"
@@ -60,6 +61,10 @@ func (a *Admin) statusOf(t *task) topology.Proxy {
 	s, route, hg := t.state, t.route, t.hg
 	if t.observes {
 		p := a.describe(s, route, hg, nil)
+		isForwarding := func(r row) bool { return r.Hostgroup == hg.Writer && r.Status.routed() && forwards(route, r) }
+		if p.Writer == "" && slices.ContainsFunc(s.runtime, isForwarding) { // a released standby has no epoch
+			p.Writer, p.Mode = route.Writer, topology.Open
+		}
 		p.Readers = withInstances(topology.Proxy{Readers: s.readers(hg)}, route.Rows).Readers
 		if p.Conflict != "" && a.cluster.canResolve(hg) {
 			p.Conflict, p.Drift = "", removals(s.claims, a.cluster)

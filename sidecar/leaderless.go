@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/advice"
 	"github.com/remora-ha/remora/failover/topology"
@@ -69,11 +70,11 @@ func (l *leaderless) keep(ctx context.Context, holder *lease.Holder, disk Disk) 
 }
 
 // writesWithoutLeader adds what the proxy of this node does to the answer for the primary alone.
-func (s *Sidecar) writesWithoutLeader(cluster string, w failover.Writes) failover.Writes {
+func (s *Sidecar) writesWithoutLeader(status *api.ClusterStatus) failover.Writes {
+	cluster, w := status.Name, status.PrimaryWrites
 	voters := len(slices.DeleteFunc(s.ports.Consensus.Peers(), func(p consensus.Peer) bool { return p.NonVoter }))
 	voters = cmp.Or(voters, len(s.cfg.Nodes))
-	w.Cause = strings.TrimSpace(w.Cause + " " + s.cfg.Node + " cannot reach a leader. Without a leader, Remora cannot " +
-		"fail over.")
+	w.Cause = strings.TrimSpace(w.Cause + " " + s.cfg.Node + " cannot reach a leader. " + status.FailoverWithoutLeader())
 	w.Actions = advice.Describe(cluster, "", advice.Investigate.Now().Saying(
 		"make sure that at least %d of the %d voters "+
 			"are running and can reach each other. See docs/how-to/emergency.md", voters/2+1, voters))

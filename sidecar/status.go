@@ -172,7 +172,8 @@ func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) 
 		c.Snapshot.TakenAt, c.Policy, c.ObservedWriter.Commits = now, s.Specs().Clusters[name].Policy, s.commits.of(name)
 		cs.PrimaryWrites = diagnosis.LocalWrites(assess.Of(&c))
 		cs.PrimaryWrites.Actions = advice.Describe(name, "", cs.PrimaryWrites.Actions...)
-		cs.Writes = s.writesWithoutLeader(name, cs.PrimaryWrites)
+		cs.ProxiesChooseWriter = cl.Route.AllowsChoice()
+		cs.Writes = s.writesWithoutLeader(&cs)
 		if t != nil {
 			cs.Writes = failover.Writes{Possible: failover.WritesUnknown,
 				Cause: "The cluster was just added or removed."}.At(now)

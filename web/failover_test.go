@@ -50,5 +50,5 @@ func TestAFailoverInTheBrowser(t *testing.T) {
 	for _, s := range f.Sidecars[1:] {
 		lab.Must(t, s.Kill())
 	}
-	p.sees("Without a leader, Remora cannot fail over", "ProxySQL on node1", "Make sure that at least 2 of the 3 voters")
+	p.sees("No failover is possible", "ProxySQL on node1", "Make sure that at least 2 of the 3 voters")
 }

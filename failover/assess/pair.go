@@ -154,6 +154,9 @@ func (p Pair) lacksAfterMove() gtid.Set {
 	return p.replica.cluster.unavailable(p.source, p.replica.Executed.set)
 }
 
+// Diverged is the part of [Pair.Extra] that the source will not get from an upstream either.
+func (p Pair) Diverged() gtid.Set { return p.replica.cluster.withoutRelayed(p.Extra()) }
+
 // Extra returns the transactions that the replica has executed and the source has never received.
 // It does not depend on the gtid mode.
 func (p Pair) Extra() gtid.Set {

@@ -20,7 +20,7 @@ func (c *Cluster) ExtraOf(i *Server) gtid.Set {
 	case c.ReplicatesFrom(i.Addr, c.PrimaryAddr):
 		return i.Errant
 	default:
-		return c.withoutRelayed(i.Below(c.Primary).Extra())
+		return i.Below(c.Primary).Diverged()
 	}
 }
 

@@ -13,8 +13,12 @@ import (
 )
 
 // OutageOf describes an outage of the primary for the history, in case it ends without a failover.
-// It is nil if the primary is alive and commits. `why` says why there is no failover.
+// It is nil if the primary commits, or if clients write at another site. `why` says why there is no
+// failover.
 func OutageOf(c *assess.Cluster, v *failover.Verdict) (in *failover.Intent, why string) {
+	if v.Writes.Possible == failover.WritesElsewhere {
+		return nil, ""
+	}
 	if in := unsyncedRestart(c); in != nil && !c.IsGroup() && v.State != failover.StateWriterDown {
 		return in, "the primary restarted, and its settings are not crash-safe (`sync_binlog` or " +
 			"`innodb_flush_log_at_trx_commit` is not 1)"

@@ -136,7 +136,7 @@ var writerProblems = []Problem{
 					c.ReplicatesFrom(i.Addr, c.PrimaryAddr) || i.Record.Cloning != nil {
 					return "", false
 				}
-				extra := i.Below(c.Primary).Extra()
+				extra := i.Below(c.Primary).Diverged()
 				if c.IsRewritingHistory() {
 					return "", false
 				}

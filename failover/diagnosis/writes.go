@@ -425,7 +425,7 @@ func writesThroughProxies(c *assess.Cluster) failover.Writes {
 		case cause == nil:
 			paths.Open = append(paths.Open, p.Node)
 			continue
-		case !mayBeOpen(p) && !mayHaveChosen(c, p):
+		case !mayBeOpen(p) && !isReportOutdated(c, p):
 			paths.Closed, w.Certainty = append(paths.Closed, p.Node), failover.CertaintyKnown
 		case isProbablyClosed:
 			paths.Closed = append(paths.Closed, p.Node)
@@ -449,11 +449,19 @@ func mayBeOpen(p topology.Proxy) bool {
 	return (p.LeaseExpired || p.Seen.IsZero() || p.Hung) && !p.ProcessEnded && p.CutoffMethod == "" && !p.NeverReached
 }
 
-// mayHaveChosen says that a proxy may have found the writer itself since its last report.
-func mayHaveChosen(c *assess.Cluster, p topology.Proxy) bool {
-	canChoose := c.Snapshot.Route.AllowsChoice() && p.CanConfirm && p.Fault() == ""
-	isFencedNow := p.Mode == topology.Fenced && p.Epoch >= c.Snapshot.Route.Epoch
-	return canChoose && !isFencedNow && p.Writer != c.PrimaryAddr
+// isReportOutdated says that a proxy may use the writer although its last report does not show it.
+// It may have applied the route since, or have chosen the writer of a group itself.
+func isReportOutdated(c *assess.Cluster, p topology.Proxy) bool {
+	route := c.Snapshot.Route
+	isFaulty := p.Fault() != "" && p.Fault() != topology.SidecarSilent
+	if isFaulty || p.Writer == c.PrimaryAddr {
+		return false
+	}
+	if p.Error == "" && p.Epoch < route.Epoch && p.Seen.Before(route.At) {
+		return true
+	}
+	isFencedNow := p.Mode == topology.Fenced && p.Epoch >= route.Epoch
+	return route.AllowsChoice() && p.CanConfirm && !isFencedNow
 }
 
 func others(n int) string {

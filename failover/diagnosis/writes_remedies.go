@@ -379,7 +379,7 @@ func ClosedProxy(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, _ [
 	case p.LoginRefused:
 		return because("ProxySQL on NODE rejects Remora's login.", advice.Fix.At(p.Node).
 			Saying("correct proxysql.user and proxysql.password in the sidecar configuration on %s", p.Node))
-	case mayHaveChosen(c, p):
+	case isReportOutdated(c, p):
 		return because("The sidecar on NODE has not reported the current writer.")
 	}
 	return because("ProxySQL on NODE is not routing writes" + phrase.Colon(failure) + ".")

@@ -525,7 +525,7 @@ func (t *turn) blocked(no *failover.Refusal) Action {
 	if since := t.op.Progress.BlockedSince; !since.IsZero() && t.now.Sub(since) > patience {
 		return t.fail(no)
 	}
-	return Action{Activity: no.Message, IsBlocked: true}
+	return Action{Activity: no.Message + phrase.When(no.Remedy != "", "; if that lasts, %s", no.Remedy), IsBlocked: true}
 }
 
 func (t *turn) fail(no *failover.Refusal) Action {

@@ -146,7 +146,7 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 		c.PrimaryWrites.Possible = cmp.Or(c.PrimaryWrites.Possible, failover.WritesUnknown)
 		c.Writes = c.PrimaryWrites.Through(paths).At(s.TakenAt)
 		c.Writes.Actions = advice.Describe(c.Name, "", actions...)
-		c.Writes.Cause = joined(" ", c.PrimaryWrites.Cause, cause, describeProxies(paths))
+		c.Writes.Cause = joined(" ", c.PrimaryWrites.Cause, cause, c.FailoverWithoutLeader(), describeProxies(paths))
 		c.Message = fmt.Sprintf("%s: %s", c.Name, c.Writes)
 		c.Next = failover.NextStep{Cause: c.Writes.Cause, Actions: c.Writes.Actions}
 		c.Availability = failover.AvailabilityOf(c.Name, c.Writes, "", nil)
@@ -251,7 +251,7 @@ func pathsOf(cluster string, nodes []api.NodeStatus) (p failover.ProxyPaths) {
 
 func describeProxies(p failover.ProxyPaths) string {
 	open, closed, unknown := p.Open, p.Closed, p.Unknown
-	return joined(" ", "No failover is possible.",
+	return joined(" ",
 		phrase.When(len(open) > 0, "ProxySQL on %s still sends writes to the primary.", phrase.List(open)),
 		phrase.When(len(closed) > 0, "ProxySQL on %s is blocking writes.", phrase.List(closed)),
 		phrase.When(len(unknown) > 0, "To check ProxySQL on %s, run `remora status --without-leader` there.",

@@ -44,7 +44,7 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *failover.Verdi
 		in.At, in.LastWritable = o.open.Intent.At, o.open.Intent.LastWritable
 		in.IsUnconfirmed = in.IsUnconfirmed && o.open.Intent.IsUnconfirmed
 		o.open = &ledger.Decline{Intent: *in, Error: why}
-	case o.open != nil && v.State.EndsOutage() && c.Snapshot.Instance(c.Snapshot.Route.Writer).Fresh():
+	case o.open != nil && haveWritesReturned(c, v):
 		if lost := diagnosis.MissingHistory(c); !lost.Empty() {
 			o.open.Lost = []failover.LostPart{{Set: lost, Precision: failover.LossEstimated, Message: fmt.Sprintf(
 				"%s returned with older data, without %s", c.PrimaryAddr, assess.ClipSet(lost))}}
@@ -122,4 +122,11 @@ func (o *outages) noteSuppressed(ctx context.Context, c *assess.Cluster, v *fail
 		return
 	}
 	o.log.Warn("failover suppressed", "from", in.From, "to", in.To, "reason", why)
+}
+
+func haveWritesReturned(c *assess.Cluster, v *failover.Verdict) bool {
+	if v.Writes.Possible == failover.WritesElsewhere {
+		return true
+	}
+	return v.State.EndsOutage() && c.Snapshot.Instance(c.Snapshot.Route.Writer).Fresh()
 }

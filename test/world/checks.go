@@ -298,7 +298,7 @@ func (c *checks) repointed(s *server, to topology.Addr) {
 		return
 	}
 	for _, t := range source.lacks(s) {
-		if time.Since(s.got[t]) > known {
+		if time.Since(s.got[t]) > known && !c.comesFromUpstream(t) {
 			c.w.failLocked("invariant 5: %s is made a replica of %s, which lacks its %s", s.addr, to, t.gtid())
 			return
 		}

@@ -275,3 +275,15 @@ func (w *World) unsettledStandby(top *server) string {
 	}
 	return w.unsettledReplicas(top)
 }
+
+// comesFromUpstream says that this site is a standby, and that the writable primary of the other
+// site has a transaction. A new top server gets it from there. The caller holds the mutex.
+func (c *checks) comesFromUpstream(t *txn) bool {
+	if c.w.other == nil || c.mayWrite() {
+		return false
+	}
+	return slices.ContainsFunc(c.w.other.servers, func(s *server) bool {
+		_, has := s.at[t]
+		return has && s.up && !s.readOnly
+	})
+}
