@@ -80,5 +80,5 @@ func (t *RepairAttempt) Failed() bool { return t != nil && t.Error != "" }
 // release blocked writes that must not wait.
 func (s Step) RetriesForever() bool {
 	return s.Act == SetReadOnly || s.BlocksWrites ||
-		s.Act == SetSemiSync && s.SemiSync != nil && *s.SemiSync == (SemiSyncPlan{})
+		(s.Act == SetSemiSync && s.SemiSync != nil && *s.SemiSync == (SemiSyncPlan{}))
 }

@@ -62,7 +62,7 @@ func RowsLacking(list []Doubt, a, b topology.Addr) (lacking []Doubt) {
 func AfterCopy(list []Doubt, a, source topology.Addr) []Doubt {
 	after := slices.Clone(list)
 	for n, x := range list {
-		after[n].IsEnded = x.IsEnded || x.Instance == a && !x.Affects(list, source)
+		after[n].IsEnded = x.IsEnded || (x.Instance == a && !x.Affects(list, source))
 	}
 	for _, x := range RowsLacking(list, source, a) {
 		x.Instance, x.FoundOn = a, x.Origin()

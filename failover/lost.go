@@ -190,7 +190,7 @@ type Comparison struct {
 func (r Recovery) Corrected(x Comparison) Recovery {
 	var parts []LostPart
 	for _, part := range r.Lost {
-		isReplaced := x.IsComplete && part.Instance == x.Instance || !part.Set.Empty() && x.Extra.Contains(part.Set)
+		isReplaced := (x.IsComplete && part.Instance == x.Instance) || (!part.Set.Empty() && x.Extra.Contains(part.Set))
 		part.Set = part.Set.Subtract(x.Extra)
 		if part.Instance == x.Instance {
 			part.Instance, part.Message = "", part.Message+". It has returned, but may itself have lost its last commits"

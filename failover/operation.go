@@ -257,14 +257,14 @@ func (o *Operation) Current() *Task {
 func (o *Operation) IsResting() bool {
 	t := o.Current()
 	return o.State == OperationPaused && !o.IsCancelling && !o.Kind.IsOfSite() &&
-		(t == nil || o.Kind != RollingRestart && !t.Phase.DependsOnLeader())
+		(t == nil || (o.Kind != RollingRestart && !t.Phase.DependsOnLeader()))
 }
 
 // Uses says that an open operation needs a server for itself.
 func (o *Operation) Uses(a topology.Addr) bool {
 	t := o.Current()
 	return o.IsOpen() && a != "" &&
-		(o.Instance == a || t != nil && (t.Instance == a || t.Phase == PhaseCopying && t.Donor == a))
+		(o.Instance == a || (t != nil && (t.Instance == a || (t.Phase == PhaseCopying && t.Donor == a))))
 }
 
 // NeedsAdmin says that the operation runs a command of the configuration file, or sends a password
@@ -305,7 +305,7 @@ func (o *Operation) Replaces() (list []topology.Addr) {
 
 // Repeats says that the operation has the same purpose as another one.
 func (o *Operation) Repeats(other *Operation) bool {
-	return o.Instance == other.Instance && (o.Kind == other.Kind || o.IsRejoin() && other.IsRejoin())
+	return o.Instance == other.Instance && (o.Kind == other.Kind || (o.IsRejoin() && other.IsRejoin()))
 }
 
 // Operations are those of one cluster, the newest last.
@@ -330,9 +330,9 @@ func (l Operations) Conflict(o *Operation) *Operation {
 	}
 	t := cmp.Or(o.Current(), &Task{})
 	for n := range l {
-		if x := &l[n]; x.ID != o.ID && x.Kind != SiteTakeover && (x.IsOpen() && o.Repeats(x) || x.Uses(o.Instance) ||
+		if x := &l[n]; x.ID != o.ID && x.Kind != SiteTakeover && ((x.IsOpen() && o.Repeats(x)) || x.Uses(o.Instance) ||
 			x.Uses(t.Instance) ||
-			t.Phase == PhaseCopying && x.Uses(t.Donor)) {
+			(t.Phase == PhaseCopying && x.Uses(t.Donor))) {
 			return x
 		}
 	}
@@ -346,8 +346,8 @@ const FailureReportedFor = 24 * time.Hour
 // without a new attempt.
 func (l Operations) Notable(now time.Time) Operations {
 	return xslices.Filter(l, func(o Operation) bool {
-		return o.IsOpen() || (o.State == OperationFailed || o.State == OperationExpired) &&
-			now.Sub(o.ChangedAt) < FailureReportedFor
+		return o.IsOpen() || ((o.State == OperationFailed || o.State == OperationExpired) &&
+			now.Sub(o.ChangedAt) < FailureReportedFor)
 	})
 }
 

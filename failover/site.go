@@ -178,7 +178,7 @@ func (r *SiteReport) Validate(u policy.Upstream) error {
 		return errors.New("the report contains an invalid donor")
 	case r.Takeover.isTooLarge():
 		return errors.New("the report of the takeover is too large")
-	case r.Primary != "" && isInvalid(r.Primary) || slices.ContainsFunc(r.Servers, isInvalid):
+	case (r.Primary != "" && isInvalid(r.Primary)) || slices.ContainsFunc(r.Servers, isInvalid):
 		return errors.New("the report contains an invalid address")
 	case !slices.ContainsFunc(r.Servers, u.Has):
 		return errors.New("its cluster has none of the servers in upstream.addresses; check `sites`")

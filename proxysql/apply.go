@@ -65,7 +65,7 @@ func (a *Admin) prepareApply(t *task) {
 // still answer their statements. Without an open writer these are all servers of the writer
 // hostgroup (""). Otherwise they are those that runtime still uses there, except the new writer.
 func attachedTo(s *state, route topology.Route, hg Hostgroups) []topology.Addr {
-	if route.Mode == topology.Fenced && !route.IsStandby || route.Writer == "" {
+	if (route.Mode == topology.Fenced && !route.IsStandby) || route.Writer == "" {
 		return []topology.Addr{""}
 	}
 	var list []topology.Addr

@@ -44,7 +44,7 @@ func TestDriftIsReportedAndRepaired(t *testing.T) {
 				}
 				p := b.status(t, r)
 				wantText(t, "drift seen", strings.Join(p.Drift, "\n"), strings.Join(c.drift, "\n"))
-				if p.Epoch != c.epoch || c.epoch == 0 && p.Error == "" {
+				if p.Epoch != c.epoch || (c.epoch == 0 && p.Error == "") {
 					t.Errorf("epoch %d, want %d: %+v", p.Epoch, c.epoch, p)
 				}
 				p = b.apply(t, r)

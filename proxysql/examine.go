@@ -98,8 +98,9 @@ func (a *Admin) examineTables(ctx context.Context, p *doctor.Proxy) error {
 		}
 	}
 	var err error
-	if p.Groups, err = a.byGroup(ctx,
-		"SELECT hostgroup_id, COUNT(*) FROM runtime_mysql_servers GROUP BY hostgroup_id"); err != nil {
+	p.Groups, err = a.byGroup(ctx,
+		"SELECT hostgroup_id, COUNT(*) FROM runtime_mysql_servers GROUP BY hostgroup_id")
+	if err != nil {
 		return err
 	}
 	if a.tables["runtime_mysql_hostgroup_attributes"] {
@@ -155,7 +156,8 @@ func (a *Admin) byGroup(ctx context.Context, query string) (map[int]int, error) 
 }
 
 func (a *Admin) examineSessions(ctx context.Context, p *doctor.Proxy) (err error) {
-	if p.PinnedSessions, err = a.keptSessions(ctx); err != nil {
+	p.PinnedSessions, err = a.keptSessions(ctx)
+	if err != nil {
 		return err
 	}
 	rows, err := a.query(ctx, 1, statement{"read statements", "SELECT DISTINCT SUBSTR(digest_text, 1, 100) " +

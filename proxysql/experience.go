@@ -88,8 +88,8 @@ func (e *experience) note(now time.Time, reading map[poolKey]counters) {
 				errs, errno = errs+more, max(errno, n)
 			}
 		}
-		isUnusable := c.isLagged || queries <= 0 && (c.connectErrors > u.connectErrors || c.isShunned &&
-			isUsed[key.hostgroup])
+		isUnusable := c.isLagged || (queries <= 0 && (c.connectErrors > u.connectErrors || (c.isShunned &&
+			isUsed[key.hostgroup])))
 		switch {
 		case !isKnown:
 		case isUnusable, errs > 0 && 2*errs >= queries:
@@ -110,7 +110,7 @@ func (e *experience) note(now time.Time, reading map[poolKey]counters) {
 // or while a new server or failure needs confirmation: an incident also makes ProxySQL slow.
 func (e *experience) interval() time.Duration {
 	for _, u := range e.of {
-		if u.isNew || u.hasEvidence() && e.at.Sub(u.since) < failingFor {
+		if u.isNew || (u.hasEvidence() && e.at.Sub(u.since) < failingFor) {
 			return experienceEvery
 		}
 	}

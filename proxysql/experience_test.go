@@ -30,7 +30,7 @@ func TestAServerFailsOnlyIfClientsExperienceThat(t *testing.T) {
 			e.note(time.Unix(int64(n), 0), map[poolKey]counters{{tens.Writer, "db1:3306"}: tc.at(n)})
 		}
 		got := e.failures(topology.Route{Writer: "db1:3306"}, tens)
-		if len(got) > 0 != tc.fails || tc.fails && (got[0].Errno != tc.errno || !got[0].Writer) {
+		if len(got) > 0 != tc.fails || (tc.fails && (got[0].Errno != tc.errno || !got[0].Writer)) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

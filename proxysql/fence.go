@@ -43,7 +43,7 @@ func (a *Admin) fence(ctx context.Context, tasks []*task) {
 			err = a.fenceOnce(ctx, tasks)
 		}
 		tasks = unfinished(tasks)
-		again := err == nil || errors.Is(err, ErrUnreachable) && time.Since(start) < a.cfg.Timeout
+		again := err == nil || (errors.Is(err, ErrUnreachable) && time.Since(start) < a.cfg.Timeout)
 		if len(tasks) == 0 || !again || ctx.Err() != nil {
 			break
 		}
@@ -74,7 +74,8 @@ func (a *Admin) fenceOnce(ctx context.Context, tasks []*task) error {
 	// fails, the fence continues nevertheless.
 	voided := a.exec(ctx, gs.seize())
 	if errors.Is(voided, ErrRefused) {
-		if voided = a.exec(ctx, statement{"create remora_epoch", createTable}); voided == nil {
+		voided = a.exec(ctx, statement{"create remora_epoch", createTable})
+		if voided == nil {
 			voided = a.exec(ctx, gs.seize())
 		}
 	}

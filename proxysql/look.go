@@ -42,7 +42,8 @@ func (a *Admin) look(ctx context.Context, tasks []*task) {
 
 // lookAll reads what the tasks need.
 func (a *Admin) lookAll(ctx context.Context, tasks []*task) error {
-	if tasks = slices.DeleteFunc(slices.Clone(tasks), a.useLastReading); len(tasks) == 0 {
+	tasks = slices.DeleteFunc(slices.Clone(tasks), a.useLastReading)
+	if len(tasks) == 0 {
 		return nil
 	}
 	q := reading{brief: true}
@@ -50,7 +51,7 @@ func (a *Admin) lookAll(ctx context.Context, tasks []*task) error {
 	for _, t := range tasks {
 		q.of = append(q.of, t.subject)
 		q.brief = q.brief && t.settles() && len(t.state.claims) == 0
-		asked, changes = asked || !t.apply, changes || !t.apply && !t.observes
+		asked, changes = asked || !t.apply, changes || (!t.apply && !t.observes)
 	}
 	if asked && !a.hasManyChanges() {
 		if err := a.check(ctx, changes); err != nil {
@@ -69,7 +70,7 @@ func (a *Admin) lookAll(ctx context.Context, tasks []*task) error {
 		if !q.brief {
 			a.warn(t.state, t.cluster, t.hg)
 		}
-		if old := a.lastReadings[t.cluster]; old.isClosed || !t.apply && !t.observes {
+		if old := a.lastReadings[t.cluster]; old.isClosed || (!t.apply && !t.observes) {
 			a.lastReadings[t.cluster] = lastReading{t.subject, t.state, time.Now(), old.isClosed}
 		}
 	}
@@ -98,7 +99,7 @@ func (a *Admin) useLastReading(t *task) bool {
 		return false
 	}
 	delete(a.lastReadings, t.cluster)
-	isUrgent := t.given.Mode == topology.Fenced || t.given.Mode == topology.Open && c.isClosed
+	isUrgent := t.given.Mode == topology.Fenced || (t.given.Mode == topology.Open && c.isClosed)
 	if t.settles() || len(c.state.claims) > 0 || !isUrgent || t.given.Epoch <= c.state.epoch ||
 		t.hg != c.hg || time.Since(c.at) > readingValidity {
 		return false

@@ -69,8 +69,8 @@ func notableRows(s *state, route topology.Route, hg Hostgroups) (list []topology
 		r.Comment = ""
 		isInstance := slices.Contains(route.Instances, r.addr()) && !slices.ContainsFunc(route.Rows,
 			func(x topology.Row) bool { return x.Name == r.addr() })
-		if _, err := topology.ParseAddr(string(r.addr())); err != nil || isInstance && r.Weight == 1 &&
-			r.attributes == defaults() {
+		if _, err := topology.ParseAddr(string(r.addr())); err != nil || (isInstance && r.Weight == 1 &&
+			r.attributes == defaults()) {
 			continue
 		}
 		list = append(list, topology.Row{

@@ -34,7 +34,7 @@ func makePlan(s *state, route topology.Route, hg Hostgroups, hasAttributes bool)
 	p.runtime = diffRuntime(s.runtime, loaded, hg)
 	p.online = onlineLimit(route)
 	p.limit = hasAttributes && s.limit != p.online
-	p.publish = len(p.runtime) > 0 || hasAttributes && s.runtimeLimit != p.online
+	p.publish = len(p.runtime) > 0 || (hasAttributes && s.runtimeLimit != p.online)
 	for _, c := range s.claims {
 		p.publish = p.publish || isRuntime(c.table)
 	}
@@ -102,7 +102,7 @@ func (p plan) drift(s *state, hg Hostgroups) []string {
 			list = append(list, c.String()+" (in memory, not loaded)")
 		}
 	}
-	if p.limit || p.publish && len(p.runtime) == 0 && len(s.claims) == 0 {
+	if p.limit || (p.publish && len(p.runtime) == 0 && len(s.claims) == 0) {
 		list = append(list, fmt.Sprintf("hostgroup %d: max_num_online_servers is not %d", hg.Writer, p.online))
 	}
 	return list

@@ -92,7 +92,7 @@ func TestAPlanLeadsToTheRoute(t *testing.T) {
 		writers := func() (n int) { return len(m.rows(t, "hostgroup_id = 10 AND status = 'ONLINE'")) }
 		atFirst := writers()
 		m.tick = func(name string) {
-			if n := writers(); n > max(1, atFirst) || name == "load servers" && n > 1 {
+			if n := writers(); n > max(1, atFirst) || (name == "load servers" && n > 1) {
 				t.Fatalf("%d ONLINE in the writer hostgroup after %q", n, name)
 			}
 		}
@@ -117,7 +117,7 @@ func TestAPlanLeadsToTheRoute(t *testing.T) {
 					again.limit, again.publish)
 			}
 			got := s.proxy(r, tens)
-			if mode := modeOf(r); got.Mode != mode || mode != topology.Fenced && got.Writer != r.Writer {
+			if mode := modeOf(r); got.Mode != mode || (mode != topology.Fenced && got.Writer != r.Writer) {
 				t.Fatalf("proxy %+v of route %+v", got, r)
 			}
 			if exposed(s, r, tens) {

@@ -215,7 +215,8 @@ func (a *Admin) addSettings(ctx context.Context, p *releasePlan, of subject, has
 		"rules":  none("main.mysql_query_rules WHERE comment = " + literal(variablesComment)),
 	} {
 		// ProxySQL refuses the statement if the table does not exist.
-		if found[name], err = a.query(ctx, 3, statement{"read " + name, text}); err != nil && !errors.Is(err, ErrRefused) {
+		found[name], err = a.query(ctx, 3, statement{"read " + name, text})
+		if err != nil && !errors.Is(err, ErrRefused) {
 			return false, err
 		}
 	}

@@ -58,14 +58,14 @@ func names(columns []string, groups string) string {
 func (s *state) proxy(route topology.Route, hg Hostgroups) topology.Proxy {
 	p := topology.Proxy{Epoch: s.applied, Mode: topology.Fenced}
 	for _, r := range s.runtime {
-		if r.Hostgroup != hg.Writer || forwards(route, r) || r.Status == shunned && s.isClaimedByGroup() {
+		if r.Hostgroup != hg.Writer || forwards(route, r) || (r.Status == shunned && s.isClaimedByGroup()) {
 			continue
 		}
 		a := r.addr()
 		switch {
 		case r.Status.routed() && (p.Mode != topology.Open || p.Writer == route.Writer):
 			p.Writer, p.Mode = a, topology.Open // if there are two, report the wrong one
-		case r.Status == offlineSoft && (p.Mode == topology.Fenced || p.Mode == topology.Paused && p.Writer != route.Writer):
+		case r.Status == offlineSoft && (p.Mode == topology.Fenced || (p.Mode == topology.Paused && p.Writer != route.Writer)):
 			p.Writer, p.Mode = a, topology.Paused
 		}
 	}

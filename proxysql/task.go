@@ -182,7 +182,7 @@ func (a *Admin) postponesCheck(cluster string) bool {
 	return a.applying.Load() >= manyChanges && time.Since(a.readAt[cluster]) < maxPostponed
 }
 
-func (t *task) isFence() bool { return t.kind == fencing || t.kind == ending && !t.apply }
+func (t *task) isFence() bool { return t.kind == fencing || (t.kind == ending && !t.apply) }
 
 func (a *Admin) isWaiting(which func(*task) bool) bool {
 	a.mu.Lock()
@@ -223,7 +223,8 @@ func (a *Admin) stage(k kind, do func(context.Context, []*task)) {
 	var alone, together []*task
 	for _, t := range a.take(k) {
 		t.stage = k
-		if t.alone = t.alone || a.refused[t.refusal()]; t.alone {
+		t.alone = t.alone || a.refused[t.refusal()]
+		if t.alone {
 			alone = append(alone, t)
 		} else {
 			together = append(together, t)

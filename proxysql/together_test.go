@@ -119,7 +119,7 @@ func TestManyClustersAreAppliedTogether(t *testing.T) {
 			}) {
 				must(t, err)
 				r, _ := nth(i, 1, mode)
-				if p := proxies[i]; p.Epoch != uint64(epoch+1) || p.Mode != mode || mode == topology.Open && p.Writer != r.Writer ||
+				if p := proxies[i]; p.Epoch != uint64(epoch+1) || p.Mode != mode || (mode == topology.Open && p.Writer != r.Writer) ||
 					len(p.Drift) > 0 {
 					t.Fatalf("%s: %+v", r.Cluster, p)
 				}
@@ -180,7 +180,7 @@ func TestOneClusterStopsNoOther(t *testing.T) {
 			return b.atOnce(t, n, func(i int) error {
 				r, hg := nth(i, epoch, mode)
 				p, err := b.admin.Apply(within(t), r, hg)
-				if err == nil && (p.Epoch != epoch || p.Mode != mode || mode == topology.Open && p.Writer != r.Writer) {
+				if err == nil && (p.Epoch != epoch || p.Mode != mode || (mode == topology.Open && p.Writer != r.Writer)) {
 					return fmt.Errorf("applied: %+v", p)
 				}
 				return err

@@ -63,7 +63,7 @@ func want(route topology.Route, hg Hostgroups) map[place]wantedRow {
 		wanted[place{hg.Writer, a}] = wantedRow{Status: forwardStatus(route)}
 	}
 	for _, r := range route.Readers {
-		if r.Leaving || route.Mode == topology.Paused && r.Addr == route.Writer {
+		if r.Leaving || (route.Mode == topology.Paused && r.Addr == route.Writer) {
 			wanted[place{hg.Reader, r.Addr}] = wantedRow{Status: offlineSoft}
 			continue
 		}
@@ -194,8 +194,8 @@ func firstIn(rows []row, hostgroup int) (row, bool) {
 		if r.Hostgroup != hostgroup {
 			continue
 		}
-		if !ok || r.Status.routed() && !best.Status.routed() ||
-			r.Status.routed() == best.Status.routed() && compareRows(r, best) < 0 {
+		if !ok || (r.Status.routed() && !best.Status.routed()) ||
+			(r.Status.routed() == best.Status.routed() && compareRows(r, best) < 0) {
 			best, ok = r, true
 		}
 	}

@@ -392,7 +392,7 @@ func (m *mirror) update(r peer.Routes) {
 	self := ledger.Node{Name: m.node, Role: ledger.Agent, Proxy: true, Phase: r.Phase, PhaseIndex: r.PhaseIndex,
 		Holds: r.Holds}
 	isSameFleet, next := r.Fleet == m.state.Fleet, *m.state
-	if isSameFleet && r.Index <= next.Index || !isSameFleet && r.Specs == nil {
+	if (isSameFleet && r.Index <= next.Index) || (!isSameFleet && r.Specs == nil) {
 		return
 	}
 	next.Fleet, next.Index = r.Fleet, r.Index
@@ -400,7 +400,8 @@ func (m *mirror) update(r peer.Routes) {
 		m.state = &next // nothing that anybody waits for
 		return
 	}
-	if next.Nodes, next.Clusters = map[string]ledger.Node{m.node: self}, maps.Clone(next.Clusters); r.Specs != nil {
+	next.Nodes, next.Clusters = map[string]ledger.Node{m.node: self}, maps.Clone(next.Clusters)
+	if r.Specs != nil {
 		next.Specs, next.Clusters = r.Specs, map[string]ledger.Cluster{}
 	}
 	maps.Copy(next.Clusters, r.Clusters)

@@ -92,7 +92,8 @@ func NewDirect(cfg *config.Config) (*Direct, error) {
 			continue
 		}
 		var err error
-		if d.servers[spec.Account], err = readingConfig(cfg, spec.Account); err != nil {
+		d.servers[spec.Account], err = readingConfig(cfg, spec.Account)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -238,7 +239,7 @@ func (d *Direct) Examine(ctx context.Context, clusters []string) diagnostics.Rep
 		defer servers.Close()
 		route.Writer, _ = kind.DirectWrites(assess.Of(&c))
 		facts := e.expected(route)
-		facts.Observed = route.Mode == topology.Observed || route.Epoch == 0 && spec.Mode == config.Observe
+		facts.Observed = route.Mode == topology.Observed || (route.Epoch == 0 && spec.Mode == config.Observe)
 		for _, i := range c.Snapshot.Instances {
 			facts.Servers = append(facts.Servers, doctor.Server{Addr: i.Addr})
 		}
@@ -265,7 +266,8 @@ func (d *Direct) Override(ctx context.Context, c *assess.Cluster, o topology.Ove
 	if !d.specs.Clusters[route.Cluster].UsesProxy() {
 		return nil, fmt.Errorf("cluster %s has no hostgroups", route.Cluster)
 	}
-	if notStored = d.StoreError; d.cfg.DataDir != "" {
+	notStored = d.StoreError
+	if d.cfg.DataDir != "" {
 		notStored = d.store.Overrides.Save(route.Cluster, o)
 	}
 	async.Sleep(ctx, 3*proxy.OverrideInterval)

@@ -153,7 +153,8 @@ func (h *diskHealth) test(ctx context.Context, disk Disk, routes *proxy.Acknowle
 			case <-slow.C:
 			}
 			if now := h.trouble(time.Now()); ctx.Err() == nil && (now == "") != (logged == "") {
-				if logged = now; now == "" {
+				logged = now
+				if now == "" {
 					log.Info("data_dir usable again")
 				} else {
 					log.Error("data_dir not usable", "trouble", now)

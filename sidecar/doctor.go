@@ -88,7 +88,8 @@ func (e *examiner) facts(ctx context.Context, cluster string) (*doctor.Facts, er
 	}
 	for i := range f.Clusters {
 		if c, ctl := &f.Clusters[i], controllerOf(e.leading(), f.Clusters[i].Name); ctl != nil {
-			if c.Readiness = ctl.LastVerdict().Readiness; len(f.Clusters) <= maxExaminations { // not thousands at once
+			c.Readiness = ctl.LastVerdict().Readiness
+			if len(f.Clusters) <= maxExaminations { // not thousands at once
 				asking.Go(func() { c.Readiness = ctl.Rehearse(ctx) })
 			}
 		}
@@ -142,8 +143,8 @@ func (e *examiner) clusterFacts(name string) doctor.Cluster {
 	c.Untrusted = xslices.Filter(c.OldPassword, func(a topology.Addr) bool { return !e.cfg.Current().Lists(a) })
 	for _, a := range e.observer.Instances(name) {
 		// A server with several names is examined once.
-		if server, ok := state.Clusters[name].Server(a); !ok || server.Addr == a && !slices.Contains(server.Names,
-			route.Writer) ||
+		if server, ok := state.Clusters[name].Server(a); !ok || (server.Addr == a && !slices.Contains(server.Names,
+			route.Writer)) ||
 			a == route.Writer {
 			c.Servers = append(c.Servers, doctor.Server{Addr: a})
 		}

@@ -17,7 +17,7 @@ func TestAStreamAlsoSendsNewPositions(t *testing.T) {
 		}}
 		version := func() uint64 {
 			m, err := v.refresh()
-			if err != nil || m.Version > 1 && !strings.Contains(string(m.Data), i.Executed) {
+			if err != nil || (m.Version > 1 && !strings.Contains(string(m.Data), i.Executed)) {
 				t.Errorf("%s, %v", m.Data, err)
 			}
 			return m.Version

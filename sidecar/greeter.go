@@ -156,7 +156,8 @@ func (g *greeter) noteReply(reply peer.HelloReply) {
 // learn stores the addresses of another node.
 func (g *greeter) learn(h peer.Hello) {
 	g.mu.Lock()
-	if g.hasMetFleet = g.hasMetFleet || !h.IsEmpty; g.learned == nil || len(g.learned) >= maxLearned {
+	g.hasMetFleet = g.hasMetFleet || !h.IsEmpty
+	if g.learned == nil || len(g.learned) >= maxLearned {
 		g.learned = map[string]peer.Hello{}
 	}
 	g.learned[h.ID] = h
@@ -229,7 +230,7 @@ func (g *greeter) answer(ctx context.Context, h peer.Hello) (peer.HelloReply, er
 	name, hasLeader := g.raft.Leader()
 	t, known := g.leading(), state.Nodes[h.Name]
 	reply.IsCopy = t != nil && g.runsElsewhere(ctx, &known, h)
-	if reply.IsCopy || t != nil && t.Receiver.IsClone(h.Name, h.ID, h.API) {
+	if reply.IsCopy || (t != nil && t.Receiver.IsClone(h.Name, h.ID, h.API)) {
 		reply.Refused = "a node with this name is already running at " + known.API + "; if this host is a clone, " +
 			"give it a different node name and an empty data_dir"
 		return reply, nil
@@ -316,7 +317,8 @@ func (g *greeter) setNotice(notice string) {
 	if notice == g.notice || g.isRetired {
 		return
 	}
-	if g.notice = notice; notice != "" {
+	g.notice = notice
+	if notice != "" {
 		g.log.Warn("not in a fleet", "reason", notice)
 	}
 }

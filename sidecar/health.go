@@ -69,5 +69,5 @@ func isUsable(p topology.Proxy, want topology.Route, isOwn bool) bool {
 		return !p.Hung && !p.RoutesNothing()
 	}
 	late := p.Epoch < want.Epoch && p.Error != "" // without an error it is about to apply the route
-	return want.Epoch == 0 && p.Epoch == 0 || p.Epoch > 0 && !p.Hung && !p.RoutesNothing() && !late
+	return (want.Epoch == 0 && p.Epoch == 0) || (p.Epoch > 0 && !p.Hung && !p.RoutesNothing() && !late)
 }

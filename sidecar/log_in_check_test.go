@@ -20,7 +20,8 @@ func TestOnlyTheFileSaysWhoGetsPasswords(t *testing.T) {
 	if !cfg.Lists("seed:3306") || cfg.Lists("found:3306") {
 		t.Error("without discovery.allow, exactly the seeds must get passwords")
 	}
-	if cfg.Discovery.Allow = []string{"found"}; !cfg.Lists("found:3306") || cfg.Lists("other:3306") {
+	cfg.Discovery.Allow = []string{"found"}
+	if !cfg.Lists("found:3306") || cfg.Lists("other:3306") {
 		t.Error("discovery.allow must add exactly the servers that it matches")
 	}
 }

@@ -47,10 +47,12 @@ type adapterKey struct {
 func readPasswords(cfg *config.Config) (p *passwords, err error) {
 	p = &passwords{proxyUser: cfg.ProxySQL.User, accounts: map[string]*mysql.Config{}, digests: map[string]string{},
 		listsUpstream: cfg.ListsUpstream}
-	if p.proxy, err = cfg.ProxySQL.Password.Read(); err != nil {
+	p.proxy, err = cfg.ProxySQL.Password.Read()
+	if err != nil {
 		return nil, fmt.Errorf("proxysql.password: %w", err)
 	}
-	if p.agentToken, err = cfg.Agent.Token.Read(); err != nil {
+	p.agentToken, err = cfg.Agent.Token.Read()
+	if err != nil {
 		return nil, fmt.Errorf("agent.token: %w", err)
 	}
 	all := sha256.New()

@@ -134,7 +134,8 @@ func (s *Sidecar) Config() api.Config {
 	specs := s.Specs()
 	c := api.Config{Version: specs.Version, Clusters: map[string]policy.Cluster{}}
 	for name, spec := range specs.Clusters {
-		if spec.Mode = policy.Manage; s.observes(name) {
+		spec.Mode = policy.Manage
+		if s.observes(name) {
 			spec.Mode = policy.Observe
 		}
 		c.Clusters[name] = spec

@@ -226,7 +226,8 @@ func (s *Sidecar) KV(ctx context.Context, cluster string, submit bool) ([]topolo
 			if submit {
 				err = p.Publish(ctx, d)
 			}
-			if list[i] = p.Show(ctx, d); err != nil {
+			list[i] = p.Show(ctx, d)
+			if err != nil {
 				list[i].Error = topology.ErrorText(err)
 			}
 		})

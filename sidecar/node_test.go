@@ -63,7 +63,7 @@ type wakingProxy struct {
 
 func (p *wakingProxy) CountPinnedSessions(_ context.Context, _ proxysql.Hostgroups, idle time.Duration) (int, error) {
 	awake := time.Since(p.eased) - p.rests
-	if awake < 0 && time.Since(p.eased) >= idle || awake >= 0 && awake < 4*p.pace && awake%p.pace >= idle {
+	if (awake < 0 && time.Since(p.eased) >= idle) || (awake >= 0 && awake < 4*p.pace && awake%p.pace >= idle) {
 		return 1, nil
 	}
 	return 0, nil

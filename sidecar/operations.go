@@ -30,7 +30,7 @@ var seriesPattern = regexp.MustCompile(`^([1-9]\d?\.\d\d?)?$`)
 func validateOperation(r *api.OperationRequest) error {
 	switch isOfCluster := r.Kind == failover.RollingRestart || r.Kind == failover.ScheduledSwitchover ||
 		r.Kind.IsOfSite() || r.Kind == failover.SiteRebuild; {
-	case usedFields(r) != r.Order || r.Login != nil && r.Kind != failover.AddServer:
+	case usedFields(r) != r.Order || (r.Login != nil && r.Kind != failover.AddServer):
 		return fmt.Errorf("the request has a field that does not apply to the operation %q", r.Kind)
 	case r.ID == "" && !r.DryRun:
 		return errors.New("the request requires an id, so that a retry does not start a second operation")

@@ -330,7 +330,8 @@ func TestARefusedConnectionIsNoEndOfAProxyThatWasNeverReached(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFollower()
 				var err error
-				if f.local.Reached, err = proxy.OpenReached(dir, tt.admin); err != nil {
+				f.local.Reached, err = proxy.OpenReached(dir, tt.admin)
+				if err != nil {
 					t.Fatal(err)
 				}
 				if tt.answers {

@@ -127,7 +127,7 @@ func (r *reloader) isUnedited(clusters map[string]policy.Cluster, matches, fleet
 	if bytes.Contains(stored, []byte(digest)) {
 		return true
 	}
-	isNew := matches || len(stored) == 0 && fleetChanged
+	isNew := matches || (len(stored) == 0 && fleetChanged)
 	return isNew && atomicfile.WriteVolatileJSON(file, 0o600, digest) == nil
 }
 
@@ -137,7 +137,8 @@ func (r *reloader) reload() (api.ReloadReply, error) {
 	defer r.turn.Unlock()
 	reply, report := api.ReloadReply{Node: r.cfg.Node}, r.last()
 	next, err := r.load()
-	if report.failed = err; err != nil {
+	report.failed = err
+	if err != nil {
 		r.report.Store(&report)
 		r.log.Error("configuration not reloaded", "error", err)
 		return reply, api.Refusef("%s keeps its configuration: %v", r.cfg.Node, err)
@@ -145,7 +146,8 @@ func (r *reloader) reload() (api.ReloadReply, error) {
 	applied, restart := r.cfg.Compare(next)
 	r.cfg.Reload(next)
 	// Settings that need a restart have not proved to work yet.
-	if report.restart = restart; len(restart) == 0 && r.exact == nil {
+	report.restart = restart
+	if len(restart) == 0 && r.exact == nil {
 		if err := next.SaveCopy(); err != nil {
 			r.log.Warn("configuration not copied", "error", err)
 		}

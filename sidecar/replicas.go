@@ -67,7 +67,7 @@ func (s *Sidecar) SetProperties(ctx context.Context, cluster string, r api.Prope
 	case r.Promotion != "" && !slices.Contains(policy.Promotions, r.Promotion):
 		invalid = fmt.Errorf("invalid promotion rule %.20q; the valid rules are "+
 			"%s", r.Promotion, phrase.List(policy.Promotions))
-	case r.For < 0 || r.For > 0 && r.Promotion == "":
+	case r.For < 0 || (r.For > 0 && r.Promotion == ""):
 		invalid = errors.New("`for` must be positive, and requires a promotion rule")
 	}
 	for name, value := range r.Tags {

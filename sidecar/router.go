@@ -172,7 +172,7 @@ func (r *router) Specs() *ledger.Specs {
 func (r *router) isNewer(state *ledger.State) bool {
 	stored := r.stored.Load()
 	return state.Fleet != "" && (state.Fleet != stored.Fleet || state.Specs.Version > stored.Specs.Version ||
-		r.config.IsAgent() && state.Specs.Version == stored.Specs.Version && state.Specs != stored.Specs)
+		(r.config.IsAgent() && state.Specs.Version == stored.Specs.Version && state.Specs != stored.Specs))
 }
 
 // storeSpecs saves each new configuration until ctx ends.
@@ -195,7 +195,8 @@ func (r *router) storeSpecs(ctx context.Context) {
 			r.logger.Warn("new cluster configuration not saved", "effect", "the proxy still uses the previous "+
 				"configuration", "error", err)
 		}
-		if hasFailed = err != nil; hasFailed {
+		hasFailed = err != nil
+		if hasFailed {
 			async.Sleep(ctx, time.Second)
 		}
 	}
@@ -243,7 +244,7 @@ func (r *router) drain(ctx context.Context) {
 func (r *router) mustClose(state *ledger.State) bool {
 	n := state.Nodes[r.config.Node]
 	return r.isGone.Load() || state.IsRetired(r.id) || n.Phase == ledger.Drained ||
-		n.Phase == ledger.Draining && n.PhaseIndex == r.closedFor.Load()
+		(n.Phase == ledger.Draining && n.PhaseIndex == r.closedFor.Load())
 }
 
 // close fences the proxy until the end of this process.
@@ -264,7 +265,7 @@ func (r *router) describe() peer.Heartbeat {
 		h.SpecsVersion = stored.Specs.Version
 	}
 	h.IsStopping = r.isStopping.Load()
-	h.IsDrained = !h.Proxy || r.mustClose(state) && r.local.States.AreClosed(r.proxied.Load())
+	h.IsDrained = !h.Proxy || (r.mustClose(state) && r.local.States.AreClosed(r.proxied.Load()))
 	return h
 }
 
@@ -274,7 +275,7 @@ func (r *router) newLeaseFile(save func(lease.Record) error, boot string) *lease
 	f.Save, f.Observes = save, func(cluster string) bool {
 		state, o := r.ledger.State(), r.local.Overrides.Of(cluster)
 		return r.local.IsObserved(state, cluster) || r.local.States.IsUnrouted(cluster) ||
-			o.DisablesFencing() && !state.Clusters[cluster].HasRecorded(o)
+			(o.DisablesFencing() && !state.Clusters[cluster].HasRecorded(o))
 	}
 	return f
 }
@@ -289,7 +290,8 @@ const lastLeaseFile = "lease.json"
 func (r *router) resume(boot string) (saveLease func()) {
 	cfg := r.config
 	var err error
-	if r.local.Reached, err = proxy.OpenReached(cfg.DataDir, cfg.ProxySQL.Admin); err != nil {
+	r.local.Reached, err = proxy.OpenReached(cfg.DataDir, cfg.ProxySQL.Admin)
+	if err != nil {
 		r.logger.Warn("last ProxySQL address not read", "error", err)
 	}
 	r.local.Overrides.Dir = cfg.DataDir

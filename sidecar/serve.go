@@ -200,10 +200,12 @@ func runWithAPI(ctx context.Context, s *Sidecar, listener net.Listener, handler 
 
 // openProxy sets the ports that voters and agents have. It connects to nothing yet.
 func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Logger) (err error) {
-	if ports.BootID, err = lease.BootID(); err != nil {
+	ports.BootID, err = lease.BootID()
+	if err != nil {
 		return err
 	}
-	if ports.Routes, err = proxy.OpenAcknowledged(cfg.DataDir); err != nil {
+	ports.Routes, err = proxy.OpenAcknowledged(cfg.DataDir)
+	if err != nil {
 		return err
 	}
 	if cfg.Lease.File != "" {
@@ -222,7 +224,8 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 	if err != nil {
 		return err
 	}
-	if ports.Cutoff, err = proxy.NewCutoff(cfg.ProxySQL.Fencing, cfg.ProxySQL.Admin, log); err != nil {
+	ports.Cutoff, err = proxy.NewCutoff(cfg.ProxySQL.Fencing, cfg.ProxySQL.Admin, log)
+	if err != nil {
 		return err
 	}
 	adapter.LatestLogin = func() (string, string) {
@@ -274,7 +277,8 @@ func openFleet(cfg *config.Config, token string, ports *Ports, log *slog.Logger)
 	if err != nil {
 		return err
 	}
-	if ports.Fleet, err = access.New(settings, log.With("part", "access")); err != nil {
+	ports.Fleet, err = access.New(settings, log.With("part", "access"))
+	if err != nil {
 		return fmt.Errorf("set up sidecar authentication: %w", err)
 	}
 	transport := peerTransport(ports.Fleet)

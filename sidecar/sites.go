@@ -70,7 +70,8 @@ func (c *siteClients) ask(ctx context.Context, name, cluster string, hasNews boo
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		next := *link
-		if next.next++; time.Since(link.made) > linkKeptFor {
+		next.next++
+		if time.Since(link.made) > linkKeptFor {
 			link.transport.CloseIdleConnections()
 			next.fleet = nil
 		}
@@ -119,7 +120,8 @@ func (c *siteClients) link(cluster string, method access.Method) (*siteLink, err
 		return nil, err
 	}
 	link := &siteLink{method: method, fleet: fleet, transport: fleet.Transport(dialPeer), made: time.Now()}
-	if c.links[cluster] = link; old != nil {
+	c.links[cluster] = link
+	if old != nil {
 		link.next = old.next
 	}
 	return link, nil

@@ -97,7 +97,8 @@ func (s *Sidecar) Fleet(ctx context.Context) api.Fleet {
 		Nodes: st.Nodes}
 	for i := range f.Nodes {
 		n, modes := &f.Nodes[i], slices.Collect(maps.Values(f.Nodes[i].WriterModes))
-		if n.AppliedEpochs, n.WriterModes, n.ProxyState = nil, nil, api.ProxyUnknown; len(modes) > 0 {
+		n.AppliedEpochs, n.WriterModes, n.ProxyState = nil, nil, api.ProxyUnknown
+		if len(modes) > 0 {
 			n.ProxyState = api.ProxyOpen
 		}
 		if slices.ContainsFunc(modes, func(m topology.Mode) bool { return m != topology.Open }) {

@@ -61,7 +61,8 @@ func openTemplate(t *config.Template, c *config.Config, log *slog.Logger) (publi
 		return nil, err
 	}
 	s, _ := c.ConsulNamed(t.Consul)
-	if cfg.Consul.Token, err = s.Token.Read(); err != nil {
+	cfg.Consul.Token, err = s.Token.Read()
+	if err != nil {
 		return nil, fmt.Errorf("consul %s: token: %w", s.Name, err)
 	}
 	return templates.New(cfg)

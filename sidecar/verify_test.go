@@ -28,8 +28,8 @@ func TestWhichServersAreAdmitted(t *testing.T) {
 		{fake.B, "1", "b:3306 has the same ID as primary a:3306"},
 	}
 	for _, tt := range tests {
-		if err := admits(tt.at, tt.id); (err == nil) != (tt.refusal == "") || err != nil &&
-			!strings.HasPrefix(err.Error(), tt.refusal) {
+		if err := admits(tt.at, tt.id); (err == nil) != (tt.refusal == "") || (err != nil &&
+			!strings.HasPrefix(err.Error(), tt.refusal)) {
 			t.Errorf("%s with ID %q: %v, want %q", tt.at, tt.id, err, tt.refusal)
 		}
 	}

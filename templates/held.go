@@ -63,7 +63,7 @@ func checkAssignments(file, inPlace []Assignment, committed map[string]Assignmen
 		want, ok := committed[a.Cluster]
 		has := floor[a.Cluster]
 		switch {
-		case ok && (a.Epoch < want.Epoch || a.Epoch == want.Epoch && a.Writer != want.Writer):
+		case ok && (a.Epoch < want.Epoch || (a.Epoch == want.Epoch && a.Writer != want.Writer)):
 			return fmt.Sprintf("for cluster %s, Consul lists %s, but Remora expects %s",
 				a.Cluster, a, want), false
 		case ok && a.Epoch > want.Epoch && why == "":
@@ -107,7 +107,7 @@ func (r *Runner) hasUncommitted() bool {
 	committed, _ := r.known()
 	for _, a := range r.inPlace() {
 		want, ok := committed[a.Cluster]
-		if ok && (a.Epoch > want.Epoch || a.Epoch == want.Epoch && a.Writer != want.Writer) {
+		if ok && (a.Epoch > want.Epoch || (a.Epoch == want.Epoch && a.Writer != want.Writer)) {
 			return true
 		}
 	}

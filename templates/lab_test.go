@@ -319,7 +319,7 @@ func TestSwitchSaysWhatIsWrong(t *testing.T) {
 		"not an address": {w.proxy.Socket, "main", "localhost", nil},
 	} {
 		err := templates.Switch(w.ctx, test.socket, templates.Assignment{Cluster: test.cluster, Writer: test.writer})
-		if err == nil || test.want != nil && !errors.Is(err, test.want) {
+		if err == nil || (test.want != nil && !errors.Is(err, test.want)) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -81,7 +81,7 @@ func (k *kv) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	k.waiting++
 	defer func() { k.waiting-- }()
-	for k.frozen || index == k.index && !k.away {
+	for k.frozen || (index == k.index && !k.away) {
 		changed := k.changed
 		k.mu.Unlock()
 		gone := false

@@ -172,7 +172,7 @@ func (s *haproxy) switchWorker(ctx context.Context, worker string) error {
 		return err
 	}
 	keepsSessions, said := s.at(have) && have.up, ""
-	if s.ip == "" && !have.up || keepsSessions && !have.drains {
+	if (s.ip == "" && !have.up) || (keepsSessions && !have.drains) {
 		return nil
 	}
 	if !keepsSessions {
@@ -222,7 +222,7 @@ func (s *haproxy) endOldSessions(ctx context.Context, worker string) error {
 	have, err := s.state(ctx, worker)
 	if err != nil {
 		// The worker may have ended, or its file did not contain the cluster.
-		if _, old, werr := s.workers(ctx); werr == nil && !slices.Contains(old, worker) || errors.Is(err, ErrNoBackend) {
+		if _, old, werr := s.workers(ctx); (werr == nil && !slices.Contains(old, worker)) || errors.Is(err, ErrNoBackend) {
 			return nil
 		}
 		return err

@@ -36,7 +36,7 @@ var ErrOlder = errors.New("a newer route already exists")
 func (r *Runner) Switch(ctx context.Context, a Assignment) error {
 	r.mu.Lock()
 	known, ok := r.committed[a.Cluster]
-	if ok && (known.Epoch > a.Epoch || known.Epoch == a.Epoch && known.Writer != a.Writer) {
+	if ok && (known.Epoch > a.Epoch || (known.Epoch == a.Epoch && known.Writer != a.Writer)) {
 		r.mu.Unlock()
 		return fmt.Errorf("did not switch cluster %s to %s: %w (%s)", a.Cluster, a, ErrOlder, known)
 	}
@@ -109,7 +109,8 @@ func (r *Runner) postponeReload() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	wait := r.untilReload()
-	if r.isReloadDue = wait > 0 && !r.isOnce; r.isReloadDue {
+	r.isReloadDue = wait > 0 && !r.isOnce
+	if r.isReloadDue {
 		r.reloadTimer.Reset(wait)
 	} else {
 		r.reloadTimer.Stop()

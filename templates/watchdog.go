@@ -60,7 +60,7 @@ func (w *watchdog) onState(s State) {
 // onSwitch handles a Switch. It reports whether a new session must start.
 func (w *watchdog) onSwitch() bool {
 	_, w.news = w.r.known()
-	if w.state == RouteMismatch || w.state == Rendered && w.r.hasUncommitted() {
+	if w.state == RouteMismatch || (w.state == Rendered && w.r.hasUncommitted()) {
 		return true
 	}
 	w.updateDeadline()

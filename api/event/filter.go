@@ -20,7 +20,7 @@ type Filter struct {
 
 // Selects says whether the filter selects an event.
 func (f *Filter) Selects(x *Event) bool {
-	if f.Audit && x.By == "" || len(f.Kinds) > 0 && !slices.Contains(f.Kinds, x.Kind) {
+	if (f.Audit && x.By == "") || (len(f.Kinds) > 0 && !slices.Contains(f.Kinds, x.Kind)) {
 		return false
 	}
 	if len(f.Clusters) > 0 && x.Details["clusters"] == "" && !slices.ContainsFunc(f.Clusters, func(pattern string) bool {

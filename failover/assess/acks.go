@@ -64,7 +64,7 @@ func (c *Cluster) updateAcks(i *Server, r *failover.Record) {
 		return
 	}
 	isPrimaryLater := c.reference() != nil &&
-		(c.Primary.ReadAt.After(i.ReadAt) || r.Cloning != nil && c.Primary.ReadAt.After(r.Cloning.Since))
+		(c.Primary.ReadAt.After(i.ReadAt) || (r.Cloning != nil && c.Primary.ReadAt.After(r.Cloning.Since)))
 	isAcknowledging := i.Fresh() && r.Cloning == nil && i.Acknowledges(c.PrimaryAddr).Answer != No
 	switch until := c.stoppedAt(i, isPrimaryLater); {
 	case isAcknowledging, until == nil && c.mayAcknowledgeUnread(i, isPrimaryLater, isNew):
@@ -72,7 +72,8 @@ func (c *Cluster) updateAcks(i *Server, r *failover.Record) {
 	case a.May && a.Until == nil:
 		a.Until = until
 	}
-	if a.Discarded = c.updatedBound(a.Discarded); isPrimaryLater {
+	a.Discarded = c.updatedBound(a.Discarded)
+	if isPrimaryLater {
 		a.Until = c.updatedBound(a.Until)
 	}
 }
@@ -96,7 +97,7 @@ func (c *Cluster) mayAcknowledgeUnread(i *Server, isPrimaryLater, isNew bool) bo
 	if i.state == nil {
 		return isListed || isNew || c.reference() == nil
 	}
-	return isListed && i.state.UsesSemiSync() || i.Acknowledges(c.PrimaryAddr).Answer != No && (!isPrimaryLater || isNew)
+	return (isListed && i.state.UsesSemiSync()) || (i.Acknowledges(c.PrimaryAddr).Answer != No && (!isPrimaryLater || isNew))
 }
 
 // acceptRun records a new run of a server, together with what its restart may have discarded. It is
@@ -158,8 +159,8 @@ func (c *Cluster) clearAcks() {
 // transactions, so the replica must have caught up with a living primary.
 func (c *Cluster) hasReached(s *Server, b *failover.Bound) bool {
 	lag, isKnown := s.Lag()
-	return b.IsIn(s.state.Received()) && (c.UsesGTID || c.Primary.Fresh() && s.Receives(c.PrimaryAddr) && isKnown &&
-		lag == 0)
+	return b.IsIn(s.state.Received()) && (c.UsesGTID || (c.Primary.Fresh() && s.Receives(c.PrimaryAddr) && isKnown &&
+		lag == 0))
 }
 
 // hasUnnamedRelayLog says that a replica has received transactions that no GTID set names. MariaDB
@@ -219,7 +220,8 @@ func (c *Cluster) QuorumFor(promoted, donor *Server) (q AckQuorum) {
 			list = &q.Known
 		}
 		*list = append(*list, i.Addr)
-		if q.All++; list != &q.Known && i != promoted && !c.hasLastWord(i) {
+		q.All++
+		if list != &q.Known && i != promoted && !c.hasLastWord(i) {
 			q.Unseen = append(q.Unseen, i.Addr)
 		}
 	}
@@ -270,7 +272,7 @@ func (c *Cluster) mayHaveDiscarded(i *Server) bool {
 // if it was absent then: Remora has not started it since, and the primary has lost nothing.
 func (c *Cluster) canBound(i *Server) bool {
 	ref := c.reference()
-	return c.isSettledAt(i.Addr, c.Primary.ReadAt) && (c.wasTakingChanges() || !ref.MayLoseCommits && ref.Lost.Empty())
+	return c.isSettledAt(i.Addr, c.Primary.ReadAt) && (c.wasTakingChanges() || (!ref.MayLoseCommits && ref.Lost.Empty()))
 }
 
 // hasLastWord says that no client depends on what a server has acknowledged since its last reading:
@@ -278,9 +280,9 @@ func (c *Cluster) canBound(i *Server) bool {
 // a stop, so a stop counts only if the server was read after all proxies were fenced.
 func (c *Cluster) hasLastWord(i *Server) bool {
 	in := c.Intent
-	return i.Fresh() || c.HasLeft(i) && (!c.CanReturn(i) || c.Snapshot.WasFencedBefore(i.ReadAt, in.Epoch)) ||
-		in != nil && i.state != nil && i.ReadAt.After(in.At) && !c.IsUnsettled(i) &&
-			i.ChannelTo(c.PrimaryAddr) == nil && slices.Contains(in.Replicas, i.Addr)
+	return i.Fresh() || (c.HasLeft(i) && (!c.CanReturn(i) || c.Snapshot.WasFencedBefore(i.ReadAt, in.Epoch))) ||
+		(in != nil && i.state != nil && i.ReadAt.After(in.At) && !c.IsUnsettled(i) &&
+			i.ChannelTo(c.PrimaryAddr) == nil && slices.Contains(in.Replicas, i.Addr))
 }
 
 // WhyMayCommit says why the old primary of the open recovery might still report commits to clients;
@@ -299,7 +301,7 @@ func (c *Cluster) WhyMayCommitLater() *reason.Reason {
 // person has stopped it before, only its present setting counts, not its option file.
 func (c *Cluster) CanReturn(s *Server) bool {
 	return s.ChannelTo(c.Intent.From) != nil && s.Addr != c.Intent.From &&
-		(s.IsSemiSyncReplica() || s.CanAcknowledge() && !s.Record.Held.Receiver)
+		(s.IsSemiSyncReplica() || (s.CanAcknowledge() && !s.Record.Held.Receiver))
 }
 
 // WhyNoDurabilityFence is [Cluster.WhyMayCommit] for a failover that would begin now, after it has

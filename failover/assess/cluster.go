@@ -161,7 +161,8 @@ func Of(input *failover.Case) *Cluster {
 	c.addHistories()
 	c.updateRecords()
 	for _, s := range c.Servers {
-		if s.Trust = yes; !c.IsGroup() { // GTIDs do not show what a member has
+		s.Trust = yes
+		if !c.IsGroup() { // GTIDs do not show what a member has
 			s.Errant, s.Trust = c.errant(s), c.trust(s, c.doubts)
 		}
 	}
@@ -169,7 +170,8 @@ func Of(input *failover.Case) *Cluster {
 }
 
 func (c *Cluster) findRoles() {
-	if c.PrimaryAddr = c.Snapshot.Route.Writer; c.IsChangingPrimary() {
+	c.PrimaryAddr = c.Snapshot.Route.Writer
+	if c.IsChangingPrimary() {
 		c.PrimaryAddr = c.Intent.From
 	}
 	c.Primary, c.DirectReplicas = c.Server(c.PrimaryAddr), c.ReplicasOf(c.PrimaryAddr)
@@ -177,7 +179,8 @@ func (c *Cluster) findRoles() {
 	if h := c.Promotion(); h != nil && h.TargetDied {
 		c.Orphans = c.Under(h.From)
 	}
-	if c.UsesGTID = !c.WithoutGTIDPositioning(); c.Primary.WasRead() {
+	c.UsesGTID = !c.WithoutGTIDPositioning()
+	if c.Primary.WasRead() {
 		c.Product = c.Primary.Product
 	} else {
 		c.Product = c.MostCommon(func(s *Server) string { return s.Product })
@@ -232,7 +235,8 @@ func (c *Cluster) SourceOf(a topology.Addr) topology.Addr {
 // group, each member stands for all.
 func (c *Cluster) ReplicatesFrom(a, root topology.Addr) bool {
 	for range c.Servers { // a ring has no end
-		if a = c.SourceOf(a); a == "" || a == root || c.IsMember(c.Server(a)) && c.IsMember(c.Server(root)) {
+		a = c.SourceOf(a)
+		if a == "" || a == root || (c.IsMember(c.Server(a)) && c.IsMember(c.Server(root))) {
 			return a != ""
 		}
 	}
@@ -243,7 +247,8 @@ func (c *Cluster) ReplicatesFrom(a, root topology.Addr) bool {
 // nearest first. The list ends before a server that is unknown or no replica.
 func (c *Cluster) Between(s *Server) (list []*Server) {
 	for range c.Servers { // a ring has no end
-		if s = c.Server(c.SourceOf(s.Addr)); s == c.Primary || !s.IsReplica() {
+		s = c.Server(c.SourceOf(s.Addr))
+		if s == c.Primary || !s.IsReplica() {
 			break
 		}
 		list = append(list, s)

@@ -100,7 +100,7 @@ func (c *Cluster) hasCaughtUpOnce(i *Server) bool {
 	}
 	received := i.Progress()
 	lacks := received.Missing(c.history(c.Primary.state, c.Primary.state.ReceivedEarlier())).set.Count()
-	return lacks == 0 || !i.Receives(c.PrimaryAddr) && !received.Empty() && lacks <= filledWithin
+	return lacks == 0 || (!i.Receives(c.PrimaryAddr) && !received.Empty() && lacks <= filledWithin)
 }
 
 // Commits says how the commits of a server wait for semi-sync acknowledgements.

@@ -23,7 +23,7 @@ func (c *Cluster) newReasons(i *Server, list []failover.Doubt) []failover.DoubtR
 	recorded, differs := len(reasons), c.RowsMayDiffer(i.Addr, c.PrimaryAddr)
 	isUnexplained := differs == nil || differs.Reason == failover.HeartbeatsMissing
 	if reason := c.whyLacksRows(i); reason != "" && !slices.Contains(reasons, reason) &&
-		(reason != failover.OwnTransactionsSkipped || recorded == 0 && isUnexplained) {
+		(reason != failover.OwnTransactionsSkipped || (recorded == 0 && isUnexplained)) {
 		reasons = append(reasons, reason)
 	}
 	if reason := c.whyHasOwnRows(i); reason != "" && !slices.Contains(reasons, reason) {
@@ -114,8 +114,8 @@ func (c *Cluster) isBelowFilter(i *Server) bool {
 		if !s.Fresh() {
 			return false
 		}
-		if s.BinlogFilters != "" && s.BinlogFilters != c.Primary.BinlogFilters ||
-			!s.MultiSource() && s.Channel().Filters != "" && s.Channel().Filters != i.Channel().Filters {
+		if (s.BinlogFilters != "" && s.BinlogFilters != c.Primary.BinlogFilters) ||
+			(!s.MultiSource() && s.Channel().Filters != "" && s.Channel().Filters != i.Channel().Filters) {
 			return c.ReplicatesFrom(s.Addr, c.PrimaryAddr)
 		}
 	}

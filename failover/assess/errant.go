@@ -42,7 +42,8 @@ func (s *Server) hasWritten(entry string) bool {
 func filterSet(set gtid.Set, keep func(entry string) bool) gtid.Set {
 	var kept []string
 	for entry := range strings.SplitSeq(set.String(), ",") {
-		if entry = strings.TrimSpace(entry); entry != "" && keep(entry) {
+		entry = strings.TrimSpace(entry)
+		if entry != "" && keep(entry) {
 			kept = append(kept, entry)
 		}
 	}
@@ -116,7 +117,8 @@ func (c *Cluster) claimOf(i *Server) failover.Claim {
 	set := keepOrigin(i.state.MissingFrom(i.state.Executed, ref.Executed), c.Primary).Subtract(ref.Lost).
 		Subtract(c.Records.Of(i.Addr).Errant)
 	for _, x := range c.Claims {
-		if x.Set = x.Set.Intersect(set); x.Instance == i.Addr && !ref.RestartedSince(x.Run) && !x.Set.Empty() {
+		x.Set = x.Set.Intersect(set)
+		if x.Instance == i.Addr && !ref.RestartedSince(x.Run) && !x.Set.Empty() {
 			return x
 		}
 	}
@@ -153,7 +155,7 @@ func (c *Cluster) neverSent(i *Server, x failover.Claim) gtid.Set {
 	for _, o := range others {
 		own = own.Subtract(o.state.Received())
 	}
-	if i.IsReplica() && (len(others) == 0 || ref.Flavor == "mysql" && x.Set.Count() <= uint64(ref.Connections)) {
+	if i.IsReplica() && (len(others) == 0 || (ref.Flavor == "mysql" && x.Set.Count() <= uint64(ref.Connections))) {
 		own = own.Subtract(i.Channel().Received.set)
 	}
 	return own

@@ -29,7 +29,8 @@ func (c *Cluster) findGroup() Group {
 	var g Group
 	route, model := c.Snapshot.Route, c.Primary
 	if l, ok := xslices.Find(route.Replication, func(l topology.Link) bool { return l.Addr == route.Writer }); ok {
-		if g, model = (Group{l.GroupKind, l.Group}), nil; g.Kind == "" {
+		g, model = (Group{l.GroupKind, l.Group}), nil
+		if g.Kind == "" {
 			return g
 		}
 	}
@@ -42,9 +43,9 @@ func (c *Cluster) findGroup() Group {
 		model = c.anyMember(g)
 	}
 	// Members that replicate from a server of the cluster are only replicas in it.
-	if model.Member() == nil || g.Kind == "" && slices.ContainsFunc(c.Servers, func(s *Server) bool {
+	if model.Member() == nil || (g.Kind == "" && slices.ContainsFunc(c.Servers, func(s *Server) bool {
 		return s.Member() != nil && c.Server(c.SourceOf(s.Addr)) != nil
-	}) {
+	})) {
 		return g
 	}
 	return Group{model.state.ManagedBy, model.Member().Group}

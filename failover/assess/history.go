@@ -94,7 +94,8 @@ func whole(set gtid.Set) History { return History{isKnown: true, set: set, decid
 // transactions include the earlier ones.
 func exact(st *topology.State, set gtid.Set) History {
 	h := whole(set)
-	if h.isLinear = st.GTIDStrict; h.isLinear {
+	h.isLinear = st.GTIDStrict
+	if h.isLinear {
 		h.decides = set.Heads()
 	}
 	return h

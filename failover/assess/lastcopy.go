@@ -88,7 +88,7 @@ func (c *Cluster) StartMayDeleteLastCopy(i *Server) bool {
 	x, _ := i.StoppedChannel()
 	// The set is empty after a restart, although the relay log is not.
 	if x == nil || !i.Traits.DropsRelayLog || !x.GTID || x.IO != topology.ThreadNo || x.SQL != topology.ThreadNo ||
-		!x.Received.Empty() && i.Executed.Contains(x.Received) == Yes {
+		(!x.Received.Empty() && i.Executed.Contains(x.Received) == Yes) {
 		return false
 	}
 	return !c.Primary.Fresh() || c.Primary.Executed.Contains(x.Received) != Yes || !c.Primary.state.Lost.Empty()

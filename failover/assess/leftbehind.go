@@ -45,7 +45,7 @@ func (c *Cluster) ProxiesStillWritingTo(i *Server) (nodes []string) {
 // configuration.
 func (c *Cluster) mayWaitForReplicas(i *Server, in *failover.Handover) bool {
 	switch {
-	case i.state == nil || i.IsReplica() && i.Addr != in.From:
+	case i.state == nil || (i.IsReplica() && i.Addr != in.From):
 		return false
 	case i.state.SemiSync.SourceEnabled:
 		return true

@@ -26,7 +26,7 @@ func (c *Cluster) LostTransactions() []failover.LostPart {
 	if c.Intent.Positions {
 		return c.lossWithoutGTID(c.Intent)
 	}
-	if !to.WasRead() || c.Intent.Kind == failover.KindSwitchover && c.handedOver(to) {
+	if !to.WasRead() || (c.Intent.Kind == failover.KindSwitchover && c.handedOver(to)) {
 		return nil
 	}
 	var lost []failover.LostPart
@@ -169,7 +169,7 @@ func (c *Cluster) unknownLoss(in *failover.Intent) failover.LostPart {
 
 // lossByRestart says that the old primary may have lost commits; empty if it has not.
 func (c *Cluster) lossByRestart(from *Server, in *failover.Intent) failover.LostPart {
-	if c.hasFailedAndReturned(from) && (in.WasUnsynced || from.state.MayLoseCommits) || !from.state.Lost.Empty() {
+	if (c.hasFailedAndReturned(from) && (in.WasUnsynced || from.state.MayLoseCommits)) || !from.state.Lost.Empty() {
 		return failover.LostPart{Precision: failover.LossPossible, Message: fmt.Sprintf(
 			"%s restarted and may have lost acknowledged transactions that were not flushed to disk", in.From)}
 	}
@@ -194,7 +194,7 @@ func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
 	ref := c.reference()
 	if ref == nil || !c.Traits.ConfirmsOnShutdown || c.Primary.Fresh() || !c.wasTakingChanges() ||
 		!ref.SemiSync.SourceActive ||
-		ref.SemiSync.Stalled == 0 && (ref.SemiSync.Waiting == 0 || ref.SemiSync.Clients >= ref.SemiSync.WaitCount) {
+		(ref.SemiSync.Stalled == 0 && (ref.SemiSync.Waiting == 0 || ref.SemiSync.Clients >= ref.SemiSync.WaitCount)) {
 		return nil
 	}
 	return reason.If(c.Primary.HasEnded(), "primary %s stopped while commits were waiting for semi-sync "+
@@ -225,7 +225,8 @@ func (c *Cluster) Comparisons() (list []failover.Comparison) {
 		if !unsaved.Empty() && c.Policy.Repair.SaveErrant {
 			continue
 		}
-		if x.Extra = x.Extra.Union(unsaved); !unsaved.Empty() {
+		x.Extra = x.Extra.Union(unsaved)
+		if !unsaved.Empty() {
 			x.Lost = append(x.Lost, failover.LostPart{Set: unsaved, Precision: failover.LossEstimated,
 				Message: fmt.Sprintf("%s of %s are not on the primary", ClipSet(unsaved), i.Addr)})
 		}
@@ -298,7 +299,7 @@ func (c *Cluster) DescribeLacking(best *Server, final History) *reason.Reason {
 	st, ref := c.Primary.state, c.reference()
 	waits := ref != nil && c.Primary.Commits.Wait
 	told := st.Received()
-	if waits && st.Flavor == "mariadb" || c.Primary.Fresh() {
+	if (waits && st.Flavor == "mariadb") || c.Primary.Fresh() {
 		told = st.ReceivedEarlier()
 	}
 	known := c.history(st, told)

@@ -35,7 +35,8 @@ func (c *Cluster) After(m failover.Move, source topology.Addr) *Cluster {
 	if m.Action == failover.MoveStop {
 		src.Addr, src.IO, src.SQL = c.SourceOf(m.Instance), topology.ThreadNo, topology.ThreadNo
 	}
-	if st.Sources = []topology.Source{src}; m.Action == failover.MoveDetach {
+	st.Sources = []topology.Source{src}
+	if m.Action == failover.MoveDetach {
 		st.Sources = nil
 	}
 	st.SemiSync.ReplicaActive = st.SemiSync.ReplicaEnabled

@@ -103,7 +103,7 @@ func (p Pair) IsOlder() bool {
 func (s *Server) IsOlderThan(o *Server) bool {
 	major, minor := s.state.MajorVersion()
 	otherMajor, otherMinor := o.state.MajorVersion()
-	return major < otherMajor || major == otherMajor && minor < otherMinor
+	return major < otherMajor || (major == otherMajor && minor < otherMinor)
 }
 
 // CanCopy says that the files of the source would work on the replica. MySQL's CLONE needs the same
@@ -122,7 +122,7 @@ func (p Pair) CanCopy() bool {
 func (p Pair) RefusesRows() bool {
 	primary := p.replica.cluster.Primary
 	logsRows := p.source.BinlogFormat == "ROW" ||
-		p.source.BinlogFormat == "MIXED" && primary.WasRead() && primary.BinlogFormat == "STATEMENT"
+		(p.source.BinlogFormat == "MIXED" && primary.WasRead() && primary.BinlogFormat == "STATEMENT")
 	return logsRows && p.replica.CannotLogRows() && p.replica.LogsReplicated
 }
 

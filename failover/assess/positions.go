@@ -138,7 +138,7 @@ func (c *Cluster) replicasLeftOut(in *failover.Intent) []string {
 // otherwise nil.
 func (c *Cluster) lastAnchor() *failover.Handover {
 	h := c.Record(c.PrimaryAddr).Handover
-	if h == nil || h.Anchor == nil || c.PrimaryAddr != h.Anchor.Target && c.PrimaryAddr != h.From {
+	if h == nil || h.Anchor == nil || (c.PrimaryAddr != h.Anchor.Target && c.PrimaryAddr != h.From) {
 		return nil
 	}
 	return h
@@ -163,7 +163,7 @@ func (c *Cluster) JoinAtAnchor(i *Server) (step failover.Step, why *reason.Reaso
 	}
 	src := i.state.Source()
 	switch {
-	case src == nil && i.Addr != other || src != nil && c.SourceOf(i.Addr) != other:
+	case (src == nil && i.Addr != other) || (src != nil && c.SourceOf(i.Addr) != other):
 		return failover.Step{}, reason.Newf(
 			"the replica does not use GTID and is not at position %s in the binary log of %s, so the matching "+
 				"position on primary %s is unknown",
@@ -237,5 +237,5 @@ func (p Pair) DescribeBehind() *reason.Reason {
 // MayBeTarget says that an instance without a source may be the target of the open intent, or an
 // earlier target.
 func (c *Cluster) MayBeTarget(a topology.Addr) bool {
-	return c.Promoting(a) || c.Intent != nil && slices.Contains(c.Intent.Replicas, a)
+	return c.Promoting(a) || (c.Intent != nil && slices.Contains(c.Intent.Replicas, a))
 }

@@ -38,7 +38,7 @@ func (c *Cluster) CompareAccounts(a, model topology.Addr) *reason.Reason {
 	return describeRefusal(a, xslices.Filter(there.Accounts, func(user string) bool {
 		// Proxies report their users only when they have a route. Until then every account counts, if
 		// the primary can take the reads.
-		isUsed := c.PrimaryAddr == "" && c.Policy.Readers.Writer != policy.WriterNever ||
+		isUsed := (c.PrimaryAddr == "" && c.Policy.Readers.Writer != policy.WriterNever) ||
 			slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return slices.Contains(p.Users, user) })
 		return isUsed && !slices.Contains(here.Accounts, user)
 	}))

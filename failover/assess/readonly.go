@@ -80,7 +80,8 @@ func (c *Cluster) HasMore(i *Server) *reason.Reason {
 			i.Addr, i.Addr)
 	}
 	extra := beyond(i.state, c.Primary.state.Executed).Subtract(c.savedBetween(i.Addr, time.Time{}, c.lastServed()))
-	if extra = extra.Subtract(c.wroteOn(i, extra)); !extra.Empty() {
+	extra = extra.Subtract(c.wroteOn(i, extra))
+	if !extra.Empty() {
 		return reason.Newf("%s has %s that the primary does not have: %s", i.Addr, phrase.Count(extra.Count(), "transaction"),
 			ClipSet(extra))
 	}
@@ -125,7 +126,7 @@ func (c *Cluster) HasOnlyErrantAhead() (found bool) {
 		return false
 	}
 	for _, i := range c.Others() {
-		if i.state == nil || i.TakesChanges() && i.Fresh() {
+		if i.state == nil || (i.TakesChanges() && i.Fresh()) {
 			return false
 		}
 		extra := beyond(i.state, c.Primary.state.Executed)

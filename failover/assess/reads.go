@@ -21,7 +21,7 @@ func (c *Cluster) IsReader(i *Server) bool {
 func (c *Cluster) isWithdrawn(i *Server) bool {
 	in := c.Intent
 	return c.Downtime(i.Addr) != nil || c.hasStoppedSource(i) ||
-		in != nil && in.Kind == failover.KindSwitchover && i.Addr == in.From
+		(in != nil && in.Kind == failover.KindSwitchover && i.Addr == in.From)
 }
 
 // isUsable says that an instance is a replica of the writer that can answer reads. A reader that a
@@ -36,7 +36,7 @@ func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
 	case i.state == nil:
 		return serves
 	case c.IsMember(i):
-		return !i.Fresh() && serves || c.WhyNotInMajority(i) == nil && i.Member().State.Answers()
+		return (!i.Fresh() && serves) || (c.WhyNotInMajority(i) == nil && i.Member().State.Answers())
 	}
 	return i.IsReplica() && (c.ReplicatesFrom(i.Addr, writer) || c.Related(i.Addr)) &&
 		!c.MayBeForeignPrimary(i)
@@ -52,7 +52,7 @@ func (c *Cluster) isUsable(i *Server, writer topology.Addr) bool {
 // alive, it serves until its data are older than max_lag.
 func (c *Cluster) isStale(i *Server) bool {
 	serves := c.IsReader(i)
-	if i.state == nil || c.Intent != nil && c.Snapshot.Route.Serves(i.Addr) {
+	if i.state == nil || (c.Intent != nil && c.Snapshot.Route.Serves(i.Addr)) {
 		return false
 	}
 	if c.IsMember(i) {
@@ -76,8 +76,8 @@ func (c *Cluster) isStale(i *Server) bool {
 
 // wouldFailReads says that an instance lacks data or refuses applications.
 func (c *Cluster) wouldFailReads(i *Server, writer topology.Addr) bool {
-	return i.IsDoubted() || i.state != nil && i.state.OfflineMode || c.DescribeOwnFilters(i) != nil ||
-		i != c.Primary && c.CompareAccounts(i.Addr, cmp.Or(c.PrimaryAddr, writer)) != nil
+	return i.IsDoubted() || (i.state != nil && i.state.OfflineMode) || c.DescribeOwnFilters(i) != nil ||
+		(i != c.Primary && c.CompareAccounts(i.Addr, cmp.Or(c.PrimaryAddr, writer)) != nil)
 }
 
 // DescribeOwnFilters says that a replica filters what it receives from the cluster. Remora cannot

@@ -67,7 +67,7 @@ func (c *Cluster) updateReplication(i *Server, r *failover.Record) {
 	if i.Fresh() && c.SourceOf(i.Addr) == r.Source {
 		r.Source = ""
 	}
-	if i.Restarted || i.Replicates() && i.ReadAt.Sub(c.endOf(r.Handover)) > settleTime {
+	if i.Restarted || (i.Replicates() && i.ReadAt.Sub(c.endOf(r.Handover)) > settleTime) {
 		r.StoppedBy = ""
 	}
 }
@@ -106,7 +106,8 @@ func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []failover
 	}
 	for _, i := range c.Servers {
 		r := *i.Record
-		if r.Doubts = doubts.Of(i.Addr).Doubts; !reflect.DeepEqual(r, c.Records.Of(i.Addr)) {
+		r.Doubts = doubts.Of(i.Addr).Doubts
+		if !reflect.DeepEqual(r, c.Records.Of(i.Addr)) {
 			changed = append(changed, r)
 		}
 	}

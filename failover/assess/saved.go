@@ -99,11 +99,11 @@ func (c *Cluster) LackingErrant(candidate topology.Addr) (list []topology.Addr) 
 		return nil
 	}
 	errant := to.Errant
-	if c.Request != nil && c.Request.Force || c.Intent != nil && c.Intent.Forced {
+	if (c.Request != nil && c.Request.Force) || (c.Intent != nil && c.Intent.Forced) {
 		errant = errant.Union(c.savedErrant(to))
 	}
 	if errant.Empty() || c.Policy.ToleratesErrant() || c.IsHarmless(candidate, errant) ||
-		to.TakesChanges() && !to.IsReplica() || // it is promoted, so these can be the writes of clients
+		(to.TakesChanges() && !to.IsReplica()) || // it is promoted, so these can be the writes of clients
 		!errant.SharesDomain(dropOrigin(to.state.Received(), to)) {
 		return nil
 	}

@@ -176,7 +176,7 @@ func (s *Server) RefusesChanges() bool { return s != nil && isFullyReadOnly(s.st
 // isFullyReadOnly requires super_read_only on MySQL, because accounts with SUPER or
 // CONNECTION_ADMIN can write in spite of read_only.
 func isFullyReadOnly(st *topology.State) bool {
-	return st != nil && (st.SuperReadOnly || st.Flavor != "mysql" && st.ReadOnly)
+	return st != nil && (st.SuperReadOnly || (st.Flavor != "mysql" && st.ReadOnly))
 }
 
 // ReadOnlyWords names the variable that makes the server read-only.
@@ -306,8 +306,8 @@ func (x *Channel) IsIdle() bool {
 // IsStoppedManually says that a thread stopped without an error. An error of one thread does not
 // stop the other one.
 func (x *Channel) IsStoppedManually() bool {
-	return x.SQL == topology.ThreadNo && x.SQLErrno == 0 && x.SQLError == "" ||
-		x.IO == topology.ThreadNo && x.IOErrno == 0 && x.IOError == ""
+	return (x.SQL == topology.ThreadNo && x.SQLErrno == 0 && x.SQLError == "") ||
+		(x.IO == topology.ThreadNo && x.IOErrno == 0 && x.IOError == "")
 }
 
 // ID is what a source knows the server by: its server_uuid on MySQL, otherwise its server_id.

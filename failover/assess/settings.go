@@ -26,11 +26,11 @@ func (c *Cluster) updateHeld(i *Server, r *failover.Record) {
 	if c.Intent != nil {
 		before = c.Intent.SettingsOf(i.Addr).Stopped
 	}
-	isManual := r.Manual.IsHold() || !r.StartedIdle && c.respectsStop(i)
+	isManual := r.Manual.IsHold() || (!r.StartedIdle && c.respectsStop(i))
 	stopped := stoppedThreads(x).Without(r.Interrupted.On(x.Name))
 	r.Held = failover.Threads{
 		Receiver: (isManual || r.Held.Receiver || before.Receiver) && stopped.Receiver,
-		Applier:  (isManual || r.Held.Applier || before.Applier) && stopped.Applier || x.HasUntil,
+		Applier:  ((isManual || r.Held.Applier || before.Applier) && stopped.Applier) || x.HasUntil,
 	}
 }
 

@@ -154,7 +154,8 @@ func (c *Cluster) ProxiesClosedBy(s *Server, source topology.Addr, isPromoted bo
 		return nodes
 	}
 	votes := c.votes()
-	if votes[s.Addr] = (topology.Vote{Source: c.Resolve(source)}); c.Snapshot.Route.Contradiction(votes) == nil {
+	votes[s.Addr] = (topology.Vote{Source: c.Resolve(source)})
+	if c.Snapshot.Route.Contradiction(votes) == nil {
 		return nil
 	}
 	return nodes
@@ -171,11 +172,11 @@ func (c *Cluster) ConfirmFencedCommand() string {
 // OnlyWritable returns the one instance that accepts writes as a primary. It is empty if there are
 // none or several, or if the primary of the route is neither readable nor down.
 func (c *Cluster) OnlyWritable() (primary topology.Addr) {
-	if c.Primary == nil || !c.Primary.Fresh() && c.Primary.Reach != topology.Down {
+	if c.Primary == nil || (!c.Primary.Fresh() && c.Primary.Reach != topology.Down) {
 		return ""
 	}
 	for _, i := range c.Servers {
-		if !i.Fresh() || !i.TakesChanges() || i.IsReplica() && !c.ReplicatesFromOutside(i.Addr) {
+		if !i.Fresh() || !i.TakesChanges() || (i.IsReplica() && !c.ReplicatesFromOutside(i.Addr)) {
 			continue
 		}
 		if primary != "" {

@@ -118,7 +118,7 @@ func ownTransactionsLost(from, s *Server) gtid.Set {
 // it is a semi-sync replica. MariaDB does so since 10.6 in strict mode (MDEV-21117).
 func acceptsOwnTransactions(st *topology.State) bool {
 	major, minor := st.MajorVersion()
-	return st.Flavor == "mariadb" && st.GTIDStrict && (major > 10 || major == 10 && minor >= 6)
+	return st.Flavor == "mariadb" && st.GTIDStrict && (major > 10 || (major == 10 && minor >= 6))
 }
 
 // skipsOwnTransactions says that a server would skip, or has skipped, its own lost transactions as
@@ -153,7 +153,7 @@ func hasReusedGTIDs(st *topology.State) bool {
 // restart, and these transactions; nil if there is none. Such a primary is still read-only.
 func (c *Cluster) LostByPrimary() (*Server, gtid.Set) {
 	if c.Intent != nil || !c.Primary.Fresh() || c.Primary.TakesChanges() || c.Primary.IsReplica() ||
-		c.SetReadOnlyManually() != nil && !hasReusedGTIDs(c.Primary.state) {
+		(c.SetReadOnlyManually() != nil && !hasReusedGTIDs(c.Primary.state)) {
 		return nil, gtid.Set{}
 	}
 	for _, i := range c.Under(c.PrimaryAddr) {
@@ -239,7 +239,7 @@ func (c *Cluster) RefuseUnread() (list []failover.Refusal) {
 // wasPrimary says that an instance has written a part of the history of the cluster.
 func (c *Cluster) wasPrimary(i *Server) bool {
 	h := i.Record.Handover
-	return h != nil && h.From == i.Addr || !keepOrigin(c.Primary.state.Executed, i).Empty()
+	return (h != nil && h.From == i.Addr) || !keepOrigin(c.Primary.state.Executed, i).Empty()
 }
 
 // trust is the only answer to whether a server lacks data that its history claims. The reasons that

@@ -226,7 +226,7 @@ func (c *Cluster) lostByUpstream() gtid.Set {
 	return filterSet(has.SubtractLinear(source.Executed), func(entry string) bool {
 		origin := originOf(entry)
 		return c.Site.WasReplaced || slices.Contains(known, origin) ||
-			c.Site.State == failover.SiteStandby && !slices.Contains(local, origin)
+			(c.Site.State == failover.SiteStandby && !slices.Contains(local, origin))
 	})
 }
 

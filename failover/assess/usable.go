@@ -25,8 +25,8 @@ func (c *Cluster) RefusesWrites(i *Server) *reason.Reason {
 	}
 	t := c.Tested(i.Addr)
 	// Its promotion removed earlier causes, and a switchover that was rolled back was one itself.
-	if t == nil || i.Addr == c.PrimaryAddr && (t.At.Before(c.Snapshot.Route.Began()) ||
-		c.Last != nil && t.At.Before(c.Last.EndedAt)) {
+	if t == nil || (i.Addr == c.PrimaryAddr && (t.At.Before(c.Snapshot.Route.Began()) ||
+		(c.Last != nil && t.At.Before(c.Last.EndedAt)))) {
 		return nil
 	}
 	if t.IsLocked && i.Addr == c.PrimaryAddr && c.SeenCommits().Last.After(t.At) {

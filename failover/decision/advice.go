@@ -43,7 +43,7 @@ func advise(c *assess.Cluster, proposals []advice.Action) []advice.Action {
 			list = append(list, a)
 		}
 	}
-	if refused != nil && (len(list) == 0 || len(list) == 1 && list[0].Kind == advice.ReviewSaved) {
+	if refused != nil && (len(list) == 0 || (len(list) == 1 && list[0].Kind == advice.ReviewSaved)) {
 		list = append(list, advice.Fix.On(proposals[0].Instances...).Saying("%s %s", phrase.Sentence(refused.Message),
 			phrase.Sentence(refused.Remedy)))
 	}
@@ -66,7 +66,8 @@ func dryRun(c *assess.Cluster, a advice.Action) (no *failover.Refusal) {
 	case advice.Discard, advice.Clone, advice.ForceClone:
 		r := failover.RejoinRequest{Instance: a.Instance(), Discard: a.Kind == advice.Discard,
 			Clone: a.Kind != advice.Discard, AllowDataLoss: a.Kind == advice.ForceClone}
-		if _, no = repair.PlanRejoin(c, r); no == nil {
+		_, no = repair.PlanRejoin(c, r)
+		if no == nil {
 			no = repair.HasFailed(c, r)
 		}
 	default:

@@ -118,8 +118,8 @@ func TestAllAdviceCanBeFollowed(t *testing.T) {
 		for _, list := range lists {
 			lossy := slices.IndexFunc(list, func(a advice.Action) bool { return a.Cost == advice.CanLoseData })
 			for n, a := range list {
-				if no := decision.DryRun(c, a); no != nil || a.Text == "" || lossy >= 0 && n > lossy &&
-					a.Cost != advice.CanLoseData {
+				if no := decision.DryRun(c, a); no != nil || a.Text == "" || (lossy >= 0 && n > lossy &&
+					a.Cost != advice.CanLoseData) {
 					t.Fatalf("%s of %q: %v", a, scene.Actions(list), no)
 				}
 			}

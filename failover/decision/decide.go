@@ -300,7 +300,8 @@ func countReplicating(c *assess.Cluster) (under, running int) {
 		if i.Addr == c.PrimaryAddr || !i.IsReplica() || !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
 			continue
 		}
-		if under++; i.Replicates() {
+		under++
+		if i.Replicates() {
 			running++
 		}
 	}

@@ -143,7 +143,7 @@ func TestOnlyOneRecoveryIsOpen(t *testing.T) {
 		{ID: "r2", Kind: failover.KindSwitchover}} {
 		b.Case.Request = r
 		d := scene.Decide(b)
-		if d.Intent != nil || r != nil && !slices.Equal(scene.Refused(d), []string{"open_intent"}) {
+		if d.Intent != nil || (r != nil && !slices.Equal(scene.Refused(d), []string{"open_intent"})) {
 			t.Errorf("%+v begins %+v, refused by %q", r, d.Intent, scene.Refused(d))
 		}
 	}

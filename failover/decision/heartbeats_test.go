@@ -32,8 +32,8 @@ func TestASwitchoverChecksAccountsAndDirectSessions(t *testing.T) {
 		"privileged_session": {tested(all, failover.PrivilegedSession{User: "ghost", Active: true})},
 	} {
 		for _, b := range cases {
-			if d := decision.Examine(b.Assessed()).Decision; (d.Intent == nil) != (rule != "") || rule != "" &&
-				d.Refusals[0].Rule != rule {
+			if d := decision.Examine(b.Assessed()).Decision; (d.Intent == nil) != (rule != "") || (rule != "" &&
+				d.Refusals[0].Rule != rule) {
 				t.Errorf("want refusal %q: %s", rule, d.Message)
 			}
 		}

@@ -235,7 +235,7 @@ func TestALossCanBeAcceptedIfNoReplicaCanApplyTheTransactions(t *testing.T) {
 			src.SQLErrno, src.SQLError = errno, "it failed"
 		}
 		w := decision.Examine(b.Assessed()).Writes
-		if isOffered && !strings.HasSuffix(scene.Actions(w.Actions), ", force_writable a:3306") ||
+		if (isOffered && !strings.HasSuffix(scene.Actions(w.Actions), ", force_writable a:3306")) ||
 			w.Actions[0].Kind == advice.ForceWritable {
 			t.Errorf("error %d: %+v", errno, w)
 		}

@@ -317,7 +317,7 @@ func TestReportsCompareInFullUnderEachLevel(t *testing.T) {
 			GTIDControl(level)
 		found := false
 		for _, x := range diagnosis.Analyze(b.Assessed()) {
-			found = found || x.Code == "ErrantGTIDStructureWarning" && x.Instance == topology.Addr("b:3306")
+			found = found || (x.Code == "ErrantGTIDStructureWarning" && x.Instance == topology.Addr("b:3306"))
 		}
 		if !found {
 			t.Errorf("%s: errant transactions are not told", level)

@@ -185,7 +185,8 @@ func (p *Problem) actionsFor(c *assess.Cluster, h hit) (list []advice.Action) {
 		}
 		return a
 	}
-	if list = xslices.Map(p.Actions, of); p.propose != nil {
+	list = xslices.Map(p.Actions, of)
+	if p.propose != nil {
 		list = p.propose(c, h)
 	}
 	if len(list) == 0 {

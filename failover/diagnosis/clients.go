@@ -184,7 +184,7 @@ func GetsReads(c *assess.Cluster, a topology.Addr) bool {
 		return false
 	}
 	isRouted := c.Snapshot.Route.Serves(a)
-	return isRouted && len(c.Snapshot.Proxies) == 0 ||
+	return (isRouted && len(c.Snapshot.Proxies) == 0) ||
 		slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 			if (p.Conflict != "" || c.Snapshot.Route.Epoch == 0) && !c.Observed {
 				return slices.Contains(p.Readers, a)

@@ -29,7 +29,7 @@ type HeartbeatPlan struct {
 // replicas, clients already use the new primary, so it gets heartbeats too.
 func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
 	plan.Blocked = mayBeBlocked(c)
-	if c.IsChangingPrimary() || c.PrimaryAddr == "" || !c.IsGroup() && c.Primary.ManagedBy() != "" {
+	if c.IsChangingPrimary() || c.PrimaryAddr == "" || (!c.IsGroup() && c.Primary.ManagedBy() != "") {
 		return plan
 	}
 	if c.Policy.Heartbeat.Interval > 0 && c.Primary.IsOpen() && c.Site.State.MayWrite() {
@@ -42,7 +42,7 @@ func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
 		plan.Primary, plan.Replicated = c.PrimaryAddr, mayReplicateHeartbeats(c)
 	}
 	for _, i := range c.Under(c.PrimaryAddr) {
-		if i.Fresh() && c.Intent == nil && (c.Policy.Heartbeat.LagQuery != "" || plan.Replicated && !isBehindFilter(c, i)) {
+		if i.Fresh() && c.Intent == nil && (c.Policy.Heartbeat.LagQuery != "" || (plan.Replicated && !isBehindFilter(c, i))) {
 			plan.Replicas = append(plan.Replicas, i)
 		}
 	}

@@ -173,8 +173,8 @@ func TestWarnings(t *testing.T) {
 		for _, loss := range v.Next.Losses {
 			v.Warnings = append(v.Warnings, loss.Message)
 		}
-		if got := strings.Join(v.Warnings, " "); !strings.HasPrefix(got, want) || want == "" &&
-			got != "" {
+		if got := strings.Join(v.Warnings, " "); !strings.HasPrefix(got, want) || (want == "" &&
+			got != "") {
 			t.Errorf("the warnings are %q, want %q", got, want)
 		}
 	}

@@ -112,7 +112,8 @@ func ExampleHookContext(c *assess.Cluster, p policy.HookPoint, node string) Hook
 func TestHookContext(c *assess.Cluster, p policy.HookPoint, node string) HookContext {
 	o := ExampleHookContext(c, p, node)
 	o.Recovery.Intent.From, o.Recovery.Intent.To, o.Recovery.Intent.Replicas = "test.invalid:3306", c.PrimaryAddr, nil
-	if o.Alias = ""; o.Recovery.To != "" {
+	o.Alias = ""
+	if o.Recovery.To != "" {
 		o.Recovery.To = c.PrimaryAddr
 	}
 	return o

@@ -242,7 +242,7 @@ func startDeadServer(c *assess.Cluster, h hit) []advice.Action {
 func isStoppedByRecovery(c *assess.Cluster, i *assess.Server, src *assess.Channel) bool {
 	in := c.Intent
 	return in != nil && src.SQLError == "" && (slices.Contains(in.Regroup, i.Addr) ||
-		in.Kind == failover.KindFailover && slices.Contains(in.Replicas, i.Addr) && !i.Record.Held.Any())
+		(in.Kind == failover.KindFailover && slices.Contains(in.Replicas, i.Addr) && !i.Record.Held.Any()))
 }
 
 // hasWhatThePrimaryLost compares the readings only if the primary is read-only. Otherwise the

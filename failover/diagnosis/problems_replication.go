@@ -130,7 +130,7 @@ const tooFewAcknowledgers = "NotEnoughValidSemiSyncReplicasStructureWarning"
 func withoutFollowers(c *assess.Cluster) []hit {
 	t, words := tallyOf(c, c.PrimaryAddr), "none of its replicas is replicating"
 	switch {
-	case !c.Primary.Fresh() || t.running > 0 || t.valid == 0 && t.all != 1:
+	case !c.Primary.Fresh() || t.running > 0 || (t.valid == 0 && t.all != 1):
 		return nil
 	case t.valid == 0:
 		words = "its only replica is unavailable"

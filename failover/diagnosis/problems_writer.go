@@ -140,7 +140,7 @@ var writerProblems = []Problem{
 				if c.IsRewritingHistory() {
 					return "", false
 				}
-				if extra.Empty() || c.IsHarmless(i.Addr, extra) && c.Policy.Rejoin != policy.RejoinManual {
+				if extra.Empty() || (c.IsHarmless(i.Addr, extra) && c.Policy.Rejoin != policy.RejoinManual) {
 					return "", false
 				}
 				words := fmt.Sprintf("%s has %s that primary %s does not have: %s",

@@ -49,14 +49,14 @@ func TestReasonsWhyASourceDoesNotSend(t *testing.T) {
 	} {
 		b := scene.Primary("a").Replica("b", unsentBy(said))
 		steps := failover.Stage(repair.Repairs(b.Assessed())).String()
-		if want == again && steps != again || want != again && steps != "" {
+		if (want == again && steps != again) || (want != again && steps != "") {
 			t.Errorf("%s: repairs are %q", said, steps)
 		}
 		for _, x := range decision.Examine(b.Assessed()).Findings {
-			if x.Code == "ReplicationBroken" && (want == again) != strings.Contains(x.Message,
-				"Remora is restarting replication") ||
-				x.Code == "ReplicationBroken" && want != again && !strings.Contains(strings.ToLower(scene.ActionText(x.Actions)),
-					strings.ToLower(want)) {
+			if (x.Code == "ReplicationBroken" && (want == again) != strings.Contains(x.Message,
+				"Remora is restarting replication")) ||
+				(x.Code == "ReplicationBroken" && want != again && !strings.Contains(strings.ToLower(scene.ActionText(x.Actions)),
+					strings.ToLower(want))) {
 				t.Errorf("%s: %s", said, x.Message)
 			}
 		}
@@ -66,12 +66,12 @@ func TestReasonsWhyASourceDoesNotSend(t *testing.T) {
 // Every known error has a description. If only an operator can correct it, it also has advice.
 func TestReplicationErrorsAreExplained(t *testing.T) {
 	for number, e := range assess.ReplicationErrors {
-		if e.Means == "" || e.Remedy == assess.ByHand && e.Advice == "" {
+		if e.Means == "" || (e.Remedy == assess.ByHand && e.Advice == "") {
 			t.Errorf("error %d: %+v", number, e)
 		}
 	}
 	for _, u := range assess.Unsent {
-		if u.Means == "" || u.Remedy == assess.ByHand && u.Advice == "" {
+		if u.Means == "" || (u.Remedy == assess.ByHand && u.Advice == "") {
 			t.Errorf("error 1236, %q: %+v", u.Says, u)
 		}
 	}

@@ -248,7 +248,8 @@ func DescribeSite(c *assess.Cluster) *failover.SiteStatus {
 	s.Message = string(s.State)
 	if x := c.Primary.UpstreamChannel(); c.FollowsUpstream() {
 		words := "lag unknown"
-		if s.Behind = c.Upstream.Behind; s.Behind != nil {
+		s.Behind = c.Upstream.Behind
+		if s.Behind != nil {
 			words = fmt.Sprintf("%.1f s behind", s.Behind.D().Seconds())
 		}
 		if x != nil && x.Runs() {

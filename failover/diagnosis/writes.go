@@ -136,7 +136,7 @@ func writesWithoutRoute(c *assess.Cluster) failover.Writes {
 	if p, ok := xslices.Find(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 		i := c.Server(c.Resolve(p.Writer))
 		return p.Writer != "" && (p.Mode == "" || p.Mode == topology.Open) &&
-			(i == nil || i.Reach != topology.Down && (!i.Fresh() || i.TakesChanges()))
+			(i == nil || (i.Reach != topology.Down && (!i.Fresh() || i.TakesChanges())))
 	}); ok {
 		w.Possible = failover.WritesUnknown
 		w.Cause += fmt.Sprintf(" ProxySQL on %s sends writes to %s, but Remora cannot fail over.", p.Node, p.Writer)
@@ -382,8 +382,8 @@ func withMeasuredFailure(c *assess.Cluster, w failover.Writes) failover.Writes {
 		w.Possible, w.Affected = measured.Possible, measured.Affected
 	}
 	w.Cause += " " + phrase.Sentence(describeProxyFailure(p, failureAt(p, c.PrimaryAddr, true)))
-	if len(w.Actions) == 0 || isStuck(c) && (w.Possible != failover.WritesImpossible ||
-		isSchemaError(failureAt(p, c.PrimaryAddr, true).Errno)) {
+	if len(w.Actions) == 0 || (isStuck(c) && (w.Possible != failover.WritesImpossible ||
+		isSchemaError(failureAt(p, c.PrimaryAddr, true).Errno))) {
 		return w
 	}
 	w.Actions = append(w.Actions, failoverActions(c)...)

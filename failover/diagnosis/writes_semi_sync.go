@@ -222,8 +222,8 @@ func restoreReplica(c *assess.Cluster) (list []advice.Action) {
 // needsClone says that a replica cannot replicate with the data that it has.
 func needsClone(c *assess.Cluster, i *assess.Server) bool {
 	src, stops := i.StoppedChannel()
-	return i.IsDoubted() && i.Trust.Reason != assess.Cloning || !i.Below(c.Primary).Unavailable().Empty() ||
-		src != nil && len(stops) > 0 && repair.NeedsRepairByHand(c, i, stops)
+	return (i.IsDoubted() && i.Trust.Reason != assess.Cloning) || !i.Below(c.Primary).Unavailable().Empty() ||
+		(src != nil && len(stops) > 0 && repair.NeedsRepairByHand(c, i, stops))
 }
 
 // cannotReachPrimary says that the IO thread of a replica runs, but gets no answer from the

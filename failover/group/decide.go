@@ -153,8 +153,8 @@ func choose(c *assess.Cluster, list []failover.Candidate, wanted topology.Addr) 
 // apply, because the change loses nothing. Remora always follows an election.
 func guards(c *assess.Cluster) []failover.Refusal {
 	return xslices.Filter(promotion.FailoverGuards(c), func(r failover.Refusal) bool {
-		return r.Rule == failover.RuleObserved || !elects(c) &&
-			slices.Contains([]string{failover.RuleHook, failover.RulePaused, failover.RuleManual, failover.RuleDowntime}, r.Rule)
+		return r.Rule == failover.RuleObserved || (!elects(c) &&
+			slices.Contains([]string{failover.RuleHook, failover.RulePaused, failover.RuleManual, failover.RuleDowntime}, r.Rule))
 	})
 }
 
@@ -208,7 +208,8 @@ func Decide(c *assess.Cluster) failover.Decision {
 	var refusals []failover.Refusal
 	d.Candidates = candidates(c, in.Kind, in.Forced)
 	in.To, refusals = choose(c, d.Candidates, in.To)
-	if d.Refusals = append(d.Refusals, refusals...); len(d.Refusals) > 0 {
+	d.Refusals = append(d.Refusals, refusals...)
+	if len(d.Refusals) > 0 {
 		d.Message = fmt.Sprintf("%s: %s; no %s: %s", name, in.Reason, in.Kind, diagnosis.MainReason(d.Refusals))
 		return d
 	}
@@ -331,7 +332,8 @@ func decideOpen(c *assess.Cluster) failover.Decision {
 	case req.Kind != failover.KindFailover || !req.Force || in.Kind != failover.KindFailover || c.Routed():
 		d.Refusals = append(d.Refusals, *refuse("open_intent", in.To, "wait for its end", "%s %s is running", in.Kind, in.ID))
 	default:
-		if in.To, d.Refusals = choose(c, candidates(c, in.Kind, true), req.To); in.To != "" {
+		in.To, d.Refusals = choose(c, candidates(c, in.Kind, true), req.To)
+		if in.To != "" {
 			in.Chosen, in.By = req.To != "", cmp.Or(req.By, "an operator")
 			d.Intent, d.Overridden = &in, overriddenBy(c, &in)
 			in.Forced = in.Forced || len(d.Overridden) > 0
@@ -360,7 +362,8 @@ func inUse(c *assess.Cluster) *assess.Server {
 func present(c *assess.Cluster) *assess.Server {
 	s := elected(c)
 	if !elects(c) && len(c.Servers) > 0 {
-		if s = inUse(c); s == nil && !c.IsUnusable(c.Primary) {
+		s = inUse(c)
+		if s == nil && !c.IsUnusable(c.Primary) {
 			s = c.Primary
 		}
 		if best, _ := choose(c, candidates(c, failover.KindFailover, true), ""); s == nil {

@@ -64,7 +64,8 @@ func readiness(c *assess.Cluster) failover.Readiness {
 	} else if len(obstacles) > 0 {
 		r = failover.NewReadiness(failover.NotReady, diagnosis.MainObstacle(obstacles))
 	}
-	if r.Target, r.Obstacles = to, obstacles; c.LastTest(to) != nil {
+	r.Target, r.Obstacles = to, obstacles
+	if c.LastTest(to) != nil {
 		r.RehearsedAt = c.LastTest(to).Rehearsed.At
 	}
 	return r

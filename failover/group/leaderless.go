@@ -97,7 +97,8 @@ func OperatorsWriter(c *assess.Cluster) (best topology.Addr) {
 			continue
 		}
 		a := c.Resolve(p.Override.Primary)
-		if opened[a]++; opened[a] > opened[best] && canFollow(c, c.Server(a)) {
+		opened[a]++
+		if opened[a] > opened[best] && canFollow(c, c.Server(a)) {
 			best = a
 		}
 	}
@@ -122,7 +123,8 @@ func chosenWithoutLeader(c *assess.Cluster) *assess.Server {
 	}
 	s := c.Server(OperatorsWriter(c))
 	if s == nil && c.Snapshot.HasOwnWriters() {
-		if s = inUse(c); s != nil && isExcluded(c, c.PrimaryAddr, s) {
+		s = inUse(c)
+		if s != nil && isExcluded(c, c.PrimaryAddr, s) {
 			return nil
 		}
 	}

@@ -49,7 +49,8 @@ func Remaining(c *assess.Cluster) []failover.Stage {
 }
 
 func (p *planner) add(step failover.Step, format string, args ...any) {
-	if step.Reason = fmt.Sprintf(format, args...); !slices.Contains(p.DoneSteps, step.String()) {
+	step.Reason = fmt.Sprintf(format, args...)
+	if !slices.Contains(p.DoneSteps, step.String()) {
 		step, _ = guard.Check(p.Cluster, step, guard.Consent{}) // it refuses none of these acts
 		p.stages = append(p.stages, failover.Stage{step})
 	}
@@ -228,8 +229,8 @@ func (p *planner) openNewWriter(to topology.Addr) {
 func newSource(c *assess.Cluster, r *assess.Server) (_ *assess.Server, why *reason.Reason) {
 	x := r.Channel()
 	old := c.Server(c.SourceOf(r.Addr))
-	if c.IsMember(r) || !r.Fresh() || !c.IsMember(old) || !c.Dead(old.Addr) && (!old.Fresh() ||
-		c.WhyNotInMajority(old) == nil) {
+	if c.IsMember(r) || !r.Fresh() || !c.IsMember(old) || (!c.Dead(old.Addr) && (!old.Fresh() ||
+		c.WhyNotInMajority(old) == nil)) {
 		return nil, nil
 	}
 	switch {
@@ -254,7 +255,7 @@ func safeSource(c *assess.Cluster, r, old *assess.Server) (_ *assess.Server, why
 	}) {
 		switch {
 		case c.WhyNotSynced(s) != nil || c.Downtime(s.Addr) != nil:
-		case !s.Member().SharesGTIDs || old.Member() != nil && !old.Member().SharesGTIDs:
+		case !s.Member().SharesGTIDs || (old.Member() != nil && !old.Member().SharesGTIDs):
 			why = reason.New("the members give a transaction different GTIDs; set wsrep_gtid_mode = ON on all")
 		case !s.LogsReplicated:
 			why = reason.Newf("%s does not log the transactions of other members", s.Addr)

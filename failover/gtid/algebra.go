@@ -152,7 +152,8 @@ func (a Set) EntriesSharedWith(b Set) Set {
 func (a Set) SharesDomain(b Set) bool {
 	for i, rest := 0, b.streams; i < len(a.streams); i++ {
 		var highest uint64
-		if highest, rest = lastOf(rest, &a.streams[i]); highest > 0 {
+		highest, rest = lastOf(rest, &a.streams[i])
+		if highest > 0 {
 			return true
 		}
 	}

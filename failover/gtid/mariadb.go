@@ -58,7 +58,8 @@ func parseSequence(s string) (span, error) {
 			}
 		}
 		var closed bool
-		if rest, closed = strings.CutPrefix(rest, ")"); !closed {
+		rest, closed = strings.CutPrefix(rest, ")")
+		if !closed {
 			return span{}, errors.New("missing \")\" in range: expected (FIRST..LAST) or (NUMBER)")
 		}
 	}

@@ -116,7 +116,7 @@ func tagLength(s string) int {
 	n := 0
 	for n < len(s) {
 		c := s[n]
-		letter := c == '_' || 'a' <= c|0x20 && c|0x20 <= 'z'
+		letter := c == '_' || ('a' <= c|0x20 && c|0x20 <= 'z')
 		if !letter && (n == 0 || c < '0' || c > '9') {
 			break
 		}

@@ -76,7 +76,7 @@ func digitsLength(s string) int {
 }
 
 // isSpace reports whether the server skips the character as white space.
-func isSpace(c byte) bool { return c == ' ' || '\t' <= c && c <= '\r' }
+func isSpace(c byte) bool { return c == ' ' || ('\t' <= c && c <= '\r') }
 
 func trimSpaceLeft(s string) string {
 	for s != "" && isSpace(s[0]) {

@@ -95,7 +95,7 @@ func (k *check) binaryLog() (*reason.Reason, *failover.Refusal) {
 // data refuses to delete rows that Remora can neither identify nor save.
 func (k *check) data() (*reason.Reason, *failover.Refusal) {
 	message, why := fmt.Sprintf("deletes all data of %s", k.step.Target), k.WhyLastCopy(k.server)
-	if why == nil || k.Loss || k.server.Record.Cloning != nil && !k.Settings { // an earlier clone has deleted them
+	if why == nil || k.Loss || (k.server.Record.Cloning != nil && !k.Settings) { // an earlier clone has deleted them
 		return reason.New(message), nil
 	}
 	return reason.New(message), k.refuse("last_copy",
@@ -139,12 +139,12 @@ func (k *check) sessions() (*reason.Reason, *failover.Refusal) {
 // does a switchover for clients that do not use ProxySQL, because nothing else moves them.
 func (k *check) clients() string {
 	i, limits := k.server, &k.step.Limits
-	isPlanned := k.Intent != nil && i.Addr == k.Intent.From && !k.isOutage() || k.Intent == nil && k.step.Drain > 0
-	if !isPlanned && (k.Intent != nil || i.TakesChanges() && !i.IsReplica()) {
+	isPlanned := (k.Intent != nil && i.Addr == k.Intent.From && !k.isOutage()) || (k.Intent == nil && k.step.Drain > 0)
+	if !isPlanned && (k.Intent != nil || (i.TakesChanges() && !i.IsReplica())) {
 		return fmt.Sprintf("ends all sessions of applications on %s", i.Addr)
 	}
 	limits.NeedsEvidence = true
-	limits.KeepsClients = !isPlanned || k.NeedsProxy && len(k.Snapshot.Publications)+len(k.Snapshot.Files) == 0
+	limits.KeepsClients = !isPlanned || (k.NeedsProxy && len(k.Snapshot.Publications)+len(k.Snapshot.Files) == 0)
 	if t := k.Tested(i.Addr); t != nil && isPlanned {
 		limits.PrivilegedUsers = xslices.Map(t.Privileged, func(s failover.PrivilegedSession) string { return s.User })
 	}
@@ -165,8 +165,8 @@ func (k *check) clients() string {
 func (k *check) connection() (*reason.Reason, *failover.Refusal) {
 	i := k.server
 	if x := i.Channel(); x == nil || x.IO != topology.ThreadYes || k.Intent != nil || k.step.BlocksWrites ||
-		k.Primary.HasWaitingCommits() || k.step.NewPassword || k.step.Act == failover.SetSemiSync &&
-		!i.MustReconnectFor(k.step.SemiSync) {
+		k.Primary.HasWaitingCommits() || k.step.NewPassword || (k.step.Act == failover.SetSemiSync &&
+		!i.MustReconnectFor(k.step.SemiSync)) {
 		return nil, nil
 	}
 	source := k.Resolve(cmp.Or(k.step.Source, k.SourceOf(i.Addr)))

@@ -64,7 +64,8 @@ func Check(c *assess.Cluster, step failover.Step, consent Consent) (failover.Ste
 			break
 		}
 		message, no := rules[kind](k)
-		if refusal = cmp.Or(refusal, no); message != nil {
+		refusal = cmp.Or(refusal, no)
+		if message != nil {
 			k.step.Effects = append(k.step.Effects, failover.Effect{Kind: kind, Message: message.String()})
 		}
 	}
@@ -77,7 +78,8 @@ func CheckAll(c *assess.Cluster, steps []failover.Step, consent Consent) ([]fail
 	checked := make([]failover.Step, len(steps))
 	for n, step := range steps {
 		var no *failover.Refusal
-		if checked[n], no = Check(c, step, consent); no != nil {
+		checked[n], no = Check(c, step, consent)
+		if no != nil {
 			return nil, no
 		}
 	}

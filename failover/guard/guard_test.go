@@ -125,8 +125,8 @@ func TestSessionsEndWithoutEvidenceOnlyInAnOutage(t *testing.T) {
 		b := scene.Three().Ask(*request)
 		b.Case.NeedsProxy = true
 		for _, step := range slices.Concat(decision.Examine(b.Assessed()).Plan...) {
-			if step.Act == failover.Promote && step.Limits.NeedsEvidence != want ||
-				step.Act == failover.SetReadOnly && (step.Limits.NeedsEvidence != want || step.Limits.KeepsClients != want) {
+			if (step.Act == failover.Promote && step.Limits.NeedsEvidence != want) ||
+				(step.Act == failover.SetReadOnly && (step.Limits.NeedsEvidence != want || step.Limits.KeepsClients != want)) {
 				t.Errorf("%s: %s has the limits %+v", request.Kind, step, step.Limits)
 			}
 		}

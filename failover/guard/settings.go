@@ -79,12 +79,12 @@ func (k *check) channel() (*reason.Reason, *failover.Refusal) {
 // semiSync reports a step after which commits wait for fewer replicas than before.
 func (k *check) semiSync() (*reason.Reason, *failover.Refusal) {
 	i, plan := k.server, k.step.SemiSync
-	waits := i.Commits.IsEnabled && plan == nil || plan != nil && plan.Source
+	waits := (i.Commits.IsEnabled && plan == nil) || (plan != nil && plan.Source)
 	switch {
 	case k.step.Act == failover.Promote && !waits && k.Intent != nil && k.Intent.SettingsOf(k.Intent.From).SemiSync:
 		return reason.Newf("opens %s without semi-sync; Remora enables it as soon as a replica can acknowledge",
 			i.Addr), nil
-	case (k.step.Act == failover.Promote || i == k.Primary && k.step.Act == failover.SetSemiSync) && !waits &&
+	case (k.step.Act == failover.Promote || (i == k.Primary && k.step.Act == failover.SetSemiSync)) && !waits &&
 		k.Policy.Durability == policy.SemiSync:
 		return reason.Newf("lets %s commit without semi-sync until a replica can acknowledge", i.Addr), nil
 	}

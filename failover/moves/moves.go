@@ -124,7 +124,7 @@ func copyRelayLog(c *assess.Cluster, i *assess.Server) (steps []failover.Step) {
 func handOver(c *assess.Cluster, i *assess.Server, others ...*assess.Server) (steps []failover.Step) {
 	src := i.Channel()
 	switch isRunning := src != nil && (src.IO != topology.ThreadNo ||
-		src.SQL == topology.ThreadYes && !i.HasApplied(src.Received)); {
+		(src.SQL == topology.ThreadYes && !i.HasApplied(src.Received))); {
 	case isRunning && acknowledges(c, i):
 		steps = append(steps, failover.Step{Act: failover.Drain, Target: i.Addr, Wait: c.Policy.Lag.Max + margin,
 			Reason: fmt.Sprintf("%s must stop its IO thread and apply the transactions that it has acknowledged", i.Addr)})

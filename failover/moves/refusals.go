@@ -100,7 +100,7 @@ func refuseSource(c *assess.Cluster, i *assess.Server, source topology.Addr) *fa
 		return r
 	}
 	to := c.Server(source)
-	if to == i || to != c.Primary && c.ReplicatesFrom(source, i.Addr) {
+	if to == i || (to != c.Primary && c.ReplicatesFrom(source, i.Addr)) {
 		return refuse("cycle", source, fmt.Sprintf("choose a source that does not replicate from %s, directly or "+
 			"indirectly", i.Addr),
 			"%s would replicate from itself%s", i.Addr, phrase.When(to != i, " through %s", source))
@@ -177,7 +177,7 @@ func refuseData(c *assess.Cluster, i, to *assess.Server) *failover.Refusal {
 func refuseLastAcknowledger(c *assess.Cluster, i *assess.Server) *failover.Refusal {
 	have, want := len(otherAcknowledgers(c, i)), max(c.WaitCount(c.Primary), c.Primary.Commits.Required)
 	isReceiving := i.Receives(c.PrimaryAddr) && i.IsSemiSyncReplica()
-	if have >= want || !acknowledges(c, i) && (!isReceiving || !c.Primary.Commits.IsEnabled) {
+	if have >= want || (!acknowledges(c, i) && (!isReceiving || !c.Primary.Commits.IsEnabled)) {
 		return nil
 	}
 	left := "no replica"

@@ -28,7 +28,8 @@ func After(op failover.Operation, steps []failover.StepResult, failure string, n
 	case failure != "":
 		return failed(op, fmt.Sprintf("%s failed: %s", describeWork(&op), failure))
 	}
-	switch t.Since = now; t.Phase {
+	t.Since = now
+	switch t.Phase {
 	case failover.PhaseCommand:
 		t.Phase = failover.PhaseStarting
 	case failover.PhaseCopying, failover.PhaseReverting:
@@ -37,7 +38,8 @@ func After(op failover.Operation, steps []failover.StepResult, failure string, n
 			t.Phase = failover.PhaseStarting
 		}
 	case failover.PhaseAttaching:
-		if t.Phase = failover.PhaseCatchingUp; op.Kind == failover.RejoinServer {
+		t.Phase = failover.PhaseCatchingUp
+		if op.Kind == failover.RejoinServer {
 			t.Phase = failover.PhaseDone
 		}
 	}
@@ -106,7 +108,7 @@ func Control(c *assess.Cluster, op failover.Operation, signal Signal, by string,
 	switch {
 	case signal == Cancel && (hasFailed || op.State == failover.OperationExpired ||
 		op.State == failover.OperationCancelled ||
-		op.IsOpen() && op.IsCancelling && !t.Phase.DependsOnLeader() && t.Phase != failover.PhaseDraining):
+		(op.IsOpen() && op.IsCancelling && !t.Phase.DependsOnLeader() && t.Phase != failover.PhaseDraining)):
 		return cancelled(c, op, by+" has cancelled it"), nil
 	case !op.IsOpen() && (!hasFailed || signal == Pause):
 		return op, refuse("ended", "", "start a new operation", "%s has ended: %s", &op, op.State)

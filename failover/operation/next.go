@@ -72,7 +72,8 @@ var phases = map[failover.Phase]func(*turn) Action{
 func Next(c *assess.Cluster, op failover.Operation, now time.Time) Action {
 	op.Tasks = slices.Clone(op.Tasks)
 	t := &turn{Cluster: c, op: op, now: now}
-	if t.task = t.op.Current(); t.task != nil {
+	t.task = t.op.Current()
+	if t.task != nil {
 		t.server = c.Server(t.task.Instance)
 	}
 	switch {
@@ -111,7 +112,8 @@ func (t *turn) scheduled() Action {
 		return Action{Activity: "starts in " + phrase.Duration(t.op.StartAt.Sub(t.now))}
 	}
 	started, no := t.op, t.RefuseInactive()
-	if started.Warnings = nil; no == nil {
+	started.Warnings = nil
+	if no == nil {
 		no = planTasks(t.Cluster, &started)
 	}
 	if t.op.State == failover.OperationPaused {
@@ -136,8 +138,8 @@ func (t *turn) scheduled() Action {
 // paused gives up a task that has stopped nothing yet, and ends an operation that is cancelled.
 func (t *turn) paused() Action {
 	switch {
-	case t.task != nil && (t.task.Phase == failover.PhaseDraining || t.task.Phase == failover.PhaseSwitching &&
-		t.Intent == nil && (t.server == t.Primary || t.op.Kind == failover.RollingRestart)):
+	case t.task != nil && (t.task.Phase == failover.PhaseDraining || (t.task.Phase == failover.PhaseSwitching &&
+		t.Intent == nil && (t.server == t.Primary || t.op.Kind == failover.RollingRestart))):
 		return t.withdraw()
 	case t.op.IsCancelling:
 		t.op.State = failover.OperationCancelled
@@ -152,7 +154,8 @@ func (t *turn) withdraw() Action {
 	d := t.Downtime(t.task.Instance)
 	if t.task.Run != "" && d != nil {
 		t.task.Phase = failover.PhaseCommand
-		if t.op = failed(t.op, "the command was not repeated"+phrase.Colon(t.op.Message)); t.op.IsCancelling {
+		t.op = failed(t.op, "the command was not repeated"+phrase.Colon(t.op.Message))
+		if t.op.IsCancelling {
 			t.op = cancelled(t.Cluster, t.op, t.op.Message)
 		}
 		return t.commit()
@@ -180,7 +183,8 @@ func (t *turn) begin() Action {
 		t.task.Instance = t.PrimaryAddr
 		return t.switchOver()
 	}
-	switch t.server = t.Server(t.task.Instance); {
+	t.server = t.Server(t.task.Instance)
+	switch {
 	case t.op.IsRejoin():
 		return t.replaceData()
 	case t.server == nil: // an operator has removed it
@@ -355,7 +359,8 @@ func (t *turn) replaceData() Action {
 	if !changesData {
 		return t.enter(failover.PhaseAttaching)
 	}
-	if t.task.Donor = last.Source; isClone(last) {
+	t.task.Donor = last.Source
+	if isClone(last) {
 		steps[len(steps)-1].Wait = t.op.Timeout
 	}
 	a := t.enter(phase)
@@ -372,7 +377,7 @@ func (t *turn) attaching() Action {
 	case i == t.Primary:
 		return t.enter(failover.PhaseDone)
 	case t.IsMember(i): // it joins its group on its own
-	case t.op.IsRejoin() || i.Fresh() && !i.IsReplica() && !i.Record.Manual.IsHold():
+	case t.op.IsRejoin() || (i.Fresh() && !i.IsReplica() && !i.Record.Manual.IsHold()):
 		steps, no = repair.PlanRejoin(without(t.Cluster, &t.op), failover.RejoinRequest{Instance: i.Addr,
 			Restored: t.op.Restored, AllowDataLoss: t.op.AllowDataLoss})
 	case i.Record.Manual.IsHold(), i.IsReplica() && i.Channel().HasUntil:
@@ -415,7 +420,7 @@ func (t *turn) catchingUp() Action {
 	no := refuseUntested(t.Cluster, i)
 	test := t.LastTest(i.Addr)
 	isCurrent := test != nil && t.Snapshot.TakenAt.Sub(test.At) <= t.now.Sub(t.task.Since)
-	if !isCurrent || no != nil && t.Snapshot.TakenAt.Sub(test.At) > retestAfter {
+	if !isCurrent || (no != nil && t.Snapshot.TakenAt.Sub(test.At) > retestAfter) {
 		a := t.await("see `remora doctor`", "the rehearsal of %s", i.Addr)
 		if isCurrent {
 			a = t.blocked(no)
@@ -425,7 +430,8 @@ func (t *turn) catchingUp() Action {
 		}
 		return a
 	}
-	if no = cmp.Or(no, t.refuseUnused()); no != nil {
+	no = cmp.Or(no, t.refuseUnused())
+	if no != nil {
 		return t.blocked(no)
 	}
 	return t.enter(failover.PhaseDone)

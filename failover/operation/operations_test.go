@@ -23,7 +23,8 @@ import (
 // of the leader.
 func drawIncompleteCase(t *rapid.T) *failover.Case {
 	b := scene.DrawCase(t)
-	if b.Case.Request = nil; scene.OneOf(t, "is healthy", false, true) {
+	b.Case.Request = nil
+	if scene.OneOf(t, "is healthy", false, true) {
 		b = scene.Primary("a").Replica("b").Replica("c").Serving("b").SemiSync(scene.OneOf(t, "acknowledgements", 1, 2))
 	}
 	if scene.OneOf(t, "recovers", false, false, true) {
@@ -109,8 +110,8 @@ func TestOperationsInAnyState(t *testing.T) {
 			operation.Cancel),
 			"", now)
 		a := operation.Next(c, op, now)
-		if a.HasWork() && c.Intent != nil || a.Change != nil && a.Change.Drain != nil &&
-			a.Change.Drain.Instance == c.PrimaryAddr {
+		if (a.HasWork() && c.Intent != nil) || (a.Change != nil && a.Change.Drain != nil &&
+			a.Change.Drain.Instance == c.PrimaryAddr) {
 			t.Fatalf("%+v during %+v", a, c.Intent)
 		}
 		if a.Restart == "" {
@@ -123,7 +124,7 @@ func TestOperationsInAnyState(t *testing.T) {
 		if nodes, _ := routing.NodesStillReading(&c.Snapshot, a.Restart); len(nodes) > 0 || a.Restart == c.PrimaryAddr ||
 			op.Tasks[0].Phase != failover.PhaseDraining || op.State != failover.OperationRunning ||
 			c.Downtime(a.Restart) == nil ||
-			c.Policy.Durability == policy.SemiSync && len(others) < c.WaitCount(c.Primary) {
+			(c.Policy.Durability == policy.SemiSync && len(others) < c.WaitCount(c.Primary)) {
 			t.Fatalf("%s is restarted in %+v", a.Restart, op)
 		}
 	}

@@ -262,7 +262,7 @@ func warnings(c *assess.Cluster, servers []*assess.Server) (list []string) {
 	var needed []topology.Addr
 	for _, i := range servers {
 		if c.Primary.Fresh() && !c.IsGroup() && (countWithout(c, c.DirectReplicas, i) < 1 ||
-			c.Policy.Durability == policy.SemiSync && spareAcknowledgers(c, i) <= c.NeededAcknowledgers()) {
+			(c.Policy.Durability == policy.SemiSync && spareAcknowledgers(c, i) <= c.NeededAcknowledgers())) {
 			needed = append(needed, i.Addr)
 		}
 		if below := c.ReplicasOf(i.Addr); i != c.Primary && len(below) > 0 {

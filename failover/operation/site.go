@@ -315,7 +315,8 @@ func (t *turn) untilFollowing(hasLeft bool) Action {
 }
 
 func (t *turn) endOfSite(why string) Action {
-	if t.op.State = failover.OperationCancelled; !t.op.IsCancelling {
+	t.op.State = failover.OperationCancelled
+	if !t.op.IsCancelling {
 		t.op.State, t.op.Message = failover.OperationFailed, why
 		t.op.Remedy = "check `remora status` at both sites. Then repeat the command"
 	}

@@ -45,8 +45,8 @@ func replacement(p *Planner, kept promotion.Choice) *promotion.Candidate {
 			continue
 		}
 		other := kept.Keep(x.Addr)
-		ready := stuck >= p.Policy.Lag.Wait.D() || stuck >= attemptWait.D() && x.Fresh() &&
-			x.HasAppliedAll()
+		ready := stuck >= p.Policy.Lag.Wait.D() || (stuck >= attemptWait.D() && x.Fresh() &&
+			x.HasAppliedAll())
 		order := x.Counted.Compare(kept.Best.Counted)
 		if x != kept.Best && ready && (order == gtid.Equal || order == gtid.Ahead) && failingFor(p.Cluster, x.Addr) == 0 &&
 			other.Ok() {

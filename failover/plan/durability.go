@@ -36,7 +36,7 @@ func isEarly(p *Planner) bool { return p.Snapshot.TakenAt.Before(p.RecoveryStart
 // keeps receiving, because a stop could discard its relay log. A replica that is unsettled is
 // always stopped, which also ends statements that could start it.
 func stopSteps(p *Planner) []failover.Step {
-	if p.Policy.Durability != policy.SemiSync || p.Passed() || isEarly(p) && p.Server(p.In.From).Fresh() {
+	if p.Policy.Durability != policy.SemiSync || p.Passed() || (isEarly(p) && p.Server(p.In.From).Fresh()) {
 		return nil
 	}
 	var steps []failover.Step
@@ -62,7 +62,7 @@ func stopStep(p *Planner, i *assess.Server) (failover.Step, bool) {
 	if src != nil {
 		source = src.Addr
 	}
-	if i.Addr == p.In.From || !i.Fresh() || src != nil && src.SQL == topology.ThreadNo && src.SQLError != "" {
+	if i.Addr == p.In.From || !i.Fresh() || (src != nil && src.SQL == topology.ThreadNo && src.SQLError != "") {
 		return failover.Step{}, false
 	}
 	return failover.Step{
@@ -174,7 +174,7 @@ func fenceAgain(p *Planner, ch *promotion.Choice) bool {
 // transactions of its own.
 func whyTargetMayLack(p *Planner, ch *promotion.Choice) *reason.Reason {
 	x, kept := ch.Find(p.target), ch.Keep(p.target)
-	if x == nil || !p.by.isFree() || kept.Ok() && kept.Donor == nil {
+	if x == nil || !p.by.isFree() || (kept.Ok() && kept.Donor == nil) {
 		return nil
 	}
 	unread := xslices.Filter(ch.All, func(o *promotion.Candidate) bool { return o.WasRead() && !o.Fresh() })

@@ -43,7 +43,7 @@ func TestAStaleProxyIsLeftBehindOnlyWhenTooFewMightAcknowledge(t *testing.T) {
 		receives := map[topology.Addr]bool{} // really, or as far as it can be known
 		for _, i := range b.Case.Snapshot.Instances {
 			receives[i.Addr] = i.Addr != scene.At("a") &&
-				(!i.Fresh() || scene.Source(&i).Addr == scene.At("a") && scene.Source(&i).IO != topology.ThreadNo)
+				(!i.Fresh() || (scene.Source(&i).Addr == scene.At("a") && scene.Source(&i).IO != topology.ThreadNo))
 		}
 		b.ProxyOf("s2").Silent = scene.OneOf(t, "silent", true, false)
 		for round := range 30 {

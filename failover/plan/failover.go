@@ -100,7 +100,7 @@ func whyRetarget(p *Planner, kept promotion.Choice) string {
 // target may be opened.
 func attachReplicas(p *Planner) bool {
 	impatient := !p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience))
-	if p.Policy.Durability != policy.SemiSync || impatient && (p.by.isFree() || p.In.Forced) {
+	if p.Policy.Durability != policy.SemiSync || (impatient && (p.by.isFree() || p.In.Forced)) {
 		return true
 	}
 	attached, acking := countAttached(p)
@@ -176,7 +176,8 @@ func markAwaited(p *Planner, steps []failover.Step) []failover.Step {
 		i := p.Server(step.Target)
 		if attached < p.WaitCount(p.Server(p.target)) && step.Act == failover.Repoint &&
 			i.Addr != p.In.From && i.CanAcknowledge() {
-			if steps[n].BlocksWrites = true; failingFor(p.Cluster, i.Addr) == 0 {
+			steps[n].BlocksWrites = true
+			if failingFor(p.Cluster, i.Addr) == 0 {
 				attached++
 			}
 		}
@@ -213,7 +214,7 @@ func (p *Planner) failover() {
 	}
 	ch := promotion.Choose(p.Cluster, q)
 	p.target = p.In.To
-	if fenceAgain(p, &ch) || !p.Passed() && !chooseTarget(p, &ch) {
+	if fenceAgain(p, &ch) || (!p.Passed() && !chooseTarget(p, &ch)) {
 		return
 	}
 	if !p.Passed() {

@@ -44,7 +44,7 @@ func Remaining(c *assess.Cluster) []failover.Stage {
 		p.reopenOldPrimary()
 	case p.In.CancelledBy != "":
 		p.cancel()
-	case p.In.Kind == failover.KindFailover || p.hasFailed() && p.continuesWithout():
+	case p.In.Kind == failover.KindFailover || (p.hasFailed() && p.continuesWithout()):
 		if p.In.Regroups() {
 			why := fmt.Sprintf("%s has failed, so all proxies must stop sending it writes", p.In.From)
 			p.add(failover.Step{Act: failover.HoldWrites, Target: p.In.From, Reason: why})
@@ -73,7 +73,8 @@ type Planner struct {
 // NewPlanner returns a planner without stages for the open intent.
 func NewPlanner(c *assess.Cluster) *Planner {
 	p := &Planner{Cluster: c, In: c.Intent}
-	if p.by = (byPosition{p}); c.UsesGTID {
+	p.by = (byPosition{p})
+	if c.UsesGTID {
 		p.by = byGTID{p}
 	}
 	return p
@@ -198,7 +199,8 @@ func (p *Planner) primarySemiSync(to *assess.Server) *failover.SemiSyncPlan {
 	}
 	n := p.WaitCount(to)
 	if p.In.Forced {
-		if n = min(n, others); n == 0 || to.WasRead() && to.Commits.HasNoPlugin {
+		n = min(n, others)
+		if n == 0 || (to.WasRead() && to.Commits.HasNoPlugin) {
 			return &failover.SemiSyncPlan{}
 		}
 	}
@@ -218,7 +220,7 @@ func relievedSemiSync(to *assess.Server, others int) *failover.SemiSyncPlan {
 // relies on the old primary: MySQL reports read_only even while that statement waits for a disk.
 func (p *Planner) willFollow(i, to *assess.Server) bool {
 	attaches := i.Fresh() && i.Addr != p.target && !i.IsLeftAlone() &&
-		(i.IsReplica() || p.wasDetached(i) || i.Addr == p.In.From && !p.takeOver)
+		(i.IsReplica() || p.wasDetached(i) || (i.Addr == p.In.From && !p.takeOver))
 	if attaches && to.Fresh() {
 		return p.mayFollow(i) && i.Below(to).Follows().Answer == assess.Yes && !p.isDuplicate(i)
 	}
@@ -332,19 +334,19 @@ func (p *Planner) needsMove(i *assess.Server) bool {
 	if p.movedTo(i) != "" || p.wasDetached(i) {
 		return true // for an earlier target, which was replaced
 	}
-	if !i.IsReplica() || p.ReplicatesFrom(i.Addr, p.target) && p.SourceOf(i.Addr) != p.In.From {
+	if !i.IsReplica() || (p.ReplicatesFrom(i.Addr, p.target) && p.SourceOf(i.Addr) != p.In.From) {
 		return false
 	}
 	source := p.SourceOf(i.Addr)
 	known := p.Server(source)
 	// The replicas of a living replica move with it.
-	return source == p.In.From || known != nil && (!known.Fresh() || !known.IsReplica())
+	return source == p.In.From || (known != nil && (!known.Fresh() || !known.IsReplica()))
 }
 
 // needsRestart says that a replica has the target as its source, but must connect again.
 func (p *Planner) needsRestart(i *assess.Server, src *assess.Channel) bool {
 	plan := p.ReplicaSemiSync(i)
-	return src.IsIdle() || p.wasAheadOfTarget(i, src) || plan != nil && plan.Replica && !i.IsSemiSyncReplica()
+	return src.IsIdle() || p.wasAheadOfTarget(i, src) || (plan != nil && plan.Replica && !i.IsSemiSyncReplica())
 }
 
 // wasAheadOfTarget says that a replica stopped because the target had not logged its position, and
@@ -368,8 +370,8 @@ func (p *Planner) staysStopped(i *assess.Server) bool {
 // wasDetached says that an instance has lost its source since the recovery began, or that a
 // failover relies on a former primary.
 func (p *Planner) wasDetached(i *assess.Server) bool {
-	return slices.Contains(p.In.Replicas, i.Addr) && !i.IsReplica() && i.RefusesChanges() ||
-		p.takeOver && p.Policy.Durability == policy.SemiSync && p.AwaitsRejoin(i)
+	return (slices.Contains(p.In.Replicas, i.Addr) && !i.IsReplica() && i.RefusesChanges()) ||
+		(p.takeOver && p.Policy.Durability == policy.SemiSync && p.AwaitsRejoin(i))
 }
 
 // movedTo is the other replica under which a recovery has moved this one; empty if it has not.
@@ -415,5 +417,5 @@ func eventsOf(p *Planner, a topology.Addr) *topology.Events {
 func (p *Planner) mayFollow(i *assess.Server) bool {
 	pair, isSwitchover := i.Below(p.Server(p.target)), !p.takeOver && !p.Routed() && !p.Passed()
 	return pair.Follows().Answer != assess.No && (isSwitchover || p.planned(failover.CatchUp, p.target) ||
-		pair.IsCovered() && i.OnlyInRelayLog(p.Server(p.target)).Empty())
+		(pair.IsCovered() && i.OnlyInRelayLog(p.Server(p.target)).Empty()))
 }

@@ -420,7 +420,8 @@ func TestASwitchoverSkipsTheWaitForIdleSessionsOnlyIfAllProxiesAreDrained(t *tes
 		b.Case.NeedsProxy = true
 		for n := range 3 {
 			p := &b.Case.Snapshot.Proxies[n]
-			if p.Drained = n < drained; !p.Drained {
+			p.Drained = n < drained
+			if !p.Drained {
 				p.Attached = []topology.Connection{{User: "app", Port: 40000 + n}}
 			}
 		}
@@ -430,7 +431,8 @@ func TestASwitchoverSkipsTheWaitForIdleSessionsOnlyIfAllProxiesAreDrained(t *tes
 		}
 		// The ports in the report of an earlier pause may belong to other sessions by now.
 		old := &b.Case.Snapshot.Proxies[2]
-		if old.Epoch, old.Agent, old.Silent = 1, true, true; drained < 3 {
+		old.Epoch, old.Agent, old.Silent = 1, true, true
+		if drained < 3 {
 			if step := firstStep(b); step.Act != failover.SetReadOnly || len(step.Limits.Attached) != 2-drained {
 				t.Errorf("%d drained proxies and an old report: %+v", drained, step)
 			}

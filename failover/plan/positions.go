@@ -40,7 +40,7 @@ func (p byPosition) anchored() bool {
 		return false
 	}
 	src := to.Channel()
-	return src == nil || src.IO == topology.ThreadNo && src.SQL == topology.ThreadNo && src.Applied == an.Source
+	return src == nil || (src.IO == topology.ThreadNo && src.SQL == topology.ThreadNo && src.Applied == an.Source)
 }
 
 // awaitFollowers waits, without GTID, for the replicas that commits of the target need. Replicas
@@ -95,7 +95,7 @@ func (p byPosition) follow(i *assess.Server) (failover.Step, bool) {
 	switch src := i.ChannelTo(p.target); {
 	case !p.anchored():
 		reaches := at != nil && pair.DescribeBehind() == nil
-		return p.repoint(i.Addr, p.target), p.planned(failover.Locate, p.target) && (isFrom && !p.takeOver || reaches)
+		return p.repoint(i.Addr, p.target), p.planned(failover.Locate, p.target) && ((isFrom && !p.takeOver) || reaches)
 	case src != nil && (!isFrom || an.Complete): // it was repointed already
 		step := p.repoint(i.Addr, src.Addr)
 		step.Act = failover.StartReplica
@@ -115,8 +115,8 @@ func (p byPosition) follow(i *assess.Server) (failover.Step, bool) {
 // awaitAnchor waits for a replica that is before the anchor; false if it cannot reach it.
 func (p byPosition) awaitAnchor(i *assess.Server, at *assess.Position) (failover.Step, bool) {
 	an := p.In.Anchor
-	receives := at.Received.Compare(an.Source) != gtid.Behind || i.ChannelTo(p.In.From).IO == topology.ThreadYes &&
-		!p.takeOver
+	receives := at.Received.Compare(an.Source) != gtid.Behind || (i.ChannelTo(p.In.From).IO == topology.ThreadYes &&
+		!p.takeOver)
 	comes := receives && at.Applied.Compare(an.Source) == gtid.Behind && !i.IsDelayed() &&
 		!p.planned(failover.CatchUp, i.Addr)
 	return failover.Step{Act: failover.CatchUp, Target: i.Addr, Position: an.Source, Wait: joinWait, Optional: true,

@@ -68,7 +68,7 @@ func movable(c *assess.Cluster, r, to *assess.Server) bool {
 func mayAcknowledge(c *assess.Cluster) int {
 	return len(xslices.Filter(c.DirectReplicas, func(r *assess.Server) bool {
 		v := r.Acknowledges(c.PrimaryAddr)
-		return v.Answer == assess.Yes || v.Reason == assess.Unreadable && r.Reach != topology.Down
+		return v.Answer == assess.Yes || (v.Reason == assess.Unreadable && r.Reach != topology.Down)
 	}))
 }
 
@@ -158,7 +158,7 @@ func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []failover.Step) {
 		return nil, nil, move // it has the new source, but replication did not start
 	case src != nil:
 		return nil, []failover.Step{waitStep(p, fmt.Sprintf("%s is not receiving events from %s yet", a, p.In.To))}, nil
-	case old == nil || r.IsLeftAlone() || old.SQLError != "" || old.IO == topology.ThreadNo && old.IOError != "":
+	case old == nil || r.IsLeftAlone() || old.SQLError != "" || (old.IO == topology.ThreadNo && old.IOError != ""):
 		return nil, []failover.Step{waitStep(p, fmt.Sprintf("the replication status of %s changed after Remora selected it "+
 			"for repointing", a))}, nil
 	case old.IO != topology.ThreadNo || p.IsUnsettled(r):

@@ -34,7 +34,7 @@ func followAgain(p *Planner, from, to *assess.Server) []failover.Step {
 
 // returningSemiSync is the semi-sync setting with which the old primary opens again.
 func returningSemiSync(p *Planner, from *assess.Server) *failover.SemiSyncPlan {
-	if p.Policy.Durability != policy.SemiSync || from.WasRead() && from.Commits.HasNoPlugin {
+	if p.Policy.Durability != policy.SemiSync || (from.WasRead() && from.Commits.HasNoPlugin) {
 		return nil // it was open without, and cannot be opened otherwise
 	}
 	return p.SourceSemiSync(p.WaitCount(from))
@@ -62,10 +62,10 @@ func ReceiveAgain(p *Planner) []failover.Step {
 		src := i.ChannelTo(p.In.From)
 		stopped := src != nil && src.IO == topology.ThreadNo && src.SQLError == "" && !i.Record.Held.Receiver
 		moved := i.Addr != p.In.To && (p.movedTo(i) != "" || p.wasDetached(i))
-		if i.Addr == p.In.From || !stopped && !moved {
+		if i.Addr == p.In.From || (!stopped && !moved) {
 			continue
 		}
-		if hasDiverged(p, i, from) || p.In.Regroups() && src != nil && src.IOError != "" {
+		if hasDiverged(p, i, from) || (p.In.Regroups() && src != nil && src.IOError != "") {
 			continue
 		}
 		if step, ok := p.by.goBack(i); ok {

@@ -20,7 +20,7 @@ func (p *Planner) endConfirmations() {
 	nodes, to := p.ProxiesKeepingRoute(), p.Server(p.target)
 	hasSource := to.IsReplica() || p.planned(failover.Repoint, p.target)
 	if len(nodes) == 0 || p.WhyMayCommit() == nil ||
-		!hasSource && p.target == p.In.To && p.HaveConfirmationsEnded() && len(p.missing()) == 0 {
+		(!hasSource && p.target == p.In.To && p.HaveConfirmationsEnded() && len(p.missing()) == 0) {
 		return
 	}
 	wait := failover.Step{Act: failover.CloseProxies, Mode: topology.Fenced,

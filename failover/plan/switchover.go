@@ -18,8 +18,8 @@ import (
 // of them remain. A To without a source has already received them, and no later failover would
 // consider it.
 func (p *Planner) hasFailed() bool {
-	return p.Dead(p.In.From) || p.HasLostData().Answer == assess.Yes &&
-		(len(p.RefuseUnread()) == 0 || p.isTargetDetached())
+	return p.Dead(p.In.From) || (p.HasLostData().Answer == assess.Yes &&
+		(len(p.RefuseUnread()) == 0 || p.isTargetDetached()))
 }
 
 func (p *Planner) isTargetDetached() bool {

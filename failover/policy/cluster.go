@@ -90,7 +90,8 @@ func Compare(from, to map[string]Cluster) []Difference {
 	for _, name := range slices.Compact(names) {
 		old, had := from[name]
 		next, has := to[name]
-		switch next.Mode = old.Mode; {
+		next.Mode = old.Mode
+		switch {
 		case !had:
 			list = append(list, Difference{Cluster: name, Action: Add})
 		case !has:

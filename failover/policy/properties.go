@@ -95,7 +95,8 @@ func (p Policy) WithProperties(list []Properties, now time.Time) Policy {
 		}
 		for _, x := range list {
 			own := r
-			if own.Tag = ""; HasTag(x.Tags, r.Tag) && (r.Match == "" || own.Matches(x.Instance)) {
+			own.Tag = ""
+			if HasTag(x.Tags, r.Tag) && (r.Match == "" || own.Matches(x.Instance)) {
 				own.Match = exactly(x.Instance)
 				rules = append(rules, own)
 			}

@@ -76,7 +76,7 @@ func TestHooksAreValidated(t *testing.T) {
 			p := policy.Default()
 			tt.change(&p.Hooks)
 			err := diagnosis.ValidatePolicy(&p)
-			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+			if (err == nil) != (tt.want == "") || (err != nil && !strings.Contains(err.Error(), tt.want)) {
 				t.Errorf("got %v\nwant %s", err, tt.want)
 			}
 		})

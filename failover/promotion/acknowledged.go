@@ -123,7 +123,7 @@ func (ch *Choice) awaitMore() {
 	}
 	for _, i := range ch.Servers {
 		if i.Fresh() || !i.WasRead() || i.ManagedBy() != "" || i.Record.Cloning != nil ||
-			i.Addr != ch.PrimaryAddr && !ch.Related(i.Addr) || !started.After(i.ReadAt) {
+			(i.Addr != ch.PrimaryAddr && !ch.Related(i.Addr)) || !started.After(i.ReadAt) {
 			continue
 		}
 		rest := ch.final().Missing(i.Holds())

@@ -101,7 +101,7 @@ func (ch *Choice) judgeLag() {
 	for _, x := range ch.All {
 		x.judgeDelay(ch.maxLag().D())
 		whole := x.level == 0 || ch.Policy.Durability != policy.SemiSync
-		inTime = inTime || x.slow == 0 && whole && x.Fits(ch.Request.Forced)
+		inTime = inTime || (x.slow == 0 && whole && x.Fits(ch.Request.Forced))
 	}
 	ch.refusesLag = !ch.Request.Open && (inTime || ch.Request.Kind == failover.KindSwitchover ||
 		ch.Policy.Lag.IfAllLagging == policy.WhenAllFail)
@@ -247,7 +247,7 @@ func (s *selection) judgeUsability() {
 	alternative := false
 	for _, x := range s.All {
 		unusable[x] = s.Unusable(x)
-		alternative = alternative || len(unusable[x]) == 0 && s.Eligible(x)
+		alternative = alternative || (len(unusable[x]) == 0 && s.Eligible(x))
 	}
 	for _, x := range s.All {
 		if list := unusable[x]; len(list) > 0 && (s.Request.Kind == failover.KindSwitchover || alternative) {

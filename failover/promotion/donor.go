@@ -47,7 +47,8 @@ func (x *Candidate) judgeDelay(limit time.Duration) {
 // have received transactions which it would lack even then.
 func (s *selection) findDonors(sources []*Candidate) {
 	for _, x := range s.All {
-		if x.donor = s.PickDonor(x, sources); x.donor != nil {
+		x.donor = s.PickDonor(x, sources)
+		if x.donor != nil {
 			x.fetch = x.Counted.Missing(x.donor.Counted).Set().Count()
 		}
 		for _, o := range sources {
@@ -73,7 +74,7 @@ func (s *selection) PickDonor(x *Candidate, sources []*Candidate) *Candidate {
 			continue
 		}
 		if donor == nil || o.Counted.Compare(donor.Counted) == gtid.Ahead ||
-			o.Counted.Compare(donor.Counted) == gtid.Equal && quicker(o, donor) {
+			(o.Counted.Compare(donor.Counted) == gtid.Equal && quicker(o, donor)) {
 			donor = o
 		}
 	}

@@ -25,8 +25,8 @@ func TestAServerThatLacksDataGetsNoReadsAndIsNotPromoted(t *testing.T) {
 		"a forgotten relay log": scene.Primary("a").
 			Replica("b", scene.With(func(st *topology.State) { st.Sources[0].Forgotten = st.Executed })).Replica("c"),
 	} {
-		if v := decision.Examine(b.Assessed()); !scene.HasFinding(&v, "ReplicaIncomplete") &&
-			!scene.HasFinding(&v, "DuplicateServerID") ||
+		if v := decision.Examine(b.Assessed()); (!scene.HasFinding(&v, "ReplicaIncomplete") &&
+			!scene.HasFinding(&v, "DuplicateServerID")) ||
 			v.State == failover.StateHealthy {
 			t.Errorf("%s: %s", name, v.Decision.Message)
 		}
@@ -72,8 +72,8 @@ func TestWhatSemiSyncCanProve(t *testing.T) {
 		}), false},
 	}
 	for _, tt := range tests {
-		if v := decision.Examine(tt.b.Assessed()); (v.Decision.Intent != nil) != tt.failsOver || !tt.failsOver &&
-			!strings.Contains(scene.Actions(v.Writes.Actions), "failover") {
+		if v := decision.Examine(tt.b.Assessed()); (v.Decision.Intent != nil) != tt.failsOver || (!tt.failsOver &&
+			!strings.Contains(scene.Actions(v.Writes.Actions), "failover")) {
 			t.Errorf("%s: %s\n%+v", tt.name, v.Decision.Message, v.Writes)
 		}
 	}

@@ -68,7 +68,7 @@ func TestASwitchoverRefusesReplicasThatLackPurgedTransactions(t *testing.T) {
 	}
 	found := false
 	for _, x := range diagnosis.Analyze(b.Assessed()) {
-		found = found || x.Code == "SourceHasPurged" && x.Instance == scene.At("b")
+		found = found || (x.Code == "SourceHasPurged" && x.Instance == scene.At("b"))
 	}
 	if !found {
 		t.Error("the gap is no finding")

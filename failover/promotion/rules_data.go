@@ -132,7 +132,7 @@ func outdated(s *selection, x *Candidate) *reason.Reason {
 }
 
 func lagsTooMuch(s *selection, x *Candidate) *reason.Reason {
-	if !s.refusesLag || x.slow == 0 || !x.Fresh() || !x.lagKnown && !x.Fits(s.Request.Forced) {
+	if !s.refusesLag || x.slow == 0 || !x.Fresh() || (!x.lagKnown && !x.Fits(s.Request.Forced)) {
 		return nil
 	}
 	switch limit := s.maxLag(); {

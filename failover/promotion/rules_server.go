@@ -217,7 +217,7 @@ func silentProxy(s *selection, x *Candidate) *reason.Reason {
 		return nil
 	}
 	return s.DescribeConfirmers(func(o *assess.Server) bool {
-		return o == x.Server || o.Fresh() && o.MayBeMoved() || !s.LeftSince(o).IsZero()
+		return o == x.Server || (o.Fresh() && o.MayBeMoved()) || !s.LeftSince(o).IsZero()
 	})
 }
 

@@ -47,7 +47,7 @@ func TestEachRefusalHasARule(t *testing.T) {
 			return
 		}
 		name, err := strconv.Unquote(lit.Value)
-		if r, known := rules[name]; err != nil || !known || overridable && !r.Overridable {
+		if r, known := rules[name]; err != nil || !known || (overridable && !r.Overridable) {
 			t.Errorf("refusal %s (overridable: %t) does not match the tables of rules", lit.Value, overridable)
 		}
 	}

@@ -27,8 +27,8 @@ func TestSetWritableRefusesASecondWriterEvenWithConsent(t *testing.T) {
 		"a failover is running": {scene.Three().Kill("a").Begin(), "open_intent", "open_intent"},
 	} {
 		for allowsLoss, want := range map[bool]string{false: tt.plain, true: tt.forced} {
-			if _, no := repair.PlanWritable(tt.b.Assessed(), allowsLoss); (no == nil) != (want == "") || no != nil &&
-				no.Rule != want {
+			if _, no := repair.PlanWritable(tt.b.Assessed(), allowsLoss); (no == nil) != (want == "") || (no != nil &&
+				no.Rule != want) {
 				t.Errorf("%s, loss allowed %t: %v", name, allowsLoss, no)
 			}
 		}

@@ -67,7 +67,7 @@ func TestOnlyTheChannelOfTheClusterIsMoved(t *testing.T) {
 		})
 		moves := len(steps) == 1 && steps[0].Act == failover.Repoint && steps[0].Source == scene.At("a") &&
 			steps[0].Replaces == scene.At("d")
-		if moves != tc.moves || !moves && len(steps) > 0 {
+		if moves != tc.moves || (!moves && len(steps) > 0) {
 			t.Errorf("%s: %+v", name, steps)
 		}
 	}

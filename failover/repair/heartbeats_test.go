@@ -37,7 +37,7 @@ func TestAServerThatHasLostItsOwnTransactions(t *testing.T) {
 		list, _ := scene.DoubtsAfter(&tt.b.Case)
 		steps := repair.Repairs(tt.b.Assessed())
 		if (len(list) == 1) != tt.incomplete || failover.Stage(steps).String() != tt.repair ||
-			len(steps) > 0 && (steps[0].SemiSync == nil || !steps[0].SemiSync.Replica) {
+			(len(steps) > 0 && (steps[0].SemiSync == nil || !steps[0].SemiSync.Replica)) {
 			t.Errorf("%s: incomplete are %v, the repairs %+v", tt.name, list, steps)
 		}
 	}
@@ -96,7 +96,8 @@ func TestTransactionsThatChangeNoData(t *testing.T) {
 	if files := b.Assessed().ObsoleteRescues(); files != nil {
 		t.Errorf("%v are obsolete", files)
 	}
-	if b.Inst("b").State.Executed = b.Inst("a").State.Executed; len(b.Assessed().ObsoleteRescues()) != 1 {
+	b.Inst("b").State.Executed = b.Inst("a").State.Executed
+	if len(b.Assessed().ObsoleteRescues()) != 1 {
 		t.Error("the file of a discarded transaction still counts")
 	}
 }

@@ -108,7 +108,7 @@ func TestAnOldPrimaryStaysUnchangedWhileAProxyMaySendWrites(t *testing.T) {
 			}
 			_, refusal := repair.PlanRejoin(b.Assessed(), failover.RejoinRequest{Instance: scene.At("a")})
 			asked := refusal != nil && refusal.Rule == "left_behind"
-			if asked != (tt.want != joins) || asked && !strings.Contains(refusal.Remedy, "remora node confirm-fenced s2") {
+			if asked != (tt.want != joins) || (asked && !strings.Contains(refusal.Remedy, "remora node confirm-fenced s2")) {
 				t.Errorf("an operator who asks is told %v", refusal)
 			}
 		})

@@ -273,7 +273,7 @@ func refuseClone(c *assess.Cluster, i *assess.Server, donor topology.Addr) *fail
 			"replicate, and primary %s has all of its transactions", i.Addr, c.PrimaryAddr)
 	case whyNoClone(c, i) != nil:
 		return no("clone_command", replaceAllData(c, i), "%s", whyNoClone(c, i))
-	case donor != "" && (d == nil || d != c.Primary && !canDonate(c, d, i)):
+	case donor != "" && (d == nil || (d != c.Primary && !canDonate(c, d, i))):
 		return no("donor", "choose another donor, or let Remora choose", "%s is not a healthy replica with all data and "+
 			"the version of %s", donor, i.Addr)
 	}
@@ -343,7 +343,7 @@ func donorFor(c *assess.Cluster, i *assess.Server) topology.Addr {
 	for _, r := range c.DirectReplicas {
 		switch {
 		case !canDonate(c, r, i) || c.LastTry(failover.Step{Act: failover.Clone, Target: i.Addr, Source: r.Addr}).Failed():
-		case best == c.PrimaryAddr || c.Policy.Server(r.Addr).DataCenter == home && c.Policy.Server(best).DataCenter != home:
+		case best == c.PrimaryAddr || (c.Policy.Server(r.Addr).DataCenter == home && c.Policy.Server(best).DataCenter != home):
 			best = r.Addr
 		}
 	}
@@ -362,8 +362,8 @@ func canDonate(c *assess.Cluster, r, i *assess.Server) bool {
 func autoClone(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 	extra := c.ExtraOf(i)
 	needed := i.Record.Cloning != nil ||
-		!extra.Empty() && !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && (!c.IsHarmless(i.Addr, extra) ||
-			IsExhausted(c, failover.Step{Act: failover.Discard, Target: i.Addr}))
+		(!extra.Empty() && !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && (!c.IsHarmless(i.Addr, extra) ||
+			IsExhausted(c, failover.Step{Act: failover.Discard, Target: i.Addr})))
 	leaves := i.IsReplica() && c.Server(c.SourceOf(i.Addr)) == nil
 	wanted := c.Policy.Rejoin == policy.RejoinClone && needed && !leaves &&
 		c.ActiveRejoin(i.Addr) == nil && (i.Record.Cloning == nil || !i.Record.Cloning.AwaitsOperator) &&

@@ -85,7 +85,7 @@ func TestPlanRejoin(t *testing.T) {
 			if refusal != nil {
 				got = "refused " + refusal.Rule + ": " + refusal.Message
 			}
-			if !strings.HasPrefix(got, tt.want) || refusal == nil && got != tt.want {
+			if !strings.HasPrefix(got, tt.want) || (refusal == nil && got != tt.want) {
 				t.Errorf("%q, want %q", got, tt.want)
 			}
 		})

@@ -28,7 +28,7 @@ func Repairs(c *assess.Cluster) []failover.Step {
 	}
 	paused := c.RefuseInactive() != nil
 	return slices.DeleteFunc(WantedRepairs(c), func(s failover.Step) bool {
-		return !s.RetriesForever() && IsExhausted(c, s) || paused && !fences(c, s)
+		return (!s.RetriesForever() && IsExhausted(c, s)) || (paused && !fences(c, s))
 	})
 }
 
@@ -96,7 +96,7 @@ func repairServer(c *assess.Cluster, i *assess.Server, add func(step failover.St
 
 // mayBeMember says that a server is in a group, or may be joining that of the primary.
 func mayBeMember(c *assess.Cluster, i *assess.Server) bool {
-	return i.ManagedBy() != "" || c.Primary.ManagedBy() != "" && !i.IsReplica()
+	return i.ManagedBy() != "" || (c.Primary.ManagedBy() != "" && !i.IsReplica())
 }
 
 // allowed returns the steps that the guard allows, and that do not undo an operator's move.
@@ -113,7 +113,7 @@ func allowed(c *assess.Cluster, steps []failover.Step) (list []failover.Step) {
 // acknowledge them. The first attempt ends no sessions, because it or another replica may be
 // enough. Repairs after a replication error keep their limit of attempts.
 func commitsWaitFor(c *assess.Cluster, s failover.Step) bool {
-	if s.Act != failover.Repoint && s.Act != failover.StartReplica || c.Resolve(s.Source) != c.PrimaryAddr ||
+	if (s.Act != failover.Repoint && s.Act != failover.StartReplica) || c.Resolve(s.Source) != c.PrimaryAddr ||
 		!isBlocked(c) || lastsFor(c, BlockedCode, c.PrimaryAddr) < assess.StalledFor {
 		return false
 	}
@@ -193,7 +193,7 @@ func fenceRogueWriter(c *assess.Cluster, i *assess.Server) (failover.Step, bool)
 		why = fmt.Sprintf("%s has a channel from the upstream, but %s is the top server", i.Addr, c.PrimaryAddr)
 	}
 	return failover.Step{Act: failover.SetReadOnly, Target: i.Addr, Reason: why},
-		!i.IsReplica() || c.Policy.Repair.WritableReplica && !c.MayBeForeignPrimary(i)
+		!i.IsReplica() || (c.Policy.Repair.WritableReplica && !c.MayBeForeignPrimary(i))
 }
 
 // setSuperReadOnly sets super_read_only on a MySQL server that has only read_only, which lets some
@@ -205,7 +205,7 @@ func setSuperReadOnly(c *assess.Cluster, i *assess.Server) (failover.Step, bool)
 			Reason: fmt.Sprintf("super_read_only is off on %s since its promotion was rolled back", i.Addr)}, true
 	}
 	if i.RefusesChanges() || c.Downtime(i.Addr) != nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) ||
-		i.IsReplica() && c.ExtraOf(i).Empty() {
+		(i.IsReplica() && c.ExtraOf(i).Empty()) {
 		return failover.Step{}, false
 	}
 	step, wanted := fenceRogueWriter(c, i)
@@ -334,5 +334,5 @@ func moveChannel(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 		Act: failover.Repoint, Target: i.Addr, Source: c.PrimaryAddr, Replaces: inside[0].Addr,
 		Reason: fmt.Sprintf("a replication channel on %s still points to %s, but %s is the primary", i.Addr, old.Addr,
 			c.PrimaryAddr),
-	}, isOrphan || c.Policy.Repair.WrongSource && wrongSource(c, i, old) != nil
+	}, isOrphan || (c.Policy.Repair.WrongSource && wrongSource(c, i, old) != nil)
 }

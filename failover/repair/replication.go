@@ -177,7 +177,7 @@ func NeedsRepairByHand(c *assess.Cluster, i *assess.Server, stops []assess.Stop)
 	}
 	remedy := assess.RemedyOf(stops)
 	return remedy == assess.ByHand ||
-		remedy == assess.AwaitIt && c.SourceOf(i.Addr) == c.PrimaryAddr && !wasAheadOfPrimary(c, i)
+		(remedy == assess.AwaitIt && c.SourceOf(i.Addr) == c.PrimaryAddr && !wasAheadOfPrimary(c, i))
 }
 
 // wasAheadOfPrimary says that a replica stopped during the last recovery, and that the new primary
@@ -200,7 +200,8 @@ func openPrimary(c *assess.Cluster) (failover.Step, bool) {
 				"No other instance is writable, and no replica is ahead of the primary",
 			c.PrimaryAddr),
 	}
-	if step.SemiSync = semiSyncOfPrimary(c); step.SemiSync == nil && c.Primary.Restarted {
+	step.SemiSync = semiSyncOfPrimary(c)
+	if step.SemiSync == nil && c.Primary.Restarted {
 		step.Reason += ". The primary has restarted. If its host crashed, acknowledged transactions that were not flushed " +
 			"to disk may be lost"
 	}

@@ -95,7 +95,7 @@ func TestExtraTransactionsAreSavedOnce(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			steps := repair.Repairs(tt.b.Assessed())
 			step, set, _ := strings.Cut(tt.want, " until ")
-			if got := failover.Stage(steps).String(); got != step || set != "" && steps[0].Until.String() != set {
+			if got := failover.Stage(steps).String(); got != step || (set != "" && steps[0].Until.String() != set) {
 				t.Errorf("repairs are %q, want %q", got, tt.want)
 			}
 			var sentence string

@@ -26,7 +26,7 @@ func restoreSettings(c *assess.Cluster) (steps []failover.Step) {
 		others := xslices.Filter(acknowledgers, func(o *assess.Server) bool {
 			return o.Record.Restore == failover.ManualSettings{}
 		})
-		if !r.Fresh() || c.Policy.Durability == policy.SemiSync && len(others) < max(needed, c.WaitCount(c.Primary)) {
+		if !r.Fresh() || (c.Policy.Durability == policy.SemiSync && len(others) < max(needed, c.WaitCount(c.Primary))) {
 			continue
 		}
 		switch todo, source := r.Record.Restore, r.ChannelTo(c.PrimaryAddr).Addr; {

@@ -160,7 +160,7 @@ func BlockedResolution(c *assess.Cluster) string {
 // WhyNoAcknowledgements says why a replica does not acknowledge what it receives, or waits for
 // acknowledgements itself; nil if its settings match the policy.
 func WhyNoAcknowledgements(c *assess.Cluster, r *assess.Server) *reason.Reason {
-	if !r.Fresh() || r.ManagedBy() != "" || r.Record.Cloning != nil && !r.Receives(c.PrimaryAddr) {
+	if !r.Fresh() || r.ManagedBy() != "" || (r.Record.Cloning != nil && !r.Receives(c.PrimaryAddr)) {
 		return nil
 	}
 	plan := c.ReplicaSemiSync(r)

@@ -211,7 +211,8 @@ func TestAReplicaGetsNoReadsWhileARepairRestartsItsReceiver(t *testing.T) {
 	if route.Serves(scene.At("b")) || !route.Serves(scene.At("c")) || !routing.AwaitsWithdrawal(b.Assessed(), repair) {
 		t.Errorf("%s starts before the proxies have the readers %+v", repair, route.Readers)
 	}
-	if b.Case.FirstSeen.Route = scene.Noon.Add(-routing.WithdrawalWait); routing.AwaitsWithdrawal(b.Assessed(), repair) {
+	b.Case.FirstSeen.Route = scene.Noon.Add(-routing.WithdrawalWait)
+	if routing.AwaitsWithdrawal(b.Assessed(), repair) {
 		t.Error("a proxy that does not answer blocks the repair")
 	}
 }

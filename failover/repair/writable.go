@@ -22,7 +22,8 @@ func PlanWritable(c *assess.Cluster, allowsLoss bool) (failover.Step, *failover.
 	step := failover.Step{Act: failover.SetWritable, Target: c.PrimaryAddr, SemiSync: semiSyncOfPrimary(c),
 		Reason: "no other instance is writable, and none has transactions that the primary may have lost"}
 	if why := c.WhyOthersKeepItReadOnly(); why != nil {
-		if step.Reason = "an operator accepts that " + why.String(); !allowsLoss {
+		step.Reason = "an operator accepts that " + why.String()
+		if !allowsLoss {
 			return failover.Step{}, &failover.Refusal{Rule: "last_copy", Subject: c.PrimaryAddr, Message: why.String(),
 				Remedy: "follow the next step of `remora status`. To continue without these transactions, add --allow-data-loss"}
 		}

@@ -50,7 +50,7 @@ func isServing(r topology.Reader) bool { return !r.Leaving }
 // ProxySQL would shun it then, and end the reads that are running there.
 func interruptsReplica(c *assess.Cluster, s failover.Step) bool {
 	return s.Undo != "" || s.Act == failover.StopReplica ||
-		s.Act == failover.SetSemiSync && s.Target != c.PrimaryAddr && c.Server(s.Target).MustReconnectFor(s.SemiSync)
+		(s.Act == failover.SetSemiSync && s.Target != c.PrimaryAddr && c.Server(s.Target).MustReconnectFor(s.SemiSync))
 }
 
 // WithdrawalWait is how long a repair waits for the proxies to stop sending reads to its target.
@@ -65,11 +65,11 @@ func MustWithdrawReads(c *assess.Cluster, repair failover.Step) bool {
 // AwaitsWithdrawal says that a repair cannot start yet, because its target may still get new reads.
 func AwaitsWithdrawal(c *assess.Cluster, repair failover.Step) bool {
 	s := &c.Snapshot
-	return MustWithdrawReads(c, repair) || interruptsReplica(c, repair) && !s.Route.Serves(repair.Target) &&
+	return MustWithdrawReads(c, repair) || (interruptsReplica(c, repair) && !s.Route.Serves(repair.Target) &&
 		s.TakenAt.Sub(c.FirstSeen.Route) < WithdrawalWait &&
 		slices.ContainsFunc(s.Proxies, func(p topology.Proxy) bool {
 			return !p.LeaseExpired && !p.IsSilentAgent() && p.Epoch < s.Route.Epoch
-		})
+		}))
 }
 
 // RouteTo returns the route with an open writer that CommitRoute and RollBack commit. The ledger
@@ -103,7 +103,8 @@ func NodesStillReading(s *topology.Snapshot, a topology.Addr) (nodes []string, h
 			continue
 		}
 		isRouted := s.Route.Serves(a) || max(p.Epoch, p.LastReadEpoch) < s.Route.Epoch
-		if hasNewReads = hasNewReads || isRouted; isRouted || s.Route.Reads(a) && !slices.Contains(p.Unused, a) {
+		hasNewReads = hasNewReads || isRouted
+		if isRouted || (s.Route.Reads(a) && !slices.Contains(p.Unused, a)) {
 			nodes = append(nodes, p.Node)
 		}
 	}
@@ -129,7 +130,7 @@ func eligibleReaders(c *assess.Cluster, writer topology.Addr, stopped ...topolog
 	for _, i := range c.Servers {
 		v := c.Serves(i, writer)
 		isStopped := slices.Contains(stopped, i.Addr)
-		if i.Addr == writer || v.Answer == assess.No || isStopped && !c.IsReader(i) {
+		if i.Addr == writer || v.Answer == assess.No || (isStopped && !c.IsReader(i)) {
 			continue
 		}
 		r := topology.Reader{Addr: i.Addr, Weight: c.Policy.Server(i.Addr).Weight, Stale: v.Reason == assess.Stale,
@@ -139,8 +140,8 @@ func eligibleReaders(c *assess.Cluster, writer topology.Addr, stopped ...topolog
 		}
 		list = append(list, r)
 	}
-	if c.Policy.Readers.Writer == policy.WriterAlways || c.Policy.Readers.Writer == policy.WriterFallback &&
-		!canAllRead(c, serving) {
+	if c.Policy.Readers.Writer == policy.WriterAlways || (c.Policy.Readers.Writer == policy.WriterFallback &&
+		!canAllRead(c, serving)) {
 		list = append(list, topology.Reader{Addr: writer, Weight: c.Policy.Server(writer).Weight})
 	}
 	slices.SortFunc(list, func(a, b topology.Reader) int { return cmp.Compare(a.Addr, b.Addr) })

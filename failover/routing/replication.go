@@ -31,7 +31,8 @@ func ReplicationOf(c *assess.Cluster, writer topology.Addr) (list []topology.Lin
 		case i.Addr == writer:
 			link.Source = sourceOf(i)
 		case follows(c, i, writer) && (i.MayBeMoved() || len(c.Under(i.Addr)) > 0):
-			if link.Source = sourceOf(i); link.Source != c.SourceOf(i.Addr) {
+			link.Source = sourceOf(i)
+			if link.Source != c.SourceOf(i.Addr) {
 				link.Parent = c.SourceOf(i.Addr)
 			}
 		case !slices.Contains(before, i.Addr) && !willFollow(c, i):
@@ -57,7 +58,8 @@ func follows(c *assess.Cluster, i *assess.Server, writer topology.Addr) bool {
 		if i == nil || i.Reach == topology.Down || !i.IsReplica() || i.TakesChanges() {
 			return false
 		}
-		if i = c.Server(c.SourceOf(i.Addr)); i != nil && i.Addr == writer {
+		i = c.Server(c.SourceOf(i.Addr))
+		if i != nil && i.Addr == writer {
 			return true
 		}
 	}

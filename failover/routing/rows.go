@@ -32,10 +32,12 @@ func RowsOf(s *topology.Snapshot, found map[topology.Addr]topology.Addr) []topol
 	rows := []topology.Row{}
 	for _, r := range slices.Concat(s.Route.Rows, reported) {
 		isSame := func(o topology.Row) bool { return o.Name == r.Name && o.Writer == r.Writer }
-		if r.Server = ""; slices.ContainsFunc(reported, isSame) && !slices.Contains(reported, r) {
+		r.Server = ""
+		if slices.ContainsFunc(reported, isSame) && !slices.Contains(reported, r) {
 			continue // an operator has changed it in every proxy
 		}
-		if r.Server = serverOf(s, r.Name, found); s.Instance(r.Server) != nil && !slices.ContainsFunc(rows, isSame) {
+		r.Server = serverOf(s, r.Name, found)
+		if s.Instance(r.Server) != nil && !slices.ContainsFunc(rows, isSame) {
 			rows = append(rows, r)
 		}
 	}

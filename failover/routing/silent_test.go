@@ -59,7 +59,8 @@ func TestNamesInTheProxies(t *testing.T) {
 		b.ProxyOf("s2").Rows = append(b.ProxyOf("s2").Rows, topology.Row{Name: name, Weight: 7})
 	}
 	want := []topology.Row{{Name: "b.example:3306", Server: scene.At("b"), Weight: 7}}
-	if b.Case.Snapshot.Route.Rows = routing.RowsOf(&b.Case.Snapshot, found); !slices.Equal(b.Case.Snapshot.Route.Rows,
+	b.Case.Snapshot.Route.Rows = routing.RowsOf(&b.Case.Snapshot, found)
+	if !slices.Equal(b.Case.Snapshot.Route.Rows,
 		want) {
 		t.Errorf("the rows are %+v", b.Case.Snapshot.Route.Rows)
 	}

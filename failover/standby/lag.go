@@ -39,7 +39,7 @@ func (l *Lag) Note(c *assess.Cluster) *policy.Duration {
 			break
 		}
 	}
-	if n := len(l.pending); n > mostSamples || n > 0 && n*len(l.pending[n-1].Executed.String()) > mostBytes {
+	if n := len(l.pending); n > mostSamples || (n > 0 && n*len(l.pending[n-1].Executed.String()) > mostBytes) {
 		n = 0
 		l.pending = slices.DeleteFunc(l.pending, func(failover.UpstreamReading) bool { n++; return n%2 == 0 })
 	}

@@ -86,7 +86,7 @@ func (t *turn) isReplaced() bool {
 	own, other := t.Site, t.other
 	return other != nil && own.State != failover.SiteStandby && other.State != failover.SiteStandby &&
 		(other.Generation > own.Generation ||
-			other.Generation == own.Generation && other.State.MayWrite() && !own.State.MayWrite())
+			(other.Generation == own.Generation && other.State.MayWrite() && !own.State.MayWrite()))
 }
 
 func (t *turn) yield() {
@@ -334,9 +334,10 @@ func (t *turn) forward() {
 		if other.State == failover.SiteWithdrawn {
 			t.next.Declined = other.Generation
 		}
-		forwards = forwards && other.State != failover.SiteStandby || other.IsOpen && other.Generation == t.next.Generation
+		forwards = (forwards && other.State != failover.SiteStandby) || (other.IsOpen && other.Generation == t.next.Generation)
 	}
-	if t.next.Forward = nil; forwards {
+	t.next.Forward = nil
+	if forwards {
 		t.next.Forward = t.Upstream.ForwardTo
 	}
 }
@@ -449,7 +450,7 @@ func Report(c *assess.Cluster) failover.SiteReport {
 // IsChanging says that clients may be waiting for the next transition of either site.
 func IsChanging(c *assess.Cluster) bool {
 	other := c.OtherSite()
-	return c.IsSiteClosed() || other != nil && other.State == failover.SiteSealed || (&turn{Cluster: c}).operation() != nil
+	return c.IsSiteClosed() || (other != nil && other.State == failover.SiteSealed) || (&turn{Cluster: c}).operation() != nil
 }
 
 // IsEndingForwarding says that the site has opened, and that some sessions may still use the other

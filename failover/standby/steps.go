@@ -37,7 +37,7 @@ func NextStep(c *assess.Cluster) (*failover.Step, *failover.Refusal) {
 		step = open(c)
 	case mustClose(c):
 		step = closePrimary(c)
-	case c.RefuseInactive() != nil || !state.MayWrite() && state != failover.SiteStandby:
+	case c.RefuseInactive() != nil || (!state.MayWrite() && state != failover.SiteStandby):
 	case c.NextTopServer() != "":
 	case !c.Site.Reverting.Empty():
 		step = revert(c)
@@ -92,7 +92,7 @@ func open(c *assess.Cluster) *failover.Step {
 	}
 	switch x := c.Primary.UpstreamChannel(); {
 	case x == nil:
-		if c.Primary.IsOpen() || !c.Site.IsTakeover && c.WhyOthersKeepItReadOnly() != nil {
+		if c.Primary.IsOpen() || (!c.Site.IsTakeover && c.WhyOthersKeepItReadOnly() != nil) {
 			return nil
 		}
 	case x.IO != topology.ThreadYes && isApplying(c.Primary):
@@ -118,7 +118,7 @@ func isApplying(i *assess.Server) bool {
 func follow(c *assess.Cluster) *failover.Step {
 	x := c.Primary.UpstreamChannel()
 	if !c.FollowsUpstream() {
-		if x == nil || x.Name != topology.UpstreamChannel || c.Site.State == "" && c.Upstream.IsSet() {
+		if x == nil || x.Name != topology.UpstreamChannel || (c.Site.State == "" && c.Upstream.IsSet()) {
 			return nil
 		}
 		step := &failover.Step{Act: failover.LeaveUpstream, Reason: "the cluster follows no upstream"}

@@ -25,7 +25,7 @@ const alphanumeric = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345
 // because it must check thousands of names each second.
 func isHost(s string) bool {
 	name := s != "" && strings.Trim(s, alphanumeric+"_.-") == ""
-	return name && strings.Contains(alphanumeric, s[:1]) && strings.Contains(alphanumeric, s[len(s)-1:]) ||
+	return (name && strings.Contains(alphanumeric, s[:1]) && strings.Contains(alphanumeric, s[len(s)-1:])) ||
 		net.ParseIP(s) != nil
 }
 

@@ -123,7 +123,8 @@ func (r Route) Contradiction(votes map[Addr]Vote) *reason.Reason {
 	var first *reason.Reason
 	for _, l := range r.Replication {
 		why := r.dissent(l.Addr, votes)
-		if first = cmp.Or(first, why); why == nil {
+		first = cmp.Or(first, why)
+		if why == nil {
 			confirming++
 		}
 	}

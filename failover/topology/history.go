@@ -126,7 +126,7 @@ func (h *History) noteLostTail(s *State, at time.Time) gtid.Set {
 // isTruncated computes [State.LogTruncated].
 func (h *History) isTruncated(s *State) bool {
 	return !s.Unlogged.Empty() &&
-		(h.last.LogTruncated || s.RestartedSince(h.last.Run()) && h.last.Executed.Contains(s.Unlogged))
+		(h.last.LogTruncated || (s.RestartedSince(h.last.Run()) && h.last.Executed.Contains(s.Unlogged)))
 }
 
 // lost returns the transactions that the last reading had, or had lost, and a new one lacks.
@@ -190,7 +190,8 @@ func (s *State) withLost(o *State) *State {
 		return s
 	}
 	complete := *s
-	if complete.LostFor = o.LostFor; !s.Lost.Empty() {
+	complete.LostFor = o.LostFor
+	if !s.Lost.Empty() {
 		complete.LostFor = min(s.LostFor, o.LostFor)
 	}
 	complete.Lost, complete.LostInRestart = known, s.LostInRestart || o.LostInRestart || s.RestartedSince(o.Run())
@@ -204,7 +205,7 @@ func (s *State) withRunHistory(o *State, age time.Duration) *State {
 		return s
 	}
 	uptime := max(s.ObservedUptime, o.ObservedUptime+Duration(age))
-	isTruncated := s.LogTruncated || o.LogTruncated && !s.Unlogged.Empty()
+	isTruncated := s.LogTruncated || (o.LogTruncated && !s.Unlogged.Empty())
 	tail := s.LostTail
 	if !o.LostTail.Empty() && age < lostTailKeptFor {
 		tail = tail.Union(o.LostTail)

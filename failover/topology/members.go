@@ -51,7 +51,7 @@ func (m *Members) replaced(instances []Instance, views []View) []View {
 func (m *Members) takesOver(s *Snapshot, v View) bool {
 	known := m.Identities[v.Instance]
 	if v.Instance == m.Writer || slices.Contains(m.Changing, v.Instance) {
-		return known.SameIDs(v.State.Identity()) || known.hasMostDataIn(v.State) && !v.State.IsReplica() && !m.isAnother(v)
+		return known.SameIDs(v.State.Identity()) || (known.hasMostDataIn(v.State) && !v.State.IsReplica() && !m.isAnother(v))
 	}
 	for n := range v.State.Sources {
 		source := s.Instance(s.SourceOfChannel(&v.State.Sources[n]))

@@ -153,8 +153,8 @@ func TestAnotherServerAtTheAddressOfAnInstance(t *testing.T) {
 				t.Fatalf("%+v, want it %s", i, tt.want)
 			}
 			replaced := i.Reach == Down
-			if replaced && (i.State != nil || i.Views[0].Reach != Replaced || i.Views[0].Error == "") ||
-				!replaced && i.State == nil {
+			if (replaced && (i.State != nil || i.Views[0].Reach != Replaced || i.Views[0].Error == "")) ||
+				(!replaced && i.State == nil) {
 				t.Errorf("state %+v, views %+v", i.State, i.Views)
 			}
 		})

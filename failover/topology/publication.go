@@ -90,7 +90,7 @@ func NewDocument(route Route, about func(Addr) (dataCenter string, lag LagState)
 
 // Same says that two documents are equal except for their Time.
 func (d Document) Same(o Document) bool {
-	server := func(a, b *Endpoint) bool { return a == b || a != nil && b != nil && *a == *b }
+	server := func(a, b *Endpoint) bool { return a == b || (a != nil && b != nil && *a == *b) }
 	return d.Version == o.Version && d.Cluster == o.Cluster && d.Epoch == o.Epoch && d.Mode == o.Mode &&
 		server(d.Writer, o.Writer) && server(d.Primary, o.Primary) && slices.Equal(d.Readers, o.Readers)
 }

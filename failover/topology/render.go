@@ -51,7 +51,7 @@ func (n *Node) facts() string {
 	if st := n.Instance.State; st != nil {
 		words = append(words, st.Version, st.access())
 		words = append(words, st.logging()...)
-		if src := st.Source(); src != nil && src.GTID || src == nil && st.GTIDMode == "ON" {
+		if src := st.Source(); (src != nil && src.GTID) || (src == nil && st.GTIDMode == "ON") {
 			words = append(words, "GTID")
 		}
 		if st.Member != nil {

@@ -69,7 +69,7 @@ func (s *Snapshot) Resolve(a Addr) Addr {
 func (s *Snapshot) SourceOfChannel(src *Source) Addr {
 	named := s.Resolve(src.Addr)
 	i := s.Instance(named)
-	if src.SourceID == "" || i != nil && (src.IO != ThreadYes || i.hasID(src.SourceID) || i.key() == serverKey{}) {
+	if src.SourceID == "" || (i != nil && (src.IO != ThreadYes || i.hasID(src.SourceID) || i.key() == serverKey{})) {
 		return named
 	}
 	var found Addr

@@ -181,7 +181,8 @@ func (r Route) OpenTo(writer Addr) Route {
 		})
 	}
 	r.IsStandby, r.Forward, r.HoldsForward = false, nil, false
-	if r.Writer, r.Mode = writer, Open; !slices.ContainsFunc(r.Readers, func(x Reader) bool { return !x.Leaving }) {
+	r.Writer, r.Mode = writer, Open
+	if !slices.ContainsFunc(r.Readers, func(x Reader) bool { return !x.Leaving }) {
 		r.Readers = []Reader{{Addr: writer}}
 	}
 	return r

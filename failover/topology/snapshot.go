@@ -268,13 +268,13 @@ func (s *Snapshot) HasOwnWriters() bool {
 // This is so if it has applied the epoch, if its lease has expired, or if it is off and its sidecar
 // knows the epoch. See also [Proxy.MayKeepOlderRoute].
 func (p Proxy) Satisfies(epoch uint64) bool {
-	return p.LeaseExpired || max(p.Epoch, p.LastReadEpoch) >= epoch || p.RoutesNothing() && p.LedgerEpoch >= epoch
+	return p.LeaseExpired || max(p.Epoch, p.LastReadEpoch) >= epoch || (p.RoutesNothing() && p.LedgerEpoch >= epoch)
 }
 
 // CannotBeFenced says that the proxy would stay open at the end of its lease: its sidecar cannot
 // change it, or an operator has forbidden that.
 func (p Proxy) CannotBeFenced() bool {
-	return (p.Hung || p.LoginRefused) && p.CutoffMethod == "" || p.Override.DisablesFencing()
+	return ((p.Hung || p.LoginRefused) && p.CutoffMethod == "") || p.Override.DisablesFencing()
 }
 
 // SidecarSilent is the [Proxy.Fault] of a proxy whose sidecar does not report.

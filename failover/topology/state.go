@@ -303,7 +303,7 @@ func (s *State) MultiSource() bool { return s != nil && len(s.Sources) > 1 }
 
 // IsUnmanaged says that Remora must not change the replication of the instance, because it has
 // several sources or another cluster technology manages it.
-func (s *State) IsUnmanaged() bool { return s.MultiSource() || s != nil && s.ManagedBy != "" }
+func (s *State) IsUnmanaged() bool { return s.MultiSource() || (s != nil && s.ManagedBy != "") }
 
 // Writable says that the server is not read-only.
 func (s *State) Writable() bool { return s != nil && !s.ReadOnly && !s.SuperReadOnly }
@@ -415,6 +415,6 @@ func (s *State) RestartedSince(run string) bool { return s != nil && run != "" &
 // UsesSemiSync says that a replica acknowledges what it receives, or will when it connects. A
 // running IO thread keeps the setting with which it started (MySQL's semisync_replica.cc).
 func (s *State) UsesSemiSync() bool {
-	return s.SemiSync.ReplicaEnabled || s.SemiSync.ReplicaActive &&
-		slices.ContainsFunc(s.Sources, func(src Source) bool { return src.IO != ThreadNo })
+	return s.SemiSync.ReplicaEnabled || (s.SemiSync.ReplicaActive &&
+		slices.ContainsFunc(s.Sources, func(src Source) bool { return src.IO != ThreadNo }))
 }

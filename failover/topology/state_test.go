@@ -93,7 +93,7 @@ func TestObstacles(t *testing.T) {
 		"100 of 100 connections":      {Connections: 100, MaxConnections: 100},
 		"transaction_read_only (or t": {TxReadOnly: true, Connections: 3},
 	} {
-		if got := st.Obstacle().String(); !strings.HasPrefix(got, want) || want == "" && got != "" {
+		if got := st.Obstacle().String(); !strings.HasPrefix(got, want) || (want == "" && got != "") {
 			t.Errorf("%+v: %q, want %q", st, got, want)
 		}
 	}

@@ -174,7 +174,8 @@ func (f *fileSource) load() error {
 	c, err := f.read()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.failure = err; err == nil {
+	f.failure = err
+	if err == nil {
 		f.current = c
 	}
 	return err
@@ -186,11 +187,13 @@ func (f *fileSource) read() (*credentials, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the CA certificates: %w", err)
 	}
-	if c.roots, c.id, err = readAuthorities(raw); err != nil {
+	c.roots, c.id, err = readAuthorities(raw)
+	if err != nil {
 		return nil, fmt.Errorf("the CA file %s %w", f.files.CA, err)
 	}
 	if f.files.Cert != "" || f.files.Key != "" {
-		if c.leaf, err = tls.LoadX509KeyPair(f.files.Cert, f.files.Key); err != nil {
+		c.leaf, err = tls.LoadX509KeyPair(f.files.Cert, f.files.Key)
+		if err != nil {
 			return nil, fmt.Errorf("cannot load the certificate and its key: %w", err)
 		}
 		c.notAfter = c.leaf.Leaf.NotAfter
@@ -206,7 +209,8 @@ func readAuthorities(raw []byte) (*x509.CertPool, string, error) {
 	pool, sums := x509.NewCertPool(), []string{}
 	for {
 		var block *pem.Block
-		if block, raw = pem.Decode(raw); block == nil {
+		block, raw = pem.Decode(raw)
+		if block == nil {
 			break
 		}
 		if block.Type != "CERTIFICATE" {

@@ -73,12 +73,14 @@ func (f *Fleet) Update(s Settings) error {
 	hosts := slices.Compact(slices.Sorted(slices.Values(slices.Concat(self.hosts(), s.Hosts, loopback))))
 	var err error
 	if !s.Method.none() {
-		if r.current, err = s.Method.open(s.Node, hosts, r.checkOwn, f); err != nil {
+		r.current, err = s.Method.open(s.Node, hosts, r.checkOwn, f)
+		if err != nil {
 			return err
 		}
 	}
 	if r.acceptsOld() && !s.Old.none() {
-		if r.old, err = s.Old.open(s.Node, hosts, r.checkOld, f); err != nil {
+		r.old, err = s.Old.open(s.Node, hosts, r.checkOld, f)
+		if err != nil {
 			return fmt.Errorf("accept_old: %w", err)
 		}
 	}
@@ -101,7 +103,8 @@ func (f *Fleet) SetMembers(members []Member) {
 	for {
 		old := f.rules.Load()
 		next := *old
-		if next.Members = members; reflect.DeepEqual(old.Members, members) || f.rules.CompareAndSwap(old, &next) {
+		next.Members = members
+		if reflect.DeepEqual(old.Members, members) || f.rules.CompareAndSwap(old, &next) {
 			return
 		}
 	}

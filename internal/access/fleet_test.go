@@ -395,7 +395,8 @@ func TestAForgedChainIsNotChecked(t *testing.T) {
 	}
 	chain := make([]*x509.Certificate, len(pair.Certificate))
 	for i, der := range pair.Certificate {
-		if chain[i], err = x509.ParseCertificate(der); err != nil {
+		chain[i], err = x509.ParseCertificate(der)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

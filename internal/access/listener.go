@@ -156,5 +156,5 @@ const wantsHTTPS = "HTTP/1.0 400 Bad Request\r\nContent-Type: application/json\r
 // reconnects with it, if it can.
 func (l *Listener) endOutdated() {
 	current := l.fleet.rules.Load().method()
-	l.table.closeIf(func(c *Conn) bool { return c.member && c.method != current || !c.encrypted && current != "" })
+	l.table.closeIf(func(c *Conn) bool { return (c.member && c.method != current) || (!c.encrypted && current != "") })
 }

@@ -31,7 +31,8 @@ func (f *Fleet) usesOld(member string) (release func()) {
 	return sync.OnceFunc(func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		if f.oldUse[member]--; f.oldUse[member] == 0 {
+		f.oldUse[member]--
+		if f.oldUse[member] == 0 {
 			delete(f.oldUse, member)
 		}
 	})

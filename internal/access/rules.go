@@ -33,7 +33,7 @@ func (r *rules) method() string {
 func (r *rules) acceptsOld() bool { return r.Old != nil && time.Now().Before(r.Until) }
 
 // acceptsPlain reports whether connections without encryption are accepted.
-func (r *rules) acceptsPlain() bool { return r.current == nil || r.acceptsOld() && r.Old.none() }
+func (r *rules) acceptsPlain() bool { return r.current == nil || (r.acceptsOld() && r.Old.none()) }
 
 // accepted returns the valid credentials, starting with the preferred ones.
 func (r *rules) accepted() []*credentials {
@@ -83,7 +83,8 @@ func (r *rules) clientConfig(addr string, out *verified) *tls.Config {
 		// the name of the node instead of a host name.
 		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection does it
 		VerifyConnection: func(s tls.ConnectionState) (err error) {
-			if *out, err = r.verify(s.PeerCertificates, r.accepted()...); err != nil {
+			*out, err = r.verify(s.PeerCertificates, r.accepted()...)
+			if err != nil {
 				return err
 			}
 			if host, _, _ := net.SplitHostPort(addr); len(r.Members) == 0 && !hasName(s.PeerCertificates[0], host) {

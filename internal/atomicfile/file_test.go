@@ -41,7 +41,7 @@ func TestReadAcceptsOnlyRegularFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, isRead := range map[string]bool{file: true, link: false, pipe: false, dir: false, "/dev/zero": false} {
-		if raw, err := Read(name); (err == nil) != isRead || isRead && string(raw) != "x" {
+		if raw, err := Read(name); (err == nil) != isRead || (isRead && string(raw) != "x") {
 			t.Errorf("%s: %q, %v", name, raw, err)
 		}
 	}

@@ -135,7 +135,7 @@ func jsonFields(t reflect.Type) map[string]reflect.Type {
 	for f := range t.Fields() {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		switch {
-		case name == "-" || !f.IsExported() && !f.Anonymous:
+		case name == "-" || (!f.IsExported() && !f.Anonymous):
 		case name == "" && f.Anonymous:
 			maps.Copy(fields, jsonFields(f.Type))
 		case name == "":

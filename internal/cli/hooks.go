@@ -62,7 +62,8 @@ For a cluster with the name test, write ` + "`remora hooks -- test`.", Example: 
 func readHooks(ctx context.Context, f *fleet, args []string) (failover.Case, []policy.HookPoint, error) {
 	points := policy.HookPoints
 	if len(args) > 1 {
-		if points = []policy.HookPoint{policy.HookPoint(args[1])}; !slices.Contains(policy.HookPoints, points[0]) {
+		points = []policy.HookPoint{policy.HookPoint(args[1])}
+		if !slices.Contains(policy.HookPoints, points[0]) {
 			return failover.Case{}, nil, fmt.Errorf("unknown hook %q; valid hooks are %s", args[1],
 				phrase.List(policy.HookPoints))
 		}

@@ -112,7 +112,8 @@ const configDir = "/etc/remora"
 // checkPlace makes the paths absolute, and checks that nothing would be replaced.
 func (o *initOptions) checkPlace() (err error) {
 	for _, path := range []*string{&o.Dir, &o.DataDir, &o.LeaseFile} {
-		if *path, err = filepath.Abs(*path); err != nil {
+		*path, err = filepath.Abs(*path)
+		if err != nil {
 			return err
 		}
 	}
@@ -138,13 +139,15 @@ func (a *app) initFleet(ctx context.Context, o *initOptions, given func(flag str
 	defer found.Close()
 	a.showOnStderr(func(p *page) { viewDiscovery(p, found) })
 	fleet := setup.Fleet{Cluster: o.cluster, Accounts: found.Accounts(o.account, o.accountHost)}
-	if fleet.Hostgroups, err = found.Hostgroups(o.hostgroups); err != nil {
+	fleet.Hostgroups, err = found.Hostgroups(o.hostgroups)
+	if err != nil {
 		return err
 	}
 	if err := found.PrepareAccounts(ctx, &fleet.Accounts); err != nil {
 		return err
 	}
-	if fleet.Nodes, err = a.askForNodes(ctx, o, given, found.Servers[0].Addr); err != nil {
+	fleet.Nodes, err = a.askForNodes(ctx, o, given, found.Servers[0].Addr)
+	if err != nil {
 		return err
 	}
 	files, err := setup.NewFleet(found, fleet, o.Place)
@@ -210,7 +213,8 @@ func (a *app) askForSource(ctx context.Context, o *initOptions, given func(strin
 	}
 	s.Proxy, s.ProxyLogin, s.Login.User, s.CA = o.Proxy, o.ProxyLogin, o.user, o.ca
 	s.Trust = a.trust(ctx, o.trustServers)
-	if s.Server, err = topology.ParseAddr(o.server); err != nil {
+	s.Server, err = topology.ParseAddr(o.server)
+	if err != nil {
 		return s, fmt.Errorf("--server: %w", err)
 	}
 	return s, nil
@@ -219,11 +223,13 @@ func (a *app) askForSource(ctx context.Context, o *initOptions, given func(strin
 func (a *app) askForNodes(ctx context.Context, o *initOptions, given func(string) bool,
 	primary topology.Addr) (nodes []config.Node, err error) {
 	if !given("address") {
-		if o.address, err = setup.LocalAddress(ctx, string(primary)); err != nil {
+		o.address, err = setup.LocalAddress(ctx, string(primary))
+		if err != nil {
 			return nil, err
 		}
-		if o.address, err = a.askFor(ctx, "address", "Address that other nodes use to reach this "+
-			"host", o.address); err != nil {
+		o.address, err = a.askFor(ctx, "address", "Address that other nodes use to reach this "+
+			"host", o.address)
+		if err != nil {
 			return nil, err
 		}
 	}

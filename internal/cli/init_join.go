@@ -81,7 +81,8 @@ func (a *app) initNode(ctx context.Context, o *initOptions, witness bool, given 
 	if err != nil {
 		return err
 	}
-	if self.Witness = witness; !witness {
+	self.Witness = witness
+	if !witness {
 		if err := o.checkProxy(ctx, &cfg, other.ProxyPassword(), given); err != nil {
 			return err
 		}
@@ -143,8 +144,10 @@ func (o *initOptions) checkProxy(ctx context.Context, other *config.Config, pass
 	if !given("proxysql-user") {
 		o.ProxyLogin.User = other.ProxySQL.User
 	}
-	if o.ProxyLogin.Password = password; o.proxyPasswordFile != "" {
-		if o.ProxyLogin.Password, err = (config.Secret{File: o.proxyPasswordFile}).Read(); err != nil {
+	o.ProxyLogin.Password = password
+	if o.proxyPasswordFile != "" {
+		o.ProxyLogin.Password, err = (config.Secret{File: o.proxyPasswordFile}).Read()
+		if err != nil {
 			return err
 		}
 	}

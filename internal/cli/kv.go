@@ -43,7 +43,8 @@ func (a *app) kv(ctx context.Context, f *fleet, args []string, submit bool) erro
 		// Nothing is published for a cluster in observe mode. That is an error only if all are.
 		managed := s
 		managed.Clusters = xslices.Filter(s.Clusters, func(c api.ClusterStatus) bool { return !c.Observed })
-		if clusters = clusterNames(&managed); len(clusters) == 0 {
+		clusters = clusterNames(&managed)
+		if len(clusters) == 0 {
 			clusters = clusterNames(&s)
 		}
 	}

@@ -85,7 +85,8 @@ fail, so that load balancers move clients to other nodes. After the period set b
 proxysql.drain_time, the sidecar blocks writes through its ProxySQL. From then on, failovers and
 switchovers do not wait for this node, even if it is powered off. A drained voter keeps its vote.`, Args: takes("NODE"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			if r.By = a.user(); r.Cancel {
+			r.By = a.user()
+			if r.Cancel {
 				if err := f.ask("return "+args[0]+" to service").DrainNode(ctx, args[0], r); err != nil {
 					return err
 				}

@@ -23,7 +23,7 @@ func TestMentionedCommandsExist(t *testing.T) {
 	root.InitDefaultHelpCmd()
 	found := 0
 	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
-		text := filepath.Ext(path) == ".go" && !strings.HasSuffix(path, "_test.go") || filepath.Ext(path) == ".md"
+		text := (filepath.Ext(path) == ".go" && !strings.HasSuffix(path, "_test.go")) || filepath.Ext(path) == ".md"
 		if err != nil || d.IsDir() || !text || filepath.Base(path) == "CHANGELOG.md" {
 			return err
 		}

@@ -75,7 +75,8 @@ func (a *app) fleet() (*fleet, error) {
 		return nil, err
 	}
 	var err error
-	if f.token, err = a.token(cfg); err != nil &&
+	f.token, err = a.token(cfg)
+	if err != nil &&
 		(!cfg.authenticatesItself() || a.getenv("REMORA_CA") != "" || a.flags.tokenFile != "") {
 		return nil, err
 	}

@@ -133,7 +133,8 @@ func (a *app) followOperation(ctx context.Context, f *fleet, cluster, id string)
 	for answered := time.Now(); ; {
 		list, err := f.ask("operation "+id).Operations(ctx, cluster)
 		if op := list.Find(id); op != nil {
-			if answered = time.Now(); !op.IsOpen() || op.IsResting() {
+			answered = time.Now()
+			if !op.IsOpen() || op.IsResting() {
 				return a.conclude(op)
 			}
 			if key := phrase.WithoutDurations(withoutDigits(op.Progress.String())) + phases(op); op.Progress.Activity != "" &&

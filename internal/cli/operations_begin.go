@@ -161,7 +161,8 @@ func (a *app) operationRequest(args []string, o *orderOptions) (r api.OperationR
 	for to, text := range map[*topology.Addr]string{&r.To: o.to, &r.Donor: o.from, &r.Instance: strings.Join(args[1:],
 		"")} {
 		if text != "" {
-			if *to, err = topology.ParseAddr(text); err != nil {
+			*to, err = topology.ParseAddr(text)
+			if err != nil {
 				return r, err
 			}
 		}
@@ -169,7 +170,8 @@ func (a *app) operationRequest(args []string, o *orderOptions) (r api.OperationR
 	if r.Kind == failover.RollingRestart && r.Command == "" {
 		return r, errors.New("--command is missing; it names an entry of `commands` in the configuration file")
 	}
-	if r.StartAt, err = parseStart(o.at, time.Now().In(a.zone)); err != nil || o.user+o.passwordFile == "" {
+	r.StartAt, err = parseStart(o.at, time.Now().In(a.zone))
+	if err != nil || o.user+o.passwordFile == "" {
 		return r, err
 	}
 	r.Login = &api.Login{User: cmp.Or(o.user, "root"), Password: a.getenv("REMORA_SERVER_PASSWORD")}

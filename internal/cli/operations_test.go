@@ -12,7 +12,7 @@ func TestTheStartOfAnOperation(t *testing.T) {
 		"2027-02-01T03:00:00Z": "2027-02-01 03:00:00", "25:00": "", "tomorrow": "",
 	} {
 		got, err := parseStart(text, now)
-		if (err != nil) != (want == "") || err == nil && got.UTC().Format(time.DateTime) != want {
+		if (err != nil) != (want == "") || (err == nil && got.UTC().Format(time.DateTime) != want) {
 			t.Errorf("%s: %s, %v; want %s", text, got, err, want)
 		}
 	}

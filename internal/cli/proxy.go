@@ -176,7 +176,8 @@ func (plan *overridePlan) choosePrimary(c *assess.Cluster, requested string) (er
 		check = kind.Of(c).CheckRelease
 	}
 	refusal, warnings := check(c, plan.Override.Primary)
-	if plan.Warnings = append(plan.Warnings, warnings...); refusal != nil {
+	plan.Warnings = append(plan.Warnings, warnings...)
+	if refusal != nil {
 		return refuseOverride(refusal.String())
 	}
 	return nil

@@ -22,7 +22,8 @@ func (a *app) askFor(ctx context.Context, flag, question, byDefault string) (ans
 		_, _ = io.WriteString(a.err, question+phrase.When(byDefault != "", " [%s]", clean(byDefault))+": ")
 		answer, err = a.readLine(ctx)
 	}
-	if answer = cmp.Or(strings.TrimSpace(answer), byDefault); answer == "" && err == nil {
+	answer = cmp.Or(strings.TrimSpace(answer), byDefault)
+	if answer == "" && err == nil {
 		err = fmt.Errorf("--%s is missing; nothing was changed\nrun `remora init --help` to see the options", flag)
 	}
 	return answer, err

@@ -44,7 +44,8 @@ func (a *app) request(o *recoveryOptions, kind failover.Kind) (r api.RecoveryReq
 	}
 	r.Timeout = topology.Duration(o.timeout)
 	if o.to != "" {
-		if r.To, err = topology.ParseAddr(o.to); err != nil {
+		r.To, err = topology.ParseAddr(o.to)
+		if err != nil {
 			return r, fmt.Errorf("--to: %w", err)
 		}
 	}

@@ -41,7 +41,8 @@ Before it changes data, the command shows the steps and asks for confirmation. I
 --yes. For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: "  remora rejoin main db1:3306 --discard --dry-run",
 		Args: takes("CLUSTER", "HOST:PORT"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) (err error) {
-			if r.Instance, err = topology.ParseAddr(args[1]); err != nil {
+			r.Instance, err = topology.ParseAddr(args[1])
+			if err != nil {
 				return err
 			}
 			r.By = a.user()
@@ -83,7 +84,8 @@ func (a *app) rejoin(ctx context.Context, f *fleet, cluster string, r api.Rejoin
 			return err
 		}
 	}
-	if r.NoWait = r.Clone; !r.NoWait {
+	r.NoWait = r.Clone
+	if !r.NoWait {
 		f.timeout = wait
 	}
 	reply, err := f.askOnce(what, "the rejoin may still be running: check `remora status` for RejoinUnderWay or "+

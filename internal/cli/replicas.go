@@ -195,7 +195,8 @@ func awaitMoves(ctx context.Context, f *fleet, what, cluster string, r api.MoveR
 		if !errors.As(err, &unanswered) {
 			return reply, err
 		}
-		if giveUp = giveUp.Add(time.Since(began)); time.Now().After(giveUp) || !pause(ctx, retryEvery) {
+		giveUp = giveUp.Add(time.Since(began))
+		if time.Now().After(giveUp) || !pause(ctx, retryEvery) {
 			return reply, exitWith(exitUnknown, err)
 		}
 		f.nodes = slices.Concat(f.nodes[1:], f.nodes[:1])

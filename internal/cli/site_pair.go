@@ -101,7 +101,8 @@ func (a *app) siteJoinCommand() *cobra.Command {
 			f.timeout = max(f.timeout, slowRequest)
 			standby := &pairedSite{fleet: f, cluster: in.Cluster, name: in.Standby, role: policy.RoleStandby}
 			active := &pairedSite{card: in.siteCard, cluster: in.Cluster, name: args[1], role: policy.RoleActive}
-			if active.fleet, err = fleetOf(in.SiteLink, f.timeout); err != nil {
+			active.fleet, err = fleetOf(in.SiteLink, f.timeout)
+			if err != nil {
 				return err
 			}
 			if err := errors.Join(a.describeSite(ctx, standby, proxies), active.read(ctx)); err != nil {
@@ -231,7 +232,8 @@ func (s *pairedSite) read(ctx context.Context) error {
 	}
 	s.isActive = c.Primary != "" && (c.Site == nil || c.Site.State == failover.SiteActive)
 	s.voters = xslices.Filter(status.Nodes, func(n api.NodeStatus) bool { return n.Membership == "voter" })
-	if s.config, err = client.Config(ctx); err != nil {
+	s.config, err = client.Config(ctx)
+	if err != nil {
 		return err
 	}
 	reply, err := client.Topology(ctx, s.cluster)

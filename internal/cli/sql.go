@@ -43,7 +43,8 @@ Tables:` + xslices.Join(tables.All, "", func(t tables.Table) string {
 			query := strings.TrimSpace(strings.Join(args, ""))
 			if query == "-" {
 				raw, err := io.ReadAll(a.in)
-				if query = strings.TrimSpace(string(raw)); err != nil {
+				query = strings.TrimSpace(string(raw))
+				if err != nil {
 					return err
 				}
 			}

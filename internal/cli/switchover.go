@@ -33,14 +33,16 @@ For the exit codes, see ` + "`remora help exit-codes`" + `.`, Example: `  remora
 			if err != nil {
 				return err
 			}
-			if r.Force = force; at != "" {
+			r.Force = force
+			if at != "" {
 				return a.order(ctx, f, args, &orderOptions{at: at, OperationRequest: api.OperationRequest{DryRun: dry,
 					Order: failover.Order{Kind: failover.ScheduledSwitchover, To: r.To, Reason: r.Reason,
 						SwitchoverTimeout: r.Timeout}}})
 			}
 			if dry || force {
 				reply, err := dryRun(ctx, f, args[0], r)
-				if r.DryRun = dry; err == nil && dry {
+				r.DryRun = dry
+				if err == nil && dry {
 					return errors.Join(a.give(reply, func(p *page) { viewDryRun(p, args[0], &reply, &r, verbose) }),
 						exitIf(reply.Decision.Intent == nil, exitRefused))
 				} else if err == nil {

@@ -49,7 +49,7 @@ func TestParseExpiry(t *testing.T) {
 		"0d": "", "-1h": "", "2027-01-08": "", "d": "", "soon": "", "30": "", "99999999999999999999d": "",
 	} {
 		at, err := parseExpiry(text, now, zone)
-		if (err != nil) != (want == "") || err == nil && at.Format(time.RFC3339) != want {
+		if (err != nil) != (want == "") || (err == nil && at.Format(time.RFC3339) != want) {
 			t.Errorf("%q is %s, %v; want %s", text, at, err, want)
 		}
 	}

@@ -243,10 +243,10 @@ func othersInBrief(s *api.Status, c *api.ClusterStatus) string {
 	var list []string
 	for _, g := range diagnosis.GroupFindings(c.Findings) {
 		x := g.Findings[0]
-		isExplained := x.Code == c.Next.Code || !c.Writes.Possible.IsNormal() && x.Instance == c.Primary ||
-			c.Recovery != nil && x.Instance == c.Recovery.Intent.From || x.Code == "Paused" ||
-			x.Instance != "" && c.Writes.Possible == failover.WritesImpossible && len(c.Next.Actions) > 0 &&
-				slices.Contains(c.Next.Actions[0].Instances, x.Instance)
+		isExplained := x.Code == c.Next.Code || (!c.Writes.Possible.IsNormal() && x.Instance == c.Primary) ||
+			(c.Recovery != nil && x.Instance == c.Recovery.Intent.From) || x.Code == "Paused" ||
+			(x.Instance != "" && c.Writes.Possible == failover.WritesImpossible && len(c.Next.Actions) > 0 &&
+				slices.Contains(c.Next.Actions[0].Instances, x.Instance))
 		if !isExplained && !x.IsPlanned && (x.Priority < diagnosis.Advice || c.Writes.Possible.IsNormal()) {
 			list = append(list, g.Title)
 		}
@@ -271,7 +271,8 @@ func nodesInBrief(s *api.Status) string {
 		if node.Membership == "agent" {
 			continue
 		}
-		if voters++; node.Role == "leader" || node.Role == "follower" {
+		voters++
+		if node.Role == "leader" || node.Role == "follower" {
 			reporting++
 		}
 		if !node.Witness {

@@ -284,7 +284,7 @@ func viewHeld(p *page, c *api.ClusterStatus) {
 	shown := map[string]bool{}
 	for _, r := range list {
 		if shown[r.Message] || r.Rule == failover.RulePaused || r.Rule == failover.RuleObserved ||
-			r.Rule == failover.RuleNoCandidate && len(list) > 1 ||
+			(r.Rule == failover.RuleNoCandidate && len(list) > 1) ||
 			strings.Contains(strings.ToLower(c.Writes.Cause), strings.ToLower(r.Message)) {
 			continue
 		}

@@ -210,7 +210,8 @@ func TestAMajorityWithoutDataNeedsARecovery(t *testing.T) {
 		var answers []nodeAnswer
 		for n, name := range []string{"r1", "r2", "r3"} {
 			s := alone(name)
-			if s.Index = 7; n < empty {
+			s.Index = 7
+			if n < empty {
 				s.Index = 0
 			}
 			answers = append(answers, nodeAnswer{node: name + ":3030", status: s})

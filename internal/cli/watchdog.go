@@ -28,7 +28,7 @@ func completeWatchdog(cfg *proxy.WatchdogConfig, c *config.Config, given func(op
 		cfg.User = c.ProxySQL.User
 	}
 	// The systemd units name a password file, which a configuration may not use.
-	if _, err := cfg.Password.Read(); !given("password-file") || err != nil && c.ProxySQL.Password != (config.Secret{}) {
+	if _, err := cfg.Password.Read(); !given("password-file") || (err != nil && c.ProxySQL.Password != (config.Secret{})) {
 		cfg.Password = c.ProxySQL.Password
 	}
 	cfg.LeaseFile, cfg.OtherLeaseFile = cmp.Or(c.Lease.File, cfg.LeaseFile), cfg.LeaseFile

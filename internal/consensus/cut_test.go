@@ -50,7 +50,8 @@ func (c *lostConn) Write(b []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n, err := c.Conn.Write(b[:min(c.left, len(b))])
-	if c.left -= n; c.left == 0 {
+	c.left -= n
+	if c.left == 0 {
 		c.in.once.Do(func() { close(c.in.cut) })
 	}
 	return len(b), err

@@ -82,7 +82,7 @@ func (s *logStore) access(op func() error) error {
 // the node, because then nobody checks whether the disk works again.
 func (s *logStore) fault() error {
 	p := s.trouble.Load()
-	if p == nil || !errors.Is(p, ErrDamagedDir) && s.hasEnded() {
+	if p == nil || (!errors.Is(p, ErrDamagedDir) && s.hasEnded()) {
 		return nil
 	}
 	return p
@@ -104,7 +104,7 @@ func (s *logStore) report(err error) error {
 	}
 	now := &FileError{Path: s.path, Err: err}
 	old := s.trouble.Load()
-	if old != nil && errors.Is(old, ErrDamagedDir) || !s.trouble.CompareAndSwap(old, now) {
+	if (old != nil && errors.Is(old, ErrDamagedDir)) || !s.trouble.CompareAndSwap(old, now) {
 		return now
 	}
 	if s.running.Load() && (old == nil || old.Error() != now.Error()) {
@@ -160,7 +160,7 @@ func (s *logStore) write(must bool, op func() error) error {
 	defer s.waiting.Add(-1)
 	for s.waiting.Add(1); ; {
 		err := s.report(s.access(op))
-		if err == nil || !s.running.Load() || !must && !errors.Is(err, ErrDamagedDir) {
+		if err == nil || !s.running.Load() || (!must && !errors.Is(err, ErrDamagedDir)) {
 			return err
 		}
 		if errors.Is(err, ErrDamagedDir) {

@@ -53,7 +53,8 @@ func Start(cfg Config) (n *Node, err error) {
 		own: make(chan struct{}), closed: make(chan struct{}), stores: stores,
 	}
 	n.machine.log = cfg.Log
-	if n.stream, err = listen(cfg); err != nil {
+	n.stream, err = listen(cfg)
+	if err != nil {
 		return nil, errors.Join(err, n.stores.close())
 	}
 	n.trans = newTransport(cfg, n.stream)

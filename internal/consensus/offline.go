@@ -25,7 +25,8 @@ type Dir struct {
 func OpenDir(path, name string) (*Dir, error) {
 	d := &Dir{cfg: Config{Name: name, Dir: path, Log: slog.New(slog.DiscardHandler)}.Defaults()}
 	var err error
-	if d.stores, err = openStores(&d.cfg); errors.Is(err, ErrDamagedDir) {
+	d.stores, err = openStores(&d.cfg)
+	if errors.Is(err, ErrDamagedDir) {
 		return d, nil // it can still be reset
 	}
 	return d, err
@@ -34,7 +35,8 @@ func OpenDir(path, name string) (*Dir, error) {
 // Close unlocks the directory.
 func (d *Dir) Close() error {
 	stores := d.stores
-	if d.stores = nil; stores == nil {
+	d.stores = nil
+	if stores == nil {
 		return nil
 	}
 	return stores.close()

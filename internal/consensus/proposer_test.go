@@ -14,7 +14,8 @@ import (
 type closingRaft struct{ asked int }
 
 func (r *closingRaft) Apply(context.Context, ledger.Command) (ledger.Result, error) {
-	if r.asked++; r.asked > 10000 {
+	r.asked++
+	if r.asked > 10000 {
 		panic("a commit spins")
 	}
 	return ledger.Result{}, ErrAmbiguous

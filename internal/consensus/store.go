@@ -57,7 +57,8 @@ func openStores(cfg *Config) (_ *openedStores, err error) {
 	case cfg.Dir == "":
 		return &openedStores{Stores: *MemoryStores()}, nil
 	}
-	if cfg.ID, err = claim(cfg.Dir, identity{Version: 1, Node: cfg.Name, ID: cfg.ID}); err != nil {
+	cfg.ID, err = claim(cfg.Dir, identity{Version: 1, Node: cfg.Name, ID: cfg.ID})
+	if err != nil {
 		return nil, err
 	}
 	log, err := openLog(*cfg)

@@ -198,7 +198,7 @@ func TestUnusableDirectory(t *testing.T) {
 				}
 			}
 			_, err := Start(c.config("n1"))
-			if err == nil || tc.err != nil && !errors.Is(err, tc.err) ||
+			if err == nil || (tc.err != nil && !errors.Is(err, tc.err)) ||
 				!strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), tc.want) {
 				t.Errorf("got  %v\nwant %s", err, tc.want)
 			}

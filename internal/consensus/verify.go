@@ -62,7 +62,7 @@ func (n *Node) majority(answers map[raft.ServerID]answer, want answer) bool {
 		}
 		voters++
 		got := answers[s.ID]
-		if string(s.ID) == n.cfg.ID || got.term == want.term && got.round >= want.round && got.sent >= want.sent {
+		if string(s.ID) == n.cfg.ID || (got.term == want.term && got.round >= want.round && got.sent >= want.sent) {
 			agree++
 		}
 	}
@@ -106,7 +106,7 @@ func (r *rounds) now() uint64 {
 func (r *rounds) answered(id raft.ServerID, a answer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if old := r.newest[id]; a.term < old.term || a.term == old.term && a.round < old.round {
+	if old := r.newest[id]; a.term < old.term || (a.term == old.term && a.round < old.round) {
 		return
 	}
 	r.newest[id] = a

@@ -26,7 +26,7 @@ func (s *logStore) verify() error {
 			if err := s.BoltStore.GetLog(i, &l); err != nil {
 				return fmt.Errorf("%w: entry %d: %s", ErrDamagedDir, i, err.Error()) // here a missing entry means damage
 			}
-			if l.Index != i || l.Term < newest || l.Type == raft.LogCommand && !json.Valid(l.Data) {
+			if l.Index != i || l.Term < newest || (l.Type == raft.LogCommand && !json.Valid(l.Data)) {
 				return fmt.Errorf("%w: entry %d is corrupt", ErrDamagedDir, i)
 			}
 			newest = l.Term

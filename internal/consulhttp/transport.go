@@ -61,7 +61,8 @@ func New(address string, isSecure bool, settings TLS, timeout time.Duration) (t 
 	if !hasScheme {
 		scheme, rest = "", address
 	}
-	switch t.host = strings.TrimSuffix(rest, "/"); {
+	t.host = strings.TrimSuffix(rest, "/")
+	switch {
 	case scheme == "unix":
 		t.host, t.DialContext = "localhost", func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return dialer.DialContext(ctx, "unix", rest)
@@ -180,7 +181,7 @@ func checkObject(path string, raw []byte) error {
 			Services map[string]*struct{}
 		}
 		isComplete = json.Unmarshal(raw, &entry) != nil || entry == nil ||
-			entry.Node != nil && !slices.Contains(slices.Collect(maps.Values(entry.Services)), nil)
+			(entry.Node != nil && !slices.Contains(slices.Collect(maps.Values(entry.Services)), nil))
 	case endpoint == "agent/self":
 		var self map[string]map[string]any
 		if json.Unmarshal(raw, &self) == nil {

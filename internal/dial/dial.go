@@ -132,7 +132,7 @@ func (r *resolver) refresh(ctx context.Context, host string, a *answers, l *look
 	ips, err := r.lookUp(ctx, host)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if dns := (*net.DNSError)(nil); err == nil || errors.As(err, &dns) && dns.IsNotFound {
+	if dns := (*net.DNSError)(nil); err == nil || (errors.As(err, &dns) && dns.IsNotFound) {
 		a.last = ips
 	}
 	l.err, a.running = err, nil

@@ -90,7 +90,8 @@ func (l *refusals) refuseUnread(servers []Server) bool {
 func (x *Addition) CheckTarget() (needsCopy bool, _ []failover.Refusal) {
 	var list refusals
 	both := assessed(x.Target, x.Primary)
-	if x.Target, x.Primary = both[0], both[1]; !list.refuseUnread(both) {
+	x.Target, x.Primary = both[0], both[1]
+	if !list.refuseUnread(both) {
 		return false, list
 	}
 	t, primary := &x.Target, &x.Primary
@@ -122,14 +123,14 @@ func (x *Addition) checkSettings(list *refusals) {
 	const inFile = " in the option file of the server, and restart it"
 	t, a := &x.Target, x.Target.Addr
 	for _, m := range x.Members {
-		if m.Addr != a && (m.ID() == t.is.ID() || m.WasRead() && m.ServerID == t.is.ServerID) {
+		if m.Addr != a && (m.ID() == t.is.ID() || (m.WasRead() && m.ServerID == t.is.ServerID)) {
 			list.add("server_id", a, "set a unique server_id"+inFile+". On MySQL, also delete a copied auto.cnf",
 				"%s has the same server_id or server_uuid as %s", a, m.Addr)
 		}
 	}
 	origin := func(name string) string { return strings.ToUpper(t.Origins[name]) }
 	if !t.is.RefusesChanges() || origin("read_only") == "SQL" || origin("read_only") == "DYNAMIC" ||
-		origin("read_only") == "COMPILED" && origin("super_read_only") == "DYNAMIC" {
+		(origin("read_only") == "COMPILED" && origin("super_read_only") == "DYNAMIC") {
 		list.add("writable", a, "set read_only = ON, and on MySQL also super_read_only = ON,"+inFile,
 			"%s is writable, or may be after its next start", a)
 	}

@@ -28,7 +28,7 @@ func (f *Facts) isNotForGroup(check *Check, h *hit) bool {
 	w := c.writer()
 	return (w == nil || w.isMember()) && slices.ContainsFunc(c.Servers, func(s Server) bool { return s.isMember() }) &&
 		(slices.Contains(promotionChecks, check.Name) ||
-			check.Area == areaReplication && check.Name != "paused" && check.Name != "rehearsal" && !s.is.IsReplica())
+			(check.Area == areaReplication && check.Name != "paused" && check.Name != "rehearsal" && !s.is.IsReplica()))
 }
 
 var groupChecks = []Check{{

@@ -183,7 +183,7 @@ var proxyChecks = []Check{
 			var primary *Server
 			for _, c := range f.Clusters {
 				w := c.writer()
-				if !ok || w != nil && w.read() && sameGreeting(have, w.greeting()) {
+				if !ok || (w != nil && w.read() && sameGreeting(have, w.greeting())) {
 					return // one value is for all clusters
 				}
 				if primary == nil && w != nil && w.read() {

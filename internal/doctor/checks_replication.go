@@ -45,7 +45,7 @@ var replicationChecks = []Check{
 				add := found.at(c.Name, "cluster "+c.Name)
 				for _, r := range c.Readiness.Obstacles {
 					// The check for a candidate reports the others, and anti_flap follows every failover.
-					if r.Rule == failover.RuleRehearsal || c.Readiness.Target != "" && r.Rule != failover.RuleAntiFlap {
+					if r.Rule == failover.RuleRehearsal || (c.Readiness.Target != "" && r.Rule != failover.RuleAntiFlap) {
 						add(diagnostics.Error, phrase.Sentence(r.Remedy), "%s", r.Message)
 					}
 				}
@@ -167,7 +167,7 @@ var replicationChecks = []Check{
 			limit, _ := strconv.Atoi(text)
 			want := strconv.FormatFloat(c.Policy.Detection.Heartbeat.D().Seconds(), 'f', -1, 64)
 			schema, known := s.Variables["performance_schema"]
-			blind := !s.mariadb() && (known && off(schema) || len(s.ReadErrors) > 0) // another check reports denied queries
+			blind := !s.mariadb() && ((known && off(schema)) || len(s.ReadErrors) > 0) // another check reports denied queries
 			if s.is.IsReplica() && !s.mariadb() && known && off(schema) {
 				add(diagnostics.Error, "Set `performance_schema = ON` in the option file and restart the server.",
 					"performance_schema is OFF, so Remora cannot see replication heartbeats")
@@ -270,7 +270,7 @@ var replicationChecks = []Check{
 			name, value, ok := s.either("rpl_semi_sync_replica_enabled", "rpl_semi_sync_slave_enabled")
 			origin, persisted := strings.ToUpper(s.Origins[name]), s.Persisted[name]
 			if ok && c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage &&
-				(persisted != "" && !off(persisted) || !off(value) && origin != "" && origin != "SQL" && origin != "DYNAMIC") {
+				((persisted != "" && !off(persisted)) || (!off(value) && origin != "" && origin != "SQL" && origin != "DYNAMIC")) {
 				add(diagnostics.Hint, "Remove "+name+" from the option file, and from the persisted variables. Remora "+
 					"enables it after each start.", "%s is ON at startup, so this server acknowledges commits before "+
 					"Remora has checked its source", name)

@@ -348,7 +348,8 @@ func numbers(version string) []int {
 			end++
 		}
 		n, _ := strconv.Atoi(part[:end])
-		if list = append(list, n); end < len(part) || len(list) == 3 {
+		list = append(list, n)
+		if end < len(part) || len(list) == 3 {
 			break
 		}
 	}

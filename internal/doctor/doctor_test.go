@@ -379,7 +379,8 @@ func TestStatementsHaveAPlace(t *testing.T) {
 		s.spoil(f)
 		for _, x := range Examine(f).Findings {
 			a := x.Advice
-			if seen[a.Remedy] = true; statement.MatchString(a.Text) {
+			seen[a.Remedy] = true
+			if statement.MatchString(a.Text) {
 				t.Errorf("%s: a statement without a place: %s", x.Check, a.Text)
 			}
 			if len(a.Statements) > 0 && (a.Place == "" || a.Target == "" || !slices.Contains(remedies, a.Remedy)) {

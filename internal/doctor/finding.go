@@ -63,8 +63,9 @@ func Examine(f *Facts) diagnostics.Report {
 		Findings: []diagnostics.Finding{}, Ready: len(f.Clusters) > 0}
 	for _, c := range f.Clusters {
 		c.assess()
-		if r.Ready = r.Ready && !c.Readiness.RehearsedAt.IsZero() &&
-			len(c.Readiness.Obstacles) == 0; c.Readiness.Level != "" {
+		r.Ready = r.Ready && !c.Readiness.RehearsedAt.IsZero() &&
+			len(c.Readiness.Obstacles) == 0
+		if c.Readiness.Level != "" {
 			r.Readiness = append(r.Readiness, diagnostics.ClusterReadiness{Cluster: c.Name, Readiness: c.Readiness})
 		}
 		r.Clusters = append(r.Clusters, c.Name)

@@ -26,7 +26,8 @@ type Heartbeat struct {
 func (x *Addition) CheckOrigin() ([]failover.Refusal, error) {
 	var list refusals
 	both := assessed(x.Target, x.Primary)
-	if x.Target, x.Primary = both[0], both[1]; !list.refuseUnread(both) {
+	x.Target, x.Primary = both[0], both[1]
+	if !list.refuseUnread(both) {
 		return nil, errors.New(list[0].Message)
 	}
 	x.checkOrigin(&list)

@@ -118,15 +118,15 @@ func CheckUpgrade(servers []Server, series string) (obstacles []failover.Refusal
 func (u *UpgradeCheck) find(servers []Server, series string) (where []topology.Addr, names []string, isUnknown bool) {
 	for _, s := range servers {
 		if s.is.Product != u.Product || s.is.Series == series ||
-			u.Since != "" && (compareSeries(series, u.Since) < 0 || compareSeries(s.is.Series, u.Since) >= 0) {
+			(u.Since != "" && (compareSeries(series, u.Since) < 0 || compareSeries(s.is.Series, u.Since) >= 0)) {
 			continue
 		}
 		found, wasAnswered := s.Inventory.Samples[u.Name]
-		isUnknown = isUnknown || u.Query != "" && !wasAnswered
+		isUnknown = isUnknown || (u.Query != "" && !wasAnswered)
 		if u.Options != nil {
 			found = xslices.Filter(u.Options, func(name string) bool { return slices.Contains(s.Inventory.Configured, name) })
 		}
-		if len(found) > 0 || u.Query == "" && u.Options == nil {
+		if len(found) > 0 || (u.Query == "" && u.Options == nil) {
 			where, names = append(where, s.Addr), append(names, found...)
 		}
 	}

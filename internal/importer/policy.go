@@ -32,7 +32,7 @@ func (c *conversion) matches(key string, x cluster) bool {
 			subjects = []string{x.name}
 		}
 		re, err := regexp.Compile(pattern)
-		return strings.TrimPrefix(filter, "alias=") == x.name || err == nil && slices.ContainsFunc(subjects, re.MatchString)
+		return strings.TrimPrefix(filter, "alias=") == x.name || (err == nil && slices.ContainsFunc(subjects, re.MatchString))
 	})
 }
 
@@ -72,7 +72,8 @@ func (c *conversion) queries() {
 		{"DetectPromotionRuleQuery", "queries.promotion"}, {"DetectInstanceAliasQuery", "queries.alias"},
 	} {
 		trial := policy.Default()
-		switch trial.Queries.Alias = strings.TrimRight(c.text(x[0]), "; "); {
+		trial.Queries.Alias = strings.TrimRight(c.text(x[0]), "; ")
+		switch {
 		case trial.Queries.Alias == "":
 		case trial.Validate() != nil:
 			c.note(Unsupported, "policy."+x[1]+" must be a single SELECT statement", x[0])
@@ -167,12 +168,14 @@ var (
 
 // defineHook adds a line to `commands`. It returns false if the policy must not use it.
 func (c *conversion) defineHook(key, name, line string) bool {
-	if line = strings.TrimSpace(line); line == "" {
+	line = strings.TrimSpace(line)
+	if line == "" {
 		c.note(Unnecessary, "it is empty", key)
 		return false
 	}
 	trial := policy.Default()
-	if trial.Hooks.OnFailure = []policy.Hook{{Command: line}}; diagnosis.ValidatePolicy(&trial) != nil {
+	trial.Hooks.OnFailure = []policy.Hook{{Command: line}}
+	if diagnosis.ValidatePolicy(&trial) != nil {
 		c.note(Unsupported, "hook "+name+" has an unknown {placeholder}; see docs/how-to/hooks.md", key)
 		return false
 	}

@@ -93,11 +93,13 @@ func (w *Writer) Publish(ctx context.Context, d topology.Document) (res Result, 
 			res.Drift = w.drifted(k, have)
 		}
 		want := Want(k, d, addrs, have)
-		if res.Changed, err = w.store.Write(ctx, k, d.Epoch, want, have); err == nil {
+		res.Changed, err = w.store.Write(ctx, k, d.Epoch, want, have)
+		if err == nil {
 			w.remember(d, want)
 			return res, nil
 		}
-		if res.Changed = false; !errors.Is(err, ErrConflict) {
+		res.Changed = false
+		if !errors.Is(err, ErrConflict) {
 			return res, err
 		}
 	}

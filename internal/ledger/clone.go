@@ -31,7 +31,8 @@ func (d *EndClone) cluster() string { return d.Cluster }
 func (d *EndClone) change(_ *State, c *Cluster, _ entry) Result {
 	before := c.Records
 	c.Records = c.Records.With(d.Instance, func(r *failover.Record) {
-		if r.Cloning = nil; !d.Unchanged {
+		r.Cloning = nil
+		if !d.Unchanged {
 			r.Errant, r.WasUnsynced = gtid.Set{}, false
 		}
 	})

@@ -57,7 +57,7 @@ func TestARecordStaysWhileAnyServerHasTheRows(t *testing.T) {
 		cl := Cluster{Instances: []topology.Addr{a, b, c}, Route: topology.Route{Writer: a},
 			Records: failover.Records{}.WithDoubts(tt.before)}
 		for _, after := range [][]failover.Doubt{cl.afterClone(b), cl.withoutDataOf(b, tt.before)} {
-			if (len(failover.RowsLacking(after, c, a)) > 0) != tt.stays || !tt.stays && len(after) > 0 {
+			if (len(failover.RowsLacking(after, c, a)) > 0) != tt.stays || (!tt.stays && len(after) > 0) {
 				t.Errorf("%s: %+v", name, after)
 			}
 		}

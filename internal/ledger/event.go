@@ -64,7 +64,8 @@ func (s *State) note(e entry, events ...event.Event) {
 		// If the fleet loses its ledger, epochs continue at higher numbers, and so do events.
 		l.Last = max(l.Last+1, e.epoch)
 		x.ID = l.Last
-		if x.At = topology.WritableTime(x.At.UTC()); x.At.IsZero() {
+		x.At = topology.WritableTime(x.At.UTC())
+		if x.At.IsZero() {
 			x.At = e.at
 		}
 		x.Title = phrase.Clip(cmp.Or(x.Title, titleOf(x)), keptCommand)
@@ -93,7 +94,7 @@ func trimAudit(list []event.Event) []event.Event {
 	for range len(list) - KeptAudit {
 		largest := 0
 		for n, g := range groups {
-			if l := groups[largest]; len(g) > len(l) || len(g) == len(l) && len(g) > 0 && g[0] < l[0] {
+			if l := groups[largest]; len(g) > len(l) || (len(g) == len(l) && len(g) > 0 && g[0] < l[0]) {
 				largest = n
 			}
 		}
@@ -140,7 +141,8 @@ func (r *RecordEvents) apply(s *State, e entry) Result {
 			if l.Delivered == nil {
 				l.Delivered = map[string]uint64{}
 			}
-			if l.Delivered[name] = id; id == 0 {
+			l.Delivered[name] = id
+			if id == 0 {
 				delete(l.Delivered, name)
 			}
 		}
@@ -174,7 +176,8 @@ func (s *State) announce(e entry, appeared, cleared []Finding) {
 		}
 		f.Title, f.Message = "Resolved: "+cmp.Or(old[i].Title, string(f.Code)), clearedMessage(&old[i], f.At)
 		gone, count = append(gone, f), count-1
-		if l.Findings[f.Cluster] = slices.Concat(old[:i], old[i+1:]); len(old) == 1 {
+		l.Findings[f.Cluster] = slices.Concat(old[:i], old[i+1:])
+		if len(old) == 1 {
 			delete(l.Findings, f.Cluster)
 		}
 	}

@@ -47,7 +47,7 @@ func spec(writer int) policy.Cluster {
 func expectAll(t *testing.T, do func(any) string, steps ...any) {
 	t.Helper()
 	for i := 0; i < len(steps); i += 2 {
-		if got, want := do(steps[i]), steps[i+1].(string); !strings.Contains(got, want) || want == "" && got != "" {
+		if got, want := do(steps[i]), steps[i+1].(string); !strings.Contains(got, want) || (want == "" && got != "") {
 			t.Fatalf("step %d, %T: refused with %q, want %q", i/2+1, steps[i], got, want)
 		}
 	}

@@ -164,11 +164,11 @@ func epoch(i *failover.Intent) uint64 {
 }
 
 func (p *randomLog) checkCluster(was, now Cluster, cmd Command) {
-	if now.Observed && (now.Intent != nil || was.Name != "" && !was.Observed && cmd.Release == nil) {
+	if now.Observed && (now.Intent != nil || (was.Name != "" && !was.Observed && cmd.Release == nil)) {
 		p.t.Fatalf("%s is observed, although Remora changes it", now.Name)
 	}
-	if now.Intent != nil && (now.Recovery == nil || !reflect.DeepEqual(now.Recovery.Intent, *now.Intent)) ||
-		now.Intent == nil && now.Recovery != nil {
+	if (now.Intent != nil && (now.Recovery == nil || !reflect.DeepEqual(now.Recovery.Intent, *now.Intent))) ||
+		(now.Intent == nil && now.Recovery != nil) {
 		p.t.Fatalf("intent %+v and recovery %+v differ", now.Intent, now.Recovery)
 	}
 	if was.Intent != nil && now.Intent != nil && was.Intent.ID != now.Intent.ID {
@@ -181,7 +181,7 @@ func (p *randomLog) checkCluster(was, now Cluster, cmd Command) {
 	}
 	for _, addr := range now.Promotable {
 		isNew := !slices.Contains(was.Promotable, addr) && was.Route.Epoch > 0 && !was.Observed && !now.Observed
-		if !slices.Contains(now.Route.Listed(), addr) || isNew && cmd.Settle == nil {
+		if !slices.Contains(now.Route.Listed(), addr) || (isNew && cmd.Settle == nil) {
 			p.t.Fatalf("%s made %s promotable, although a proxy may have a route without it", name(cmd), addr)
 		}
 	}
@@ -191,7 +191,7 @@ func (p *randomLog) checkCluster(was, now Cluster, cmd Command) {
 		}
 	}
 	p.checkDesired(was.Desired(), now.Desired())
-	if !slices.IsSorted(now.Instances) || now.Route.Writer != "" && !now.knows(now.Route.Writer) {
+	if !slices.IsSorted(now.Instances) || (now.Route.Writer != "" && !now.knows(now.Route.Writer)) {
 		p.t.Fatalf("known are %v, the writer is %s", now.Instances, now.Route.Writer)
 	}
 	for _, r := range now.Route.Readers {
@@ -205,7 +205,7 @@ func (p *randomLog) checkCluster(was, now Cluster, cmd Command) {
 // stop sending writes to a writer before another one replaces it.
 func (p *randomLog) checkDesired(was, now topology.Route) {
 	same := was.Writer == now.Writer && was.Mode == now.Mode && slices.Equal(was.Readers, now.Readers)
-	if now.Epoch < was.Epoch || !same && now.Epoch == was.Epoch {
+	if now.Epoch < was.Epoch || (!same && now.Epoch == was.Epoch) {
 		p.t.Fatalf("desired went from %+v to %+v", was, now)
 	}
 	if was.Writer != "" && was.Writer != now.Writer && was.Mode == topology.Open {

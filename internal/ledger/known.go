@@ -21,7 +21,7 @@ func (d *Discover) apply(s *State, e entry) Result {
 	}
 	c, exists := s.Clusters[d.Cluster]
 	c.Name = d.Cluster
-	c.Observed = c.Observed || d.Observe && !exists
+	c.Observed = c.Observed || (d.Observe && !exists)
 	added := slices.DeleteFunc(found, c.knows)
 	c.Instances = topology.SortAddrs(slices.Concat(c.Instances, added))
 	s.Clusters[d.Cluster] = c

@@ -65,7 +65,8 @@ func (x *EndMove) change(s *State, c *Cluster, e entry) Result {
 		state.Source = cmp.Or(x.Source, c.Records.Of(m.Instance).Manual.Source)
 	}
 	c.Records = c.Records.With(m.Instance, func(r *failover.Record) {
-		if r.Manual, r.StoppedBy = state, ""; m.Action == failover.MoveRelocate {
+		r.Manual, r.StoppedBy = state, ""
+		if m.Action == failover.MoveRelocate {
 			r.Source = ""
 		} else if !state.IsHold() {
 			r.Manual = failover.ManualState{}

@@ -201,7 +201,8 @@ func (r *RegisterNode) apply(s *State, e entry) Result {
 				open)
 		}
 	}
-	if node = r.Result(s); node.Since.IsZero() {
+	node = r.Result(s)
+	if node.Since.IsZero() {
 		node.Since = e.at
 	}
 	s.Nodes[node.Name] = node

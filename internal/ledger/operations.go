@@ -45,7 +45,8 @@ func (b *BeginOperation) change(s *State, c *Cluster, e entry) Result {
 		}
 	}
 	if op.Kind == failover.AddServer {
-		if c.Instances = topology.SortAddrs(append(slices.Clone(c.Instances), op.Instance)); op.Clone {
+		c.Instances = topology.SortAddrs(append(slices.Clone(c.Instances), op.Instance))
+		if op.Clone {
 			c.Records = c.Records.With(op.Instance, func(r *failover.Record) {
 				r.Cloning = &failover.Cloning{Donor: op.Tasks[0].Donor, Since: e.at}
 			})

@@ -21,7 +21,8 @@ type Resume struct {
 
 func (d *Pause) apply(s *State, e entry) Result {
 	p := d.Paused
-	if p.Fleet = d.Cluster == ""; p.At.IsZero() {
+	p.Fleet = d.Cluster == ""
+	if p.At.IsZero() {
 		p.At = e.at
 	}
 	switch {
@@ -88,7 +89,7 @@ func (s *State) PauseOf(cluster string) *failover.Paused {
 		return own
 	}
 	longer, other := *fleet, own
-	if own.Until.IsZero() || !fleet.Until.IsZero() && own.Until.After(fleet.Until) {
+	if own.Until.IsZero() || (!fleet.Until.IsZero() && own.Until.After(fleet.Until)) {
 		longer, other = *own, fleet
 	}
 	longer.Other = other

@@ -51,7 +51,8 @@ func (x *SetProperties) change(s *State, c *Cluster, e entry) Result {
 	switch wasValid := p.PromotionUntil.After(e.at); {
 	case x.Promotion == "":
 	case !x.PromotionUntil.After(e.at):
-		if p.Promotion, p.PromotionUntil = "", (time.Time{}); wasValid {
+		p.Promotion, p.PromotionUntil = "", (time.Time{})
+		if wasValid {
 			words = append(words, "removed the promotion rule")
 		}
 	default:
@@ -91,7 +92,8 @@ func (x *SetProperties) changeTags(p *policy.Properties) (words []string) {
 			words = append(words, "set the tag "+strings.TrimSuffix(name+"="+x.Tags[name], "="))
 		}
 	}
-	if p.Tags = tags; len(tags) == 0 {
+	p.Tags = tags
+	if len(tags) == 0 {
 		p.Tags = nil
 	}
 	return words

@@ -144,7 +144,8 @@ func (x *CorrectLoss) change(s *State, c *Cluster, e entry) Result {
 	c.Recoveries = slices.Clone(c.Recoveries)
 	if rec := c.Ended(id); rec != nil {
 		before := rec.Loss().Summary
-		if *rec = rec.Corrected(x.Comparison); rec.Loss().Summary != before {
+		*rec = rec.Corrected(x.Comparison)
+		if rec.Loss().Summary != before {
 			s.note(e, event.Event{Kind: event.RecoveryStep, Cluster: c.Name, Instance: a, Recovery: id,
 				Message: fmt.Sprintf("%s has returned. The %s lost %s.", a, rec.Intent.Kind, rec.Loss().Summary)})
 		}

@@ -305,7 +305,8 @@ func (a *Acknowledge) change(s *State, c *Cluster, e entry) Result {
 	c.Recoveries = recoveries
 	x := changed(event.Acknowledged, c.Name, "", ack.By, "Acknowledged %s.",
 		cmp.Or(a.RecoveryID, "all recoveries of "+c.Name))
-	if x.Recovery = a.RecoveryID; ack.Comment != "" {
+	x.Recovery = a.RecoveryID
+	if ack.Comment != "" {
 		x.Details = map[string]string{"comment": ack.Comment}
 	}
 	s.note(e, x)

@@ -149,7 +149,7 @@ func (s *State) replaceTop(c *Cluster, e entry, top *failover.NewTopServer) Resu
 
 // restoredSite returns the record of a site in a restored ledger, which may not know of a switch.
 func (s *State) restoredSite(c *Cluster) *failover.Site {
-	if c.Site == nil || s.Spec(c.Name).Upstream.Site == "" && c.Site.State == failover.SiteActive {
+	if c.Site == nil || (s.Spec(c.Name).Upstream.Site == "" && c.Site.State == failover.SiteActive) {
 		return c.Site
 	}
 	return &failover.Site{Version: c.Site.Version + 1, State: failover.SiteAsking, Generation: c.Site.Generation,
@@ -163,9 +163,9 @@ func (c *Cluster) refuseUpstreamChange(d policy.Difference) *reason.Reason {
 	case isActive && c.Route.Epoch != 0 && d.Key == "upstream.role" && d.To == string(policy.RoleStandby):
 		return reason.Newf("cluster %s accepts writes. Only `remora site switch` makes it a standby; or release and "+
 			"remove it, and add it again", c.Name)
-	case !isActive && (d.Key == "upstream.addresses" && d.To == "[]" ||
-		d.Key == "upstream.site" && c.Site.State != failover.SiteStandby ||
-		d.Key == "upstream.role" && d.To == string(policy.RoleWritable)):
+	case !isActive && ((d.Key == "upstream.addresses" && d.To == "[]") ||
+		(d.Key == "upstream.site" && c.Site.State != failover.SiteStandby) ||
+		(d.Key == "upstream.role" && d.To == string(policy.RoleWritable))):
 		return reason.Newf("this site of cluster %s is %s; first run `remora site switch` or `remora site takeover`",
 			c.Name, c.Site.State)
 	}

@@ -50,7 +50,7 @@ func Decode(r io.Reader) (*State, error) {
 			"must not be null")
 	}
 	for n, t := range s.Tokens { // otherwise it could not be revoked
-		if !tokenName.MatchString(t.Name) || n > 0 && s.Tokens[n-1].Name >= t.Name {
+		if !tokenName.MatchString(t.Name) || (n > 0 && s.Tokens[n-1].Name >= t.Name) {
 			return nil, fmt.Errorf("cannot decode the ledger: token %.80q is invalid, or is out of order", t.Name)
 		}
 	}

@@ -84,7 +84,7 @@ func (c *Configure) apply(s *State, e entry) Result {
 		if why := s.RefuseChange(d); why != nil {
 			return refuse(RuleInUse, "%s", why)
 		}
-		if d.Action == policy.Add || d.Key == "hostgroups.writer" && s.Specs.lacksHostgroups(d.Cluster) {
+		if d.Action == policy.Add || (d.Key == "hostgroups.writer" && s.Specs.lacksHostgroups(d.Cluster)) {
 			unknown = append(unknown, d.Cluster)
 		}
 	}
@@ -144,7 +144,7 @@ func (s *State) RefuseChange(d policy.Difference) *reason.Reason {
 	if why := c.refuseUpstreamChange(d); why != nil {
 		return why
 	}
-	if c.Route.Epoch == 0 || d.Action != policy.Remove && d.Key != "hostgroups.writer" && d.Key != "hostgroups.reader" {
+	if c.Route.Epoch == 0 || (d.Action != policy.Remove && d.Key != "hostgroups.writer" && d.Key != "hostgroups.reader") {
 		return nil
 	}
 	if !c.Observed {

@@ -194,7 +194,7 @@ func unknownKey(key crypto.PublicKey) string {
 // or does not need it. The public key, in PEM form, is the one that the server would send, or empty
 // if unknown.
 func (c *Conn) WouldRefuse(publicKeyPEM string) string {
-	if c.verified || c.opts.Password == "" || c.plugin != cachingSHA2 && c.plugin != uncachedSHA {
+	if c.verified || c.opts.Password == "" || (c.plugin != cachingSHA2 && c.plugin != uncachedSHA) {
 		return ""
 	}
 	keys, cause := c.keys()

@@ -66,7 +66,8 @@ func (known labelPairs) of(names, values []string) []*dto.LabelPair {
 	list := make([]*dto.LabelPair, len(names))
 	for i := range names {
 		key := [2]string{names[i], values[i]}
-		if list[i] = known[key]; list[i] == nil {
+		list[i] = known[key]
+		if list[i] == nil {
 			// Prometheus refuses the whole answer if a value is not UTF-8.
 			list[i] = &dto.LabelPair{Name: &names[i], Value: new(strings.ToValidUTF8(values[i], "\uFFFD"))}
 			known[key] = list[i]

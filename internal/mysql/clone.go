@@ -206,11 +206,13 @@ func (a *actor) awaitClone(ctx context.Context, want gtid.Set) error {
 		bounded, cancel := context.WithTimeout(ctx, 5*time.Second)
 		s, err := dial(bounded, a.addr, a.cfg)
 		cancel()
-		if last = err; err != nil {
+		last = err
+		if err != nil {
 			continue
 		}
 		a.session = s
-		if last = a.hasClonedData(ctx, want); last != nil {
+		last = a.hasClonedData(ctx, want)
+		if last != nil {
 			s.Abandon()
 			if errors.Is(last, errCloneFailed) {
 				return a.failed("%w", last)
@@ -218,7 +220,8 @@ func (a *actor) awaitClone(ctx context.Context, want gtid.Set) error {
 			continue
 		}
 		r, err := a.read(ctx)
-		if last = err; err != nil {
+		last = err
+		if err != nil {
 			s.Abandon()
 			continue
 		}
@@ -236,7 +239,7 @@ func (a *actor) tablesWithoutInnoDB(ctx context.Context) []string {
 		" FROM information_schema.TABLES WHERE ENGINE NOT IN ('InnoDB', 'MEMORY', 'BLACKHOLE', 'FEDERATED')" +
 		" AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema') ORDER BY 1 LIMIT 10"
 	grants, err := a.session.QueryOne(ctx, "SHOW GRANTS")
-	if g := parseGrants(grants); err != nil || !g.has("SELECT") && !g.has("INSERT") {
+	if g := parseGrants(grants); err != nil || (!g.has("SELECT") && !g.has("INSERT")) {
 		return nil
 	}
 	rows, err := a.session.QueryOne(ctx, a.session.limited(ctx, query))

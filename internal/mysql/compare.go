@@ -132,7 +132,8 @@ func (t *comparedTable) equals(row binlog.Values) string {
 func (c *comparison) add(ctx context.Context, id string, changes []binlog.SavedChange) {
 	n := len(c.results)
 	c.results = append(c.results, failover.SavedTransaction{GTID: id, Changes: len(changes)})
-	if c.changes += max(1, len(changes)); c.changes > comparedChanges {
+	c.changes += max(1, len(changes))
+	if c.changes > comparedChanges {
 		c.note(n, nil, failover.SavedUnknown, fmt.Sprintf("only the first %d changes of a file are compared",
 			comparedChanges))
 		return
@@ -176,7 +177,8 @@ func (c *comparison) version(ctx context.Context, row *comparedRow) (version int
 	for version = len(row.versions) - 1; version >= 0; version-- {
 		found, ok := c.read(ctx, fmt.Sprintf("SELECT %s AS same FROM %s WHERE %s",
 			cmp.Or(row.table.equals(row.versions[version]), "0"), row.table.name, row.key))
-		if exists = len(found) > 0; !ok || !exists && row.versions[version] == nil || found.First()["same"] == "1" {
+		exists = len(found) > 0
+		if !ok || (!exists && row.versions[version] == nil) || found.First()["same"] == "1" {
 			return version, exists, ok
 		}
 	}
@@ -249,7 +251,8 @@ func (c *comparison) note(transaction int, row *comparedRow, result failover.Sav
 	if slices.Index(order, result) <= slices.Index(order, x.Result) {
 		return
 	}
-	if x.Result, x.Reason = result, reason; row != nil {
+	x.Result, x.Reason = result, reason
+	if row != nil {
 		x.Table, x.Row = row.table.title, phrase.When(result == failover.SavedConflicts, "%s", phrase.Clip(row.key, 200))
 	}
 }

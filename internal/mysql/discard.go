@@ -152,7 +152,8 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 				if c.Revert == "" {
 					continue // the row did not change
 				}
-				if size += len(c.Revert); size > discardLimit {
+				size += len(c.Revert)
+				if size > discardLimit {
 					return refuse(t, fmt.Sprintf("the SQL needed to revert the transactions exceeds %d MiB", discardLimit>>20))
 				}
 				p.undo = append(p.undo, binlog.Change{Revert: c.Revert, Table: c.Table})

@@ -197,8 +197,8 @@ func TestThePositionBeforeRevertedTransactions(t *testing.T) {
 				}
 			}
 			got, err := h.position(&dialect.Reading{SlavePos: set(tt.applied)}, extra)
-			if tt.err != "" && (err == nil || !strings.Contains(err.Error(), tt.err)) || tt.err == "" &&
-				(err != nil || got.String() != tt.want) {
+			if (tt.err != "" && (err == nil || !strings.Contains(err.Error(), tt.err))) || (tt.err == "" &&
+				(err != nil || got.String() != tt.want)) {
 				t.Errorf("it is %s (%v), want %q %q", got, err, tt.want, tt.err)
 			}
 		})

@@ -173,7 +173,8 @@ func (a *actor) disable(ctx context.Context, r *dialect.Reading, limit, length t
 	choose func(context.Context, *actor, []scheduledEvent) []scheduledEvent) error {
 	var chosen []scheduledEvent
 	err := a.withEvents(ctx, limit, func(bounded context.Context, side *actor, all []scheduledEvent) error {
-		if chosen = choose(bounded, side, all); len(chosen) == 0 {
+		chosen = choose(bounded, side, all)
+		if len(chosen) == 0 {
 			return nil
 		}
 		if err := a.allowEventChanges(ctx, r); err != nil {

@@ -107,7 +107,8 @@ func summarize(events []scheduledEvent, isReadOnly bool) *topology.Events {
 			continue
 		}
 		x.Waiting = append(x.Waiting, e.String())
-		if x.WaitingCount++; e.isOwn {
+		x.WaitingCount++
+		if e.isOwn {
 			x.OwnWaitingCount++
 		}
 	}

@@ -80,7 +80,8 @@ func (w *eventWatch) start() {
 }
 
 func (w *eventWatch) keep(now time.Time, found eventListing) {
-	if w.running = nil; found.role != w.role {
+	w.running = nil
+	if found.role != w.role {
 		return
 	}
 	switch doubled := max(listEventsFirst, 2*w.pause); {

@@ -46,7 +46,7 @@ func (a *actor) interruptWrites(ctx context.Context, helper *session) error {
 	}
 	sessions, canUndo := applicationSessions(list, a.keep()), usesOnlyInnoDB(ctx, helper)
 	for _, p := range sessions {
-		if p.commits || !slices.Contains(atomicStatements, p.statement) || !p.waitsForTable && (p.waits || !canUndo) {
+		if p.commits || !slices.Contains(atomicStatements, p.statement) || (!p.waitsForTable && (p.waits || !canUndo)) {
 			continue
 		}
 		if err := a.allowed(ctx); err != nil {
@@ -71,7 +71,7 @@ func usesOnlyInnoDB(ctx context.Context, s *session) bool {
 	return !slices.ContainsFunc(used, func(table sqltext.Row) bool {
 		rows, err := s.QueryOne(ctx, fmt.Sprintf("SELECT ENGINE AS engine FROM information_schema.TABLES"+
 			" WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s", sqltext.Quote(table["Database"]), sqltext.Quote(table["Table"])))
-		return err != nil || len(rows) > 0 && rows.First()["engine"] != "InnoDB"
+		return err != nil || (len(rows) > 0 && rows.First()["engine"] != "InnoDB")
 	})
 }
 
@@ -89,7 +89,7 @@ func (a *actor) sparedSessions(ctx context.Context) func(process) bool {
 		return nil
 	}
 	return func(p process) bool {
-		return p.statement == "SELECT" || !slices.Contains(due, p.id) && !slices.Contains(a.limits.PrivilegedUsers, p.user)
+		return p.statement == "SELECT" || (!slices.Contains(due, p.id) && !slices.Contains(a.limits.PrivilegedUsers, p.user))
 	}
 }
 

@@ -259,7 +259,8 @@ func (w ward) onlyWhatTheTableAllows(t *testing.T) {
 	}
 	w.Confirm = nil
 	after := w.Examine(testContext(t), addr(on)).Variables
-	if before["sync_binlog"] = "7"; fmt.Sprint(before) != fmt.Sprint(after) {
+	before["sync_binlog"] = "7"
+	if fmt.Sprint(before) != fmt.Sprint(after) {
 		t.Errorf("it was\n%v\nand is\n%v", before, after)
 	}
 	must(t, w.ApplyFix(testContext(t), fix))

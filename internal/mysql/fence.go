@@ -18,7 +18,8 @@ import (
 )
 
 func (a *actor) setReadOnly(ctx context.Context, step failover.Step) error {
-	if a.planned = step.Drain > 0; a.planned {
+	a.planned = step.Drain > 0
+	if a.planned {
 		if err := a.finish(ctx, step.Drain.D(), step.ProxiesDrained); err != nil {
 			a.log.Warn("transactions not awaited", "error", err)
 		}
@@ -229,7 +230,8 @@ func (a *actor) end(ctx context.Context, s *session, sessions []process) (ended 
 		for _, p := range batch[:done] {
 			a.log.Info("session ended", "id", p.id, "user", p.user, "from", p.host, "command", p.command, "for", p.age)
 		}
-		if ended, sessions = ended+done, sessions[done:]; done == len(batch) {
+		ended, sessions = ended+done, sessions[done:]
+		if done == len(batch) {
 			continue
 		}
 		switch p := sessions[0]; client.ErrorNumber(err) {

@@ -42,7 +42,8 @@ func (a *actor) finish(ctx context.Context, patience time.Duration, isDrained bo
 			moving = moving || works || p.since < idleLeast
 		}
 		a.isIdle = isDrained && !slices.ContainsFunc(sessions, process.isWorking)
-		if working = still; len(working) == 0 && (isDrained || !moving || time.Since(began) > idleMost) {
+		working = still
+		if len(working) == 0 && (isDrained || !moving || time.Since(began) > idleMost) {
 			return nil
 		}
 		if time.Since(began) >= patience || !async.Sleep(ctx, finishPoll) {
@@ -82,7 +83,8 @@ func (s *Servers) AwaitShortTransactions(ctx context.Context, addr topology.Addr
 			if short {
 				return nil
 			}
-			if began = now; !async.Sleep(ctx, shortPoll) {
+			began = now
+			if !async.Sleep(ctx, shortPoll) {
 				return ctx.Err()
 			}
 		}
@@ -119,7 +121,7 @@ func (a *actor) working(ctx context.Context) ([]process, error) {
 // sessions lists the sessions of applications, with the time since their last statement.
 func (a *actor) sessions(ctx context.Context) ([]process, error) {
 	list, err := a.ask(ctx, a.session.dialect.Texts().Sessions)
-	if err == nil && len(list) == 0 || client.LacksPrivilege(err) { // MySQL may keep these times off or private
+	if (err == nil && len(list) == 0) || client.LacksPrivilege(err) { // MySQL may keep these times off or private
 		list, err = a.processes(ctx, a.session)
 	}
 	if err != nil {

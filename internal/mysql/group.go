@@ -18,7 +18,8 @@ func (s *session) noteGroup(r *dialect.Reading) bool {
 	if r.State.ManagedBy == s.group {
 		return false
 	}
-	if s.group, s.batches = r.State.ManagedBy, [2]*batch{}; s.group == topology.Galera {
+	s.group, s.batches = r.State.ManagedBy, [2]*batch{}
+	if s.group == topology.Galera {
 		s.prelude = dialect.NoCausalReads
 	}
 	return true
@@ -46,7 +47,8 @@ func (a *actor) endClients(ctx context.Context, step failover.Step) error {
 			return nil
 		}
 	}
-	if a.planned = true; step.Drain == 0 { // during an election, the server rejects the queries of endAll
+	a.planned = true
+	if step.Drain == 0 { // during an election, the server rejects the queries of endAll
 		if err := a.endAll(ctx); err != nil {
 			return err
 		}
@@ -57,7 +59,7 @@ func (a *actor) endClients(ctx context.Context, step failover.Step) error {
 
 func (a *actor) electPrimary(ctx context.Context, _ failover.Step) error {
 	r, err := a.read(ctx)
-	if err != nil || r.State.Member != nil && r.State.Member.Primary == r.State.ServerUUID {
+	if err != nil || (r.State.Member != nil && r.State.Member.Primary == r.State.ServerUUID) {
 		return err
 	}
 	return a.do(ctx, sqltext.Plain("%s", dialect.Elect(r, 1)))

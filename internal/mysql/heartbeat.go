@@ -140,7 +140,8 @@ func (s *Servers) openKept(ctx context.Context, a *actor) error {
 	connecting, cancel := context.WithTimeout(ctx, a.cfg.ActTimeout.D())
 	defer cancel()
 	var err error
-	if a.session, err = dial(connecting, a.addr, a.cfg); err == nil {
+	a.session, err = dial(connecting, a.addr, a.cfg)
+	if err == nil {
 		err = a.session.prepareForActs(connecting)
 	}
 	if err != nil {

@@ -97,12 +97,12 @@ func (h *history) position(r *dialect.Reading, extra gtid.Set) (gtid.Set, error)
 	// Transactions that are in no binary log were received before them. A replica continues after
 	// the last one that it received.
 	for domain, received := range dialect.Domains(r.SlavePos.Heads()) {
-		if own := h.heads[domain]; own == "" || replicates && dialect.Sequence(received[0]) >= dialect.Sequence(own) {
+		if own := h.heads[domain]; own == "" || (replicates && dialect.Sequence(received[0]) >= dialect.Sequence(own)) {
 			h.heads[domain] = received[0]
 		}
 	}
 	position, err := gtid.ParseMariaDB(strings.Join(slices.Collect(maps.Values(h.heads)), ","))
-	if err == nil && (position.Empty() && !replicates || !position.Intersect(extra.Ends()).Empty()) {
+	if err == nil && ((position.Empty() && !replicates) || !position.Intersect(extra.Ends()).Empty()) {
 		err = errors.New("its binary logs do not show the GTID position that preceded the errant transactions")
 	}
 	return position, err

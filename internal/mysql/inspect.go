@@ -82,7 +82,8 @@ func (x *inspection) inspect(ctx context.Context, isReplica bool) (b failover.Bl
 	id := uint64(line.Integer("Id"))
 	b.IsLocked = waitsForLock(line) || x.transaction(line)["state"] == "LOCK WAIT"
 	b.Statement, b.Table = statementKind(line["Info"]), phrase.Clip(x.tableOf(ctx, line), 130)
-	if b.For, _ = line.Seconds("Time"); isReplica { // for an applier, Time is the age of the event
+	b.For, _ = line.Seconds("Time")
+	if isReplica { // for an applier, Time is the age of the event
 		b.For, _ = x.transaction(line).Seconds("age")
 	}
 	if m := rowChange.FindStringSubmatch(line["State"]); m != nil {
@@ -189,7 +190,7 @@ func (x *inspection) holder(ctx context.Context, waiter uint64, waited time.Dura
 	}
 	older := xslices.Filter(others, func(p process) bool {
 		age, _ := x.transaction(sqltext.Row{"Id": strconv.FormatUint(p.id, 10)}).Seconds("age")
-		return p.open && age.D() >= waited || p.command != "Sleep" && p.age >= waited
+		return (p.open && age.D() >= waited) || (p.command != "Sleep" && p.age >= waited)
 	})
 	if len(older) != 1 || waited == 0 {
 		return nil, false

@@ -33,7 +33,8 @@ func (l *lasting) note(now time.Time, r *dialect.Reading) {
 	if st := r.State; st.Boot != l.boot || st.Executed.Contains(l.executed) || st.Executed.Contains(received) {
 		l.executed, l.boot = st.Executed, st.Boot
 	}
-	if l.forgotten = l.forgotten.Subtract(r.State.Executed).Intersect(received); l.forgotten.Empty() {
+	l.forgotten = l.forgotten.Subtract(r.State.Executed).Intersect(received)
+	if l.forgotten.Empty() {
 		l.forgotten, l.forgottenAt = forgotten(r), now
 	}
 	if !l.forgotten.Empty() && now.Sub(l.forgottenAt) >= lastsFor {

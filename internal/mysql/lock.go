@@ -130,10 +130,12 @@ func (s *Servers) borrow(ctx context.Context, a *actor) (mayLock bool, end func(
 	const replacing = 20 * time.Millisecond // and some round trips: Hold is replacing the session
 	waiting, cancel := context.WithTimeout(ctx, replacing+5*a.limits.RoundTrip.D())
 	defer cancel()
-	if end, mayLock = s.takeTurn(waiting, a.addr); !mayLock {
+	end, mayLock = s.takeTurn(waiting, a.addr)
+	if !mayLock {
 		return false, end
 	}
-	if a.session = s.held.take(a.addr); a.session != nil {
+	a.session = s.held.take(a.addr)
+	if a.session != nil {
 		a.session.prelude = resetSession
 	}
 	return true, end

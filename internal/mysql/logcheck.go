@@ -50,13 +50,14 @@ func (c *logCheck) note(now time.Time, st *topology.State, readEnd func() (sqlte
 		c.wait = 0
 	}
 	switch {
-	case !st.LogBin || moved && c.answered:
+	case !st.LogBin || (moved && c.answered):
 		c.closed = false
 	case !now.Before(c.due) && st.SemiSync.Waiting == 0: // MariaDB answers only after the acknowledgement
 		c.ask(now, st, readEnd)
 	}
 	st.BinlogFilters = c.filters
-	if st.LogClosed = c.closed; c.closed {
+	st.LogClosed = c.closed
+	if c.closed {
 		st.LogBin = false
 	}
 }

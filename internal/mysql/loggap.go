@@ -41,7 +41,8 @@ func (g *logGap) note(st *topology.State, logged gtid.Set) {
 	if isOff || g.wasOff || st.LogEmpty {
 		g.gap = g.gap.Union(st.Executed.Heads().Subtract(logged))
 	}
-	if g.wasOff, g.logged = isOff, logged; !isOff {
+	g.wasOff, g.logged = isOff, logged
+	if !isOff {
 		st.LogGap = g.gap
 	}
 }

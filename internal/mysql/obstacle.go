@@ -246,7 +246,8 @@ func (a *actor) endLockHolders(ctx context.Context) (stop func()) {
 			if err != nil {
 				return
 			}
-			if locked++; !slices.ContainsFunc(list, func(line sqltext.Row) bool {
+			locked++
+			if !slices.ContainsFunc(list, func(line sqltext.Row) bool {
 				return (line["Id"] == own || line["User"] == "system user") && waitsForLock(line)
 			}) {
 				locked = 0

@@ -52,11 +52,13 @@ func (s *Servers) Locate(ctx context.Context, step failover.Step) (found failove
 		if step.Source != "" {
 			rest = func(at topology.Coordinates) (string, bool, error) { return s.remainderOfSource(ctx, step, at) }
 		}
-		if found.Source, err = a.findPosition(ctx, rest); err != nil {
+		found.Source, err = a.findPosition(ctx, rest)
+		if err != nil {
 			return err
 		}
 		found.Complete = step.Source != ""
-		if found.At, err = a.logEnd(ctx); err != nil {
+		found.At, err = a.logEnd(ctx)
+		if err != nil {
 			return err
 		}
 		return a.restoreSettings(ctx)
@@ -170,8 +172,8 @@ func (a *actor) allApplied(ctx context.Context, rest remainder) (*dialect.Readin
 			// Events without a transaction, such as those at the beginning of a file, are awaited
 			// for a while: the other replicas also apply them, and are compared with this one.
 			var end bool
-			if missing, end, err = rest(c.AppliedTo); err != nil || missing == "" &&
-				(end || still.add(c.AppliedTo, time.Now())) {
+			if missing, end, err = rest(c.AppliedTo); err != nil || (missing == "" &&
+				(end || still.add(c.AppliedTo, time.Now()))) {
 				return r, c, err
 			}
 		case c.AppliedTo == c.ReadTo, still.add(c.AppliedTo, time.Now()):

@@ -105,7 +105,8 @@ func (a *actor) endBackup(ctx context.Context, locked error, then ...sqltext.Sta
 		if err != nil {
 			return err
 		}
-		if locked = a.removeSources(ctx, r, a.queueIdleStop, then...); client.ErrorNumber(locked) != client.LockedForBackup {
+		locked = a.removeSources(ctx, r, a.queueIdleStop, then...)
+		if client.ErrorNumber(locked) != client.LockedForBackup {
 			return locked
 		}
 	}

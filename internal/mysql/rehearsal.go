@@ -112,7 +112,7 @@ func (a *actor) rehearse(ctx context.Context, began time.Time, passwords []passw
 	status, _ := a.session.QueryOne(ctx, "SHOW STATUS LIKE 'Ssl_server_not_after'")
 	if end := certificateEnd(status); !end.IsZero() {
 		found.Expiries = append(found.Expiries, failover.Expiry{Subject: "the certificate of " + string(a.addr), At: end})
-		if end.Before(began) && (a.cfg.ReplicationTLS == TLSVerify || c != nil && c.TLS.Verify) {
+		if end.Before(began) && (a.cfg.ReplicationTLS == TLSVerify || (c != nil && c.TLS.Verify)) {
 			obstacle("renew the certificate", "replicas could not connect to %s, because its certificate has expired", a.addr)
 		}
 	}

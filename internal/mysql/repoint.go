@@ -226,7 +226,8 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover
 		p.Delay = new(step.Delay.D())
 	}
 	var err error
-	if p.User, p.Password, err = a.sourceAccount(c); err != nil {
+	p.User, p.Password, err = a.sourceAccount(c)
+	if err != nil {
 		return err
 	}
 	if err := a.announceRestart(c); err != nil {
@@ -254,7 +255,8 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step failover
 		if c.IO == topology.ThreadNo && c.SQL == topology.ThreadNo {
 			break
 		}
-		if p.Running, err = a.stopForNewSource(ctx, r, *c, p); err != nil {
+		p.Running, err = a.stopForNewSource(ctx, r, *c, p)
+		if err != nil {
 			return err
 		}
 	}

@@ -66,7 +66,8 @@ func (a *actor) flushAndRead(ctx context.Context, b *batch, watch watchFunc, que
 
 // noteReading keeps the reading of a replica as the result of the act.
 func (a *actor) noteReading(r *dialect.Reading) *dialect.Reading {
-	if a.result = (stepResult{}); r != nil && r.State.IsReplica() {
+	a.result = (stepResult{})
+	if r != nil && r.State.IsReplica() {
 		a.result = stepResult{r, time.Now()}
 	}
 	return r
@@ -78,7 +79,8 @@ func (a *actor) noteReading(r *dialect.Reading) *dialect.Reading {
 func (a *actor) flush(ctx context.Context, queries string, watch watchFunc) (results []sqltext.Result, queryErr,
 	err error) {
 	statements := a.queued
-	if a.queued = nil; a.isStep { // another leader may continue the plan; other acts can have open transactions
+	a.queued = nil
+	if a.isStep { // another leader may continue the plan; other acts can have open transactions
 		defer a.session.DiscardIfCancelled()()
 	}
 	for len(statements) > 1 && !a.session.hasLock {

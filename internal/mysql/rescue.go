@@ -65,7 +65,8 @@ func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want
 			if slices.ContainsFunc(t.Changes, func(c binlog.Change) bool { return c.Fixed != "" }) {
 				saved.Irreversible++
 			}
-			if saved.Comments += len(notes); saved.Why == "" && len(notes) > 0 {
+			saved.Comments += len(notes)
+			if saved.Why == "" && len(notes) > 0 {
 				saved.Why = notes[0]
 			}
 			_, err := w.Write(text)

@@ -87,7 +87,8 @@ func (s *session) read(ctx context.Context) (*dialect.Reading, error) {
 func (s *session) readAfter(ctx context.Context, first string, queries ...string) (*dialect.Reading, error) {
 	b := s.batch()
 	results, err := s.Query(ctx, joined(append([]string{s.prelude, first, b.text}, queries...)...))
-	if s.prelude = ""; first != "" {
+	s.prelude = ""
+	if first != "" {
 		if len(results) == 0 && !client.LacksPrivilege(err) {
 			return nil, cmp.Or(err, sqltext.ErrMalformed)
 		}
@@ -137,7 +138,7 @@ func (s *session) parse(ctx context.Context, b *batch, queries []string, results
 	switch want := len(b.parts) + len(queries); {
 	case err != nil && client.ErrorNumber(err) == 0:
 		return nil, err
-	case err == nil && len(results) != want || len(results) > want:
+	case (err == nil && len(results) != want) || len(results) > want:
 		return nil, fmt.Errorf("%w: expected %d result sets but received %d", sqltext.ErrMalformed, want, len(results))
 	case len(results) < len(b.parts):
 		s.answers = nil

@@ -125,7 +125,8 @@ func (a *NewAccounts) Prepare(ctx context.Context, primary topology.Addr, cfg *C
 	defer s.Close()
 	plugins, err := s.QueryOne(ctx, "SELECT 1 FROM information_schema.PLUGINS WHERE PLUGIN_TYPE = 'PASSWORD VALIDATION' "+
 		"AND PLUGIN_STATUS = 'ACTIVE'")
-	if a.validatesPasswords = len(plugins) > 0; err != nil {
+	a.validatesPasswords = len(plugins) > 0
+	if err != nil {
 		return err
 	}
 	found, err := s.QueryOne(ctx, fmt.Sprintf("SELECT User AS name FROM mysql.user WHERE User IN (%s, %s)",

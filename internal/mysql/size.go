@@ -43,7 +43,8 @@ func (s *session) measure(r *dialect.Reading, results map[string]sqltext.Result)
 		return nil
 	}
 	raw, err := json.Marshal(r.State)
-	if s.stateSize = len(raw); err != nil || len(raw) > stateLimit {
+	s.stateSize = len(raw)
+	if err != nil || len(raw) > stateLimit {
 		return errOversized
 	}
 	return nil
@@ -52,7 +53,8 @@ func (s *session) measure(r *dialect.Reading, results map[string]sqltext.Result)
 // encodedSize is an upper bound for a text in JSON.
 func encodedSize(text string) (size int) {
 	for _, b := range []byte(text) {
-		if size++; b < ' ' || b > '~' || b == '<' || b == '>' || b == '&' || b == '"' || b == '\\' {
+		size++
+		if b < ' ' || b > '~' || b == '<' || b == '>' || b == '&' || b == '"' || b == '\\' {
 			size += len(`u0000`)
 		}
 	}

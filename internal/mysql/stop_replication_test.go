@@ -33,8 +33,8 @@ func halfway(t *testing.T, primary, replica *lab.Server, cut func() error) {
 		})
 		must(t, cut())
 		st := look(t, replica)
-		if src := st.Source(); !src.GTID && src.ReadTo.Compare(end) == gtid.Behind || src.GTID &&
-			!st.Received().Contains(whole) {
+		if src := st.Source(); (!src.GTID && src.ReadTo.Compare(end) == gtid.Behind) || (src.GTID &&
+			!st.Received().Contains(whole)) {
 			t.Logf("received %d bytes of it", relayed(t, replica)-before)
 			return
 		}

@@ -56,7 +56,8 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 	})
 	if err != nil {
 		found.Cause = failover.CauseOn(addr, client.Classify(err), found.At).Quoting(topology.ErrorText(cause(err)))
-		if found.Login = refusedLogIn(err); found.Login == "" {
+		found.Login = refusedLogIn(err)
+		if found.Login == "" {
 			found.Failure = topology.ErrorText(cause(err))
 		}
 	}

@@ -120,7 +120,7 @@ func (a *actor) commitRow(ctx context.Context, text string) (hasCommitted bool, 
 	defer cancel()
 	results, err := a.exchange(ctx, text, a.awaitCommit)
 	a.noteUnanswered(a.session, st, err)
-	if n := client.ErrorNumber(err); err != nil && (n == client.LockWaitTimeout || n == 0 && ctx.Err() != nil) {
+	if n := client.ErrorNumber(err); err != nil && (n == client.LockWaitTimeout || (n == 0 && ctx.Err() != nil)) {
 		err = fmt.Errorf("a test write did not commit within %v: %w. Check the server's disk. If a session holds a "+
 			"lock, kill that session", testWriteLimit, err)
 	}

@@ -100,11 +100,11 @@ func TestAServerThatCannotCommitStaysAReplica(t *testing.T) {
 	cfg := testConfig()
 	cfg.KeepSessionsOf = []string{lab.RootUser.Name}
 	err = servers(t, cfg).Do(testContext(t), failover.Step{Act: failover.Promote, Target: addr(next)})
-	if err == nil || !strings.Contains(err.Error(), "did not commit") && !strings.Contains(err.Error(), "1205") {
+	if err == nil || (!strings.Contains(err.Error(), "did not commit") && !strings.Contains(err.Error(), "1205")) {
 		t.Errorf("promoted under a lock: %v", err)
 	}
 	st := look(t, next)
-	if !st.IsReplica() || st.Writable() || next.Flavor() == lab.MySQL && !st.SuperReadOnly {
+	if !st.IsReplica() || st.Writable() || (next.Flavor() == lab.MySQL && !st.SuperReadOnly) {
 		t.Errorf("replica %t, writable %t, super_read_only %t", st.IsReplica(), st.Writable(), st.SuperReadOnly)
 	}
 	_, err = backup.ExecContext(testContext(t), "UNLOCK TABLES")

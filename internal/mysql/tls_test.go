@@ -169,7 +169,7 @@ func TestInvalidTLSSettingsAreRejected(t *testing.T) {
 		c.change(&cfg)
 		_, _, err := cfg.TLS.For("db1:3306")
 		err = cmp.Or(err, CheckReplicationTLS(cfg.ReplicationTLS, cfg.ReplicationTLSFiles))
-		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
+		if (err == nil) != (c.says == "") || (err != nil && !strings.Contains(err.Error(), c.says)) {
 			t.Errorf("%v, want %q", err, c.says)
 		}
 	}

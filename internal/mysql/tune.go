@@ -16,7 +16,7 @@ func (a *actor) hasOtherTimes(r *dialect.Reading, c *dialect.Channel) bool {
 	unread := c.Heartbeat == 0 && !r.IsMariaDB()
 	otherBeat := (c.Heartbeat - a.cfg.Heartbeat).D().Abs() >= time.Millisecond // the precision of the servers
 	givesUp := c.Retries != nil && !r.IsMariaDB() && 0 < *c.Retries && *c.Retries < dialect.SourceRetries
-	return otherBeat && !unread || c.ConnectRetry != sqltext.WholeSeconds(a.cfg.ConnectRetry.D()) || givesUp
+	return (otherBeat && !unread) || c.ConnectRetry != sqltext.WholeSeconds(a.cfg.ConnectRetry.D()) || givesUp
 }
 
 // setTimes sets these values on a channel whose source remains and whose receiver is stopped. It
@@ -61,7 +61,8 @@ func (a *actor) runApplier(ctx context.Context, c *dialect.Channel) error {
 	if err != nil {
 		return err
 	}
-	if c = r.ChannelNamed(c.Channel); c == nil || c.SQL != topology.ThreadYes {
+	c = r.ChannelNamed(c.Channel)
+	if c == nil || c.SQL != topology.ThreadYes {
 		return a.failed("its SQL thread is stopped, so `CHANGE MASTER` would discard its relay log")
 	}
 	return nil
@@ -82,7 +83,8 @@ func (a *actor) emptyRelayLog(ctx context.Context, r *dialect.Reading, c *dialec
 		if r, err = a.read(ctx); err != nil {
 			return err
 		}
-		if c = r.ChannelNamed(name); c == nil || c.SQL != topology.ThreadYes {
+		c = r.ChannelNamed(name)
+		if c == nil || c.SQL != topology.ThreadYes {
 			return a.failed("its SQL thread stopped before applying the entire relay log")
 		}
 	}

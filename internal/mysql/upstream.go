@@ -200,7 +200,7 @@ func (a *actor) refuseWeakerChannel(ctx context.Context, r *dialect.Reading, tar
 	for _, c := range a.upstreamChannels(r) {
 		switch {
 		case c.Channel == topology.UpstreamChannel:
-		case c.TLS.On && !own.On || c.TLS.Verify && !own.Verify:
+		case (c.TLS.On && !own.On) || (c.TLS.Verify && !own.Verify):
 			return a.failed("its present channel uses stricter TLS options than mysql.replication_tls")
 		case r.State.Executed.Flavor() == gtid.MySQL && a.checksOf(ctx, target) != dialect.ApplierChecks{}:
 			return a.failed("its present channel restricts the applier, which Remora cannot carry to another primary")

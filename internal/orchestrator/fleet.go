@@ -31,7 +31,7 @@ func (c *call) ownHealth() (h health, err error) {
 // leaderCheck is for load balancers. The argument is the status code for other nodes.
 func (c *call) leaderCheck() (any, error) {
 	h, err := c.ownHealth()
-	if err != nil || h.IsLeader || h.HasLeader && c.name == "routed-leader-check" {
+	if err != nil || h.IsLeader || (h.HasLeader && c.name == "routed-leader-check") {
 		return "OK", err
 	}
 	code, err := strconv.Atoi(c.arg(0))
@@ -157,7 +157,8 @@ func (c *call) awaitSeed(name string, seed topology.Addr) (i *Instance, err erro
 			return nil, fmt.Errorf("%s replicates from %s in cluster %s, but Remora has not discovered it there; set "+
 				"report_host on %[1]s, and check discovery.allow", seed, source, other)
 		}
-		if i = cl.find(seed); cl.PrimaryAddr != "" {
+		i = cl.find(seed)
+		if cl.PrimaryAddr != "" {
 			break
 		}
 	}

@@ -176,7 +176,8 @@ func (x *Instance) describeReplica(f *assess.Cluster, i *topology.Instance) {
 		x.SlaveLagSeconds = x.ReplicationLagSeconds
 	}
 	for a := i.Addr; a != f.PrimaryAddr && x.ReplicationDepth < len(f.Snapshot.Instances); x.ReplicationDepth++ {
-		if a = f.Snapshot.SourceOf(a); a == "" {
+		a = f.Snapshot.SourceOf(a)
+		if a == "" {
 			break
 		}
 	}

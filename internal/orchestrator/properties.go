@@ -51,7 +51,7 @@ func (c *call) tagged() (any, error) {
 			if selector == text {
 				return !policy.HasTag(i.tags, selector)
 			}
-			return policy.HasTag(i.tags, selector) || hasValue && !policy.HasTag(i.tags, name) // ~a=1: another value
+			return policy.HasTag(i.tags, selector) || (hasValue && !policy.HasTag(i.tags, name)) // ~a=1: another value
 		})
 	})), err
 }
@@ -129,7 +129,7 @@ func (c *call) pool() (any, error) {
 	}
 	return ok(filter([]*cluster{cl}, func(i *Instance) bool {
 		return i.IsLastCheckValid && slices.ContainsFunc(i.tagTexts(), func(tag string) bool {
-			return tag == poolTag+c.arg(1)+"=" || c.arg(1) == "" && strings.HasPrefix(tag, poolTag)
+			return tag == poolTag+c.arg(1)+"=" || (c.arg(1) == "" && strings.HasPrefix(tag, poolTag))
 		})
 	}), "Pool instances of %s", cl.name), nil
 }
@@ -164,7 +164,8 @@ func (c *call) beginDowntime() (any, error) {
 		}
 		r.Reason = maintenancePrefix + r.Reason
 	}
-	if r.For, err = parseDuration(cmp.Or(c.arg(4), defaultDowntime)); err != nil {
+	r.For, err = parseDuration(cmp.Or(c.arg(4), defaultDowntime))
+	if err != nil {
 		return nil, err
 	}
 	return ok(i.Key, "Downtime begun: %s", i.addr), c.client.Downtime(c.ctx, cl.name, r)

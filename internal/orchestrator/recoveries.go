@@ -62,7 +62,8 @@ func (c *call) takeover() (any, error) {
 	if hint > 2 || c.name == "force-master-takeover" {
 		hint = max(1, hint-2)
 		var err error
-		if r.To, err = c.addr(hint); err != nil {
+		r.To, err = c.addr(hint)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -96,7 +97,8 @@ func (c *call) recover() (any, error) {
 	}
 	r := failover.Request{Kind: failover.KindFailover}
 	if len(c.args) > 2 {
-		if r.To, err = c.addr(2); err != nil {
+		r.To, err = c.addr(2)
+		if err != nil {
 			return nil, err
 		}
 	}

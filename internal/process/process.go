@@ -66,7 +66,7 @@ func AwaitEnd(ctx context.Context, pids []int) error {
 	for _, pid := range pids {
 		for {
 			p, err := Read(pid)
-			if err != nil && errors.Is(err, os.ErrNotExist) || err == nil && p.Ended {
+			if (err != nil && errors.Is(err, os.ErrNotExist)) || (err == nil && p.Ended) {
 				break
 			}
 			select {

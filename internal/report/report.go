@@ -161,7 +161,7 @@ func (in *Incident) timeline() (all, manual []Entry) {
 		x := &in.Events[k]
 		related := x.Recovery != "" && x.Recovery == i.ID
 		near := (x.Cluster == i.Cluster || x.Cluster == "") && x.At.After(i.At.Add(-around)) && x.At.Before(end.Add(around))
-		if !related && !near || related && x.By == "" || x.Recovery != "" && !related {
+		if (!related && !near) || (related && x.By == "") || (x.Recovery != "" && !related) {
 			continue // the record of the recovery has its steps
 		}
 		e := Entry{At: x.At, Text: x.Message}

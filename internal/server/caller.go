@@ -58,7 +58,8 @@ const maxNameLength = 100
 // sign adds the authentication of the caller to the name that a client gives. The server always
 // writes the last parentheses, so a client cannot claim another token.
 func (c caller) sign(name string) string {
-	if name = printable(name); name == "" {
+	name = printable(name)
+	if name == "" {
 		return c.name
 	}
 	return phrase.Clip(name, maxNameLength) + " (" + cmp.Or(c.name, "without login") + ")"

@@ -40,7 +40,8 @@ func (f *eventFeed) Next(ctx context.Context, _ uint64) (Message, error) {
 		} else if log != nil && log.Last != f.last {
 			after, missed := f.last, false
 			f.waiting, missed = log.After(after)
-			if f.last = log.Last; missed {
+			f.last = log.Last
+			if missed {
 				return message("missed", map[string]uint64{"after": after})
 			}
 			continue

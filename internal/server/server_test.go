@@ -330,7 +330,8 @@ type limitedWriter struct {
 }
 
 func (n *limitedWriter) Write(b []byte) (int, error) {
-	if n.room -= len(b); n.room < 0 {
+	n.room -= len(b)
+	if n.room < 0 {
 		return 0, io.ErrClosedPipe
 	}
 	return n.ResponseWriter.Write(b)

@@ -58,7 +58,7 @@ func (s *sessions) begin(token string) string {
 		if isSame {
 			others++
 		}
-		if isSame && others >= maxSessions || s.list[n].hasExpired() {
+		if (isSame && others >= maxSessions) || s.list[n].hasExpired() {
 			s.list = slices.Delete(s.list, n, n+1)
 		}
 	}

@@ -140,8 +140,8 @@ func TestPages(t *testing.T) {
 		"/ui/../../etc/passwd": "", "/ui/app.js": string(files["app.js"].Data)} {
 		res := browse(t, s, "GET", path, "", "", nil)
 		text, _ := io.ReadAll(res.Body)
-		if want != "" && (string(text) != want || res.Header.Get("Content-Security-Policy") != contentPolicy) ||
-			want == "" && res.StatusCode == http.StatusOK {
+		if (want != "" && (string(text) != want || res.Header.Get("Content-Security-Policy") != contentPolicy)) ||
+			(want == "" && res.StatusCode == http.StatusOK) {
 			t.Errorf("%s: %d %s %v", path, res.StatusCode, text, res.Header)
 		}
 	}

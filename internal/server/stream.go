@@ -97,7 +97,8 @@ func (c *streamCounts) add(r *http.Request, n int) bool {
 		c.by = map[string]int{}
 	}
 	c.all += n
-	if c.by[name] += n; c.by[name] == 0 {
+	c.by[name] += n
+	if c.by[name] == 0 {
 		delete(c.by, name)
 	}
 	return c.all <= maxStreams && c.by[name] <= maxOwnStreams
@@ -210,7 +211,7 @@ func (s *server) watchLeader(ctx context.Context, cancel func(), answered *atomi
 			return
 		case <-ticker.C:
 		}
-		if now, here := s.node.Leader(); here || now != leader || !answered.Load() && time.Since(began) > s.patience {
+		if now, here := s.node.Leader(); here || now != leader || (!answered.Load() && time.Since(began) > s.patience) {
 			cancel()
 			return
 		}

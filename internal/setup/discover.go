@@ -86,7 +86,8 @@ func Discover(ctx context.Context, s Source) (c *Cluster, err error) {
 	_ = keys.Close() // it is empty
 	c = &Cluster{source: s, Proxy: layout, seen: map[topology.Addr]*Server{}, addresses: map[string][]string{},
 		config: mysql.Config{User: s.Login.User, Password: s.Login.Password, TLS: mysql.TLS{Mode: mysql.TLSPreferred}}}
-	if c.keysFile = keys.Name(); s.CA != "" {
+	c.keysFile = keys.Name()
+	if s.CA != "" {
 		c.config.TLS = mysql.TLS{Mode: mysql.TLSVerify, CA: s.CA}
 	}
 	if err := c.discover(ctx); err != nil {
@@ -161,7 +162,7 @@ func (c *Cluster) mayBeMember(ctx context.Context, row proxysql.Member) bool {
 			return p.Reader == row.Hostgroup && len(c.inHostgroup(p.Writer)) > 0
 		}) || slices.ContainsFunc(c.Servers, func(s *Server) bool {
 		return slices.ContainsFunc(s.state.Neighbors(), isIt) ||
-			len(s.replicaHosts) > len(s.state.Replicas) && slices.ContainsFunc(s.replicaHosts, isItsHost) // no report_host
+			(len(s.replicaHosts) > len(s.state.Replicas) && slices.ContainsFunc(s.replicaHosts, isItsHost)) // no report_host
 	})
 }
 
@@ -213,7 +214,8 @@ func (c *Cluster) chain(ctx context.Context, addr topology.Addr) (list []*Server
 			return nil, fmt.Errorf("%s and its sources form a replication loop\n"+
 				"%s", addr, oldSource)
 		}
-		if list = append(list, s); len(s.state.Sources) == 0 {
+		list = append(list, s)
+		if len(s.state.Sources) == 0 {
 			return list, nil
 		}
 		addr = s.state.Sources[0].Addr
@@ -229,7 +231,7 @@ func (c *Cluster) read(ctx context.Context, addr topology.Addr) (*Server, error)
 	s := &Server{Addr: addr}
 	err := c.readState(ctx, s)
 	var refusal *login.Refusal
-	if errors.As(err, &refusal) || err == nil && s.state.Flavor == "mysql" && c.source.CA == "" {
+	if errors.As(err, &refusal) || (err == nil && s.state.Flavor == "mysql" && c.source.CA == "") {
 		if err = c.trust(ctx, s); err == nil {
 			err = c.readState(ctx, s)
 		}
@@ -287,7 +289,7 @@ func (c *Cluster) noteHostgroups(ctx context.Context) {
 	for _, s := range c.Servers {
 		s.Hostgroups = []int{}
 		for _, row := range c.Proxy.Servers {
-			isSame := c.seen[row.Addr] == s || c.seen[row.Addr] == nil && c.haveSameAddress(ctx, row.Addr, s.Addr)
+			isSame := c.seen[row.Addr] == s || (c.seen[row.Addr] == nil && c.haveSameAddress(ctx, row.Addr, s.Addr))
 			if isSame && !slices.Contains(s.Hostgroups, row.Hostgroup) {
 				s.Hostgroups = append(s.Hostgroups, row.Hostgroup)
 			}

@@ -27,13 +27,14 @@ func (c *Cluster) Hostgroups(chosen topology.Hostgroups) (topology.Hostgroups, e
 		readers = append(readers, s.Hostgroups...)
 	}
 	if pairs := xslices.Filter(c.Proxy.Pairs, func(p topology.Hostgroups) bool {
-		return slices.Contains(primary.Hostgroups, p.Writer) || c.Group != "" && len(c.inHostgroup(p.Writer)) > 0
+		return slices.Contains(primary.Hostgroups, p.Writer) || (c.Group != "" && len(c.inHostgroup(p.Writer)) > 0)
 	}); len(pairs) > 0 {
 		writers = xslices.Map(pairs, func(p topology.Hostgroups) int { return p.Writer })
 		readers = xslices.Map(pairs, func(p topology.Hostgroups) int { return p.Reader })
 	}
 	var err error
-	if chosen.Writer, err = only("writer", chosen.Writer, writers); err != nil {
+	chosen.Writer, err = only("writer", chosen.Writer, writers)
+	if err != nil {
 		return chosen, err
 	}
 	if len(readers) == 0 {
@@ -49,7 +50,8 @@ func (c *Cluster) Hostgroups(chosen topology.Hostgroups) (topology.Hostgroups, e
 // only returns the chosen hostgroup, or else the only candidate.
 func only(role string, chosen int, candidates []int) (int, error) {
 	slices.Sort(candidates)
-	switch candidates = slices.Compact(candidates); {
+	candidates = slices.Compact(candidates)
+	switch {
 	case chosen != NotChosen:
 		return chosen, nil
 	case len(candidates) == 0:

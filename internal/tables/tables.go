@@ -221,7 +221,8 @@ func (d *DB) Query(ctx context.Context, query string) (res Result, err error) {
 		return res, err
 	}
 	defer rows.Close()
-	if res.Columns, err = rows.Columns(); err != nil {
+	res.Columns, err = rows.Columns()
+	if err != nil {
 		return res, err
 	}
 	for rows.Next() {

@@ -98,7 +98,8 @@ func newRelease(version, dir string) (*release, error) {
 }
 
 func (r *release) build(system, arch string) (program string, err error) {
-	if program = filepath.Join("bin", system, arch, "remora"); system == "windows" {
+	program = filepath.Join("bin", system, arch, "remora")
+	if system == "windows" {
 		program += ".exe"
 	}
 	_, err = output([]string{"CGO_ENABLED=0", "GOOS=" + system, "GOARCH=" + arch, "GOAMD64=v1", "GOARM64=v8.0",

@@ -35,7 +35,8 @@ func (r *release) writePackage(format, arch, program string) error {
 	var contents files.Contents
 	for _, c := range info.Contents {
 		isDir := c.Type == files.TypeDir
-		if c.FileInfo.MTime = r.time; c.Destination != "/usr/bin/remora" && c.Destination != "/etc/remora/" {
+		c.FileInfo.MTime = r.time
+		if c.Destination != "/usr/bin/remora" && c.Destination != "/etc/remora/" {
 			c.FileInfo.Mode = map[bool]os.FileMode{true: 0o755, false: 0o644}[isDir]
 		}
 		if c.Type != files.TypeImplicitDir {

@@ -97,7 +97,8 @@ func (c *Config) Access() (access.Settings, error) {
 		s.Members = append(s.Members, access.Member{Name: n.Name, Addrs: []string{n.Raft, n.API}})
 	}
 	var err error
-	if s.Method, err = method(c.Secret, c.TLS); err != nil {
+	s.Method, err = method(c.Secret, c.TLS)
+	if err != nil {
 		return s, err
 	}
 	if c.AcceptOld != (AcceptOld{}) {

@@ -213,10 +213,12 @@ type TLS = mysql.TLS
 // and the TLS files.
 func (p *ProxySQL) Adapter() (c proxysql.Config, err error) {
 	c = proxysql.Config{Addr: p.Admin, User: p.User, Timeout: p.Timeout.D(), QueryRule: p.QueryRule}
-	if c.Password, err = p.Password.Read(); err != nil {
+	c.Password, err = p.Password.Read()
+	if err != nil {
 		return c, fmt.Errorf("proxysql.password: %w", err)
 	}
-	if c.TLS, _, err = p.TLS.For(topology.Addr(p.Admin)); err != nil {
+	c.TLS, _, err = p.TLS.For(topology.Addr(p.Admin))
+	if err != nil {
 		return c, fmt.Errorf("proxysql.tls: %w", err)
 	}
 	return c, nil

@@ -101,7 +101,7 @@ func readOwn(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if uid, _ := host.Owner(info); uid != 0 && uid != os.Geteuid() || !os.SameFile(link, info) {
+	if uid, _ := host.Owner(info); (uid != 0 && uid != os.Geteuid()) || !os.SameFile(link, info) {
 		return nil, ErrForeignCopy
 	}
 	return io.ReadAll(f)

@@ -23,7 +23,8 @@ func TestTheLastValidConfiguration(t *testing.T) {
 		t.Errorf("a first start: %v", err)
 	}
 	cfg, err := Parse(file, []byte(minimal+"mysql: {password: {env: TEST_PASSWORD}} # was hunter1\n"))
-	if cfg.File = file; err != nil || !cfg.HasChanged() {
+	cfg.File = file
+	if err != nil || !cfg.HasChanged() {
 		t.Fatalf("changed: %t, %v", cfg.HasChanged(), err)
 	}
 	if err := cfg.SaveCopy(); err != nil || cfg.HasChanged() {

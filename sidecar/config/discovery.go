@@ -58,8 +58,8 @@ func matchesServer(pattern string, a topology.Addr) bool {
 // such as 127.1, 0x7f000001 or 2130706433.
 func isNumeric(host string) bool {
 	last := host[strings.LastIndexByte(host, '.')+1:]
-	return strings.Trim(last, "0123456789") == "" || strings.HasPrefix(last, "0x") &&
-		strings.Trim(last[2:], "0123456789abcdef") == ""
+	return strings.Trim(last, "0123456789") == "" || (strings.HasPrefix(last, "0x") &&
+		strings.Trim(last[2:], "0123456789abcdef") == "")
 }
 
 // forAddresses says whether a pattern is for IP addresses. For example, 10.0.4.* must not match the

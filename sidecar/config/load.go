@@ -69,7 +69,8 @@ func parseKeys(file string, raw []byte) (Config, *yaml.Node, error) {
 	}
 	cfg.Node = cmp.Or(cfg.Node, HostName())
 	// The sidecar and the watchdog both derive this default, so they agree without the key.
-	if cfg.Lease.File = cmp.Or(cfg.Lease.File, os.Getenv(LeaseFileVariable)); cfg.Lease.File == "" &&
+	cfg.Lease.File = cmp.Or(cfg.Lease.File, os.Getenv(LeaseFileVariable))
+	if cfg.Lease.File == "" &&
 		filepath.IsAbs(cfg.DataDir) {
 		cfg.Lease.File = filepath.Join(cfg.DataDir, "current-lease.json")
 	}

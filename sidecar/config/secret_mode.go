@@ -60,7 +60,7 @@ func secretFiles(v reflect.Value) (files []string) {
 	case reflect.Struct:
 		for i := range v.NumField() {
 			name, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("yaml"), ",")
-			isPlace := name == "key" || v.Type() == reflect.TypeFor[Secret]() && name == "file"
+			isPlace := name == "key" || (v.Type() == reflect.TypeFor[Secret]() && name == "file")
 			if isPlace && v.Field(i).Kind() == reflect.String && v.Field(i).String() != "" {
 				files = append(files, v.Field(i).String())
 				continue

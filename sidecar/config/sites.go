@@ -27,7 +27,7 @@ type Site struct {
 // account, as the upstream of a cluster.
 func (c *Config) ListsUpstream(cluster, account string, a topology.Addr) bool {
 	own := c.Clusters[cluster].Upstream
-	return own.Has(a) && own.Account == account || c.Discovery.Names(a)
+	return (own.Has(a) && own.Account == account) || c.Discovery.Names(a)
 }
 
 // UnlistedSources returns the servers of all upstreams to which this node would send no password.

@@ -59,7 +59,8 @@ type ZooKeeper struct {
 // Adapter returns the configuration of package zookeeper. It reads the password.
 func (z *ZooKeeper) Adapter() (c zookeeper.Config, err error) {
 	c = zookeeper.Config{Name: z.Name, Addresses: z.Addresses, Prefix: z.Prefix, User: z.User, Timeout: z.Timeout.D()}
-	if c.Password, err = z.Password.Read(); err != nil {
+	c.Password, err = z.Password.Read()
+	if err != nil {
 		return c, fmt.Errorf("password: %w", err)
 	}
 	return c, c.Validate()
@@ -74,7 +75,8 @@ func (c *Config) validateZooKeeper(names map[string]string, report reportFunc) {
 			continue
 		}
 		z.Name, z.Prefix = cmp.Or(z.Name, z.Addresses[0]), cmp.Or(z.Prefix, consul.DefaultPrefix)
-		if z.Timeout = cmp.Or(z.Timeout, topology.Duration(zookeeper.DefaultTimeout)); z.Timeout < minConsulTimeout {
+		z.Timeout = cmp.Or(z.Timeout, topology.Duration(zookeeper.DefaultTimeout))
+		if z.Timeout < minConsulTimeout {
 			report(at+".timeout", "%s is too short; expected at least %s", z.Timeout, minConsulTimeout)
 		}
 		if first, twice := names[z.Name]; twice {

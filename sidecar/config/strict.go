@@ -72,7 +72,7 @@ func (c *problemList) check(n *yaml.Node, t reflect.Type, at string) {
 
 func isScalar(t reflect.Type) bool {
 	kind := t.Kind()
-	return t == reflect.TypeFor[time.Time]() || kind != reflect.Struct && kind != reflect.Map && kind != reflect.Slice
+	return t == reflect.TypeFor[time.Time]() || (kind != reflect.Struct && kind != reflect.Map && kind != reflect.Slice)
 }
 
 func (c *problemList) checkMapping(n *yaml.Node, t reflect.Type, at string) {

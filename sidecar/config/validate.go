@@ -79,7 +79,7 @@ func (c *Config) validateNodes(report reportFunc) {
 			host, err := splitAddr(a.addr)
 			if err != nil {
 				report(at+"."+a.key, "%v", err)
-			} else if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
+			} else if ip := net.ParseIP(host); host == "" || (ip != nil && ip.IsUnspecified()) {
 				report(at+"."+a.key, "%q does not name a specific host; use the address that the other nodes "+
 					"connect to", a.addr)
 			} else if first, twice := addrs[a.addr]; twice {
@@ -144,7 +144,7 @@ func (c *Config) validateListeners(report reportFunc) {
 
 func isLoopback(host string) bool {
 	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
 // validateTimes checks the times that depend on each other.
@@ -385,7 +385,7 @@ func inherited(common policy.Policy, key, fault string) bool {
 	common.Servers = nil
 	found := false
 	validatePolicy(common, "", func(path, format string, args ...any) {
-		found = found || path == "."+key && fmt.Sprintf(format, args...) == fault
+		found = found || (path == "."+key && fmt.Sprintf(format, args...) == fault)
 	})
 	return found
 }

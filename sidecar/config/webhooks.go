@@ -41,14 +41,17 @@ func (w *Webhook) Adapter() (events.Webhook, error) {
 	}
 	var err error
 	if w.URLFrom != (Secret{}) {
-		if a.URL, err = w.URLFrom.Read(); err != nil {
+		a.URL, err = w.URLFrom.Read()
+		if err != nil {
 			return a, fmt.Errorf("url_from: %w", err)
 		}
 	}
-	if a.Token, err = w.Token.Read(); err != nil {
+	a.Token, err = w.Token.Read()
+	if err != nil {
 		return a, fmt.Errorf("token: %w", err)
 	}
-	if a.Secret, err = w.SigningSecret.Read(); err != nil {
+	a.Secret, err = w.SigningSecret.Read()
+	if err != nil {
 		return a, fmt.Errorf("signing_secret: %w", err)
 	}
 	if w.Template != "" {
@@ -56,7 +59,8 @@ func (w *Webhook) Adapter() (events.Webhook, error) {
 		if err != nil {
 			return a, fmt.Errorf("template: %w", err)
 		}
-		if a.Body, err = events.ParseBody(string(text)); err != nil {
+		a.Body, err = events.ParseBody(string(text))
+		if err != nil {
 			return a, fmt.Errorf("template: %w", err)
 		}
 	}
@@ -117,7 +121,7 @@ func (c *Config) validateWebhooks(report reportFunc) {
 			continue
 		}
 		// The error must not contain the URL, which can be a secret.
-		if u, err := url.Parse(a.URL); err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
+		if u, err := url.Parse(a.URL); err != nil || u.Host == "" || (u.Scheme != "https" && u.Scheme != "http") {
 			report(at+".url", "expected a URL such as https://alerts.example.com/remora")
 		}
 		if _, err := events.NewWebhooks([]events.Webhook{a}, nil); err != nil {

@@ -150,7 +150,8 @@ func (d *delivery) run(ctx context.Context, l Ledger, record func(id uint64)) {
 				record(last)
 			}
 			d.count(func(t *Totals) { t.Waiting = 0 })
-			if last = log.Last; last-recorded > recordSkipped {
+			last = log.Last
+			if last-recorded > recordSkipped {
 				recorded = last
 				record(last)
 			}
@@ -221,7 +222,8 @@ func (d *delivery) deliver(ctx context.Context, l Ledger, x *event.Event) bool {
 			d.count(func(t *Totals) { t.Waiting = 1 + len(d.selected(list)) })
 		}
 		if refused(err) {
-			if refusals++; refusals >= maxRefusals {
+			refusals++
+			if refusals >= maxRefusals {
 				d.drop(err.Error(), x)
 				return true
 			}

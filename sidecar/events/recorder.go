@@ -162,7 +162,8 @@ func (r *Recorder) record(ctx context.Context) (remains bool) {
 			break
 		}
 		cmd.Appeared, cmd.Cleared = append(cmd.Appeared, appeared...), append(cmd.Cleared, cleared...)
-		if remains = remains || later; !later {
+		remains = remains || later
+		if !later {
 			delete(r.changed, cluster)
 		}
 	}

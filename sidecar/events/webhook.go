@@ -133,8 +133,8 @@ var errTemplate = errors.New("execute the template")
 // refused says that this event can never be delivered: the receiver or the template fails for it.
 func refused(err error) bool {
 	var e *statusError
-	return errors.Is(err, errTemplate) || errors.As(err, &e) && slices.Contains([]int{http.StatusBadRequest,
-		http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType, http.StatusUnprocessableEntity}, e.status)
+	return errors.Is(err, errTemplate) || (errors.As(err, &e) && slices.Contains([]int{http.StatusBadRequest,
+		http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType, http.StatusUnprocessableEntity}, e.status))
 }
 
 // send sends one event. Errors contain neither the URL nor a secret.

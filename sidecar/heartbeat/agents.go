@@ -125,8 +125,8 @@ func reportOfAgent(h peer.Heartbeat) peer.Heartbeat {
 
 // isValidOverride says that an override is nil, or that `remora proxy` can have written it.
 func isValidOverride(o *topology.Override) bool {
-	return o == nil || slices.Contains([]topology.Mode{topology.Open, topology.Fenced, topology.Observed}, o.Mode) &&
-		len(o.Primary) <= maxMessageLength && o.At.UTC().Year() >= 2000 && o.At.UTC().Year() <= 9999
+	return o == nil || (slices.Contains([]topology.Mode{topology.Open, topology.Fenced, topology.Observed}, o.Mode) &&
+		len(o.Primary) <= maxMessageLength && o.At.UTC().Year() >= 2000 && o.At.UTC().Year() <= 9999)
 }
 
 func (r *Receiver) checkAgent(a *peer.AgentHeartbeat, state *ledger.State) error {
@@ -157,8 +157,8 @@ func (r *Receiver) checkAgent(a *peer.AgentHeartbeat, state *ledger.State) error
 func checkSecret(name, secret string, state *ledger.State) error {
 	node, _, _ := strings.Cut(name, ".")
 	known, isKnown := state.Nodes[name]
-	if !agentName.MatchString(name) || name != peer.AgentName(node, secret) || isKnown &&
-		known.ID != peer.AgentID(secret) {
+	if !agentName.MatchString(name) || name != peer.AgentName(node, secret) || (isKnown &&
+		known.ID != peer.AgentID(secret)) {
 		return fmt.Errorf("%w: the name %.80q does not belong to this agent", api.ErrForbidden, name)
 	}
 	return nil

@@ -83,13 +83,15 @@ func truncateRefusals(l *topology.LoginFailures) *topology.LoginFailures {
 // dropUnknown removes clusters that the fleet does not have, because their number is not limited.
 func dropUnknown(h *peer.Heartbeat, state *ledger.State) {
 	unknown := func(cluster string) bool { return !state.Specs.Has(cluster) }
-	if h.Proxies = maps.Clone(h.Proxies); h.Proxies != nil {
+	h.Proxies = maps.Clone(h.Proxies)
+	if h.Proxies != nil {
 		maps.DeleteFunc(h.Proxies, func(cluster string, _ topology.Proxy) bool { return unknown(cluster) })
 		for cluster, p := range h.Proxies {
 			h.Proxies[cluster] = ownProxy(h.Node, p)
 		}
 	}
-	if h.Acknowledged = maps.Clone(h.Acknowledged); h.Acknowledged != nil {
+	h.Acknowledged = maps.Clone(h.Acknowledged)
+	if h.Acknowledged != nil {
 		maps.DeleteFunc(h.Acknowledged, func(cluster string, _ uint64) bool { return unknown(cluster) })
 	}
 	h.Holds = slices.Compact(slices.Sorted(slices.Values(slices.DeleteFunc(slices.Clone(h.Holds), unknown))))

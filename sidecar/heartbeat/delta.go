@@ -110,7 +110,8 @@ func (t *viewDelta) sendFailed() {
 // follow immediately. This is the case if there are more changes, or if the leader lacks the
 // earlier heartbeat and needs everything again.
 func (t *viewDelta) acknowledged(h *peer.Heartbeat, ackedSeq uint64, now time.Time) (repeat bool) {
-	if t.ackedSeq = ackedSeq; ackedSeq == 0 {
+	t.ackedSeq = ackedSeq
+	if ackedSeq == 0 {
 		return h.Since > 0
 	}
 	for _, v := range t.full {

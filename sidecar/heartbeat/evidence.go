@@ -86,7 +86,7 @@ type writeChange struct {
 // fencedSince returns [topology.Proxy.FencedAt] after a report. A proxy may have been open between
 // two epochs without a report of that.
 func (t writeChange) fencedSince(old, p topology.Proxy, now time.Time) time.Time {
-	isFenced := p.Mode == topology.Fenced || p.Mode == topology.Paused && p.Drained || p.RoutesNothing()
+	isFenced := p.Mode == topology.Fenced || (p.Mode == topology.Paused && p.Drained) || p.RoutesNothing()
 	isUnchanged := !t.fenced.IsZero() && max(p.Epoch, p.LastReadEpoch) == max(old.Epoch, old.LastReadEpoch)
 	switch {
 	case isUnchanged && (isFenced || p.Mode == ""):
@@ -105,7 +105,7 @@ func (r *report) recordWriteChanges(proxies map[string]topology.Proxy, now time.
 		t := r.writeChanges[cluster]
 		t.fenced = t.fencedSince(old, p, now)
 		switch {
-		case !known || old.Mode == p.Mode && old.Writer == p.Writer:
+		case !known || (old.Mode == p.Mode && old.Writer == p.Writer):
 		case p.Mode == topology.Open && old.Mode == "" && t.writer == p.Writer && t.started.After(t.stopped):
 			// only its admin interface was slow
 		case p.Mode == topology.Open:
@@ -255,7 +255,7 @@ func (e *Evidence) Proxies(cluster string, state *ledger.State, now time.Duratio
 		e.mu.Unlock()
 		// After the end of the lease, the sidecar fences its proxy. It does not if it cannot reach it,
 		// or if it does not know yet that Remora manages the cluster.
-		p.OutlastsLease = !fenced && (isStuck || !isObserved && slices.Contains(n.Holds, cluster))
+		p.OutlastsLease = !fenced && (isStuck || (!isObserved && slices.Contains(n.Holds, cluster)))
 		p.Node, p.LeaseExpired = n.Name, left <= 0 && !p.OutlastsLease
 		p.Silent, p.CanConfirm, p.Agent = e.IsSilent(n.Name, now), !fenced, n.Role == ledger.Agent
 		p.Absent, p.IsLeaving = n.Role == ledger.Absent, p.IsLeaving || n.Phase == ledger.Draining

@@ -58,7 +58,8 @@ func (f *routeFeed) view(current func() *ledger.State) feedView {
 			}
 		}
 		v.urgentAt = merged(v.urgentAt, urgent)
-		if v.changedAt = merged(v.changedAt, changes); all && !reflect.DeepEqual(state.NodesWith(ledger.Voter),
+		v.changedAt = merged(v.changedAt, changes)
+		if all && !reflect.DeepEqual(state.NodesWith(ledger.Voter),
 			v.state.NodesWith(ledger.Voter)) {
 			v.votersAt = state.Index
 		}

@@ -27,7 +27,8 @@ func TestSinceWhenAProxyIsFenced(t *testing.T) {
 	} {
 		proxies := map[string]topology.Proxy{"main": step.proxy}
 		r.recordWriteChanges(proxies, at(n))
-		if r.Proxies = proxies; !r.writeChanges["main"].fenced.Equal(step.want) {
+		r.Proxies = proxies
+		if !r.writeChanges["main"].fenced.Equal(step.want) {
 			t.Errorf("after report %d it is fenced since %v, want %v", n, r.writeChanges["main"].fenced, step.want)
 		}
 	}

@@ -83,7 +83,8 @@ func (s *Sender) Run(ctx context.Context) {
 		if s.Monitor != nil && s.Monitor.Sharing.Load() {
 			async.Sleep(ctx, min(maxBatchDelay, batchDelay+time.Duration(len(t.full))*delayPerView))
 		}
-		if failures++; err == nil {
+		failures++
+		if err == nil {
 			failures = 0
 		} else if s.Monitor == nil {
 			tick.Reset(max(time.Millisecond, retryDelay(interval, failures)-time.Since(sent)))

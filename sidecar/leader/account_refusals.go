@@ -150,7 +150,8 @@ func (t *Accounts) refusals(servers, replication func(topology.Addr, refusal) bo
 			if !counts(a, refused[a]) || !slices.Contains(ownFailures, cause) {
 				continue
 			}
-			if r.Count++; r.Count == 1 {
+			r.Count++
+			if r.Count == 1 {
 				r.First, r.Error, r.Cause = a, text, cause
 			}
 		}

@@ -307,7 +307,8 @@ func (t *Accounts) run(ctx context.Context, cluster string, a topology.Addr, o t
 		return
 	}
 	own := t.Observer.Views([]topology.Addr{a})
-	if o.asked = t.probeHasLoggedIn(a, own) || o.asked; len(own) > 0 {
+	o.asked = t.probeHasLoggedIn(a, own) || o.asked
+	if len(own) > 0 {
 		o.limit = topology.Allow(o.limit, own[0].RoundTrip)
 	}
 	began, interval, test := time.Now(), accountEvery, tester.Login

@@ -34,7 +34,7 @@ func TestARefusedAccountIsTriedSeldom(t *testing.T) {
 		if got := found.accountDue(fake.B, at, accountEvery); got != c.again {
 			t.Errorf("refused for %v, %v later: the replication account is tried: %t", c.refused, c.after, got)
 		}
-		if last := found.last[fake.A]; last.Login == "" || !c.again && last.At != at {
+		if last := found.last[fake.A]; last.Login == "" || (!c.again && last.At != at) {
 			t.Errorf("what was found does not count any more: %+v", last)
 		}
 	}

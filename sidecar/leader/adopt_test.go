@@ -154,7 +154,8 @@ func (p busyPeers) Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeRe
 	async.Sleep(ctx, took)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.now[r.Cluster]--; l.now[r.Cluster] == 0 {
+	l.now[r.Cluster]--
+	if l.now[r.Cluster] == 0 {
 		delete(l.now, r.Cluster)
 	}
 	if ctx.Err() != nil {

@@ -106,7 +106,8 @@ func (ctl *Controller) readAll(ctx context.Context, r *failover.Request) (c *ass
 	defer timer.Stop()
 	for {
 		now := ctl.WithLeaderState(ctl.refresher.caseOf(r))
-		if unread = ctl.refresher.unread(&now); unread != "" {
+		unread = ctl.refresher.unread(&now)
+		if unread != "" {
 			select {
 			case <-news:
 				continue

@@ -72,7 +72,7 @@ func (d *dataCloner) clone(ctx context.Context, step failover.Step) error {
 	if err == nil {
 		err = d.copyData(ctx, step)
 	}
-	if errors.Is(err, failover.ErrDataGone) || err != nil && brokenOff {
+	if errors.Is(err, failover.ErrDataGone) || (err != nil && brokenOff) {
 		return err
 	}
 	if err == nil {

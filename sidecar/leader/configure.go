@@ -34,7 +34,8 @@ func (t *Term) Configure(ctx context.Context, r api.ConfigRequest) (api.ConfigRe
 		cfg.CheckSiteLinks(next, r.SiteLinks)); err != nil {
 		return reply, fmt.Errorf("%w: %w", api.ErrBadInput, err)
 	}
-	if reply.Changes = policy.Compare(state.Specs.Clusters, next); len(reply.Changes)+len(r.SiteLinks) == 0 {
+	reply.Changes = policy.Compare(state.Specs.Clusters, next)
+	if len(reply.Changes)+len(r.SiteLinks) == 0 {
 		return reply, nil
 	}
 	if r.Version != state.Specs.Version {

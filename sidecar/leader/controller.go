@@ -160,7 +160,7 @@ func (ctl *Controller) cycle(ctx context.Context, isUrgent bool) bool {
 		return false
 	}
 	found, recorded := ctl.discovery.discover(ctx, c)
-	if found && recorded || ctl.recordOverride(ctx, c) {
+	if (found && recorded) || ctl.recordOverride(ctx, c) {
 		return true
 	}
 	transfer := ctl.handoverReason()

@@ -43,7 +43,7 @@ func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []f
 	}
 	isUrgent := lost || c.Moves.Current() != nil || c.IsDraining() || want.CommitsAlone() ||
 		slices.ContainsFunc(repairs, func(s failover.Step) bool { return routing.MustWithdrawReads(c, s) })
-	if time.Since(ctl.readersAt) < settleReaders && !isUrgent || !ctl.refresher.isCurrent(ctx, c.Case) {
+	if (time.Since(ctl.readersAt) < settleReaders && !isUrgent) || !ctl.refresher.isCurrent(ctx, c.Case) {
 		return false
 	}
 	ctl.readersAt = time.Time{}

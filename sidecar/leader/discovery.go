@@ -96,13 +96,15 @@ func (s *discovery) discover(ctx context.Context, c *assess.Cluster) (some, reco
 		add(a)
 	}
 	s.keepAway(notAllowed)
-	if c.Foreign = topology.SortAddrs(foreign); !slices.Equal(c.Foreign, s.foreign) {
+	c.Foreign = topology.SortAddrs(foreign)
+	if !slices.Equal(c.Foreign, s.foreign) {
 		s.mu.Lock()
 		s.foreign = c.Foreign
 		s.mu.Unlock()
 		s.log.Info("instances belong to another cluster", "instances", topology.JoinAddrs(c.Foreign))
 	}
-	if found = s.limit(topology.SortAddrs(found), len(known)); len(found) == 0 {
+	found = s.limit(topology.SortAddrs(found), len(known))
+	if len(found) == 0 {
 		return false, false
 	}
 	cmd := &ledger.Discover{Cluster: s.cluster, Addrs: found}

@@ -28,7 +28,7 @@ func (e *RecoveryEnds) Note(before, now *ledger.State, clusters []string) {
 	defer e.mu.Unlock()
 	for _, name := range clusters {
 		old, last := before.Clusters[name].Last(), now.Clusters[name].Last()
-		if last == nil || old != nil && old.Intent.ID == last.Intent.ID {
+		if last == nil || (old != nil && old.Intent.ID == last.Intent.ID) {
 			continue
 		}
 		if e.of == nil {

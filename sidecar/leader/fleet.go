@@ -69,7 +69,8 @@ func (t *Term) Upgrade(ctx context.Context, r api.UpgradeRequest) (api.UpgradeRe
 			return reply, api.Refusef("cannot upgrade the fleet: the sidecar on %s is not reporting, so its version is "+
 				"unknown. Start the sidecar, and try again", name)
 		}
-		if reply.To = min(reply.To, said.Format); said.Format <= state.Version {
+		reply.To = min(reply.To, said.Format)
+		if said.Format <= state.Version {
 			older = append(older, name)
 		}
 	}

@@ -105,7 +105,7 @@ func successor(self fitness, others []fitness) *fitness {
 		if !o.heard || len(o.trouble) > 0 {
 			continue
 		}
-		if len(self.trouble) == 0 && (self.refused() && o.logIns == nil ||
+		if len(self.trouble) == 0 && ((self.refused() && o.logIns == nil) ||
 			slices.Compare(o.drawbacks(), self.drawbacks()) >= 0) {
 			continue
 		}
@@ -151,7 +151,8 @@ type unreachableInstances struct {
 func (b *unreachableInstances) note(cluster string, blind map[string][]topology.Addr) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.of[cluster] = blind; len(blind) == 0 {
+	b.of[cluster] = blind
+	if len(blind) == 0 {
 		delete(b.of, cluster)
 	}
 }
@@ -229,7 +230,7 @@ func (t *Term) requiredTime(self *fitness) time.Duration {
 // and for a running copy, discard or restart command, because a transfer would interrupt that. If
 // the disk of this node hangs, it does not wait.
 func (t *Term) mayHandOver(self *fitness) bool {
-	return len(self.trouble) > 0 || !time.Now().Before(*t.NextHandover) && (self.isDeaf || t.workUnderWay() == nil)
+	return len(self.trouble) > 0 || (!time.Now().Before(*t.NextHandover) && (self.isDeaf || t.workUnderWay() == nil))
 }
 
 // handOver transfers the leadership to another node because of the problems of this one. Meanwhile

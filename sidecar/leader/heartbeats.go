@@ -196,7 +196,7 @@ func (h *heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan d
 	list := slices.DeleteFunc(slices.Clone(h.now.Replicas), func(r failover.ReplicaHeartbeat) bool {
 		// A restart can replace the data.
 		i := c.Server(r.Instance)
-		return i == nil || i.Fresh() && i.RestartedSince(r.Run)
+		return i == nil || (i.Fresh() && i.RestartedSince(r.Run))
 	})
 	h.behind = map[topology.Addr]bool{}
 	for n, r := range found {
@@ -219,13 +219,14 @@ func (h *heartbeats) readReplica(ctx context.Context, i *assess.Server, query st
 	r = &failover.ReplicaHeartbeat{Instance: i.Addr, At: time.Now(), Run: i.Run(), Written: h.beganAt}
 	if query != "" {
 		lag, err := h.servers.QueryLag(ctx, i.Addr, query)
-		if r.Lag = topology.Duration(lag); err != nil {
+		r.Lag = topology.Duration(lag)
+		if err != nil {
 			h.log.Debug("lag query failed", "instance", i.Addr, "error", err)
 			return nil, false
 		}
 		return r, false
 	}
-	if h.rows.Newest == 0 || h.now.Unavailable != "" && h.failures == 0 {
+	if h.rows.Newest == 0 || (h.now.Unavailable != "" && h.failures == 0) {
 		return nil, false
 	}
 	rows, err := h.servers.ReadHeartbeats(ctx, i.Addr, h.cluster, h.rows.Newest)
@@ -236,7 +237,8 @@ func (h *heartbeats) readReplica(ctx context.Context, i *assess.Server, query st
 	// Heartbeats are counted and not timed, so that neither clocks nor time without a leader matter.
 	r.Lag = topology.Duration(time.Duration(h.rows.Newest-min(h.rows.Newest, rows.Newest)) * h.period())
 	r.Missing = rows.Gaps - min(rows.Gaps, h.rows.Gaps)
-	if behind = rows.Newest < h.proofOf && i.HasApplied(h.proof); behind && h.behind[i.Addr] {
+	behind = rows.Newest < h.proofOf && i.HasApplied(h.proof)
+	if behind && h.behind[i.Addr] {
 		r.Missing += h.proofOf - rows.Newest
 	}
 	return r, behind
@@ -284,7 +286,8 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 			case useTable && errors.Is(err, mysql.ErrNoHeartbeatTable):
 				h.now.Unavailable, h.retryAt, h.failures = err.Error(), time.Now().Add(tableRetry), 0
 			case useTable && ctx.Err() == nil && errors.Is(err, mysql.ErrHeartbeatRefused):
-				if h.failures++; h.failures >= reportedFailures {
+				h.failures++
+				if h.failures >= reportedFailures {
 					h.now.Unavailable = err.Error()
 				}
 			}
@@ -298,11 +301,13 @@ func (h *heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, ep
 // expensive, so it is read only if the GTIDs show hardly any commits since the last round.
 func (h *heartbeats) watchClients(ctx context.Context, primary *assess.Server) (err error) {
 	const ownTransactions = 3 // two heartbeats between two probes, and the deletion of old ones
-	if h.now.LockedWrites, h.now.ClientsCommit = 0, false; primary == nil || primary.GTIDMode != "ON" {
+	h.now.LockedWrites, h.now.ClientsCommit = 0, false
+	if primary == nil || primary.GTIDMode != "ON" {
 		return nil
 	}
 	before := h.committed
-	if h.committed = primary.Executed.Set().Count(); h.committed > before+ownTransactions {
+	h.committed = primary.Executed.Set().Count()
+	if h.committed > before+ownTransactions {
 		h.now.ClientsCommit = before > 0
 		return nil
 	}
@@ -326,7 +331,8 @@ func (h *heartbeats) checkStall(ctx context.Context, began time.Time, failure er
 		stall.Since, stall.ExcusedAt = h.now.Stall.Since, h.now.Stall.ExcusedAt
 	}
 	found, err := h.servers.ExplainStall(ctx, h.now.Primary, time.Since(stall.Since))
-	switch h.now.Unexplained = ""; {
+	h.now.Unexplained = ""
+	switch {
 	case err != nil:
 		if failure == nil {
 			h.now.Unexplained = topology.ErrorText(err)

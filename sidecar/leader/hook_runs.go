@@ -41,7 +41,8 @@ func (h *hookRunner) blocking(hooks *policy.Hooks) (list []failover.BlockingHook
 		last, hasRun := xslices.Find(h.raft.State().Clusters[h.cluster].HookRuns, func(r ledger.HookRun) bool {
 			return r.Node == h.cfg.Node && r.Digest == digest
 		})
-		if x.HasSucceeded, x.Error = hasRun && last.Error == "", last.Error; digest == "" {
+		x.HasSucceeded, x.Error = hasRun && last.Error == "", last.Error
+		if digest == "" {
 			x.Error = errUndefined(h.cfg, hook.Command).Error()
 		}
 		x.Error = cmp.Or(h.programs.problem(h.cfg.Current().Commands[hook.Command]), x.Error)
@@ -76,7 +77,7 @@ func (p *programs) problem(line string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	last, isKnown := p.results[m[1]]
-	if !isKnown || !last.at.IsZero() && time.Since(last.at) >= programCheck {
+	if !isKnown || (!last.at.IsZero() && time.Since(last.at) >= programCheck) {
 		if p.results == nil {
 			p.results = map[string]programResult{}
 		}

@@ -46,7 +46,7 @@ func (h *hookRunner) gateRepairs(ctx context.Context, c *assess.Cluster, v *fail
 		}
 		remaining[dead] = true
 		x := h.intermediates[dead]
-		if x == nil || !x.isRunning && !x.retryAt.IsZero() && time.Now().After(x.retryAt) {
+		if x == nil || (!x.isRunning && !x.retryAt.IsZero() && time.Now().After(x.retryAt)) {
 			x = &intermediateRecovery{record: diagnosis.IntermediateRecovery(c, v.Findings, dead, step.Source), isRunning: true}
 			h.intermediates[dead] = x
 			h.background.Go(func() { h.beforeIntermediate(ctx, c, x) })
@@ -60,7 +60,7 @@ func (h *hookRunner) gateRepairs(ctx context.Context, c *assess.Cluster, v *fail
 		}
 		successor, isComplete := repair.Successor(c, dead, x.record.Intent.Replicas)
 		isEarly := time.Since(x.repairedAt) < replicaStartTime
-		if successor == "" && (isEarly || !isComplete) || isEarly && !isComplete {
+		if (successor == "" && (isEarly || !isComplete)) || (isEarly && !isComplete) {
 			continue // a repair can also be missing for a moment, while a server has no current reading
 		}
 		if delete(h.intermediates, dead); successor != "" && x.retryAt.IsZero() {
@@ -74,7 +74,8 @@ func (h *hookRunner) gateRepairs(ctx context.Context, c *assess.Cluster, v *fail
 func (h *hookRunner) beforeIntermediate(ctx context.Context, c *assess.Cluster, x *intermediateRecovery) {
 	isPermitted := h.runAll(ctx, c, policy.BeforeIntermediate, &x.record)
 	h.mu.Lock()
-	if x.isRunning = false; !isPermitted {
+	x.isRunning = false
+	if !isPermitted {
 		x.retryAt = time.Now().Add(c.Policy.Hooks.Retry.D())
 	}
 	h.mu.Unlock()

@@ -39,7 +39,7 @@ func (s *discovery) identify(ctx context.Context, c *failover.Case) {
 	cl := s.raft.State().Clusters[s.cluster]
 	var found []failover.Record
 	for _, i := range c.Snapshot.Instances {
-		if i.State == nil || i.State.ID() == "" || !i.Fresh() && i.Reach != topology.Down ||
+		if i.State == nil || i.State.ID() == "" || (!i.Fresh() && i.Reach != topology.Down) ||
 			c.Records.Of(i.Addr).Cloning != nil { // a clone can change the identity
 			continue
 		}
@@ -82,7 +82,7 @@ func noteServer(cl *ledger.Cluster, i *topology.Instance) (x failover.Record, ch
 		!slices.ContainsFunc(x.Names, lacks)
 	// The history of a running server grows all the time. So it is updated only when the server is
 	// down.
-	return x, !same || !i.Fresh() && !noted.Identity.History.Contains(x.Identity.History)
+	return x, !same || (!i.Fresh() && !noted.Identity.History.Contains(x.Identity.History))
 }
 
 // resolveNames replaces the other names of instances in requests, downtimes and rules by their

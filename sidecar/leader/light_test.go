@@ -51,7 +51,8 @@ func TestCyclesOfAHealthyClusterAreSkipped(t *testing.T) {
 		looked()
 		<-time.After(fresh + time.Millisecond)
 		d.refresher.idle.livenessKey = e.LivenessKey(time.Now(), d.Ports.Clock().Boot)
-		if d.refresher.idle.at = time.Now(); d.refresher.isUnchanged(time.Now()) {
+		d.refresher.idle.at = time.Now()
+		if d.refresher.isUnchanged(time.Now()) {
 			t.Error("a cycle is skipped although the views are old")
 		}
 		beat(2, fake.HealthyView("n2", fake.A, fake.A, time.Now()))

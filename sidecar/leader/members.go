@@ -38,8 +38,8 @@ func (t *Term) members() (list []membership.Member) {
 		said, ok := t.Evidence.Node(m.Name)
 		limit := t.Config.Lease.TTL.D() / 2
 		m.IsHealthy = m.Addr != "" && (p.ID == t.Ports.Consensus.ID() ||
-			ok && said.ID == p.ID && len(said.Trouble) == 0 && !t.Evidence.IsSilent(m.Name, now) &&
-				time.Since(p.AnsweredAt) < limit && t.Evidence.Leases.LedgerDelay(m.Name, said.Index, state.Index, now) < limit)
+			(ok && said.ID == p.ID && len(said.Trouble) == 0 && !t.Evidence.IsSilent(m.Name, now) &&
+				time.Since(p.AnsweredAt) < limit && t.Evidence.Leases.LedgerDelay(m.Name, said.Index, state.Index, now) < limit))
 	}
 	return list
 }

@@ -83,7 +83,8 @@ func (ctl *Controller) beginMoves(ctx context.Context, r api.MoveRequest) (reply
 	var refusal *failover.Refusal
 	for began := time.Now(); ; {
 		c, unread := ctl.readAll(ctx, nil)
-		if list, steps, refusal = moves.Plan(c, r.Moves); refusal == nil && unread != "" && !r.DryRun {
+		list, steps, refusal = moves.Plan(c, r.Moves)
+		if refusal == nil && unread != "" && !r.DryRun {
 			refusal = new(notRead(unread))
 		}
 		if refusal == nil || !moves.IsAboutReading(refusal) || time.Since(began) > readPatience ||
@@ -95,7 +96,8 @@ func (ctl *Controller) beginMoves(ctx context.Context, r api.MoveRequest) (reply
 		return reply, &api.RefusedError{Message: fmt.Sprintf("%s: nothing was changed: %s", ctl.cluster, refusal),
 			Refusals: []failover.Refusal{*refusal}}
 	}
-	if reply = (api.MoveReply{Moves: list.Moves, Plan: steps}); r.DryRun {
+	reply = (api.MoveReply{Moves: list.Moves, Plan: steps})
+	if r.DryRun {
 		return reply, nil
 	}
 	list.ID = r.ID

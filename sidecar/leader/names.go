@@ -61,7 +61,7 @@ func (p *proxyNames) find(ctx context.Context, c *failover.Case) {
 	defer cancel()
 	var reading sync.WaitGroup
 	for _, name := range routing.UnknownNames(&c.Snapshot) {
-		if !p.cfg.Current().Discovery.Allows(name) && !slices.Contains(p.raft.State().Spec(p.cluster).Seeds, name) ||
+		if (!p.cfg.Current().Discovery.Allows(name) && !slices.Contains(p.raft.State().Spec(p.cluster).Seeds, name)) ||
 			c.Policy.Server(name).Ignore || slices.Contains(p.raft.State().Spec(p.cluster).Upstream.ForwardTo, name) {
 			continue
 		}

@@ -52,7 +52,8 @@ func (t *Term) NotableNodes() (nodes []ledger.Node, agents *api.AgentSummary) {
 	nodes = state.NodesWith(ledger.Voter, ledger.Joining, ledger.Absent)
 	for _, n := range state.NodesWith(ledger.Agent) {
 		agents = cmp.Or(agents, &api.AgentSummary{})
-		if agents.Total++; t.isUpToDate(&n, state) {
+		agents.Total++
+		if t.isUpToDate(&n, state) {
 			agents.UpToDate++
 		} else if agents.Total-agents.UpToDate <= maxExceptions {
 			nodes = append(nodes, n)
@@ -67,7 +68,7 @@ func (t *Term) isUpToDate(n *ledger.Node, state *ledger.State) bool {
 		return false
 	}
 	for name, c := range state.Clusters {
-		if p := proxies[name]; state.MayRoute(n, name) && (p.Fault() != "" || !c.Observed && p.Epoch < c.Desired().Epoch) {
+		if p := proxies[name]; state.MayRoute(n, name) && (p.Fault() != "" || (!c.Observed && p.Epoch < c.Desired().Epoch)) {
 			return false
 		}
 	}
@@ -86,7 +87,8 @@ func (t *Term) describeFleet() api.Fleet {
 		n, proxies := t.DescribeNode(&nodes[i])
 		n.HeartbeatAge, n.Lease = nil, nil
 		for _, p := range proxies {
-			if n.ProxyVersion = p.Version; n.ProxyVersion != "" {
+			n.ProxyVersion = p.Version
+			if n.ProxyVersion != "" {
 				break
 			}
 		}

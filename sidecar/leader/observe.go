@@ -122,7 +122,7 @@ func (ctl *Controller) planReleases(ctx context.Context) (changes []failover.Man
 	defer cancel()
 	changes = []failover.ManageChange{}
 	for _, p := range ctl.CaseOf(nil).Snapshot.Proxies {
-		if p.Agent || p.Fault() != "" && p.Conflict == "" {
+		if p.Agent || (p.Fault() != "" && p.Conflict == "") {
 			continue // the leader cannot ask an agent, and the plan refuses a faulty proxy
 		}
 		list, err := ctl.Ports.NodeClient(p.Node).PlanRelease(ctx, ctl.cluster)

@@ -334,10 +334,10 @@ func (o *operations) refuseAddress(c *assess.Cluster, op *failover.Operation) *f
 		return c.RefuseInactive()
 	case o.adapters.Provisioner == nil || !c.Primary.Fresh() || c.Intent != nil:
 		return no("primary", "wait until `remora status` shows a healthy primary", "the primary is unavailable")
-	case of != "" && of != o.cluster || slices.Contains(c.Foreign, a) || c.Policy.Server(a).Ignore:
+	case (of != "" && of != o.cluster) || slices.Contains(c.Foreign, a) || c.Policy.Server(a).Ignore:
 		return no("target", "remove it there first", "%s belongs to another cluster, or the policy ignores it", a)
 	case known != nil && (known == c.Primary || known.Addr != a ||
-		known.WasRead() && known.Record.Cloning == nil && !known.Executed.Empty()):
+		(known.WasRead() && known.Record.Cloning == nil && !known.Executed.Empty())):
 		return no("target", fmt.Sprintf("to replace its data, run `remora rejoin %s %s --clone`", o.cluster, a.ShellWord()),
 			"%s is already a server of cluster %s", a, o.cluster)
 	case !o.Config.Current().Lists(a):

@@ -96,8 +96,10 @@ func (o *operations) advance(ctx context.Context, id string) bool {
 	}
 	o.note(id, func(p *failover.Progress) {
 		since := p.BlockedSince
-		if *p = (failover.Progress{Activity: a.Activity}); a.IsBlocked {
-			if p.BlockedSince = since; since.IsZero() {
+		*p = (failover.Progress{Activity: a.Activity})
+		if a.IsBlocked {
+			p.BlockedSince = since
+			if since.IsZero() {
 				p.BlockedSince = o.now()
 			}
 		}
@@ -130,7 +132,7 @@ func (o *operations) decide(ctx context.Context, id string) operation.Action {
 	switch transfer := o.handoverReason(); {
 	case transfer != nil:
 		return operation.Action{Activity: transfer.String()}
-	case unread != "" && (a.HasWork() || a.Change != nil && a.Change.Drain != nil):
+	case unread != "" && (a.HasWork() || (a.Change != nil && a.Change.Drain != nil)):
 		return operation.Action{Activity: notRead(unread).Message, IsBlocked: true}
 	case a.Change == nil:
 		return a
@@ -290,7 +292,8 @@ func (o *operations) runSteps(ctx context.Context, op *failover.Operation, steps
 		}
 		o.Log.Info("operation step ended", "operation", op.ID, "step", step.String(), "why", step.Reason, "took", res.Took,
 			"error", res.Error)
-		if results = append(results, res); err != nil && !step.Optional {
+		results = append(results, res)
+		if err != nil && !step.Optional {
 			return results, err
 		}
 	}

@@ -36,7 +36,8 @@ func (o *outages) note(ctx context.Context, c *assess.Cluster, v *failover.Verdi
 		o.open = nil // the history will contain the recovery
 	case in != nil && o.open == nil:
 		o.open = &ledger.Decline{Intent: *in, Error: why}
-		if o.run = ""; c.Primary.WasRead() {
+		o.run = ""
+		if c.Primary.WasRead() {
 			o.run = c.Primary.Run()
 		}
 	case in != nil && hidesLoss(in, &o.open.Intent):
@@ -117,7 +118,8 @@ func (o *outages) noteSuppressed(ctx context.Context, c *assess.Cluster, v *fail
 		cmd.Replaces = last.Intent.ID // the same outage under another leader, or a server that crashes again and again
 	}
 	_, err := o.proposer.Commit(ctx, ledger.Command{Decline: cmd})
-	if o.suppressed = err == nil; err != nil {
+	o.suppressed = err == nil
+	if err != nil {
 		o.log.Warn("suppressed failover not recorded", "primary", in.From, "error", err)
 		return
 	}

@@ -118,7 +118,7 @@ func (p *preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 // awaitBegun waits for transactions that MariaDB does not report, because they have executed no
 // statement yet. It returns the step with the time that is left for the others.
 func (p *preparer) awaitBegun(ctx context.Context, step failover.Step) failover.Step {
-	if step.Act != failover.SetReadOnly && step.Act != failover.AwaitTransactions || step.Drain <= 0 ||
+	if (step.Act != failover.SetReadOnly && step.Act != failover.AwaitTransactions) || step.Drain <= 0 ||
 		step.ProxiesDrained {
 		return step
 	}

@@ -57,7 +57,7 @@ func (q *propertyQueries) startDue(ctx context.Context, c *failover.Case) {
 	state := q.raft.State()
 	hasResults := len(q.failures()) > 0 || slices.ContainsFunc(state.Clusters[q.cluster].Properties,
 		func(p policy.Properties) bool { return p.Queried != policy.Queried{} })
-	if q.querier == nil || c.Policy.Queries == (policy.Queries{}) && !hasResults || time.Now().Before(q.next) ||
+	if q.querier == nil || (c.Policy.Queries == (policy.Queries{}) && !hasResults) || time.Now().Before(q.next) ||
 		!q.busy.CompareAndSwap(false, true) {
 		return
 	}

@@ -63,7 +63,7 @@ func (e *executor) recordAcknowledger(ctx context.Context, step failover.Step) e
 	cl := e.raft.State().Clusters[e.cluster]
 	acks := cl.Records.Of(step.Target).Acks
 	if _, starts := step.Starts(); !starts || step.SemiSync == nil || !step.SemiSync.Replica ||
-		acks.May && acks.Until == nil || !slices.Contains(cl.Instances, step.Target) {
+		(acks.May && acks.Until == nil) || !slices.Contains(cl.Instances, step.Target) {
 		return nil
 	}
 	_, err := e.proposer.Commit(ctx, ledger.Command{MayAcknowledge: &ledger.MayAcknowledge{Cluster: e.cluster,

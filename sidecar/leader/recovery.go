@@ -217,7 +217,7 @@ func (r *recovery) commitStep(ctx context.Context, c *assess.Cluster, step failo
 	cmd := r.commandOf(c, step, steps)
 	out, err := r.commit(ctx, c.Intent.ID, cmd)
 	res.Took = topology.Duration(time.Since(res.Started))
-	if err != nil || cmd.CommitRoute == nil && cmd.Conclude == nil {
+	if err != nil || (cmd.CommitRoute == nil && cmd.Conclude == nil) {
 		r.setSteps(steps) // they are not in the ledger yet
 	}
 	if err != nil {
@@ -326,8 +326,8 @@ func (r *recovery) record(res failover.StepResult) {
 	same := last >= 0 && r.steps[last].Step.String() == res.Step.String() &&
 		phrase.WithoutDurations(r.steps[last].Step.Reason) == phrase.WithoutDurations(res.Step.Reason)
 	again := same && r.steps[last].Error != "" && !res.Step.OnlyWaits
-	goesOn := same && res.Step.OnlyWaits || again &&
-		phrase.WithoutDurations(r.steps[last].Error) == phrase.WithoutDurations(res.Error)
+	goesOn := (same && res.Step.OnlyWaits) || (again &&
+		phrase.WithoutDurations(r.steps[last].Error) == phrase.WithoutDurations(res.Error))
 	if goesOn || again {
 		r.steps[last].Took = topology.Duration(res.Started.Add(res.Took.D()).Sub(r.steps[last].Started))
 		r.steps[last].Error = res.Error
@@ -354,7 +354,7 @@ func (r *recovery) record(res failover.StepResult) {
 
 // countFailedPromotion lets the next plan choose another candidate.
 func (r *recovery) countFailedPromotion(res failover.StepResult) {
-	if res.Error != "" && (res.Step.Act == failover.Promote || res.Step.Act == failover.Detach && res.Step.BlocksWrites) {
+	if res.Error != "" && (res.Step.Act == failover.Promote || (res.Step.Act == failover.Detach && res.Step.BlocksWrites)) {
 		res.Step.Act = failover.Promote
 		r.memory.countAttempt(res, nil, r.raft.State().Spec(r.cluster).Policy.Repair)
 	}

@@ -146,10 +146,11 @@ func (f *refresher) askAboutDoubts(ctx context.Context, c *failover.Case) {
 		}
 		unread := i.Reach == topology.Unclear
 		late := load >= overload && !refused(i) // probably the observer gets too little CPU
-		waits := unread || late || i.Reach == topology.Up && load > 1
+		waits := unread || late || (i.Reach == topology.Up && load > 1)
 		due := now.Sub(x.asked) >= askAgain && (!waits || now.Sub(x.since) >= delay)
-		if due && (!unread && !late && i.Reach != topology.Up || f.activity.inquiries.more(now)) {
-			if x.asked = now; x.first.IsZero() {
+		if due && ((!unread && !late && i.Reach != topology.Up) || f.activity.inquiries.more(now)) {
+			x.asked = now
+			if x.first.IsZero() {
 				x.first = now
 			}
 			ask = append(ask, i.Addr)

@@ -43,7 +43,8 @@ func (ctl *Controller) Rejoin(ctx context.Context, r api.RejoinRequest) (api.Rej
 	if op.State == failover.OperationSucceeded {
 		return reply, nil
 	}
-	switch reply.Error = op.Message; {
+	reply.Error = op.Message
+	switch {
 	case slices.ContainsFunc(op.Steps, func(res failover.StepResult) bool { return res.Step.Act != failover.SaveErrant }):
 		return reply, fmt.Errorf("%s: the rejoin of %s failed partway and may have changed the server: %s", ctl.cluster,
 			r.Instance, reply.Error)
@@ -73,7 +74,8 @@ func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (st
 	r.Instance = c.Snapshot.Resolve(r.Instance)
 	steps, refusal := repair.PlanRejoin(c, r.RejoinRequest)
 	refusal = cmp.Or(c.RefuseInGroup("rejoin", "restart the member, so that the group copies its data"), refusal)
-	if refusal = cmp.Or(refusal, repair.FailsAgain(c, r.RejoinRequest)); refusal == nil {
+	refusal = cmp.Or(refusal, repair.FailsAgain(c, r.RejoinRequest))
+	if refusal == nil {
 		op, refusal = operation.Plan(c, failover.Order{Kind: failover.RejoinServer, Instance: r.Instance, Clone: r.Clone,
 			Discard: r.Discard, Restored: r.Restored, AllowDataLoss: r.AllowDataLoss, Donor: r.Donor, By: r.By},
 			ctl.operations.now())
@@ -100,8 +102,8 @@ func (ctl *Controller) beginRejoin(ctx context.Context, r api.RejoinRequest) (st
 func (ctl *Controller) acceptRestored(ctx context.Context, r api.RejoinRequest,
 	refusal *failover.Refusal) (words string,
 	err error) {
-	if !r.Restored || r.DryRun || refusal != nil &&
-		slices.Contains([]string{failover.RuleRequest, failover.RuleBusy}, refusal.Rule) {
+	if !r.Restored || r.DryRun || (refusal != nil &&
+		slices.Contains([]string{failover.RuleRequest, failover.RuleBusy}, refusal.Rule)) {
 		return "", nil
 	}
 	if ctl.Tests.forgetDropped(r.Instance); refusal != nil && refusal.Rule == failover.RuleTarget {
@@ -168,7 +170,8 @@ func (ctl *Controller) readyClone(ctx context.Context, steps []failover.Step, ma
 		why := doctor.WhyNoClone(&target, &donor)
 		if primary := ctl.Ports.Consensus.State().Clusters[ctl.cluster].Route.Writer; why != nil && mayChoose &&
 			step.Source != primary {
-			if donor = ctl.adapters.Examiner.ExamineDonor(ctx, primary); doctor.WhyNoClone(&target, &donor) == nil {
+			donor = ctl.adapters.Examiner.ExamineDonor(ctx, primary)
+			if doctor.WhyNoClone(&target, &donor) == nil {
 				steps[n].Reason, steps[n].Source, why = strings.TrimSuffix(step.Reason, string(step.Source))+string(primary),
 					primary, nil
 			}

@@ -129,8 +129,8 @@ func TestRoomForSavedTransactions(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			room, err := spaceFor("dir", tt.used, tt.free)
-			if room != tt.want || (err == nil) != (tt.want > 0) || err != nil &&
-				!strings.Contains(err.Error(), "move them elsewhere") {
+			if room != tt.want || (err == nil) != (tt.want > 0) || (err != nil &&
+				!strings.Contains(err.Error(), "move them elsewhere")) {
 				t.Errorf("%d bytes, %v", room, err)
 			}
 		})
@@ -429,7 +429,7 @@ func TestAnOperatorConfirmsRestoredData(t *testing.T) {
 				}
 				r.Restored = true
 				_, err := d.Rejoin(context.Background(), r)
-				if (err != nil) != dead || dead && !strings.Contains(err.Error(), "the data on b:3306 is now marked as complete") ||
+				if (err != nil) != dead || (dead && !strings.Contains(err.Error(), "the data on b:3306 is now marked as complete")) ||
 					len(clonings(s.main())) != 0 {
 					t.Errorf("%v, recorded are %+v", err, clonings(s.main()))
 				}

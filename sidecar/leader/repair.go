@@ -59,8 +59,8 @@ func (m *runningRepair) conflictsWith(step failover.Step) bool {
 	case m.step.Act == failover.EnableEvents: // writes may wait for another repair of the primary
 		return false
 	}
-	return m.step.Target == step.Target || m.step.Undo != "" && step.Undo != "" ||
-		m.step.Act == failover.SetSemiSync && step.Act == failover.SetSemiSync
+	return m.step.Target == step.Target || (m.step.Undo != "" && step.Undo != "") ||
+		(m.step.Act == failover.SetSemiSync && step.Act == failover.SetSemiSync)
 }
 
 // startAll starts the repairs that are due.
@@ -177,7 +177,7 @@ func (r *repairs) awaitEndAt(ctx context.Context, a topology.Addr) error {
 func (r *repairs) awaitEnd(ctx context.Context, a topology.Addr) error {
 	r.mu.Lock()
 	under := slices.DeleteFunc(slices.Clone(r.running), func(m *runningRepair) bool {
-		return m.step.Act.Info().LongRunning || a != "" && m.step.Target != a
+		return m.step.Act.Info().LongRunning || (a != "" && m.step.Target != a)
 	})
 	r.mu.Unlock()
 	for _, m := range under {

@@ -64,7 +64,7 @@ func (s *site) note(change func(*failover.Upstream)) {
 // startIfNeeded starts the goroutines, which end with ctx, if the cluster has an upstream or a
 // channel from one.
 func (s *site) startIfNeeded(ctx context.Context, c *assess.Cluster) {
-	if s.adapters.Upstream == nil || c.IsGroup() || !c.Upstream.IsSet() && c.Primary.UpstreamChannel() == nil {
+	if s.adapters.Upstream == nil || c.IsGroup() || (!c.Upstream.IsSet() && c.Primary.UpstreamChannel() == nil) {
 		return
 	}
 	s.once.Do(func() {
@@ -110,9 +110,11 @@ func (s *site) decide(ctx context.Context) {
 			}
 		case step == nil:
 			s.note(func(u *failover.Upstream) { u.StepError = "" })
-			if retry, lastStep = 0, ""; standby.IsChanging(c) && c.Site.State == failover.SiteStandby {
+			retry, lastStep = 0, ""
+			if standby.IsChanging(c) && c.Site.State == failover.SiteStandby {
 				s.executor.read(ctx, assess.Addrs(xslices.Filter(c.Servers, (*assess.Server).Fresh))...)
-				if limit = switchPoll; standby.Next(s.assessed()) != nil {
+				limit = switchPoll
+				if standby.Next(s.assessed()) != nil {
 					continue
 				}
 			}
@@ -134,10 +136,12 @@ func (s *site) decide(ctx context.Context) {
 func (s *site) record(ctx context.Context, c *assess.Cluster, next *failover.Site) bool {
 	if next.State == failover.SiteSealed && c.Site.State != next.State {
 		var unread topology.Addr
-		if c, unread = s.readAll(ctx, nil); unread != "" || s.sessions.mayRunOldBatch(c.PrimaryAddr) {
+		c, unread = s.readAll(ctx, nil)
+		if unread != "" || s.sessions.mayRunOldBatch(c.PrimaryAddr) {
 			return false
 		}
-		if next = standby.Next(c); next == nil {
+		next = standby.Next(c)
+		if next == nil {
 			return false
 		}
 	}
@@ -174,7 +178,8 @@ func (s *site) runNextStep(ctx context.Context) bool {
 		s.Log.Info("site step ended", "step", step.String(), "why", step.Reason, "took", res.Took, "error", res.Error)
 	}
 	s.note(func(u *failover.Upstream) {
-		if u.StepError = ""; err != nil {
+		u.StepError = ""
+		if err != nil {
 			u.StepError = fmt.Sprintf("%q has failed: %s", step, topology.ErrorText(err))
 		}
 	})
@@ -263,7 +268,8 @@ func (s *site) ask(ctx context.Context) {
 		bounded, cancel := context.WithTimeout(ctx, siteTimeout)
 		reply, err := s.Ports.AskSite(bounded, c.Upstream.Site, s.cluster, hasNews)
 		cancel()
-		if last, lastAt = now, time.Now(); err == nil {
+		last, lastAt = now, time.Now()
+		if err == nil {
 			err = reply.Validate(c.Upstream.Upstream)
 		}
 		switch {
@@ -285,7 +291,8 @@ func (s *site) ask(ctx context.Context) {
 func (s *site) hear(r *failover.SiteReport, err error) {
 	isNew := false
 	s.note(func(u *failover.Upstream) {
-		if u.ReportError = ""; err != nil {
+		u.ReportError = ""
+		if err != nil {
 			u.ReportError = phrase.Clip(topology.ErrorText(err), 300)
 		} else if u.Report == nil || r.Version >= u.Report.Version || time.Since(u.HeardAt) > siteTimeout {
 			isNew = !reflect.DeepEqual(u.Report, r)

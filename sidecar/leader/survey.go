@@ -106,7 +106,7 @@ func (s *survey) sidecars(voters []string, now time.Time) []topology.Sidecar {
 		if leads {
 			said.Trouble, said.LoginFailures = s.troubles(), s.tests.LoginFailures()
 		}
-		if leads || ok && now.Sub(said.LastHeartbeat) < s.cfg.Lease.TTL.D() {
+		if leads || (ok && now.Sub(said.LastHeartbeat) < s.cfg.Lease.TTL.D()) {
 			list = append(list, topology.Sidecar{Node: name, Leads: leads, ProbeGroup: said.Shares, Problems: said.Trouble,
 				LoginFailures: said.LoginFailures, Started: said.Started})
 		}

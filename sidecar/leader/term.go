@@ -142,7 +142,8 @@ func (t *Term) updateControllers(ctx context.Context, specs *ledger.Specs, runni
 	ends map[string]func()) {
 	before, next := t.controllers(), map[string]*Controller{}
 	for name := range specs.Clusters {
-		if next[name] = before[name]; next[name] == nil {
+		next[name] = before[name]
+		if next[name] == nil {
 			next[name] = newController(t.Dependencies, t.termState, name)
 		}
 	}

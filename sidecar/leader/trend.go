@@ -70,7 +70,8 @@ func (t *trend) lastHour(now time.Time) api.Trend {
 	t.current(now)
 	out := api.Trend{Commit: make([]*float32, len(t.samples)), Lags: map[topology.Addr][]*float32{}}
 	for n, s := range t.samples {
-		if out.Times = append(out.Times, s.at); s.commit > 0 {
+		out.Times = append(out.Times, s.at)
+		if s.commit > 0 {
 			out.Commit[n] = &s.commit
 		}
 		for _, l := range s.lags {

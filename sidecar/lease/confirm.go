@@ -120,7 +120,8 @@ func (c *Confirmer) count(route topology.Route, ballots <-chan ballot) error {
 	votes := map[topology.Addr]topology.Vote{}
 	for range route.Replication {
 		b := <-ballots
-		if votes[b.from] = b.vote; route.Contradiction(votes) == nil {
+		votes[b.from] = b.vote
+		if route.Contradiction(votes) == nil {
 			return nil
 		} else if votes[route.Writer].Against != nil {
 			break
@@ -177,7 +178,8 @@ func (c *Confirmer) probe(ctx context.Context, cluster string, a topology.Addr, 
 func (c *Confirmer) Disconnect() {
 	c.mu.Lock()
 	probers := c.probers
-	if c.probers = nil; probers != nil {
+	c.probers = nil
+	if probers != nil {
 		c.disconnect()
 		c.lastVotes.Clear()
 	}
@@ -262,7 +264,7 @@ func (k *Keeper) due(ctx context.Context, last map[string]attempt) (routes []top
 		route.LeaseTTL = min(topology.Duration(k.TTL), cmp.Or(stored.LeaseTTL, state.Nodes[k.Node].TTL))
 		switch {
 		case last[cluster].isRunning:
-		case isLed && !isBehind || !route.IsConfirmable() || route.LeaseTTL == 0 || stored.NeedsLeader || isOver:
+		case (isLed && !isBehind) || !route.IsConfirmable() || route.LeaseTTL == 0 || stored.NeedsLeader || isOver:
 			delete(last, cluster)
 		default:
 			routes = k.appendIfDue(routes, route)

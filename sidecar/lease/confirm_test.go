@@ -84,7 +84,8 @@ func TestAfterALongStallThereIsNoTimeToAsk(t *testing.T) {
 	const ttl, fence = 2 * time.Second, 500 * time.Millisecond
 	synctest.Test(t, func(t *testing.T) {
 		l := NewHolder(GoClock())
-		if l.stallTime = fence; l.TimeToAsk(ttl, time.Hour) != ttl/2 {
+		l.stallTime = fence
+		if l.TimeToAsk(ttl, time.Hour) != ttl/2 {
 			t.Error("a process that has just started may not ask the servers")
 		}
 		<-time.After(time.Minute)

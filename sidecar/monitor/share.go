@@ -39,7 +39,7 @@ func Rank(node string, nodes []string, a topology.Addr) int {
 	}
 	own, ahead := weight(node, a), 0
 	for _, n := range nodes {
-		if w := weight(n, a); w > own || w == own && n < node {
+		if w := weight(n, a); w > own || (w == own && n < node) {
 			ahead++
 		}
 	}

@@ -83,7 +83,7 @@ func (w *watcher) work(why async.Reason) {
 // the timeout. Otherwise failed instances are probed without a limit, because their views expire
 // soon.
 func (w *watcher) needsLoginSlot(last topology.View) bool {
-	return w.loginLimit != nil && (last.Reach == topology.Unknown || !last.Alive() && w.schedule.grace() > 0)
+	return w.loginLimit != nil && (last.Reach == topology.Unknown || (!last.Alive() && w.schedule.grace() > 0))
 }
 
 // pingSuffices says whether the last reading is young enough, so that a ping is sufficient. It

@@ -120,7 +120,7 @@ const textAge = 10 * time.Second
 // isSame says that there is no reason to send a newer overview.
 func (e *entry) isSame(x *Cluster, now time.Time) bool {
 	return reflect.DeepEqual(&e.Cluster, x) ||
-		now.Sub(e.at) < textAge && reflect.DeepEqual(withoutDurations(&e.Cluster), withoutDurations(x))
+		(now.Sub(e.at) < textAge && reflect.DeepEqual(withoutDurations(&e.Cluster), withoutDurations(x)))
 }
 
 func withoutDurations(x *Cluster) Cluster {

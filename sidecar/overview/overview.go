@@ -97,7 +97,8 @@ func (o *Overview) Set(x Cluster) {
 // noteExamined counts an entry that is about to be replaced or removed. The caller holds o.mu.
 func (o *Overview) noteExamined(old *entry) {
 	if old != nil && old.version == 0 {
-		if o.missing--; o.missing == 0 {
+		o.missing--
+		if o.missing == 0 {
 			close(o.complete)
 		}
 	}
@@ -196,7 +197,8 @@ func (o *Overview) nodesNow() []api.NodeStatus {
 func (o *Overview) Follow() server.Feed {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.streams++; o.streams == 1 {
+	o.streams++
+	if o.streams == 1 {
 		o.nextVersion()
 		o.stop = make(chan struct{})
 		go o.publish(o.stop)
@@ -285,7 +287,8 @@ func (f *feed) Close() {
 	f.closing.Do(func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		if f.streams--; f.streams == 0 {
+		f.streams--
+		if f.streams == 0 {
 			close(f.stop)
 		}
 	})

@@ -132,7 +132,8 @@ func (a *Acknowledged) startWriter() {
 		err := a.save(now)
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		if a.err = err; err == nil {
+		a.err = err
+		if err == nil {
 			a.saved = now
 		}
 		a.isChanged = a.isChanged || err != nil
@@ -170,7 +171,8 @@ func (a *Acknowledged) requireLeader(ctx context.Context, cluster string) error 
 	a.mu.Lock()
 	if route := a.want[cluster]; !route.NeedsLeader {
 		route.Cluster, route.NeedsLeader = cluster, true
-		if a.want[cluster], a.isChanged = route, true; a.save == nil {
+		a.want[cluster], a.isChanged = route, true
+		if a.save == nil {
 			a.saved[cluster] = route
 		}
 	}

@@ -136,7 +136,8 @@ func (k *reconciler) cutOff(cause error) error {
 	}
 	// Each cutoff method has its own timeout. The rest of ctx could be too short for it.
 	cut, err := k.Cutoff.Disconnect(context.Background(), k.cluster, k.Servers(k.cluster))
-	if k.cut = cut; err != nil {
+	k.cut = cut
+	if err != nil {
 		return fmt.Errorf("%w; the methods in proxysql.fencing also failed: %w", cause, err)
 	}
 	return fmt.Errorf("%w; Remora fenced ProxySQL with the %s method instead", cause, cut.Method)
@@ -145,7 +146,7 @@ func (k *reconciler) cutOff(cause error) error {
 // release reverts all cutoffs after the admin interface has applied a route or fenced the writer.
 // They can come from this process, from an earlier one or from the watchdog.
 func (k *reconciler) release(ctx context.Context) error {
-	if k.Cutoff == nil || k.watchdogCutoffReleased && k.cut.Method == "" {
+	if k.Cutoff == nil || (k.watchdogCutoffReleased && k.cut.Method == "") {
 		return nil
 	}
 	if err := k.Cutoff.Release(ctx, k.cluster); err != nil {
@@ -186,8 +187,8 @@ func (k *reconciler) notPermitted(ctx context.Context, index uint64, want topolo
 func (k *reconciler) withoutLeader(ctx context.Context, want topology.Route, over time.Duration,
 	why string) time.Duration {
 	route, left := k.Lease.Confirmed(k.cluster)
-	isReplaced := route.Epoch < k.Acknowledged.Route(k.cluster).Epoch || route.Epoch < want.Epoch &&
-		want.Mode != topology.Open
+	isReplaced := route.Epoch < k.Acknowledged.Route(k.cluster).Epoch || (route.Epoch < want.Epoch &&
+		want.Mode != topology.Open)
 	if left <= 0 || isReplaced {
 		if left := k.guardedByWatchdog(want); left > 0 {
 			return min(left, LedgerCheckInterval)

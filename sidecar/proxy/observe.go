@@ -44,7 +44,7 @@ func (p *Local) ObservedClusters() (names []string) {
 	for name := range specs.Clusters {
 		saved := p.Acknowledged.savedRoute(name)
 		if saved.Mode == topology.Observed ||
-			saved.Epoch == 0 && (specs.Observes(state, name) || slices.Contains(registered, name)) {
+			(saved.Epoch == 0 && (specs.Observes(state, name) || slices.Contains(registered, name))) {
 			names = append(names, name)
 		}
 	}

@@ -110,7 +110,7 @@ func (p *Local) Prepare(ctx context.Context, cluster string) error {
 		}
 		stay, err := p.Admin.CountPinnedSessions(ctx, hg, least)
 		// One count misses a session that is just executing a statement.
-		if err != nil || stay == 0 && (least > 0 || before == 0) {
+		if err != nil || (stay == 0 && (least > 0 || before == 0)) {
 			return err
 		}
 		before = stay

@@ -221,10 +221,12 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 		return k.close(ctx)
 	}
 	k.States.setClosed(k.cluster, mustClose && isObserved)
-	if k.override = k.Overrides.Of(k.cluster); k.override != nil && !cl.HasRecorded(k.override) {
+	k.override = k.Overrides.Of(k.cluster)
+	if k.override != nil && !cl.HasRecorded(k.override) {
 		return k.followOperator(ctx, k.override, want)
 	}
-	if k.override = nil; isObserved {
+	k.override = nil
+	if isObserved {
 		return k.observe(ctx, want)
 	}
 	isUnrouted := k.isUnrouted(ctx, state, want)
@@ -265,7 +267,8 @@ func (k *reconciler) isUnrouted(ctx context.Context, state *ledger.State, want t
 	ctx, cancel := context.WithTimeout(ctx, k.Config.ProxySQL.Timeout.D())
 	defer cancel()
 	p, err := k.Admin.Observe(ctx, topology.Route{Cluster: k.cluster}, k.hostgroups())
-	if k.newestEpoch = p.NewestEpoch; k.newestEpoch > 0 { // a new ledger must continue above it
+	k.newestEpoch = p.NewestEpoch
+	if k.newestEpoch > 0 { // a new ledger must continue above it
 		k.setState(k.States.Of(k.cluster))
 	}
 	return p.NewestEpoch == 0 && (err == nil || isRefused(err) || errors.Is(err, proxysql.ErrBusy))
@@ -310,9 +313,9 @@ func (k *reconciler) prepare(ctx context.Context, in *failover.Intent) {
 	if isSwitching {
 		k.Preparing.noteStart(k.cluster)
 	}
-	on := k.Preparing.IsPreparing(k.cluster) || isSwitching && k.prepared != nil && *k.prepared
+	on := k.Preparing.IsPreparing(k.cluster) || (isSwitching && k.prepared != nil && *k.prepared)
 	// Do not send this request to a ProxySQL that does not answer.
-	if k.prepared != nil && *k.prepared == on || ctx.Err() != nil || !k.applied || k.lastCheckFailed {
+	if (k.prepared != nil && *k.prepared == on) || ctx.Err() != nil || !k.applied || k.lastCheckFailed {
 		return
 	}
 	if _, err := k.Admin.AllowSessionMoves(ctx, k.cluster, on); err != nil {
@@ -406,13 +409,14 @@ func (k *reconciler) notApplied(ctx context.Context, p topology.Proxy, want topo
 	// A higher epoch in ProxySQL can be from a lost ledger. So it proves nothing about this route.
 	isStale := max(p.Epoch, p.NewestEpoch) > want.Epoch
 	if isStale {
-		if p.Epoch = 0; p.Mode != topology.Fenced {
+		p.Epoch = 0
+		if p.Mode != topology.Fenced {
 			k.verifiedEpoch = 0
 		}
 	}
 	// A proxy that refuses the route must not keep a writer that is being replaced.
 	isReplaced := want.Mode == topology.Fenced ||
-		p.Writer != want.Writer && p.Writer != "" && (isStale || p.Writer == k.route.Writer)
+		(p.Writer != want.Writer && p.Writer != "" && (isStale || p.Writer == k.route.Writer))
 	if (isStale || errors.Is(err, proxysql.ErrConflict)) && isReplaced &&
 		(p.Mode != topology.Fenced || k.verifiedEpoch != want.Epoch) {
 		if fenceErr := errors.Join(k.fenceWriter(ctx, true),
@@ -453,7 +457,8 @@ func (k *reconciler) look(ctx context.Context) time.Duration {
 		k.logOnce("proxy not readable", "error", err)
 		return retryProxy
 	}
-	if k.verifiedEpoch = p.Epoch; p.Conflict != "" { // the other tool can change it at any time
+	k.verifiedEpoch = p.Epoch
+	if p.Conflict != "" { // the other tool can change it at any time
 		k.verifiedEpoch = 0
 	}
 	if p.Epoch != k.route.Epoch || p.Mode != k.route.Mode || len(p.Drift) > 0 {
@@ -505,7 +510,8 @@ func (k *reconciler) setState(p topology.Proxy) {
 func (k *reconciler) failed(p topology.Proxy, err error) {
 	if isRefused(err) {
 		k.verifiedEpoch = 0
-		if p.ProcessEnded = k.Reached.WasReached(); !p.ProcessEnded {
+		p.ProcessEnded = k.Reached.WasReached()
+		if !p.ProcessEnded {
 			err = k.Reached.errNeverReached(err)
 		}
 	}
@@ -530,7 +536,7 @@ func (k *reconciler) untilLook() time.Duration {
 func (k *reconciler) save(ctx context.Context) {
 	now := time.Now()
 	changed := k.saved != k.route.Epoch && now.Sub(k.since) >= SaveDelay
-	if k.route.Mode != topology.Open || !changed && now.Sub(k.savedAt) < SaveInterval {
+	if k.route.Mode != topology.Open || (!changed && now.Sub(k.savedAt) < SaveInterval) {
 		return
 	}
 	if err := k.Admin.Save(ctx, k.hostgroups()); errors.Is(err, proxysql.ErrBusy) {

@@ -137,7 +137,8 @@ func (w *Watchdog) fenceAll(ctx context.Context, overdue []*guarded) error {
 		why := g.failure
 		g.failure, g.retryAt = nil, w.Clock().Boot+watchdogRetry
 		how, err := w.fence(ctx, g)
-		if w.failedFences++; err == nil || isRefused(err) {
+		w.failedFences++
+		if err == nil || isRefused(err) {
 			w.failedFences = 0
 		}
 		switch {
@@ -236,7 +237,8 @@ func (w *Watchdog) due() (due []*guarded, err error) {
 		g := cmp.Or(before[name], &guarded{name: name, writer: hg})
 		// The sidecar may have fenced the writer just before it stopped again.
 		isUnseen := w.isSidecarSilent() && g.lookedAt != w.record.At.Boot
-		if w.clusters[name] = g; (w.left(g) <= w.ttl()/2 || isUnseen) && w.Clock().Boot >= g.retryAt {
+		w.clusters[name] = g
+		if (w.left(g) <= w.ttl()/2 || isUnseen) && w.Clock().Boot >= g.retryAt {
 			due = append(due, g)
 		}
 	}
@@ -286,7 +288,8 @@ func (w *Watchdog) confirm(ctx context.Context, due []*guarded, store Store, sto
 	var reading sync.WaitGroup
 	for _, g := range due {
 		reading.Go(func() {
-			if g.failure = storeErr; storeErr == nil {
+			g.failure = storeErr
+			if storeErr == nil {
 				g.failure = w.confirmOne(ctx, g, store)
 			}
 			if g.failure == nil {
@@ -431,7 +434,8 @@ func (w *Watchdog) fence(ctx context.Context, g *guarded) (how string, err error
 		return "", err
 	}
 	cut, cutErr := w.Cutoff.Disconnect(context.Background(), g.name, w.record.Servers[g.name])
-	if g.cut = cut; cutErr != nil {
+	g.cut = cut
+	if cutErr != nil {
 		return "", fmt.Errorf("%w; the methods in proxysql.fencing also failed: %w", err, cutErr)
 	}
 	return fmt.Sprintf("hostgroup %d (fenced with the %s method, because the admin interface failed)",

@@ -294,7 +294,8 @@ func (p *Publisher) Show(ctx context.Context, d topology.Document) topology.Stor
 	var errs []error
 	for _, n := range p.agentOrder() {
 		s, err := p.Store.Agents[n].Show(ctx, d)
-		if s.Store = p.Store.Name; err == nil {
+		s.Store = p.Store.Name
+		if err == nil {
 			return s
 		}
 		errs = append(errs, err)

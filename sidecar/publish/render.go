@@ -132,7 +132,8 @@ func (p *Renderers) update(ctx context.Context, r Renderer, told map[string]last
 
 // send sends a route to a Renderer if it is new, or due again.
 func (p *Renderers) send(ctx context.Context, r Renderer, route topology.Route, last lastUpdate) lastUpdate {
-	if route = route.WithoutForwarding(); route.Epoch != last.epoch {
+	route = route.WithoutForwarding()
+	if route.Epoch != last.epoch {
 		last.since = time.Now()
 	}
 	a := templates.Assignment{Cluster: route.Cluster, Epoch: route.Epoch, Drains: route.Mode == topology.Paused &&
@@ -157,7 +158,7 @@ func (p *Renderers) send(ctx context.Context, r Renderer, route topology.Route, 
 func (p *Renderers) fenceRuntime(ctx context.Context, r Renderer, cluster string, over time.Duration,
 	told map[string]lastUpdate) {
 	last := told[cluster]
-	if over < p.Config.Lease.FenceTime.D()/2 || last.fenced && (!last.failed || time.Since(last.at) < retryEvery) {
+	if over < p.Config.Lease.FenceTime.D()/2 || (last.fenced && (!last.failed || time.Since(last.at) < retryEvery)) {
 		return
 	}
 	err := r.Fence(ctx, cluster)

@@ -229,7 +229,8 @@ func repeat(ctx context.Context, at target, tell func(write),
 			for seq := 1; ctx.Err() == nil; seq++ {
 				began, w := time.Now(), write{worker: worker, seq: seq}
 				err := do(context.WithoutCancel(ctx), worker, at.client, worker, seq)
-				if w.wrong = errors.Is(err, errWrongData); err != nil && !w.wrong {
+				w.wrong = errors.Is(err, errWrongData)
+				if err != nil && !w.wrong {
 					w.failure = err.Error()
 				}
 				w.took = time.Since(began)

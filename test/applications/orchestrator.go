@@ -33,7 +33,8 @@ type Orchestrator struct {
 func StartOrchestrator(ctx context.Context, l *lab.Lab, program string, spec lab.Spec,
 	roundTrip time.Duration) (*Orchestrator, error) {
 	nodes := make([]*lab.Host, 3)
-	if spec.Name = "orc"; roundTrip > 0 {
+	spec.Name = "orc"
+	if roundTrip > 0 {
 		network, err := l.SlowNetwork(ctx, roundTrip, "node1", "node2", "node3", "db0", "db1", "db2")
 		if err != nil {
 			return nil, err
@@ -48,7 +49,8 @@ func StartOrchestrator(ctx context.Context, l *lab.Lab, program string, spec lab
 	if err := o.startProxies(ctx, l); err != nil {
 		return nil, err
 	}
-	if o.api, err = l.Addr(); err != nil {
+	o.api, err = l.Addr()
+	if err != nil {
 		return nil, err
 	}
 	config := filepath.Join(l.Dir(), "orchestrator.json")

@@ -25,7 +25,7 @@ func TestApplications(t *testing.T) {
 		t.Log(r)
 		for _, x := range r.Rows {
 			planned := r.N == 3
-			if x.Lost > 0 || planned && x.Hidden > 0 {
+			if x.Lost > 0 || (planned && x.Hidden > 0) {
 				t.Errorf("%s: %d acknowledged writes are lost, %d errors are for writes that were committed", x.Client,
 					x.Lost, x.Hidden)
 			}

@@ -35,8 +35,8 @@ func longLines(f source) (list []string) {
 		text := strings.TrimSpace(line)
 		comment := strings.HasPrefix(text, "//") || strings.HasPrefix(text, "#")
 		before := quoted
-		if markdown && strings.HasPrefix(text, "```") ||
-			!markdown && !comment && strings.Count(strings.ReplaceAll(text, "'`'", ""), "`")%2 == 1 {
+		if (markdown && strings.HasPrefix(text, "```")) ||
+			(!markdown && !comment && strings.Count(strings.ReplaceAll(text, "'`'", ""), "`")%2 == 1) {
 			quoted = !quoted
 		}
 		limit := maxCode

@@ -169,7 +169,8 @@ func remoraSessions(ctx context.Context, s *lab.Server) (count int) {
 	var user string
 	values := slices.Repeat([]any{new(sql.NullString)}, len(columns))
 	for rows.Next() {
-		if values[1] = &user; rows.Scan(values...) == nil && user == lab.RemoraUser.Name {
+		values[1] = &user
+		if rows.Scan(values...) == nil && user == lab.RemoraUser.Name {
 			count++
 		}
 	}

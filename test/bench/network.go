@@ -53,7 +53,8 @@ func (r *Run) distant(roundTrip time.Duration) fleet.Options {
 	if roundTrip == farRoundTrip || r.opts.TLS {
 		opts.ServerTLS = true
 	}
-	if r.hasReads = roundTrip == farRoundTrip; r.hasReads {
+	r.hasReads = roundTrip == farRoundTrip
+	if r.hasReads {
 		opts.Policy += "\ndetection: {timeout: 1s, max_age: 2s}"
 		opts.DefaultTimeouts = true
 		opts.Config, opts.LeaseTTL = "raft: {heartbeat: 1s, election: 1s, lease: 1s}\n", 3*time.Second
@@ -112,7 +113,8 @@ func steady(ctx context.Context, r *Run) error {
 		began, lost, held := time.Now(), 0, []bool{true, true, true}
 		for time.Since(began) < cmp.Or(r.opts.For, 30*time.Minute) {
 			for i, before := range held {
-				if held[i] = s.f.LeaseHolds(i); before && !held[i] {
+				held[i] = s.f.LeaseHolds(i)
+				if before && !held[i] {
 					lost++
 				}
 			}

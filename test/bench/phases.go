@@ -51,7 +51,7 @@ func phasesOf(rec failover.Recovery, seen lab.Interval) []phase {
 	}
 	for _, s := range rec.Steps {
 		end := s.Started.Add(s.Took.D())
-		if s.Started.Before(paused) || !promoting.IsZero() && !s.Started.Before(promoting) {
+		if s.Started.Before(paused) || (!promoting.IsZero() && !s.Started.Before(promoting)) {
 			continue
 		}
 		switch s.Step.Act {
@@ -97,7 +97,7 @@ func (r *Result) addPhases(rec failover.Recovery, seen lab.Interval) {
 
 // earliest is the first of two instants, of which zero is none.
 func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

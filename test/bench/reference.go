@@ -158,13 +158,15 @@ var referenceEnv = []string{"OWN=" + lab.RemoraUser.Password, "REPL=" + lab.Repl
 func install(ctx context.Context, r *Run, l *lab.Lab, binary string) (in *installation, err error) {
 	in = &installation{lab: l, binary: binary}
 	if binary == "" {
-		if in.binary, err = l.BuildTool(ctx, "github.com/remora-ha/remora/cmd/remora"); err != nil {
+		in.binary, err = l.BuildTool(ctx, "github.com/remora-ha/remora/cmd/remora")
+		if err != nil {
 			return nil, err
 		}
 	}
 	spec := measured().Topology
 	spec.Server.Flavor = r.Flavor
-	if in.db, err = l.Topology(ctx, spec); err != nil {
+	in.db, err = l.Topology(ctx, spec)
+	if err != nil {
 		return nil, err
 	}
 	variables, err := fleet.Greeting(ctx, in.db.Primary())

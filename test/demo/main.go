@@ -97,8 +97,9 @@ func (d *demo) run(ctx context.Context) (err error) {
 		describe(d.fleet.ProxyKind()))
 	d.out.fleet(d.fleet)
 
-	if d.load, err = l.Load(bounded,
-		lab.LoadOptions{Addrs: d.fleet.ClientAddrs(), Writers: d.writers, Pace: pace()}); err != nil {
+	d.load, err = l.Load(bounded,
+		lab.LoadOptions{Addrs: d.fleet.ClientAddrs(), Writers: d.writers, Pace: pace()})
+	if err != nil {
 		return interrupted(ctx, err)
 	}
 	if noConsul == nil {

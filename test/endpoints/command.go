@@ -90,7 +90,8 @@ func (c *commands) understand(text string) []command {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.kept++; c.kept <= keptTexts {
+	c.kept++
+	if c.kept <= keptTexts {
 		c.known.Store(text, list)
 	}
 	return list

@@ -54,7 +54,8 @@ func Start(sizes []int) (*Fleet, error) {
 	}
 	f := &Fleet{instances: make(map[string]*Instance, total)}
 	var err error
-	if f.listener, err = listen(); err != nil {
+	f.listener, err = listen()
+	if err != nil {
 		return nil, fmt.Errorf("start %d endpoints: %w", total, err)
 	}
 	f.port = f.listener.Addr().(*net.TCPAddr).Port

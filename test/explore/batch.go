@@ -88,7 +88,8 @@ func (b Batch) each(ctx context.Context, n int, do func(i int)) {
 func (b Batch) play(ctx context.Context, s Scenario) Outcome {
 	o := Outcome{Name: s.Name, Verdict: Skipped, Command: b.command(s)}
 	o.fitted, o.Skipped = b.Machine.Fit(s)
-	if o.Scenario = o.fitted.String(); b.Written && len(o.Skipped) > 0 {
+	o.Scenario = o.fitted.String()
+	if b.Written && len(o.Skipped) > 0 {
 		return o
 	}
 	began := time.Now()

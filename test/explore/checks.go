@@ -216,7 +216,7 @@ func (h *history) compareReaders(from, to time.Time, last sample,
 		hasFailures = hasFailures || o.err != ""
 		if o.err == "" {
 			answers[o.server]++
-			early[o.server] = early[o.server] || o.done.Sub(from) < time.Second && o.sent.After(from)
+			early[o.server] = early[o.server] || (o.done.Sub(from) < time.Second && o.sent.After(from))
 			recent[o.server] = recent[o.server] || to.Sub(o.sent) < time.Second
 			total++
 		}
@@ -293,8 +293,8 @@ func (h *history) checkNoHarm() []Violation {
 	for _, o := range h.operations {
 		switch {
 		case o.kind == read && (h.excuses(o) || h.mayBeShunned(o)):
-		case h.excuses(o) || o.err != "" && o.kind == write &&
-			h.cannotConfirmRoute(o.node, o.sent.Add(-h.deadline(recoveryTime)), o.done):
+		case h.excuses(o) || (o.err != "" && o.kind == write &&
+			h.cannotConfirmRoute(o.node, o.sent.Add(-h.deadline(recoveryTime)), o.done)):
 			calmSince[o.node] = time.Time{} // if writes do not return, that is for the check of progress
 		case o.isAcknowledgedWrite() && calmSince[o.node].IsZero():
 			calmSince[o.node] = o.done
@@ -329,7 +329,7 @@ func (h *history) hasLostReads(server int, at time.Time) (lost bool) {
 		if s.at.Before(at) {
 			isReader = s.readers[server]
 		} else if s.at.Sub(at) < truthTime {
-			lost = lost || s.reported[server] && !s.readers[server]
+			lost = lost || (s.reported[server] && !s.readers[server])
 		}
 	}
 	return isReader && lost
@@ -362,7 +362,7 @@ func (h *history) cannotConfirmRoute(node int, from, to time.Time) bool {
 func (h *history) takesVote(e episode, server int, from, to time.Time) bool {
 	return !e.isOnNode() && e.effect&(unreadable|unhealthy) != 0 &&
 		(e.target == nil || e.target.index == server || h.wasPrimary(e.target.index, from, to) ||
-			h.hasChain && e.target.index == 1 && server == h.servers-1)
+			(h.hasChain && e.target.index == 1 && server == h.servers-1))
 }
 
 // lossFindings are the findings that tell an operator about transactions that the primary lacks.
@@ -389,10 +389,10 @@ func (h *history) mayLose(o operation) bool {
 	isLater := func(e episode) bool { return e.target != nil && e.target.kind == server && e.isActive(o.sent, h.end) }
 	return h.any(h.start, h.end, having(voidsGuarantee)) ||
 		slices.ContainsFunc(h.episodes, func(e episode) bool {
-			return isLater(e) && (h.hasFastDisks && actions[e.step.Action].needs&disks != 0 ||
-				!h.isDurable && e.effect&unhealthy != 0 && h.wasPrimary(e.target.index, e.begin, cmp.Or(e.end, h.end)))
+			return isLater(e) && ((h.hasFastDisks && actions[e.step.Action].needs&disks != 0) ||
+				(!h.isDurable && e.effect&unhealthy != 0 && h.wasPrimary(e.target.index, e.begin, cmp.Or(e.end, h.end))))
 		}) || slices.ContainsFunc(h.records, func(r record) bool {
-		return r.isAfter(o) && (r.Intent.Forced && r.from == o.server || !h.isDurable && r.Intent.Kind == "failover")
+		return r.isAfter(o) && ((r.Intent.Forced && r.from == o.server) || (!h.isDurable && r.Intent.Kind == "failover"))
 	})
 }
 
@@ -401,7 +401,7 @@ func (h *history) mayLose(o operation) bool {
 func (h *history) reportsLoss(o operation, holders []int) bool {
 	namesHolder := func(f finding) bool {
 		return f.Code == "PrimaryHistoryShortened" ||
-			slices.Contains(lossFindings, f.Code) && (f.server == o.server || slices.Contains(holders, f.server))
+			(slices.Contains(lossFindings, f.Code) && (f.server == o.server || slices.Contains(holders, f.server)))
 	}
 	return slices.ContainsFunc(h.records, func(r record) bool { return r.Loss.HasLoss && r.isAfter(o) }) ||
 		slices.ContainsFunc(h.samples, func(s sample) bool {

@@ -111,7 +111,8 @@ func (c *clients) attempt(ctx context.Context, o operation, do func(context.Cont
 	defer cancel()
 	o.sent = time.Now()
 	server, err := do(bounded)
-	if o.server = server; err != nil {
+	o.server = server
+	if err != nil {
 		o.err = err.Error()
 	}
 	if err == nil || ctx.Err() == nil {

@@ -144,14 +144,14 @@ func (r *run) checkReplicasFollow(ctx context.Context, h *history, primary *comp
 			continue
 		}
 		mayBeDamaged := h.any(h.start, h.end, func(e episode) bool {
-			return actions[e.step.Action].needs&disks != 0 || e.target == c && e.effect&exclusive != 0
+			return actions[e.step.Action].needs&disks != 0 || (e.target == c && e.effect&exclusive != 0)
 		})
 		bounded, cancel := context.WithTimeout(ctx, r.deadline(progressTime))
 		err = lab.Eventually(bounded, c.Name+" to replicate", 500*time.Millisecond, func() (bool, string) {
 			replica, err := c.db.Replica(ctx)
-			return err == nil && replica != nil && replica.IO == "Yes" && replica.SQL == "Yes" ||
-				mayBeDamaged && r.advisesRejoin(r.sample(ctx), c) ||
-				h.any(h.start, h.end, having(permanent)) && r.sample(ctx).hasRemedyFor(c), fmt.Sprint(replica, err)
+			return (err == nil && replica != nil && replica.IO == "Yes" && replica.SQL == "Yes") ||
+				(mayBeDamaged && r.advisesRejoin(r.sample(ctx), c)) ||
+				(h.any(h.start, h.end, having(permanent)) && r.sample(ctx).hasRemedyFor(c)), fmt.Sprint(replica, err)
 		})
 		if cancel(); err != nil {
 			r.report(Violation{Check: Progress, Rule: "replica left behind",
@@ -189,7 +189,7 @@ func (r *run) compareData(ctx context.Context, primary *component) (list []Viola
 	for _, instance := range s.Instances {
 		c := r.serverAt(instance.Addr)
 		isCandidate := slices.Contains(plan.Decision.Candidates, candidate{instance.Addr, true})
-		if c == nil || c == primary || !instance.Reads && !isCandidate {
+		if c == nil || c == primary || (!instance.Reads && !isCandidate) {
 			continue
 		}
 		// A reader may have rows of its own. They become the data of the cluster only by a promotion.

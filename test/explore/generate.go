@@ -166,7 +166,8 @@ func (g generator) environment() Environment {
 func (g generator) asGroup(e Environment, group lab.Group) Environment {
 	e = Environment{Group: group, Servers: 3, Nodes: pick(g, 1, 3, 3), DNS: e.DNS, TLS: e.TLS, NoDataDir: e.NoDataDir,
 		Delay: e.Delay, ProxySQL: e.ProxySQL}
-	if e.SharedHosts = e.Nodes > 1 && g.percent(30); group == lab.GroupReplication {
+	e.SharedHosts = e.Nodes > 1 && g.percent(30)
+	if group == lab.GroupReplication {
 		e.Version = pick[lab.Version](g, "mysql-8.0", "mysql-8.4", "mysql-8.4")
 		e.Options = pick(g, "", "--loose-group-replication-member-expel-timeout=0")
 	}

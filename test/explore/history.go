@@ -88,7 +88,7 @@ func (h *history) excuses(o operation) bool {
 		switch {
 		case !e.isActive(from, o.done):
 		case e.isOnNode():
-			if e.target.index == o.node && (e.effect&hitsClients != 0 || e.target.kind == proxy && e.effect&unusable != 0) {
+			if e.target.index == o.node && (e.effect&hitsClients != 0 || (e.target.kind == proxy && e.effect&unusable != 0)) {
 				return true
 			}
 		case e.effect&unhealthy == 0:

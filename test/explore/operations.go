@@ -88,10 +88,10 @@ func (r *run) finishOperation(ctx context.Context) error {
 		if _, err := r.ask(ctx, &op, "operation", "show", "main"); err != nil {
 			return nil //nolint:nilerr // there is none, or no leader; the checks judge the rest
 		}
-		if op.State == failover.OperationRunning || op.IsOpen() && op.Current() != nil {
+		if op.State == failover.OperationRunning || (op.IsOpen() && op.Current() != nil) {
 			continue
 		}
-		if op.State != failover.OperationFailed && op.State != failover.OperationPaused || wasResumed {
+		if (op.State != failover.OperationFailed && op.State != failover.OperationPaused) || wasResumed {
 			break
 		}
 		r.note("%s is %s: %s", &op, op.State, op.Message)

@@ -308,7 +308,7 @@ func (r *run) restoreService(ctx context.Context, a advice.Action) error {
 	isLeaderless := h.samples[len(h.samples)-1].leader == ""
 	for _, name := range a.Nodes {
 		i := r.nodeNamed(name)
-		if i < 0 || r.has(r.sidecars[i], hitsClients) && !isLeaderless {
+		if i < 0 || (r.has(r.sidecars[i], hitsClients) && !isLeaderless) {
 			continue
 		}
 		c := r.sidecars[i]

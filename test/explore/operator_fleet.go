@@ -31,8 +31,8 @@ func (r *run) exclude(ctx context.Context, a advice.Action) error {
 func (r *run) attachByHand(ctx context.Context, a advice.Action) error {
 	replica, source := r.serverAt(string(a.Instance())), r.serverAt(string(a.Source))
 	if r.attach(ctx, replica, source) ||
-		replica != nil && execute(ctx, replica, "STOP REPLICA", "RESET REPLICA ALL") == nil &&
-			r.attach(ctx, replica, source) {
+		(replica != nil && execute(ctx, replica, "STOP REPLICA", "RESET REPLICA ALL") == nil &&
+			r.attach(ctx, replica, source)) {
 		return nil
 	}
 	return errCannot
@@ -102,7 +102,7 @@ func (r *run) checkChoice(ctx context.Context, chosen *component) {
 func (r *run) applyRelayLog(ctx context.Context, c *component) error {
 	isMariaDB := r.env.version(c.index).Flavor() == lab.MariaDB
 	replica, err := c.db.Replica(ctx)
-	if err != nil || replica == nil || isMariaDB && replica.IO == "No" && replica.SQL == "No" {
+	if err != nil || replica == nil || (isMariaDB && replica.IO == "No" && replica.SQL == "No") {
 		return err
 	}
 	if err := execute(ctx, c, "START REPLICA SQL_THREAD"); err != nil {

@@ -100,7 +100,8 @@ func (rn Runner) Run(ctx context.Context, s Scenario) (result Result) {
 	if rn.Machine.lacks(network) == nil {
 		needs |= network // with its own address, a server treats clients as in production
 	}
-	if result.Err = r.setUp(running, l, s.Environment, rn, needs); result.Err == nil {
+	result.Err = r.setUp(running, l, s.Environment, rn, needs)
+	if result.Err == nil {
 		result.Err = errors.Join(r.play(running, s), running.Err())
 		if crash := r.findCrash(); crash != nil {
 			result.Err = crash
@@ -135,7 +136,8 @@ func (r *run) setUp(ctx context.Context, l *lab.Lab, env Environment, rn Runner,
 	if err != nil {
 		return err
 	}
-	if r.site, err = startSite(bounded, l, env, rn, service, needs); err != nil {
+	r.site, err = startSite(bounded, l, env, rn, service, needs)
+	if err != nil {
 		return fmt.Errorf("start the installation: %w", err)
 	}
 	if env.NativePassword && env.ReplicaVersion != "" { // the application cannot log in to the replicas
@@ -204,7 +206,7 @@ func (r *run) play(ctx context.Context, s Scenario) error {
 	isStrict := slices.ContainsFunc(s.Steps, func(step Step) bool { return actions[step.Action].effect&expects != 0 })
 	for i, step := range s.Steps {
 		isExpectation := actions[step.Action].effect&expects != 0
-		if i == 0 || !step.AtOnce && !isExpectation {
+		if i == 0 || (!step.AtOnce && !isExpectation) {
 			sleep(ctx, stepPause)
 			r.sample(ctx) // for the roles
 		}
@@ -288,8 +290,8 @@ func (r *run) perform(ctx context.Context, step Step, c *component, group ...*co
 	}
 	// A fault of the network does not depend on the process, and "repair" ends the other fault.
 	touchesProcess := c != nil && a.effect&^(expects|switches) != 0 && (a.needs != network || a.effect&exclusive != 0)
-	if touchesProcess && (r.has(c, exclusive) || c.kind == sidecar && a.effect&hitsClients != 0 &&
-		r.has(r.proxyComponents[c.index], exclusive)) {
+	if touchesProcess && (r.has(c, exclusive) || (c.kind == sidecar && a.effect&hitsClients != 0 &&
+		r.has(r.proxyComponents[c.index], exclusive))) {
 		r.note("step: %s: skipped, because the target has another fault", name)
 		return errors.New("the target has another fault")
 	}
@@ -303,7 +305,7 @@ func (r *run) perform(ctx context.Context, step Step, c *component, group ...*co
 	e.undo = end
 	r.mu.Unlock()
 	switch {
-	case !a.lasts || err != nil && end == nil:
+	case !a.lasts || (err != nil && end == nil):
 		r.end(ctx, e)
 	case step.For > 0:
 		r.temporary.Go(func() {

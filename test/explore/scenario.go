@@ -85,7 +85,7 @@ func (e Environment) version(server int) lab.Version {
 }
 
 func (e Environment) fitsGroup() bool {
-	return e.Group == "" || e.Group.Flavor() == e.version(0).Flavor() && !e.Chain && !e.SemiSync && !e.OwnSemiSync
+	return e.Group == "" || (e.Group.Flavor() == e.version(0).Flavor() && !e.Chain && !e.SemiSync && !e.OwnSemiSync)
 }
 
 func (e Environment) validate() error {
@@ -147,17 +147,20 @@ func ParseStep(line string) (s Step, err error) {
 		return s, fmt.Errorf("the action %q does not exist: see `make explore ARGS=-list`", s.Action)
 	}
 	if a.targets != 0 {
-		if s.Target = next(); s.Target == "" {
+		s.Target = next()
+		if s.Target == "" {
 			return s, fmt.Errorf("%s needs a target: %s", s.Action, a.targets)
 		}
 	}
 	if a.lasts && strings.HasPrefix(line, "for ") {
 		next()
-		if s.For, err = time.ParseDuration(next()); err != nil || s.For <= 0 {
+		s.For, err = time.ParseDuration(next())
+		if err != nil || s.For <= 0 {
 			return s, errors.New(`"for" needs a positive duration, such as 5s`)
 		}
 	}
-	switch s.Text = strings.TrimSpace(line); {
+	s.Text = strings.TrimSpace(line)
+	switch {
 	case s.Text != "" && a.text == "":
 		return s, fmt.Errorf("%s does not take %q", s.Action, s.Text)
 	case s.Text == "" && a.text != "":
@@ -179,7 +182,8 @@ func (s *Step) UnmarshalYAML(node *yaml.Node) (err error) {
 	if node.Kind != yaml.ScalarNode {
 		return fmt.Errorf("line %d: a step is one line of text; put it in quotes if it contains a colon", node.Line)
 	}
-	if *s, err = ParseStep(node.Value); err != nil {
+	*s, err = ParseStep(node.Value)
+	if err != nil {
 		return fmt.Errorf("line %d: %w", node.Line, err)
 	}
 	return nil

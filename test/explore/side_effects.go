@@ -73,7 +73,7 @@ func (h *history) mustKeepSettings(server int, since time.Time) bool {
 	}
 	touches := 0
 	for _, e := range h.episodes {
-		isOwn := e.target == nil || !e.isOnNode() && e.target.index == server
+		isOwn := e.target == nil || (!e.isOnNode() && e.target.index == server)
 		if isOwn && e.effect&(exclusive|changesReplication|voidsGuarantee) != 0 && e.isActive(since, h.end) {
 			touches++
 		}
@@ -116,8 +116,8 @@ func (h *history) hasRestartedAsPrimary() bool {
 		if e.effect&endsProcess == 0 || e.isOnNode() {
 			return false
 		}
-		return e.target == nil || h.wasPrimary(e.target.index, e.begin.Add(-time.Second), e.begin) &&
-			h.wasPrimary(e.target.index, e.end, e.end.Add(recoveryTime))
+		return e.target == nil || (h.wasPrimary(e.target.index, e.begin.Add(-time.Second), e.begin) &&
+			h.wasPrimary(e.target.index, e.end, e.end.Add(recoveryTime)))
 	})
 }
 

@@ -71,11 +71,13 @@ func (s *site) startNetwork(ctx context.Context) (err error) {
 	for i := range s.sidecars {
 		names = append(names, nodeName(i))
 	}
-	if s.network, err = s.lab.SlowNetwork(ctx, s.env.Delay, append(names, "tools")...); err != nil {
+	s.network, err = s.lab.SlowNetwork(ctx, s.env.Delay, append(names, "tools")...)
+	if err != nil {
 		return err
 	}
 	for i, c := range s.components(server | sidecar) {
-		if c.host = s.network.Hosts[i]; s.env.SharedHosts && c.index < len(s.servers) {
+		c.host = s.network.Hosts[i]
+		if s.env.SharedHosts && c.index < len(s.servers) {
 			c.host = s.network.Hosts[c.index]
 		}
 	}
@@ -163,11 +165,13 @@ func (s *site) startServers(ctx context.Context, needs feature) (err error) {
 		if c.host != nil {
 			names = append(names, c.host.IP, c.host.DNSName())
 		}
-		if programs[i], err = program(s.env.version(i)); err != nil {
+		programs[i], err = program(s.env.version(i))
+		if err != nil {
 			return err
 		}
 	}
-	if s.certFile, s.keyFile, err = s.lab.Certificate(names...); err != nil {
+	s.certFile, s.keyFile, err = s.lab.Certificate(names...)
+	if err != nil {
 		return err
 	}
 	if err := s.lab.Exec(ctx, "cp", s.certFile, s.certFile+".ca"); err != nil { // a step can replace the certificate
@@ -313,7 +317,8 @@ func (s *site) startSidecars(ctx context.Context, needs feature) error {
 		if needs&disks != 0 {
 			opts.Disk = diskSize / 16
 		}
-		if c.Process, err = s.lab.Sidecar(ctx, opts); err != nil {
+		c.Process, err = s.lab.Sidecar(ctx, opts)
+		if err != nil {
 			return err
 		}
 		c.disk = c.Disk()

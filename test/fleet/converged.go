@@ -81,8 +81,8 @@ func (f *Fleet) unwellServer(c api.ClusterStatus) string {
 		if srv == nil || !srv.Running() || srv.Frozen() {
 			continue
 		}
-		healthy := inst.Reach == "up" && (inst.Addr == c.Primary && inst.ReadOnly == (c.Writes.Possible == "standby") ||
-			inst.Addr != c.Primary && inst.ReadOnly && inst.IO == "yes" && inst.SQL == "yes")
+		healthy := inst.Reach == "up" && ((inst.Addr == c.Primary && inst.ReadOnly == (c.Writes.Possible == "standby")) ||
+			(inst.Addr != c.Primary && inst.ReadOnly && inst.IO == "yes" && inst.SQL == "yes"))
 		if srv.IsMember() {
 			healthy = inst.Reach == "up" && inst.Member == "synced" && !(inst.Addr == c.Primary && inst.ReadOnly)
 		}

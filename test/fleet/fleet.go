@@ -130,11 +130,13 @@ func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 		}
 	}
 	if f.Binary == "" {
-		if f.Binary, err = l.BuildTool(ctx, "github.com/remora-ha/remora/cmd/remora"); err != nil {
+		f.Binary, err = l.BuildTool(ctx, "github.com/remora-ha/remora/cmd/remora")
+		if err != nil {
 			return nil, fmt.Errorf("build remora: %w", err)
 		}
 	}
-	if f.DB, err = startServers(ctx, l, &opts); err != nil {
+	f.DB, err = startServers(ctx, l, &opts)
+	if err != nil {
 		return nil, fmt.Errorf("start the database servers: %w", err)
 	}
 	if opts.Prepare != nil {
@@ -189,7 +191,8 @@ func startServers(ctx context.Context, l *lab.Lab, opts *Options) (*lab.Topology
 // newProxy starts a proxy with the variables of the fleet.
 func (f *Fleet) newProxy(ctx context.Context, o lab.ProxyOptions) (_ *lab.Proxy, err error) {
 	if f.variables == nil {
-		if f.variables, err = Greeting(ctx, f.DB.Primary()); err != nil {
+		f.variables, err = Greeting(ctx, f.DB.Primary())
+		if err != nil {
 			return nil, err
 		}
 		maps.Copy(f.variables, f.opts.Variables)
@@ -249,7 +252,8 @@ func (f *Fleet) observed(ctx context.Context) error {
 }
 
 func (f *Fleet) startSidecars(ctx context.Context, opts Options) (err error) {
-	if f.keys, err = lab.PublicKeys(); err != nil {
+	f.keys, err = lab.PublicKeys()
+	if err != nil {
 		return err
 	}
 	var nodes strings.Builder

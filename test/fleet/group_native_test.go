@@ -81,7 +81,8 @@ func (w *witness) judge(began time.Time) (o outcome) {
 		if since := a.done.Sub(slices.MaxFunc([]time.Time{last[a.proxy], began}, time.Time.Compare)); since > gap[a.proxy] {
 			gap[a.proxy], ends[a.proxy] = since, a.done
 		}
-		if last[a.proxy] = a.done; a.server == 0 {
+		last[a.proxy] = a.done
+		if a.server == 0 {
 			continue
 		}
 		// A member acknowledges after another one has, and it had done so a moment before.
@@ -152,7 +153,7 @@ func (c *comparison) event(name string, isHarmless bool, do func(writer *lab.Ser
 		map[bool]string{true: "native", false: "Remora"}[c.isNative], name, o.pause.Round(10*time.Millisecond), late,
 		o.errors,
 		o.deadlocks, o.overlaps)
-	if !c.isNative && (o.overlaps > 0 || isHarmless && o.errors > 0) {
+	if !c.isNative && (o.overlaps > 0 || (isHarmless && o.errors > 0)) {
 		clients, _ := c.since(began)
 		var errs []error
 		for _, a := range clients {
@@ -285,7 +286,8 @@ func TestAGroupComparedWithProxySQLsMonitor(t *testing.T) {
 		c.run("manage", fleet.Cluster).want(t, 0)
 		return nil
 	})
-	if c.isNative = false; t.Failed() {
+	c.isNative = false
+	if t.Failed() {
 		t.FailNow()
 	}
 	c.play()

@@ -25,13 +25,15 @@ func (f *Fleet) startConsul(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if f.Consul, err = f.Lab.Consul(ctx, lab.ConsulOptions{Name: "consul", Binary: binary}); err != nil {
+	f.Consul, err = f.Lab.Consul(ctx, lab.ConsulOptions{Name: "consul", Binary: binary})
+	if err != nil {
 		return err
 	}
 	for i := range f.Proxies {
 		n := outsideNode{file: filepath.Join(f.Lab.Dir(), fmt.Sprintf("haproxy%d.cfg", i+1))}
 		for _, addr := range []*string{&n.stats, &n.writer, &n.reader} {
-			if *addr, err = f.Lab.Addr(); err != nil {
+			*addr, err = f.Lab.Addr()
+			if err != nil {
 				return err
 			}
 		}

@@ -100,7 +100,7 @@ func look(t *testing.T, f *fleet.Fleet, route *routeSeen, i int, last fileSeen) 
 		return now, false
 	case now.epoch == 0, now.epoch < last.epoch:
 		t.Errorf("file %d shows %+v after %+v", i+1, now, last)
-	case ok && last.epoch > 0 && (now.epoch < epoch || now.epoch == epoch && now.writer != writer):
+	case ok && last.epoch > 0 && (now.epoch < epoch || (now.epoch == epoch && now.writer != writer)):
 		t.Errorf("file %d was rendered with %+v, while %s is committed at epoch %d for more than %s", i+1, now, writer,
 			epoch, settled)
 	}

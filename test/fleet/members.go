@@ -113,7 +113,8 @@ func (f *Fleet) AddAgent(ctx context.Context, name string) (a Agent, err error) 
 	if err != nil {
 		return a, err
 	}
-	if a.Proxy, err = f.newProxy(ctx, lab.ProxyOptions{Name: name + "-proxy"}); err != nil {
+	a.Proxy, err = f.newProxy(ctx, lab.ProxyOptions{Name: name + "-proxy"})
+	if err != nil {
 		return a, err
 	}
 	health, err := f.Lab.Addr()

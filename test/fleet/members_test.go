@@ -259,7 +259,7 @@ func (c *changing) verify(began time.Time) {
 		must(c.t, err)
 		seen := load.Window(began, time.Now())
 		c.t.Logf("clients of proxy %d: %d errors; %s", i+1, len(seen.Failures), verdict)
-		if len(verdict.Lost) > 0 || c.disturb == nil && len(seen.Failures) > 0 {
+		if len(verdict.Lost) > 0 || (c.disturb == nil && len(seen.Failures) > 0) {
 			c.t.Errorf("clients of proxy %d: %s, %v", i+1, verdict, seen.Samples(3))
 		}
 	}

@@ -20,7 +20,8 @@ func (f *Fleet) startNetwork(ctx context.Context, opts *Options) (err error) {
 	for i := range servers {
 		names = append(names, fmt.Sprintf("db%d", i))
 	}
-	if f.Network, err = f.Lab.SlowNetwork(ctx, opts.RoundTrip, names...); err != nil {
+	f.Network, err = f.Lab.SlowNetwork(ctx, opts.RoundTrip, names...)
+	if err != nil {
 		return err
 	}
 	f.Nodes = f.Network.Hosts[:opts.Nodes:opts.Nodes]

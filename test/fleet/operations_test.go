@@ -372,7 +372,7 @@ func TestFaultsDuringAnAddition(t *testing.T) {
 			must(t, lab.Eventually(w.ctx, "the phase", 5*time.Millisecond, func() (bool, string) {
 				op := w.operation()
 				if len(op.Tasks) == 0 || slices.Index(phases, op.Tasks[0].Phase) < slices.Index(phases, failover.Phase(phase)) ||
-					phase == "copying" && op.Progress.Copied == 0 {
+					(phase == "copying" && op.Progress.Copied == 0) {
 					return false, fmt.Sprint(op)
 				}
 				t.Logf("the %s is killed in the phase %s: %s", victim, op.Tasks[0].Phase, op.Progress)

@@ -315,7 +315,8 @@ func runClientCommands(t *testing.T, endpoints int) {
 			t.Errorf("%s: exit %d\n%s%s\nwant %s", command, out.code, out.stdout, out.stderr, want)
 		}
 		name := strings.Fields(command)[0]
-		if results[name] = cmp.Or(results[name], result); strings.HasPrefix(name, "graceful-") ||
+		results[name] = cmp.Or(results[name], result)
+		if strings.HasPrefix(name, "graceful-") ||
 			strings.HasPrefix(name, "force-") {
 			f.RenewDiverged = true
 			must(t, f.Converged(ctx))

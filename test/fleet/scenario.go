@@ -85,7 +85,8 @@ func (f *Fleet) Switchover(ctx context.Context, load *lab.Load, i int, to string
 	if err != nil {
 		return r, err
 	}
-	if r.Recovery, err = f.ended(ctx, id); err != nil {
+	r.Recovery, err = f.ended(ctx, id)
+	if err != nil {
 		return r, err
 	}
 	if r.Recovery.Outcome != failover.Succeeded {
@@ -180,7 +181,8 @@ func (f *Fleet) finish(ctx context.Context, load *lab.Load, r Result, began time
 		return r, err
 	}
 	var err error
-	if r.To, err = f.Primary(ctx); err != nil {
+	r.To, err = f.Primary(ctx)
+	if err != nil {
 		return r, err
 	}
 	bounded, cancel := context.WithTimeout(ctx, patience)

@@ -99,8 +99,8 @@ func switchoverFails(t *testing.T, ctx context.Context, f *fleet.Fleet, load *la
 	}
 	// On a slow machine the time is over before the target has failed.
 	rec := newest(t, ctx, f)
-	if rec.Outcome != failover.RolledBack || !strings.Contains(rec.Error, target.Addr) &&
-		!strings.Contains(rec.Error, "not done within") {
+	if rec.Outcome != failover.RolledBack || (!strings.Contains(rec.Error, target.Addr) &&
+		!strings.Contains(rec.Error, "not done within")) {
 		t.Errorf("it is recorded as %q, and the reason as %q", rec.Outcome, rec.Error)
 	}
 }

@@ -336,7 +336,7 @@ func (w *walker) ask(t *testing.T, ctx context.Context, o *one, leader int, to s
 		_, notBegun := os.Stat(w.order + ".steps")
 		// Ask again if nothing has begun. Otherwise the next leader says that a switchover is under way,
 		// or over.
-		if notBegun != nil && (errors.As(err, &refused) || err != nil && w.Sidecars[leader].Running()) {
+		if notBegun != nil && (errors.As(err, &refused) || (err != nil && w.Sidecars[leader].Running())) {
 			return false, err.Error()
 		}
 		if err != nil {

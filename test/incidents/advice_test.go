@@ -208,7 +208,7 @@ func TestAllAdviceIsTried(t *testing.T) {
 	for _, st := range sentences(t) {
 		first := split(st)[0]
 		known[first] = true
-		if how, ok := trials[first]; !ok || how.on == "" && how.in == "" {
+		if how, ok := trials[first]; !ok || (how.on == "" && how.in == "") {
 			t.Errorf("nobody tries %q: add it to the trials, with the place that the text names", st)
 		}
 	}

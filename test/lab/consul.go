@@ -145,7 +145,8 @@ func (l *Lab) newConsul(opts ConsulOptions, release int) (*Consul, error) {
 		ports["grpc_tls"] = -1
 	}
 	for _, name := range []string{"http", "serf_lan", "server"} {
-		if ports[name], err = l.Port(); err != nil {
+		ports[name], err = l.Port()
+		if err != nil {
 			return nil, err
 		}
 	}

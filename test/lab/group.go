@@ -152,7 +152,8 @@ func (l *Lab) startGroup(ctx context.Context, t *Topology) error {
 		members[i] = &member{group: t.spec.Group, isFirst: i == 0}
 		for range 4 {
 			port, err := l.Port()
-			if members[i].ports = append(members[i].ports, port); err != nil {
+			members[i].ports = append(members[i].ports, port)
+			if err != nil {
 				return err
 			}
 		}
@@ -163,7 +164,8 @@ func (l *Lab) startGroup(ctx context.Context, t *Topology) error {
 	}
 	start := func(ctx context.Context, i int) (err error) {
 		opts := l.optionsOf(t.spec, i)
-		if opts.Flavor, opts.SemiSync = t.spec.Group.Flavor(), false; i < len(members) {
+		opts.Flavor, opts.SemiSync = t.spec.Group.Flavor(), false
+		if i < len(members) {
 			opts.member, members[i].seeds = members[i], seeds
 		}
 		t.Servers[i], err = l.Server(ctx, opts)

@@ -65,7 +65,8 @@ func (l *Lab) SlowNetwork(ctx context.Context, roundTrip time.Duration, names ..
 }
 
 func (n *Network) build(ctx context.Context, roundTrip time.Duration, names []string) (err error) {
-	if n.hub, err = newNamespace(); err != nil {
+	n.hub, err = newNamespace()
+	if err != nil {
 		return err
 	}
 	mtu := 1500
@@ -75,7 +76,8 @@ func (n *Network) build(ctx context.Context, roundTrip time.Duration, names []st
 	wires := []string{"link set lo up", "link add br0 type bridge", "link set br0 up"}
 	for i, name := range names {
 		h := &Host{Name: name, IP: "10.77.0." + strconv.Itoa(i+1), link: "port" + strconv.Itoa(i+1)}
-		if h.ns, err = newNamespace(); err != nil {
+		h.ns, err = newNamespace()
+		if err != nil {
 			return err
 		}
 		n.Hosts = append(n.Hosts, h)

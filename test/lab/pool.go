@@ -101,7 +101,8 @@ func (p *Pool) take(ctx context.Context, opts ServerOptions) (*pooled, error) {
 	l.serverIDs.Store(number * idsOfAServer)
 	opts.Name = "pooled" + strconv.FormatInt(number, 10)
 	s := &pooled{options: options}
-	if s.Server, err = l.Server(ctx, opts); err != nil {
+	s.Server, err = l.Server(ctx, opts)
+	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	s.db.SetMaxIdleConns(0) // tests count and end sessions
@@ -137,7 +138,8 @@ func (p *Pool) takeBack(t TB, s *pooled) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.idle = append(p.idle, s); len(p.idle) > idleMost {
+	p.idle = append(p.idle, s)
+	if len(p.idle) > idleMost {
 		oldest := p.idle[0]
 		p.idle = p.idle[1:]
 		Must(t, oldest.lab.Close())

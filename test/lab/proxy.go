@@ -169,16 +169,19 @@ func (l *Lab) newProxy(ctx context.Context, opts ProxyOptions) (*Proxy, error) {
 		return nil, err
 	}
 	p := &Proxy{opts: opts, kind: StandIn, host: opts.Host}
-	if p.AdminAddr, err = l.Addr(); err != nil {
+	p.AdminAddr, err = l.Addr()
+	if err != nil {
 		return nil, err
 	}
-	if p.ClientAddr, err = l.Addr(); err != nil {
+	p.ClientAddr, err = l.Addr()
+	if err != nil {
 		return nil, err
 	}
 	if opts.ServesOtherHosts {
 		p.ClientAddr = strings.Replace(p.ClientAddr, "127.0.0.1", opts.Host.IP, 1)
 	}
-	if p.admin, err = openDB(p.host.dsn(p.AdminAddr, AdminUser)); err != nil {
+	p.admin, err = openDB(p.host.dsn(p.AdminAddr, AdminUser))
+	if err != nil {
 		return nil, err
 	}
 	p.admin.SetMaxOpenConns(1)
@@ -196,13 +199,15 @@ func (l *Lab) newProxy(ctx context.Context, opts ProxyOptions) (*Proxy, error) {
 		// to a server. No server of the lab has a public certificate.
 		run.Env = []string{"SSL_CERT_FILE=" + os.DevNull}
 		var version string
-		if run.Path, version, err = ProxySQL(ctx); err != nil {
+		run.Path, version, err = ProxySQL(ctx)
+		if err != nil {
 			return nil, err
 		}
 		p.kind = orDefault(version, StandIn)
 	}
 	if p.kind == StandIn {
-		if run.Path, err = l.BuildTool(ctx, standInPackage); err != nil {
+		run.Path, err = l.BuildTool(ctx, standInPackage)
+		if err != nil {
 			return nil, err
 		}
 		run.Args = []string{"--admin", p.AdminAddr, "--listen", p.ClientAddr, "--data", data}

@@ -128,7 +128,8 @@ func (l *Lab) Server(ctx context.Context, opts ServerOptions) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", opts.Name, err)
 	}
-	if s.db, err = openDB(opts.Host.dsn(s.Addr, RootUser)); err != nil {
+	s.db, err = openDB(opts.Host.dsn(s.Addr, RootUser))
+	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", opts.Name, err)
 	}
 	// If somebody has ended a connection on the server, closing it returns an error, which does not
@@ -153,7 +154,8 @@ func (s *Server) start(ctx context.Context, p ProcessOptions) (err error) {
 // prepareFiles creates the data directory, and returns the server's environment variables.
 func (s *Server) prepareFiles(ctx context.Context) (env []string, err error) {
 	if s.opts.Disk > 0 {
-		if s.Disk, err = s.lab.disk(ctx, s.data, s.opts.Disk); err != nil {
+		s.Disk, err = s.lab.disk(ctx, s.data, s.opts.Disk)
+		if err != nil {
 			return nil, err
 		}
 	}

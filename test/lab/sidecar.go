@@ -46,7 +46,8 @@ func (l *Lab) Sidecar(ctx context.Context, opts SidecarOptions) (*Process, error
 	p := ProcessOptions{Name: opts.Name, Path: opts.Binary, Ready: opts.Ready, Host: opts.Host, dir: dir,
 		Env: append([]string{"STATE_DIRECTORY=" + dir}, opts.Env...)}
 	if opts.Disk > 0 {
-		if p.disk, err = l.disk(ctx, filepath.Join(dir, "data"), opts.Disk); err != nil {
+		p.disk, err = l.disk(ctx, filepath.Join(dir, "data"), opts.Disk)
+		if err != nil {
 			return nil, fmt.Errorf("start %s: %w", opts.Name, err)
 		}
 	}

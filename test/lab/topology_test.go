@@ -205,7 +205,7 @@ func TestChainAndDelay(t *testing.T) {
 	// The primary's first transactions are received there, and not applied.
 	_, err = top.Servers[3].DB().ExecContext(ctx, "SELECT 1 FROM lab.writes")
 	var refused *mysql.MySQLError
-	if !isMySQL(err, &refused) || refused.Number != 1146 && refused.Number != 1049 {
+	if !isMySQL(err, &refused) || (refused.Number != 1146 && refused.Number != 1049) {
 		t.Errorf("the delayed one applied what it should hold back: %v", err)
 	}
 }

@@ -53,7 +53,8 @@ func (ld *Load) Window(from, to time.Time) Window {
 		all = append(all, own...)
 	}
 	slices.Sort(all)
-	if w.Acked = len(all); w.Acked > 0 {
+	w.Acked = len(all)
+	if w.Acked > 0 {
 		w.First, w.Last = ld.begin.Add(all[0]), ld.begin.Add(all[len(all)-1])
 	}
 	gapFrom, gapTo := longestGap(all, begin, end)

@@ -51,7 +51,7 @@ func (w *writer) run(ctx context.Context, offset time.Duration) {
 		} else {
 			class := classify(err)
 			w.failed(ctx, seq, class, err)
-			if class != ServerError && class != Doubled || w.load.opts.RejectsReadOnly && isReadOnly(err) {
+			if (class != ServerError && class != Doubled) || (w.load.opts.RejectsReadOnly && isReadOnly(err)) {
 				drop(conn)
 				conn = nil
 			}

@@ -60,12 +60,14 @@ func (in *install) begin(ctx context.Context, sizes []int, proxies bool) error {
 	var err error
 	if in.opts.Binary == "" {
 		in.opts.say("building remora")
-		if in.opts.Binary, err = in.lab.BuildTool(ctx, "github.com/remora-ha/remora/cmd/remora"); err != nil {
+		in.opts.Binary, err = in.lab.BuildTool(ctx, "github.com/remora-ha/remora/cmd/remora")
+		if err != nil {
 			return err
 		}
 	}
 	in.opts.say("starting %d instances in %d clusters", in.opts.Instances, in.opts.Clusters)
-	if in.db, err = endpoints.Start(sizes); err != nil {
+	in.db, err = endpoints.Start(sizes)
+	if err != nil {
 		return err
 	}
 	if !in.opts.Idle {

@@ -59,7 +59,8 @@ type mark struct {
 
 func (in *install) mark(ctx context.Context) (m mark, err error) {
 	m.at, m.counts = time.Now(), in.db.Counts()
-	if m.own, err = UsageOf(os.Getpid()); err != nil {
+	m.own, err = UsageOf(os.Getpid())
+	if err != nil {
 		return m, err
 	}
 	for _, p := range in.sidecars {

@@ -129,7 +129,7 @@ func (b *Builder) repoint(i *topology.Instance, s failover.Step) {
 // refuses says that a server does not support the semi-sync settings. Then the step changes
 // nothing.
 func refuses(st *topology.State, plan *failover.SemiSyncPlan) bool {
-	return plan.Unmet(st) != nil && (plan.Source && st.SemiSync.NoSource || plan.Replica && st.SemiSync.NoReplica)
+	return plan.Unmet(st) != nil && ((plan.Source && st.SemiSync.NoSource) || (plan.Replica && st.SemiSync.NoReplica))
 }
 
 // SetSemiSync applies the semi-sync settings of a step to a reading.
@@ -174,7 +174,7 @@ func (b *Builder) locate(i *topology.Instance, s failover.Step) {
 // pointAt has the effect of a repoint by position. It changes nothing if the act would refuse it.
 func (b *Builder) pointAt(i *topology.Instance, s failover.Step) {
 	src := i.State.Source()
-	if src != nil && src.AppliedTo != s.CurrentPosition || src == nil && i.Addr == At("a") && s.CurrentPosition != LogEnd {
+	if (src != nil && src.AppliedTo != s.CurrentPosition) || (src == nil && i.Addr == At("a") && s.CurrentPosition != LogEnd) {
 		return
 	}
 	i.State.Sources = []topology.Source{{

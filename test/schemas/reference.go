@@ -98,7 +98,7 @@ func configurationPage(text string) (*page, error) {
 	comment := ""
 	for n, line := range strings.Split(text, "\n") {
 		m := keyLine.FindStringSubmatch(line)
-		if m == nil || m[2] == "# " && m[5] == "" {
+		if m == nil || (m[2] == "# " && m[5] == "") {
 			if words, isComment := strings.CutPrefix(strings.TrimSpace(line), "#"); isComment {
 				comment += words
 			} else {

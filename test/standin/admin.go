@@ -220,7 +220,7 @@ func adminError(err error) *wire.Error {
 // sqliteMessage removes the text that the driver adds to SQLite's message.
 func sqliteMessage(err error) string {
 	text := err.Error()
-	if i := strings.Index(text, ": "); i >= 0 && strings.HasPrefix(text, "SQL logic error") ||
+	if i := strings.Index(text, ": "); (i >= 0 && strings.HasPrefix(text, "SQL logic error")) ||
 		strings.HasPrefix(text, "constraint failed") {
 		text = text[i+2:]
 	}

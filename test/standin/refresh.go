@@ -43,7 +43,7 @@ func (a *admin) refresh(ctx context.Context, command string, admin bool) error {
 			return err
 		}
 	}
-	if !admin || !strings.Contains(command, "runtime_") && !strings.Contains(command, "global_variables") {
+	if !admin || (!strings.Contains(command, "runtime_") && !strings.Contains(command, "global_variables")) {
 		return nil
 	}
 	return a.refreshRuntime(ctx)

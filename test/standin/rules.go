@@ -72,7 +72,7 @@ func (r *rules) match(s *session, text []byte) target {
 }
 
 func (r *rule) matches(s *session, text, digested []byte) bool {
-	if r.username != "" && r.username != s.user.name || r.schemaname != "" && r.schemaname != s.schema {
+	if (r.username != "" && r.username != s.user.name) || (r.schemaname != "" && r.schemaname != s.schema) {
 		return false
 	}
 	if r.digest != nil && r.digest.Match(digested) == r.negate {
@@ -125,5 +125,5 @@ func digestOf(text []byte) []byte {
 }
 
 func isNameByte(c byte) bool {
-	return c == '_' || c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z'
+	return c == '_' || (c >= '0' && c <= '9') || (c|0x20 >= 'a' && c|0x20 <= 'z')
 }

@@ -99,7 +99,7 @@ func (v variable) accept(value string) (string, bool) {
 func leadingNumber(text string) int {
 	text = strings.TrimSpace(text)
 	end := 0
-	for end < len(text) && (text[end] >= '0' && text[end] <= '9' || end == 0 && text[end] == '-') {
+	for end < len(text) && ((text[end] >= '0' && text[end] <= '9') || (end == 0 && text[end] == '-')) {
 		end++
 	}
 	n, _ := strconv.Atoi(text[:end]) // nothing is zero

@@ -66,10 +66,12 @@ func Start(c Config) (_ *Server, err error) {
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	if s.adminLis, err = net.Listen("tcp", c.Admin); err != nil {
+	s.adminLis, err = net.Listen("tcp", c.Admin)
+	if err != nil {
 		return nil, fmt.Errorf("admin interface: %w", err)
 	}
-	if s.listener, err = net.Listen("tcp", c.Listen); err != nil {
+	s.listener, err = net.Listen("tcp", c.Listen)
+	if err != nil {
 		return nil, fmt.Errorf("client interface: %w", err)
 	}
 	s.address = s.listener.Addr()

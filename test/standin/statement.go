@@ -51,7 +51,8 @@ func parse(text []byte) statement {
 	switch {
 	case hasWord(body, "SET"):
 		s.assignments = parseSet(trimEnd(body[3:]))
-		if s.kind = setVariables; s.assignments == nil {
+		s.kind = setVariables
+		if s.assignments == nil {
 			s.kind = setOpaque
 		}
 	case hasWord(body, "USE"):

@@ -42,7 +42,8 @@ func openStore(ctx context.Context, dir string) (_ *store, err error) {
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	if s.conn, err = db.Conn(ctx); err != nil {
+	s.conn, err = db.Conn(ctx)
+	if err != nil {
 		return nil, fmt.Errorf("open memory: %w", err)
 	}
 	disk := url.URL{Scheme: "file", Path: filepath.ToSlash(filepath.Join(dir, "proxysql.db"))}
@@ -70,7 +71,8 @@ func (s *store) Close() error {
 
 func (s *store) create(ctx context.Context) error {
 	var err error
-	if s.config, err = tables("config.sql"); err != nil {
+	s.config, err = tables("config.sql")
+	if err != nil {
 		return err
 	}
 	for _, t := range s.config {

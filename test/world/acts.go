@@ -276,7 +276,7 @@ func (s *server) drain(ctx context.Context, _ failover.Step) error {
 	s.w.mu.Lock()
 	if s.source != "" {
 		if !s.sql && s.sqlError == "" {
-			s.byFile = s.byFile || s.ioStop == nil && !s.w.options.MySQL
+			s.byFile = s.byFile || (s.ioStop == nil && !s.w.options.MySQL)
 			s.startSQL()
 		}
 		s.stopIO()

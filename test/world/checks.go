@@ -40,7 +40,8 @@ func (c *checks) follow(p *process) {
 	for {
 		state, changed := p.raft.Watch()
 		c.w.mu.Lock()
-		if c.fleet = cmp.Or(c.fleet, state.Fleet); state.Fleet != "" && state.Fleet != c.fleet {
+		c.fleet = cmp.Or(c.fleet, state.Fleet)
+		if state.Fleet != "" && state.Fleet != c.fleet {
 			c.w.failLocked("invariant 14: %s belongs to a second fleet", p.node.name)
 		} else if state.Index > c.index {
 			c.agreed(state)
@@ -164,7 +165,7 @@ func (c *checks) leads(s *server) bool {
 	c.w.mu.Lock()
 	defer c.w.mu.Unlock()
 	in := c.now.Intent
-	return c.now.Route.Writer == s.addr || !s.readOnly || in != nil && in.To == s.addr
+	return c.now.Route.Writer == s.addr || !s.readOnly || (in != nil && in.To == s.addr)
 }
 
 // actBegins checks invariant 3: every act follows a quorum round.

@@ -247,7 +247,8 @@ func (s *stream) read(b []byte) (int, error) {
 			return 0, os.ErrDeadlineExceeded
 		case up && len(s.queue) > 0 && !s.queue[0].at.After(now):
 			n := copy(b, s.queue[0].bytes)
-			if s.queue[0].bytes = s.queue[0].bytes[n:]; len(s.queue[0].bytes) == 0 {
+			s.queue[0].bytes = s.queue[0].bytes[n:]
+			if len(s.queue[0].bytes) == 0 {
 				s.queue = s.queue[1:]
 			}
 			s.mu.Unlock()

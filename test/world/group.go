@@ -120,7 +120,8 @@ func (g *group) update() {
 
 func (g *group) install(view []*server) {
 	joiners := xslices.Filter(view, func(s *server) bool { return !g.contains(s) })
-	if g.brokenAt = (time.Time{}); len(joiners) == 0 && len(view) == len(g.view) {
+	g.brokenAt = (time.Time{})
+	if len(joiners) == 0 && len(view) == len(g.view) {
 		return
 	}
 	if !slices.Contains(view, g.primary) || slices.Contains(joiners, g.primary) {

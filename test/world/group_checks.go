@@ -40,7 +40,8 @@ func (s Schedule) InGroup(kind string) Schedule {
 		}
 		faults = append(faults, f)
 	}
-	if s.Faults = faults; d.r.IntN(5) == 0 {
+	s.Faults = faults
+	if d.r.IntN(5) == 0 {
 		s.Faults = d.failureWithoutLeader()
 	}
 	return s

@@ -144,8 +144,8 @@ func (c *checks) noHarm(faulty string) {
 	c.w.mu.Lock()
 	defer c.w.mu.Unlock()
 	for _, a := range c.w.history.attempts {
-		if nodeNames[a.client] != faulty && (a.ended.Sub(a.began) > limit || a.ended.IsZero() &&
-			time.Since(a.began) > limit) {
+		if nodeNames[a.client] != faulty && (a.ended.Sub(a.began) > limit || (a.ended.IsZero() &&
+			time.Since(a.began) > limit)) {
 			c.w.failLocked("invariant 13: the primary and the proxy were healthy, but the write through %s at %.3fs failed "+
 				"or was slow",
 				nodeNames[a.client], a.began.Sub(c.w.began).Seconds())

@@ -60,7 +60,8 @@ func configureSpare(cfg *config.Config) {
 // startAgent is the part of [node.start] for an agent.
 func (n *node) startAgent(p *process, cfg config.Config, ports sidecar.Ports) (err error) {
 	voters := func(addr string) sidecar.Voter { return peerClient{p, n.w.nodeAt(addr)} }
-	if p.agent, err = sidecar.NewAgent(cfg, ports, voters, n.log(), "world"); err != nil {
+	p.agent, err = sidecar.NewAgent(cfg, ports, voters, n.log(), "world")
+	if err != nil {
 		return err
 	}
 	p.agent.IsSupervised = true
@@ -313,8 +314,8 @@ func (s *server) resume() {
 	cl := s.w.checks.now
 	primary := s.w.server(cl.Route.Writer)
 	isClosed := primary != nil && primary.readOnly && !primary.followsUpstream()
-	if !cl.Records.Of(s.addr).Manual.IsHold() && !cl.Records.Of(s.name).Manual.IsHold() || cl.Intent != nil || !s.up ||
-		s == primary || !primary.up || isClosed || !primary.has(s) || s.ioStop != nil && s.sql {
+	if (!cl.Records.Of(s.addr).Manual.IsHold() && !cl.Records.Of(s.name).Manual.IsHold()) || cl.Intent != nil || !s.up ||
+		s == primary || !primary.up || isClosed || !primary.has(s) || (s.ioStop != nil && s.sql) {
 		return
 	}
 	s.w.eventLocked("an operator lets %s replicate again", s.addr)

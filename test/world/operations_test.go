@@ -30,7 +30,8 @@ func inWorkshop(t *testing.T, o Options, afterStep func(w *workshop, n int, node
 	t.Helper()
 	inBubble(t, func(t *testing.T) {
 		w := &workshop{t: t}
-		if o.Restart = w.restart; afterStep != nil {
+		o.Restart = w.restart
+		if afterStep != nil {
 			o.AfterStep = func(n int, node, what string) { afterStep(w, n, node, what) }
 		}
 		w.World = New(o)
@@ -115,7 +116,7 @@ func (w *workshop) settled(want ...failover.OperationState) (op failover.Operati
 	w.t.Helper()
 	w.await(15*time.Minute, func() bool {
 		op = w.last()
-		return !op.IsOpen() || op.State == failover.OperationPaused && op.Current() == nil && !op.IsCancelling
+		return !op.IsOpen() || (op.State == failover.OperationPaused && op.Current() == nil && !op.IsCancelling)
 	})
 	if !slices.Contains(want, op.State) {
 		w.t.Errorf("the operation is %+v, want %s", op, want)

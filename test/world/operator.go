@@ -17,11 +17,13 @@ func (d *drawer) reconsidered(first time.Duration) {
 	if d.s.Faulty != "" {
 		return
 	}
-	if d.r = draws(d.s.Seed, 20); d.r.IntN(8) == 0 {
+	d.r = draws(d.s.Seed, 20)
+	if d.r.IntN(8) == 0 {
 		d.s.Syncs, d.s.Faults = d.r.IntN(4) > 0, d.returningPrimary()
 		first = d.between(3*time.Second, 8*time.Second)
 	}
-	if d.r = draws(d.s.Seed, 21); d.r.IntN(6) == 0 && !onlySidecars(d.s.Faults) {
+	d.r = draws(d.s.Seed, 21)
+	if d.r.IntN(6) == 0 && !onlySidecars(d.s.Faults) {
 		d.s.Faults = append(d.s.Faults, Fault{At: d.between(first, first+3*time.Second),
 			For: d.between(time.Second, 6*time.Second), Kind: Cancel})
 	}

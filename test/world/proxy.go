@@ -353,7 +353,7 @@ func (a admin) Status(ctx context.Context, route topology.Route, _ proxysql.Host
 	for addr, st := range a.x.rows {
 		open := st == online && (addr != route.Writer || route.Mode != topology.Open)
 		if route.Epoch != 0 && a.x.applied == route.Epoch &&
-			(open || st == offlineSoft && (addr != route.Writer || route.Mode == topology.Fenced)) {
+			(open || (st == offlineSoft && (addr != route.Writer || route.Mode == topology.Fenced))) {
 			p.Epoch, p.Error = 0, "the writer hostgroup is more open than the route allows"
 		}
 	}

@@ -86,16 +86,19 @@ func NewSchedule(seed uint64, isMySQL bool) Schedule {
 			Kind: pick(block, TakeLock, KeepLock, TakeConnections), Who: []string{string(rune('a' + block.IntN(s.Servers)))},
 		})
 	}
-	if d.r = draws(seed, 5); d.r.IntN(4) == 0 {
+	d.r = draws(seed, 5)
+	if d.r.IntN(4) == 0 {
 		s.Faults = pick(d.r, d.fleetOutage, d.fleetOutage, d.silentProxy, d.silentProxy, d.outdatedList)()
 	}
-	switch d.r = draws(seed, 6); d.r.IntN(10) {
+	d.r = draws(seed, 6)
+	switch d.r.IntN(10) {
 	case 0, 1:
 		s.Faults = append(s.Faults, d.changes()...)
 	case 2:
 		s.Faults = d.silentNewcomer()
 	}
-	if d.r = draws(seed, 7); d.r.IntN(4) == 0 { // replicas move around the time of the first fault
+	d.r = draws(seed, 7)
+	if d.r.IntN(4) == 0 { // replicas move around the time of the first fault
 		for range 1 + d.r.IntN(4) {
 			s.Faults = append(s.Faults, Fault{At: d.between(max(faultsFrom, first-time.Second), first+2*time.Second),
 				Kind: Relocate, Who: []string{d.server(false)}, OtherSide: []string{d.server(false)}})
@@ -110,23 +113,29 @@ func NewSchedule(seed uint64, isMySQL bool) Schedule {
 
 // directed sometimes replaces the faults with a sequence that random faults almost never produce.
 func (d *drawer) directed(first time.Duration) {
-	if d.r = draws(d.s.Seed, 8); d.r.IntN(10) == 0 {
+	d.r = draws(d.s.Seed, 8)
+	if d.r.IntN(10) == 0 {
 		d.s.Faults = pick(d.r, d.hungProxy, d.outdatedLedger, d.slowConfirmation)()
 	}
-	if d.r = draws(d.s.Seed, 9); d.r.IntN(40) == 0 {
+	d.r = draws(d.s.Seed, 9)
+	if d.r.IntN(40) == 0 {
 		d.s.Faults = d.lostRelayLog()
 	}
-	if d.r = draws(d.s.Seed, 12); d.r.IntN(8) == 0 {
+	d.r = draws(d.s.Seed, 12)
+	if d.r.IntN(8) == 0 {
 		d.s.SemiSync, d.s.Faults = true, pick(d.r, d.twoSites, d.twoSites, d.lastAcknowledger, d.waitingCommits)()
 	}
-	if d.r = draws(d.s.Seed, 13); d.r.IntN(12) == 0 {
+	d.r = draws(d.s.Seed, 13)
+	if d.r.IntN(12) == 0 {
 		d.s.Faults = pick(d.r, d.oneHost, d.oneHost, d.hostOff, d.silentProxyAndDeadReplica)()
 	}
-	if d.r = draws(d.s.Seed, 31); d.r.IntN(20) == 0 && d.s.Faulty == "" {
+	d.r = draws(d.s.Seed, 31)
+	if d.r.IntN(20) == 0 && d.s.Faulty == "" {
 		d.s.Faults = d.unstoredRoute()
 	}
 	d.reconsidered(first)
-	if d.r = draws(d.s.Seed, 32); d.r.IntN(60) == 0 && d.s.Faulty == "" {
+	d.r = draws(d.s.Seed, 32)
+	if d.r.IntN(60) == 0 && d.s.Faulty == "" {
 		d.s.Faults = d.failingSwitchover()
 	}
 }
@@ -446,7 +455,8 @@ func (w *World) play(faults []Fault) {
 
 // operators sometimes adds an operator who stops or detaches a replica, or shuts a server down.
 func (d *drawer) operators(first time.Duration) {
-	if d.r = draws(d.s.Seed, 11); d.r.IntN(5) == 0 {
+	d.r = draws(d.s.Seed, 11)
+	if d.r.IntN(5) == 0 {
 		d.s.Faults = append(d.s.Faults, Fault{At: d.between(faultsFrom, first+time.Second),
 			For: d.between(time.Second, 6*time.Second), Kind: pick(d.r, Hold, Hold, Detach, ShutDown),
 			Who: []string{d.server(false)}})
@@ -491,7 +501,8 @@ func (d *drawer) waitingCommits() []Fault {
 
 // setFlavor also lets some larger MySQL clusters wait for two acknowledgements.
 func (s *Schedule) setFlavor(isMySQL bool) {
-	if s.MySQL = isMySQL; isMySQL && s.Servers > 3 {
+	s.MySQL = isMySQL
+	if isMySQL && s.Servers > 3 {
 		s.WaitCount = pick(draws(s.Seed, 10), 1, 2)
 	}
 }

@@ -204,7 +204,7 @@ func (w *World) cloneByHand() bool {
 	}
 	cloned := false
 	for _, s := range w.servers {
-		if s == primary || !s.up || primary.has(s) && s.sqlError == "" {
+		if s == primary || !s.up || (primary.has(s) && s.sqlError == "") {
 			continue
 		}
 		w.eventLocked("an operator clones %s from %s", s.addr, primary.addr)
@@ -254,7 +254,8 @@ func (w *World) account() {
 	primary := w.server(w.active().checks.now.Route.Writer)
 	held, previous, last := map[int]bool{}, map[int]int{}, 0
 	for _, t := range primary.log {
-		if held[t.write] = true; t.write != 0 {
+		held[t.write] = true
+		if t.write != 0 {
 			previous[t.write], last = last, t.write
 		}
 	}
@@ -262,7 +263,7 @@ func (w *World) account() {
 	for _, a := range w.history.attempts {
 		if !a.ended.IsZero() && !held[a.id] {
 			lost = append(lost, a.id)
-			if !w.options.SemiSync && w.wasUnsynced(a.id) || w.vouchersLost(a.id) {
+			if (!w.options.SemiSync && w.wasUnsynced(a.id)) || w.vouchersLost(a.id) {
 				own = append(own, a.id)
 			}
 		}

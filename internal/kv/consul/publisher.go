@@ -103,7 +103,8 @@ func (p *Publisher) Show(ctx context.Context, d topology.Document) (topology.Sto
 	ctx, end := p.bound(ctx)
 	defer end()
 	s, err := p.writer.Show(ctx, d)
-	if s.Store = p.cfg.Name; err != nil {
+	s.Store = p.cfg.Name
+	if err != nil {
 		return s, p.explain(what, err)
 	}
 	return s, nil

@@ -85,7 +85,8 @@ func New(cfg Config) *Publisher {
 func (p *Publisher) Close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.isClosed = true; p.conn != nil {
+	p.isClosed = true
+	if p.conn != nil {
 		go p.conn.Close() // it waits for a server that may not answer
 		p.conn = nil
 	}
@@ -271,7 +272,7 @@ func transaction(k kv.Keys, want map[string]string, have map[string]kv.Entry, ac
 	for _, key := range []string{k.Address(), k.Document(), k.Hostname(), k.Port(), k.IPv4(), k.IPv6()} { // parent first
 		value, isWanted := want[key]
 		old, exists := have[key]
-		differs = differs || isWanted && (!exists || old.Value != value)
+		differs = differs || (isWanted && (!exists || old.Value != value))
 		switch {
 		case !exists && (isWanted || key == k.Address()):
 			ops = append(ops, &zk.CreateRequest{Path: key, Data: []byte(value), Acl: acl})

@@ -47,7 +47,8 @@ func (s *stream) decode(data []byte) (*replication.BinlogEvent, error) {
 			return err
 		})
 	case replication.TABLE_MAP_EVENT:
-		if s.maps += len(data); s.maps > eventLimit {
+		s.maps += len(data)
+		if s.maps > eventLimit {
 			return nil, fmt.Errorf("%w: the table map events of one statement exceed %d MiB", ErrTooLarge, eventLimit>>20)
 		}
 	}
@@ -88,7 +89,8 @@ func (s *stream) complete(event *replication.BinlogEvent, body []byte, compresse
 		if err = checkTable(e); err != nil {
 			return err
 		}
-		if event.RawData = body[at:]; compressed {
+		event.RawData = body[at:]
+		if compressed {
 			event.RawData, err = inflate(event.RawData)
 		}
 	}

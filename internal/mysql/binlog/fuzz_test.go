@@ -145,7 +145,7 @@ func checkSaved(t *testing.T, text string) {
 		if strings.ContainsAny(line, "\r\x00\x1a") {
 			t.Errorf("a control character in %q", line)
 		}
-		if line == "" || strings.HasPrefix(line, "--") && (len(line) == 2 || line[2] == ' ') {
+		if line == "" || (strings.HasPrefix(line, "--") && (len(line) == 2 || line[2] == ' ')) {
 			continue
 		}
 		if verb, _, _ := strings.Cut(line, " "); !startsPlainly.MatchString(line) && verb != "USE" && verb != "PREPARE" &&

@@ -52,7 +52,8 @@ func previousGTIDs(b []byte) (gtid.Set, error) {
 			return gtid.Set{}, tooShort
 		}
 		origin := dashed(b[:uuid])
-		if b = b[uuid:]; tagged {
+		b = b[uuid:]
+		if tagged {
 			size := int(b[0]) / 2
 			if len(b) < 1+size {
 				return gtid.Set{}, tooShort

@@ -40,7 +40,8 @@ func checkJSON(b []byte) error {
 
 // spend counts the bytes of a value. In a valid document each byte belongs to one value.
 func (c *jsonCheck) spend(bytes int, b []byte) error {
-	if c.left -= bytes; c.left < 0 || bytes > len(b) {
+	c.left -= bytes
+	if c.left < 0 || bytes > len(b) {
 		return errJSON
 	}
 	return nil
@@ -129,7 +130,8 @@ func (c *jsonCheck) container(kind byte, b []byte, depth int) error {
 	if err := c.spend(2*offset+count*(keyEntry+1+offset), b); err != nil {
 		return err
 	}
-	if c.parts += count; c.parts > jsonParts {
+	c.parts += count
+	if c.parts > jsonParts {
 		return fmt.Errorf("%w: a JSON document has more than %d values", ErrTooLarge, jsonParts)
 	}
 	keys, values := b[2*offset:], b[2*offset+count*keyEntry:]

@@ -61,7 +61,8 @@ func (e *eventPacket) Write(b []byte) (int, error) {
 }
 
 func (e *eventPacket) take(b []byte) error {
-	if e.got += len(b); e.got > e.most {
+	e.got += len(b)
+	if e.got > e.most {
 		return fmt.Errorf("%w: a binary log packet is longer than the expected %d bytes", sqltext.ErrMalformed, e.most)
 	}
 	if e.unread {

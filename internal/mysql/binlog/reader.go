@@ -195,7 +195,8 @@ func (r *transactionReader) add(ctx context.Context, event *replication.BinlogEv
 // end passes the transaction to the visitor.
 func (r *transactionReader) end() error {
 	t := r.now
-	if r.now, r.note = nil, ""; t == nil {
+	r.now, r.note = nil, ""
+	if t == nil {
 		return nil
 	}
 	return r.Wanted(t)
@@ -238,7 +239,8 @@ var unsaved = map[replication.EventType]string{
 
 // append adds a change to the transaction.
 func (r *transactionReader) append(c Change) error {
-	if r.size += c.size(); r.size > TransactionLimit {
+	r.size += c.size()
+	if r.size > TransactionLimit {
 		return ErrTooLarge
 	}
 	r.now.Changes = append(r.now.Changes, c)

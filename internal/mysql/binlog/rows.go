@@ -116,8 +116,9 @@ func newImage(t *table, values []any) image {
 	known := len(t.columns) == n
 	if !known {
 		i.replayable = false
-		if i.fixed = "the columns of " + t.name + " have changed since the transaction, or some of them cannot be " +
-			"read"; len(t.columns) == 0 {
+		i.fixed = "the columns of " + t.name + " have changed since the transaction, or some of them cannot be " +
+			"read"
+		if len(t.columns) == 0 {
 			i.fixed = "the columns of " + t.name + " cannot be read: either the table was dropped, or " +
 				"Remora's account lacks SELECT on it (see `remora doctor`)"
 		}

@@ -86,7 +86,8 @@ func (l *savedLine) pairs(separator string) Values {
 	row := Values{}
 	for more := true; more; more = l.skip(separator) {
 		name := l.take(savedName)
-		if row[name] = "NULL"; !l.skip(" IS NULL") {
+		row[name] = "NULL"
+		if !l.skip(" IS NULL") {
 			l.expect("=")
 			row[name] = l.take(savedLiteral)
 		}

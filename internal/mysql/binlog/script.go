@@ -57,7 +57,8 @@ func lineOf(text string) (line string, ok bool) {
 		case '\n', '\r', '\t':
 			b[i] = ' '
 		case '\'', '"', '`':
-			if i = closing(b, i); i < 0 {
+			i = closing(b, i)
+			if i < 0 {
 				return "", false
 			}
 		case '/':
@@ -93,7 +94,8 @@ func closing(b []byte, i int) int {
 		case '\n', '\r':
 			return -1
 		case '\\':
-			if at++; quote != '\'' {
+			at++
+			if quote != '\'' {
 				return -1
 			}
 		}

@@ -102,7 +102,8 @@ func statementContext(vars []byte) (modes string, collation int) {
 		if code == varCatalog {
 			size = 1 + int(vars[1])
 		}
-		if vars = vars[1:]; size == 0 || size > len(vars) {
+		vars = vars[1:]
+		if size == 0 || size > len(vars) {
 			break
 		}
 		switch code {
@@ -133,7 +134,7 @@ func isUTF8(text string, collation int) bool {
 	if n < 2048 {
 		n %= 1024
 	}
-	named := n == 0 || n == 33 || n == 45 || n == 46 || n == 76 || n == 83 || n >= 192 && n <= 247 || n >= 255 &&
-		n <= 323 || n >= 2048 && n < 2560
+	named := n == 0 || n == 33 || n == 45 || n == 46 || n == 76 || n == 83 || (n >= 192 && n <= 247) || (n >= 255 &&
+		n <= 323) || (n >= 2048 && n < 2560)
 	return named && utf8.ValidString(text)
 }

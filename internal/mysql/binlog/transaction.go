@@ -79,7 +79,8 @@ func (t *Transaction) SQL() (text []byte, notes []string) {
 		}
 		var why *reason.Reason
 		if c.schema != "" && c.schema != schema {
-			if why = use(&b, c.schema); why == nil {
+			why = use(&b, c.schema)
+			if why == nil {
 				schema = c.schema
 			}
 		}

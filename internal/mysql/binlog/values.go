@@ -93,14 +93,16 @@ func imageSize(t *replication.TableMapEvent, present, b []byte, isTyped *bool) (
 		if bitOf(present, i) == 0 {
 			continue
 		}
-		if n++; bitOf(nulls, n-1) == 1 {
+		n++
+		if bitOf(nulls, n-1) == 1 {
 			continue
 		}
 		size, err := valueSize(b[at:], kind, t.ColumnMeta[i])
 		if err != nil {
 			return 0, err
 		}
-		if at += size; at > len(b) {
+		at += size
+		if at > len(b) {
 			return 0, errShort
 		}
 		if prefix := int(t.ColumnMeta[i]); kind == gomysql.MYSQL_TYPE_JSON && size > prefix {

@@ -51,7 +51,8 @@ func Connect(ctx context.Context, user string, options login.Options) (c *Conn, 
 	conf.ConnectionAttributes = "program_name:remora"
 	conf.Logger = &mysqldriver.NopLogger{}
 	conf.DialFunc = func(ctx context.Context, _, address string) (_ net.Conn, err error) {
-		if c.wire, err = unanswered.open(ctx, address); err != nil {
+		c.wire, err = unanswered.open(ctx, address)
+		if err != nil {
 			return nil, err
 		}
 		c.wire.allow(loginLimit)
@@ -63,7 +64,8 @@ func Connect(ctx context.Context, user string, options login.Options) (c *Conn, 
 		return nil, &ConfigError{err}
 	}
 	err = c.guard(ctx, func() error {
-		if c.driver, err = connector.Connect(ctx); err != nil && c.login != nil && c.login.Err() != nil {
+		c.driver, err = connector.Connect(ctx)
+		if err != nil && c.login != nil && c.login.Err() != nil {
 			return c.login.Err()
 		}
 		return err

@@ -25,7 +25,8 @@ func readResults(rows driver.RowsNextResultSet) (results []sqltext.Result, err e
 		names, result := rows.Columns(), sqltext.Result{}
 		values := make([]driver.Value, len(names))
 		for err = rows.Next(values); err == nil; err = rows.Next(values) {
-			if cells += len(names); cells > cellLimit || len(result) == rowLimit {
+			cells += len(names)
+			if cells > cellLimit || len(result) == rowLimit {
 				return results, errTooLarge
 			}
 			result = append(result, rowOf(names, values))
@@ -107,13 +108,14 @@ func (c *checkedConn) Read(b []byte) (int, error) {
 		if c.at < len(c.start) {
 			c.start[c.at], step = rest[0], 1
 		}
-		if c.at, rest = c.at+step, rest[step:]; c.at == 4 {
+		c.at, rest = c.at+step, rest[step:]
+		if c.at == 4 {
 			c.size = 4 + uint24(c.start[:])
 		}
 		// A longer packet that starts with 0xfe is not the end of a result, but a number of 8 bytes.
 		// A row that starts with 0xfd contains its first value; a number of columns does not.
-		if kind := c.start[4]; c.at == len(c.start) && (kind == 0xfe && c.size > 12 || kind == 0xfd &&
-			uint24(c.start[5:]) > min(1<<20, c.size)) {
+		if kind := c.start[4]; c.at == len(c.start) && ((kind == 0xfe && c.size > 12) || (kind == 0xfd &&
+			uint24(c.start[5:]) > min(1<<20, c.size))) {
 			c.err = fmt.Errorf("%w: the response has too many columns, or its first value exceeds 1 MiB", sqltext.ErrMalformed)
 			return 0, c.err
 		}

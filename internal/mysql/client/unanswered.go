@@ -79,7 +79,8 @@ func (s *silentServers) take(address string) *attempt {
 	defer s.mu.Unlock()
 	for server := s.of[address]; server != nil && len(server.idle) > 0; {
 		a := server.idle[0]
-		if server.idle = slices.Delete(server.idle, 0, 1); time.Now().Before(a.until) && a.wire.cause() == nil {
+		server.idle = slices.Delete(server.idle, 0, 1)
+		if time.Now().Before(a.until) && a.wire.cause() == nil {
 			return a
 		}
 		_ = a.wire.Close()
@@ -101,7 +102,8 @@ func (s *silentServers) keep(address string, a *attempt) {
 	}
 	server.expiry.Reset(idleFor)
 	if a.until.IsZero() {
-		if server.opened++; server.opened <= closedAtOnce {
+		server.opened++
+		if server.opened <= closedAtOnce {
 			_ = a.wire.Close()
 			return
 		}

@@ -67,7 +67,8 @@ func newWire(socket net.Conn) *wire {
 func (w *wire) receive() {
 	for small, isOpen := make([]byte, idleReadSize), true; isOpen; {
 		n, err := w.Conn.Read(small)
-		if isOpen = w.take(small[:n], err); isOpen && n == len(small) {
+		isOpen = w.take(small[:n], err)
+		if isOpen && n == len(small) {
 			large := buffers.Get().(*[readSize]byte)
 			n, err = w.Conn.Read(large[:])
 			isOpen = w.take(large[:n], err)
@@ -94,7 +95,8 @@ func (w *wire) take(b []byte, err error) (isOpen bool) {
 		w.changed.Wait()
 	}
 	var notify func()
-	if isOpen = w.err == nil; !isOpen && !w.closed {
+	isOpen = w.err == nil
+	if !isOpen && !w.closed {
 		notify, w.notify = w.notify, nil
 	}
 	w.mu.Unlock()
@@ -123,7 +125,7 @@ func (w *wire) greet(b []byte) error {
 	w.head, w.greeted = nil, true
 	if kind == errorHeader {
 		// A number, and optionally a mark and five letters of state.
-		if len(body) < 3 || body[2] == '#' && len(body) < 8 {
+		if len(body) < 3 || (body[2] == '#' && len(body) < 8) {
 			return sqltext.ErrMalformed
 		}
 		return nil
@@ -144,7 +146,7 @@ func (w *wire) greet(b []byte) error {
 func (w *wire) Read(b []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for w.data.Len() == 0 || !w.greeted && w.err == nil || errors.Is(w.err, sqltext.ErrMalformed) {
+	for w.data.Len() == 0 || (!w.greeted && w.err == nil) || errors.Is(w.err, sqltext.ErrMalformed) {
 		switch {
 		case w.closed:
 			return 0, net.ErrClosed

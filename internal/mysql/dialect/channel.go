@@ -112,7 +112,8 @@ func newChannel(line sqltext.Row, words columnWords) *Channel {
 // source's binary log.
 func (c *Channel) addPositions(line sqltext.Row, words columnWords) {
 	src := words.source
-	if c.SourceID = line.Get(src+"_UUID", src+"_Server_Id"); c.SourceID == "0" {
+	c.SourceID = line.Get(src+"_UUID", src+"_Server_Id")
+	if c.SourceID == "0" {
 		c.SourceID = "" // not connected since the server started
 	}
 	if c.GTID {

@@ -48,7 +48,7 @@ const galeraStatus = "'wsrep_cluster_size','wsrep_provider_name'"
 // left it, has the size 0 and can replace its data by those of the cluster at any time.
 func inGalera(status sqltext.Row) bool {
 	name := status["wsrep_provider_name"]
-	return status.Integer("wsrep_cluster_size") > 0 || name != "" && name != "none" // Percona's name for no provider
+	return status.Integer("wsrep_cluster_size") > 0 || (name != "" && name != "none") // Percona's name for no provider
 }
 
 // attached reads SHOW SLAVE HOSTS or SHOW REPLICAS. It omits replicas that do not report their

@@ -102,7 +102,8 @@ func mariadbChannel(line sqltext.Row) (*Channel, error) {
 	}
 	var err error
 	c.Channel = line["Connection_name"]
-	if c.Received, err = gtid.ParseMariaDB(line["Gtid_IO_Pos"]); err != nil {
+	c.Received, err = gtid.ParseMariaDB(line["Gtid_IO_Pos"])
+	if err != nil {
 		return nil, fmt.Errorf("%w: %w", sqltext.ErrMalformed, err)
 	}
 	c.GTID = line["Using_Gtid"] == "Slave_Pos" || line["Using_Gtid"] == "Current_Pos"

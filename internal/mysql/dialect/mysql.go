@@ -179,8 +179,8 @@ const coordinatorError = "Coordinator stopped"
 const workerStoppedBefore = 3030
 
 func (*mysql) FirstWorkerError(c Channel) (string, bool) {
-	if c.SQL != topology.ThreadNo || c.SQLErrno != workerStoppedBefore &&
-		!strings.HasPrefix(c.SQLError, coordinatorError) {
+	if c.SQL != topology.ThreadNo || (c.SQLErrno != workerStoppedBefore &&
+		!strings.HasPrefix(c.SQLError, coordinatorError)) {
 		return "", false
 	}
 	return fmt.Sprintf("SELECT LAST_ERROR_NUMBER AS number, LAST_ERROR_MESSAGE AS message"+

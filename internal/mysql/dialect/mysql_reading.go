@@ -135,7 +135,7 @@ func inGroup(vars, group sqltext.Row) bool {
 	if vars["group_replication_group_name"] == "" {
 		return false
 	}
-	return !group.On("told") || group["state"] != "" && group["state"] != "OFFLINE"
+	return !group.On("told") || (group["state"] != "" && group["state"] != "OFFLINE")
 }
 
 func mysqlChannel(line sqltext.Row, words columnWords, heartbeats sqltext.Result) (*Channel, error) {
@@ -145,7 +145,8 @@ func mysqlChannel(line sqltext.Row, words columnWords, heartbeats sqltext.Result
 	}
 	var err error
 	c.Channel = line["Channel_Name"]
-	if c.Received, err = gtid.ParseMySQL(line["Retrieved_Gtid_Set"]); err != nil {
+	c.Received, err = gtid.ParseMySQL(line["Retrieved_Gtid_Set"])
+	if err != nil {
 		return nil, fmt.Errorf("%w: %w", sqltext.ErrMalformed, err)
 	}
 	c.GTID = line.On("Auto_Position")

@@ -92,7 +92,7 @@ func (c *Channel) noteMissingRelayLog(line sqltext.Row) {
 	space := line.Integer("Relay_Log_Space")
 	isBeyond := line["Relay_Log_Space"] != "" && space < emptyLog && line.Integer("Relay_Log_Pos") > max(space, firstEvent)
 	if c.IO == topology.ThreadNo && c.SQL == topology.ThreadNo && c.IOErrno == 0 &&
-		(c.SQLErrno == applierNotInitialized || c.SQLErrno == 0 && isBeyond) {
+		(c.SQLErrno == applierNotInitialized || (c.SQLErrno == 0 && isBeyond)) {
 		c.IOErrno, c.SQLErrno = notInitialized, cmp.Or(c.SQLErrno, notInitialized)
 	}
 }

@@ -40,7 +40,7 @@ func TestAReadingKeepsNoAnswerInMemory(t *testing.T) {
 	for _, v := range parts {
 		each(v, func(name string, text reflect.Value) {
 			at := uintptr(unsafe.Pointer(unsafe.StringData(text.String())))
-			if text.String() != answer[100:110] || from <= at && at < from+uintptr(len(answer)) {
+			if text.String() != answer[100:110] || (from <= at && at < from+uintptr(len(answer))) {
 				t.Errorf("%s of a %s is a part of the answer", name, v.Type())
 			}
 		})

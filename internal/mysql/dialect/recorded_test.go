@@ -25,7 +25,7 @@ func recordedIn(text string) (version string, results map[string]sqltext.Result)
 	results = map[string]sqltext.Result{partVariables: {}, partStatus: {}, partReplication: {}, partSets: {{}}}
 	part := ""
 	pairs := func() bool {
-		return part == partStatus || part == partVariables && !strings.Contains(version, "MariaDB")
+		return part == partStatus || (part == partVariables && !strings.Contains(version, "MariaDB"))
 	} // this result has columns
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
@@ -94,7 +94,7 @@ func TestRecordedReplicas(t *testing.T) {
 			t.Errorf("%s: %+v", c.file, src)
 		}
 		if ch.ReadPosition != c.position || ch.AppliedPosition != c.position || ch.User != "repl" || ch.TLS.On != c.tls ||
-			c.lag && !ch.AppliedAll() {
+			(c.lag && !ch.AppliedAll()) {
 			t.Errorf("%s: %+v", c.file, ch)
 		}
 		if !src.Received.Equal(gtid.MustParse(c.received)) || !r.State.Executed.Equal(gtid.MustParse(c.executed)) ||
@@ -135,7 +135,7 @@ func TestARecordedMemberOfAClusterIsKnown(t *testing.T) {
 		"pxc-8.0": "galera", "pxc-8.0-joining": "galera", "mariadb-10.11-galera-left": "galera", "pxc-8.0-no-provider": "",
 		"mariadb-10.11": "", "mysql-8.0": "",
 	} {
-		if r := readRecorded(t, file); r.State.ManagedBy != member || len(r.Channels) > 0 && member != "" {
+		if r := readRecorded(t, file); r.State.ManagedBy != member || (len(r.Channels) > 0 && member != "") {
 			t.Errorf("%s: %+v", file, r.State)
 		}
 	}

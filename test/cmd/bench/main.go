@@ -44,7 +44,8 @@ func run() int {
 	opts.N, opts.StandIn, opts.Compare, opts.Baseline, opts.Out, opts.Name = *n, *standIn, *compare, *baseline, os.Stdout,
 		*out
 	var err error
-	if opts.What, err = bench.Select(words(*what)); err != nil {
+	opts.What, err = bench.Select(words(*what))
+	if err != nil {
 		fmt.Fprintf(os.Stderr, "bench: %v\n", err)
 		return 2
 	}

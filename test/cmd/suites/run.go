@@ -49,7 +49,8 @@ func (o *options) runStage(ctx context.Context, s *stage, out io.Writer) *result
 			fmt.Fprintln(out, "  not run:", err)
 			return r
 		}
-		if r.programs, r.err = programsOf(ctx, s.server.Flavor(), program); r.err != nil {
+		r.programs, r.err = programsOf(ctx, s.server.Flavor(), program)
+		if r.err != nil {
 			return r
 		}
 		env = append(env, o.serverEnvironment(s.server.Flavor(), program)...)

@@ -140,15 +140,18 @@ func newBatch(ctx context.Context) (b explore.Batch, err error) {
 		if err != nil {
 			return b, err
 		}
-		if b.Known, err = explore.ParseKnownFailures(string(text)); err != nil {
+		b.Known, err = explore.ParseKnownFailures(string(text))
+		if err != nil {
 			return b, fmt.Errorf("read %s: %w", *known, err)
 		}
 	}
 	runner := explore.Runner{Machine: b.Machine, Logs: *logs, Repeatable: *repeatable}
-	if runner.Binary, err = exec.LookPath(*binary); err != nil {
+	runner.Binary, err = exec.LookPath(*binary)
+	if err != nil {
 		return b, err
 	}
-	if runner.Binary, err = filepath.Abs(runner.Binary); err != nil {
+	runner.Binary, err = filepath.Abs(runner.Binary)
+	if err != nil {
 		return b, err
 	}
 	if *verbose {
