@@ -26,7 +26,7 @@ linters:
     - usestdlibvars
   settings:
     cyclop:
-      max-complexity: 18
+      max-complexity: 25 # named facts and early returns count too; test/archtest limits each condition
     errcheck:
       exclude-functions: # what is given up at the end of its use, and what is printed for people
         - fmt.Fprint
@@ -50,8 +50,8 @@ linters:
         - pattern: ^log\.(Print|Fatal|Panic).*
           msg: log with log/slog
     funlen:
-      lines: 70
-      statements: 50
+      lines: 100
+      statements: 70
       ignore-comments: true
     gosec:
       excludes:

@@ -276,7 +276,10 @@ func (c *Client) Do(ctx context.Context, method, path string, in, out any) error
 	}
 	defer res.Body.Close()
 	file, isFile := out.(*[]byte)
-	limit := map[bool]int{false: cmp.Or(c.most, maxReply), true: maxFile}[isFile]
+	limit := cmp.Or(c.most, maxReply)
+	if isFile {
+		limit = maxFile
+	}
 	body, err := io.ReadAll(io.LimitReader(res.Body, int64(limit)+1))
 	switch kind := res.Header.Get("Content-Type"); {
 	case err != nil:

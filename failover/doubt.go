@@ -44,7 +44,8 @@ func (x *Doubt) Origin() topology.Addr {
 // Affects says that, by the list, an instance lacks the same rows as the instance of this record.
 func (x *Doubt) Affects(list []Doubt, a topology.Addr) bool {
 	return slices.ContainsFunc(list, func(o Doubt) bool {
-		return o.Instance == a && !o.IsEnded && o.Primary == x.Primary && o.Reason == x.Reason && o.Origin() == x.Origin()
+		hasSameCause := o.Primary == x.Primary && o.Reason == x.Reason && o.Origin() == x.Origin()
+		return o.Instance == a && !o.IsEnded && hasSameCause
 	})
 }
 

@@ -255,16 +255,24 @@ func (o *Operation) Current() *Task {
 // IsResting says that the operation is paused, and changes nothing until an operator acts. A
 // rolling restart first returns its current server to service.
 func (o *Operation) IsResting() bool {
+	if o.State != OperationPaused || o.IsCancelling || o.Kind.IsOfSite() {
+		return false
+	}
 	t := o.Current()
-	return o.State == OperationPaused && !o.IsCancelling && !o.Kind.IsOfSite() &&
-		(t == nil || (o.Kind != RollingRestart && !t.Phase.DependsOnLeader()))
+	if t == nil {
+		return true
+	}
+	return o.Kind != RollingRestart && !t.Phase.DependsOnLeader()
 }
 
 // Uses says that an open operation needs a server for itself.
 func (o *Operation) Uses(a topology.Addr) bool {
-	t := o.Current()
-	return o.IsOpen() && a != "" &&
-		(o.Instance == a || (t != nil && (t.Instance == a || (t.Phase == PhaseCopying && t.Donor == a))))
+	if !o.IsOpen() || a == "" {
+		return false
+	}
+	t := cmp.Or(o.Current(), &Task{})
+	isDonor := t.Phase == PhaseCopying && t.Donor == a
+	return o.Instance == a || t.Instance == a || isDonor
 }
 
 // NeedsAdmin says that the operation runs a command of the configuration file, or sends a password
@@ -330,9 +338,14 @@ func (l Operations) Conflict(o *Operation) *Operation {
 	}
 	t := cmp.Or(o.Current(), &Task{})
 	for n := range l {
-		if x := &l[n]; x.ID != o.ID && x.Kind != SiteTakeover && ((x.IsOpen() && o.Repeats(x)) || x.Uses(o.Instance) ||
-			x.Uses(t.Instance) ||
-			(t.Phase == PhaseCopying && x.Uses(t.Donor))) {
+		x := &l[n]
+		if x.ID == o.ID || x.Kind == SiteTakeover {
+			continue
+		}
+		isSameWork := x.IsOpen() && o.Repeats(x)
+		usesServer := x.Uses(o.Instance) || x.Uses(t.Instance)
+		usesDonor := t.Phase == PhaseCopying && x.Uses(t.Donor)
+		if isSameWork || usesServer || usesDonor {
 			return x
 		}
 	}

@@ -165,14 +165,15 @@ type SiteReport struct {
 func (r *SiteReport) Validate(u policy.Upstream) error {
 	const mostServers, mostEvents, longestText, longestSet = 1000, 1000, 1000, 256 << 10
 	isInvalid := func(a topology.Addr) bool { _, err := topology.ParseAddr(string(a)); return err != nil }
+	isTooLong := func(text string) bool { return len(text) > longestText }
 	switch events := cmp.Or(r.Events, &topology.Events{}); {
 	case !slices.Contains(SiteStates, r.State):
 		return errors.New("the state of the site is unknown")
 	case r.Generation > 1<<50:
 		return errors.New("the generation is too high")
-	case len(r.Servers) > mostServers || len(events.Idle) > mostEvents || len(r.Obstacle) > longestText ||
-		len(r.Executed.String()) > longestSet ||
-		slices.ContainsFunc(events.Idle, func(name string) bool { return len(name) > longestText }):
+	case len(r.Servers) > mostServers || len(events.Idle) > mostEvents || len(r.Executed.String()) > longestSet:
+		return errors.New("the report is too large")
+	case isTooLong(r.Obstacle) || slices.ContainsFunc(events.Idle, isTooLong):
 		return errors.New("the report is too large")
 	case len(r.Donors) > len(r.Servers) || slices.ContainsFunc(r.Donors, isInvalid):
 		return errors.New("the report contains an invalid donor")

@@ -70,8 +70,9 @@ func attachedTo(s *state, route topology.Route, hg Hostgroups) []topology.Addr {
 	}
 	var list []topology.Addr
 	for _, r := range s.runtime {
-		if r.Hostgroup == hg.Writer && r.Status != offlineHard && (r.addr() != route.Writer || route.IsStandby) &&
-			!slices.Contains(route.Forward, r.addr()) {
+		isInUse := r.Hostgroup == hg.Writer && r.Status != offlineHard
+		isNewWriter := r.addr() == route.Writer && !route.IsStandby
+		if isInUse && !isNewWriter && !slices.Contains(route.Forward, r.addr()) {
 			list = append(list, r.addr())
 		}
 	}

@@ -88,8 +88,8 @@ func (e *experience) note(now time.Time, reading map[poolKey]counters) {
 				errs, errno = errs+more, max(errno, n)
 			}
 		}
-		isUnusable := c.isLagged || (queries <= 0 && (c.connectErrors > u.connectErrors || (c.isShunned &&
-			isUsed[key.hostgroup])))
+		cannotConnect := c.connectErrors > u.connectErrors || (c.isShunned && isUsed[key.hostgroup])
+		isUnusable := c.isLagged || (queries <= 0 && cannotConnect)
 		switch {
 		case !isKnown:
 		case isUnusable, errs > 0 && 2*errs >= queries:

@@ -65,7 +65,11 @@ func onProxies(t *testing.T, test func(t *testing.T, b *bench)) {
 	t.Helper()
 	runParallel(t)
 	for _, standIn := range kinds(t) {
-		t.Run(map[bool]string{true: lab.StandIn, false: "ProxySQL"}[standIn], func(t *testing.T) {
+		name := "ProxySQL"
+		if standIn {
+			name = lab.StandIn
+		}
+		t.Run(name, func(t *testing.T) {
 			test(t, newBench(t, startProxy(t, standIn)))
 		})
 	}

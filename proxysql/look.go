@@ -100,8 +100,11 @@ func (a *Admin) useLastReading(t *task) bool {
 	}
 	delete(a.lastReadings, t.cluster)
 	isUrgent := t.given.Mode == topology.Fenced || (t.given.Mode == topology.Open && c.isClosed)
-	if t.settles() || len(c.state.claims) > 0 || !isUrgent || t.given.Epoch <= c.state.epoch ||
-		t.hg != c.hg || time.Since(c.at) > readingValidity {
+	if !isUrgent || t.settles() || t.given.Epoch <= c.state.epoch {
+		return false
+	}
+	isReadingValid := t.hg == c.hg && time.Since(c.at) <= readingValidity
+	if !isReadingValid || len(c.state.claims) > 0 {
 		return false
 	}
 	t.state, t.route = c.state, withNames(t.given, c.state)

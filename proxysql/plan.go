@@ -60,7 +60,8 @@ func (p plan) updates() []row {
 
 // settled reports whether nothing has to be changed for the epoch.
 func (p plan) settled(s *state, epoch uint64) bool {
-	return s.epoch == epoch && len(p.memory) == 0 && !p.limit && !p.publish && len(s.claims) == 0
+	hasChanges := len(p.memory) > 0 || p.limit || p.publish
+	return s.epoch == epoch && !hasChanges && len(s.claims) == 0
 }
 
 // describe lists the changes of a plan for an operator who has not applied it yet.

@@ -194,8 +194,11 @@ func firstIn(rows []row, hostgroup int) (row, bool) {
 		if r.Hostgroup != hostgroup {
 			continue
 		}
-		if !ok || (r.Status.routed() && !best.Status.routed()) ||
-			(r.Status.routed() == best.Status.routed() && compareRows(r, best) < 0) {
+		isBetter := compareRows(r, best) < 0
+		if r.Status.routed() != best.Status.routed() {
+			isBetter = r.Status.routed()
+		}
+		if !ok || isBetter {
 			best, ok = r, true
 		}
 	}

@@ -58,9 +58,8 @@ func (r *router) unready() error {
 	return nil
 }
 
-// isUsable says that clients can use a proxy for a cluster. isOwn is false if an operator
-// or another
-// tool controls the cluster there.
+// isUsable says that clients can use a proxy for a cluster. isOwn is false if an operator or
+// another tool controls the cluster there.
 func isUsable(p topology.Proxy, want topology.Route, isOwn bool) bool {
 	switch {
 	case p.Override != nil && p.Mode != topology.Open:
@@ -68,6 +67,9 @@ func isUsable(p topology.Proxy, want topology.Route, isOwn bool) bool {
 	case !isOwn:
 		return !p.Hung && !p.RoutesNothing()
 	}
+	if p.Epoch == 0 {
+		return want.Epoch == 0
+	}
 	late := p.Epoch < want.Epoch && p.Error != "" // without an error it is about to apply the route
-	return (want.Epoch == 0 && p.Epoch == 0) || (p.Epoch > 0 && !p.Hung && !p.RoutesNothing() && !late)
+	return !p.Hung && !p.RoutesNothing() && !late
 }

@@ -171,8 +171,15 @@ func (r *router) Specs() *ledger.Specs {
 // after a start, it has an older one. An agent can get other clusters of the same version.
 func (r *router) isNewer(state *ledger.State) bool {
 	stored := r.stored.Load()
-	return state.Fleet != "" && (state.Fleet != stored.Fleet || state.Specs.Version > stored.Specs.Version ||
-		(r.config.IsAgent() && state.Specs.Version == stored.Specs.Version && state.Specs != stored.Specs))
+	switch {
+	case state.Fleet == "":
+		return false
+	case state.Fleet != stored.Fleet:
+		return true
+	case state.Specs.Version != stored.Specs.Version:
+		return state.Specs.Version > stored.Specs.Version
+	}
+	return r.config.IsAgent() && state.Specs != stored.Specs
 }
 
 // storeSpecs saves each new configuration until ctx ends.
@@ -243,8 +250,9 @@ func (r *router) drain(ctx context.Context) {
 // no failover waits for its proxy.
 func (r *router) mustClose(state *ledger.State) bool {
 	n := state.Nodes[r.config.Node]
-	return r.isGone.Load() || state.IsRetired(r.id) || n.Phase == ledger.Drained ||
-		(n.Phase == ledger.Draining && n.PhaseIndex == r.closedFor.Load())
+	isRemoved := r.isGone.Load() || state.IsRetired(r.id)
+	isDrained := n.Phase == ledger.Drained || (n.Phase == ledger.Draining && n.PhaseIndex == r.closedFor.Load())
+	return isRemoved || isDrained
 }
 
 // close fences the proxy until the end of this process.

@@ -193,8 +193,12 @@ func (s *haproxy) switchWorker(ctx context.Context, worker string) error {
 	case err != nil:
 		return err
 	case s.ip == "" && have.up, s.ip != "" && (!have.up || have.drains || !s.at(have)):
+		state := "down"
+		if have.up {
+			state = "up"
+		}
 		return fmt.Errorf("%w: the backend server points to %s and is %s; HAProxy replied: %q", ErrNotSwitched,
-			net.JoinHostPort(have.ip, have.port), map[bool]string{true: "up", false: "down"}[have.up],
+			net.JoinHostPort(have.ip, have.port), state,
 			phrase.Clip(strings.TrimSpace(said), quoteLimit))
 	}
 	return nil

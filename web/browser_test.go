@@ -109,7 +109,10 @@ func visit(t *testing.T, url string, l look) *tab {
 // paint selects the light or the dark colours.
 func (p *tab) paint(dark bool) {
 	p.t.Helper()
-	scheme := map[bool]string{false: "light", true: "dark"}[dark]
+	scheme := "light"
+	if dark {
+		scheme = "dark"
+	}
 	media := emulation.SetEmulatedMediaParams{
 		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}}
 	if _, err := chromedp.Call(p.Context, emulation.SetEmulatedMedia, media); err != nil {

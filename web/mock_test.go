@@ -101,10 +101,14 @@ func (m *mock) routes() http.Handler {
 	})
 	get("/v1/doctor", "", func(s *state, _ *http.Request) any { return s.report })
 	mux.HandleFunc("GET /v1/session", func(w http.ResponseWriter, _ *http.Request) {
+		name := ""
+		if m.loggedIn {
+			name = "token ops"
+		}
 		write(
 			w,
 			http.StatusOK,
-			map[string]any{"needed": m.needed, "name": map[bool]string{true: "token ops"}[m.loggedIn], "role": "admin"},
+			map[string]any{"needed": m.needed, "name": name, "role": "admin"},
 		)
 	})
 	mux.HandleFunc("POST /v1/", m.change)

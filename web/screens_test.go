@@ -65,7 +65,11 @@ func TestScreenshots(t *testing.T) {
 	}
 	for _, view := range views {
 		for _, l := range looks {
-			name := fmt.Sprintf("%s-%d-%s.png", view.name, l.width, map[bool]string{false: "light", true: "dark"}[l.dark])
+			scheme := "light"
+			if l.dark {
+				scheme = "dark"
+			}
+			name := fmt.Sprintf("%s-%d-%s.png", view.name, l.width, scheme)
 			if only := os.Getenv("REMORA_VIEW"); only != "" {
 				if match, err := filepath.Match(only, name); err != nil || !match {
 					continue

@@ -131,12 +131,8 @@ func (a Action) String() string {
 // moves the actions that replace or lose data behind the others, and otherwise keeps the order.
 func Sort(proposed []Action) (list []Action) {
 	for _, a := range proposed {
-		isSame := func(o Action) bool {
-			return o.Kind == a.Kind && o.detail == a.detail && o.Statement == a.Statement && o.Source == a.Source &&
-				o.isRemote == a.isRemote && (a.Kind.Info().IsForMany || o.String() == a.String())
-		}
 		isMilder := func(o Action) bool { return o.Kind == a.Kind.Info().Forces && o.Instance() == a.Instance() }
-		switch n := slices.IndexFunc(list, isSame); {
+		switch n := slices.IndexFunc(list, a.canMergeWith); {
 		case slices.ContainsFunc(proposed, isMilder):
 		case n < 0:
 			list = append(list, a)
@@ -197,4 +193,14 @@ func ForOperator(list []Action) (first Action, ok bool) {
 // Line returns a described action with its command and its page, for logs and messages.
 func (a Action) Line() string {
 	return a.Text + phrase.When(a.Command != "", " Run `%s`.", a.Command) + phrase.When(a.Page != "", " See %s.", a.Page)
+}
+
+// canMergeWith says that two actions differ at most in their servers and nodes.
+func (a Action) canMergeWith(o Action) bool {
+	sameWork := o.Kind == a.Kind && o.detail == a.detail && o.Statement == a.Statement
+	samePlace := o.Source == a.Source && o.isRemote == a.isRemote
+	if !sameWork || !samePlace {
+		return false
+	}
+	return a.Kind.Info().IsForMany || o.String() == a.String()
 }

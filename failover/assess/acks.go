@@ -97,7 +97,11 @@ func (c *Cluster) mayAcknowledgeUnread(i *Server, isPrimaryLater, isNew bool) bo
 	if i.state == nil {
 		return isListed || isNew || c.reference() == nil
 	}
-	return (isListed && i.state.UsesSemiSync()) || (i.Acknowledges(c.PrimaryAddr).Answer != No && (!isPrimaryLater || isNew))
+	if isListed && i.state.UsesSemiSync() {
+		return true
+	}
+	ownReadingDecides := !isPrimaryLater || isNew
+	return ownReadingDecides && i.Acknowledges(c.PrimaryAddr).Answer != No
 }
 
 // acceptRun records a new run of a server, together with what its restart may have discarded. It is
@@ -139,9 +143,7 @@ func (c *Cluster) updatedBound(b *failover.Bound) *failover.Bound {
 func (c *Cluster) clearAcks() {
 	isHeld := func(b *failover.Bound) bool {
 		return b != nil && c.requiredAcknowledgements() <= len(xslices.Filter(c.Servers, func(o *Server) bool {
-			r := o.Record
-			return o.Fresh() && r.Acks.May && r.Acks.Until == nil && r.Run == o.state.Run() && r.Cloning == nil &&
-				c.hasReached(o, b)
+			return o.keepsAcknowledging() && c.hasReached(o, b)
 		}))
 	}
 	for _, i := range c.Servers {
@@ -155,12 +157,30 @@ func (c *Cluster) clearAcks() {
 	}
 }
 
+// keepsAcknowledging says that a failover would wait for this server, and that it still has all that
+// it has acknowledged.
+func (s *Server) keepsAcknowledging() bool {
+	r := s.Record
+	isRecorded := r.Acks.May && r.Acks.Until == nil
+	if !isRecorded || !s.Fresh() {
+		return false
+	}
+	hasRestarted := r.Run != s.state.Run()
+	return !hasRestarted && r.Cloning == nil
+}
+
 // hasReached says that a replica has everything within a bound. Without GTID, a bound names no
 // transactions, so the replica must have caught up with a living primary.
 func (c *Cluster) hasReached(s *Server, b *failover.Bound) bool {
+	if !b.IsIn(s.state.Received()) {
+		return false
+	}
+	if c.UsesGTID {
+		return true
+	}
 	lag, isKnown := s.Lag()
-	return b.IsIn(s.state.Received()) && (c.UsesGTID || (c.Primary.Fresh() && s.Receives(c.PrimaryAddr) && isKnown &&
-		lag == 0))
+	hasCaughtUp := isKnown && lag == 0
+	return hasCaughtUp && c.Primary.Fresh() && s.Receives(c.PrimaryAddr)
 }
 
 // hasUnnamedRelayLog says that a replica has received transactions that no GTID set names. MariaDB
@@ -275,14 +295,28 @@ func (c *Cluster) canBound(i *Server) bool {
 	return c.isSettledAt(i.Addr, c.Primary.ReadAt) && (c.wasTakingChanges() || (!ref.MayLoseCommits && ref.Lost.Empty()))
 }
 
-// hasLastWord says that no client depends on what a server has acknowledged since its last reading:
-// that is current, or the open recovery had taken the server from the old primary. A restart undoes
-// a stop, so a stop counts only if the server was read after all proxies were fenced.
+// hasLastWord says that a server cannot have acknowledged a client's commit since it was read.
 func (c *Cluster) hasLastWord(i *Server) bool {
+	return i.Fresh() || c.wasStoppedForGood(i) || c.wasMovedAway(i)
+}
+
+// wasStoppedForGood says that the open recovery has stopped a replica, and that a restart of that
+// replica would change nothing: it cannot acknowledge again, or no proxy sends writes any more.
+func (c *Cluster) wasStoppedForGood(i *Server) bool {
+	if !c.HasLeft(i) {
+		return false
+	}
+	return !c.CanReturn(i) || c.Snapshot.WasFencedBefore(i.ReadAt, c.Intent.Epoch)
+}
+
+// wasMovedAway says that a replica has lost its channel to the old primary in the open recovery.
+func (c *Cluster) wasMovedAway(i *Server) bool {
 	in := c.Intent
-	return i.Fresh() || (c.HasLeft(i) && (!c.CanReturn(i) || c.Snapshot.WasFencedBefore(i.ReadAt, in.Epoch))) ||
-		(in != nil && i.state != nil && i.ReadAt.After(in.At) && !c.IsUnsettled(i) &&
-			i.ChannelTo(c.PrimaryAddr) == nil && slices.Contains(in.Replicas, i.Addr))
+	if in == nil || !slices.Contains(in.Replicas, i.Addr) {
+		return false
+	}
+	wasReadSince := i.WasRead() && i.ReadAt.After(in.At)
+	return wasReadSince && !c.IsUnsettled(i) && i.ChannelTo(c.PrimaryAddr) == nil
 }
 
 // WhyMayCommit says why the old primary of the open recovery might still report commits to clients;
@@ -300,8 +334,14 @@ func (c *Cluster) WhyMayCommitLater() *reason.Reason {
 // CanReturn says that a start would make a replica acknowledge commits of the old primary. If a
 // person has stopped it before, only its present setting counts, not its option file.
 func (c *Cluster) CanReturn(s *Server) bool {
-	return s.ChannelTo(c.Intent.From) != nil && s.Addr != c.Intent.From &&
-		(s.IsSemiSyncReplica() || (s.CanAcknowledge() && !s.Record.Held.Receiver))
+	oldPrimary := c.Intent.From
+	if s.ChannelTo(oldPrimary) == nil || s.Addr == oldPrimary {
+		return false
+	}
+	if s.IsSemiSyncReplica() {
+		return true
+	}
+	return s.CanAcknowledge() && !s.Record.Held.Receiver
 }
 
 // WhyNoDurabilityFence is [Cluster.WhyMayCommit] for a failover that would begin now, after it has

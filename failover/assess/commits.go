@@ -70,10 +70,15 @@ func (c *Cluster) Unacknowledged() []topology.Addr {
 // primary does not count them as executed if it waits after the sync. A replica that is further
 // ahead has other transactions with the same GTIDs.
 func (c *Cluster) hasWaiting(r *Server) bool {
-	prim := c.Primary.state
-	ahead := !prim.Executed.Contains(r.state.Received())
-	return c.Primary.Below(r).Extra().Empty() && c.aheadOfPrimary(r).Empty() &&
-		(ahead || prim.Flavor != "mysql" || prim.SemiSync.WaitPoint != failover.AfterSync)
+	if !c.Primary.Below(r).Extra().Empty() || !c.aheadOfPrimary(r).Empty() {
+		return false
+	}
+	primary := c.Primary.state
+	omitsWaiting := primary.Flavor == "mysql" && primary.SemiSync.WaitPoint == failover.AfterSync
+	if omitsWaiting {
+		return !primary.Executed.Contains(r.state.Received())
+	}
+	return true
 }
 
 // IsFirstCatchUp says that the primary never had enough replicas: there are too few, or they still

@@ -22,9 +22,11 @@ func (c *Cluster) newReasons(i *Server, list []failover.Doubt) []failover.DoubtR
 	}
 	recorded, differs := len(reasons), c.RowsMayDiffer(i.Addr, c.PrimaryAddr)
 	isUnexplained := differs == nil || differs.Reason == failover.HeartbeatsMissing
-	if reason := c.whyLacksRows(i); reason != "" && !slices.Contains(reasons, reason) &&
-		(reason != failover.OwnTransactionsSkipped || (recorded == 0 && isUnexplained)) {
-		reasons = append(reasons, reason)
+	lacking := c.whyLacksRows(i)
+	// Any other damage can also look like skipped transactions.
+	isOnlySymptom := lacking == failover.OwnTransactionsSkipped && (recorded > 0 || !isUnexplained)
+	if lacking != "" && !isOnlySymptom && !slices.Contains(reasons, lacking) {
+		reasons = append(reasons, lacking)
 	}
 	if reason := c.whyHasOwnRows(i); reason != "" && !slices.Contains(reasons, reason) {
 		reasons = append(reasons, reason)
@@ -40,16 +42,23 @@ func (c *Cluster) newReasons(i *Server, list []failover.Doubt) []failover.DoubtR
 // lags is not recorded, because its parallel appliers may leave gaps that they fill later.
 func (c *Cluster) lacksHeartbeats(i *Server) bool {
 	h := c.heartbeatOf(i.Addr)
-	return h != nil && h.Missing > 0 && h.Lag == 0 && i.Fresh() && !i.state.RestartedSince(h.Run) &&
-		c.ReplicatesFrom(i.Addr, c.PrimaryAddr)
+	if h == nil || h.Missing == 0 || h.Lag != 0 {
+		return false
+	}
+	isMeasurementValid := i.Fresh() && !i.state.RestartedSince(h.Run)
+	return isMeasurementValid && c.ReplicatesFrom(i.Addr, c.PrimaryAddr)
 }
 
 // hasAllHeartbeats says that a measurement ends a doubt: the replica has caught up with a complete
 // primary, and lacks nothing.
 func (c *Cluster) hasAllHeartbeats(x *failover.Doubt) bool {
 	h := c.heartbeatOf(x.Instance)
-	return h != nil && h.Missing == 0 && h.Lag == 0 && c.Policy.Heartbeat.LagQuery == "" &&
-		c.lacksRowsOf(c.PrimaryAddr, x.Instance) == nil && !x.Affects(c.doubts, c.PrimaryAddr)
+	if h == nil || c.Policy.Heartbeat.LagQuery != "" { // a lag query does not count heartbeats
+		return false
+	}
+	hasAll := h.Missing == 0 && h.Lag == 0
+	isPrimaryComplete := c.lacksRowsOf(c.PrimaryAddr, x.Instance) == nil && !x.Affects(c.doubts, c.PrimaryAddr)
+	return hasAll && isPrimaryComplete
 }
 
 // whyHasOwnRows returns the reason why an instance may have rows that the primary lacks; empty if
@@ -114,8 +123,9 @@ func (c *Cluster) isBelowFilter(i *Server) bool {
 		if !s.Fresh() {
 			return false
 		}
-		if (s.BinlogFilters != "" && s.BinlogFilters != c.Primary.BinlogFilters) ||
-			(!s.MultiSource() && s.Channel().Filters != "" && s.Channel().Filters != i.Channel().Filters) {
+		logsLess := s.BinlogFilters != "" && s.BinlogFilters != c.Primary.BinlogFilters
+		appliesLess := !s.MultiSource() && s.Channel().Filters != "" && s.Channel().Filters != i.Channel().Filters
+		if logsLess || appliesLess {
 			return c.ReplicatesFrom(s.Addr, c.PrimaryAddr)
 		}
 	}
@@ -162,9 +172,11 @@ func (c *Cluster) lacksRowsOf(a, b topology.Addr) *failover.Doubt {
 // write rows that it does not log.
 func (c *Cluster) mayLackRowsOf(a, primary topology.Addr) *failover.Doubt {
 	for n, x := range c.doubts {
-		if x.Instance == a && x.Primary == primary &&
-			(x.Reason == failover.LogWasFiltered || x.Reason == failover.LogWasClosed ||
-				x.Reason == failover.SourceWasFiltered) {
+		if x.Instance != a || x.Primary != primary {
+			continue
+		}
+		switch x.Reason {
+		case failover.LogWasFiltered, failover.LogWasClosed, failover.SourceWasFiltered:
 			return &c.doubts[n]
 		}
 	}
@@ -219,9 +231,13 @@ func (c *Cluster) updatedDoubts(unsettled []topology.Addr) (list []failover.Doub
 // one that was written after the primary lost its GTIDs and before it had used them all again. A
 // replica that skips these GTIDs would lack that heartbeat.
 func (c *Cluster) skipsNothing(x *failover.Doubt) bool {
+	if x.Lost.Empty() || x.Primary != c.PrimaryAddr || !c.hasAllHeartbeats(x) {
+		return false
+	}
 	h := c.heartbeatOf(x.Instance)
-	return !x.Lost.Empty() && x.Primary == c.PrimaryAddr && c.hasAllHeartbeats(x) && h.Written.After(x.Since) &&
-		c.Primary.ReadAt.After(h.At) && !c.Primary.state.Executed.Contains(x.Lost.Ends())
+	isAfterLoss := h.Written.After(x.Since)
+	isBeforeReuse := c.Primary.ReadAt.After(h.At) && !c.Primary.state.Executed.Contains(x.Lost.Ends())
+	return isAfterLoss && isBeforeReuse
 }
 
 // lostOn returns the transactions of an instance that the primary has lost.

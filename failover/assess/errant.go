@@ -111,7 +111,8 @@ func (c *Cluster) NextClaims() (list []failover.Claim) {
 // nothing.
 func (c *Cluster) claimOf(i *Server) failover.Claim {
 	ref := c.reference()
-	if c.Intent != nil || !i.Fresh() || !c.Primary.Fresh() || !c.wasTakingChanges() || c.hasIDOfPrimary(i) {
+	isPrimaryInService := c.Intent == nil && c.Primary.Fresh() && c.wasTakingChanges()
+	if !isPrimaryInService || !i.Fresh() || c.hasIDOfPrimary(i) {
 		return failover.Claim{}
 	}
 	set := keepOrigin(i.state.MissingFrom(i.state.Executed, ref.Executed), c.Primary).Subtract(ref.Lost).

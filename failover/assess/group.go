@@ -259,7 +259,10 @@ func (c *Cluster) isExpelled(s *Server) bool {
 
 // CommitsAlone says that a server would commit writes that never reach the group.
 func (c *Cluster) CommitsAlone(s *Server) bool {
-	return s.Fresh() && s.Writable() && c.WhyNotInMajority(s) != nil && (s.Member() == nil || s.Member().State.Answers())
+	if !s.IsOpen() || c.WhyNotInMajority(s) == nil {
+		return false
+	}
+	return s.Member() == nil || s.Member().State.Answers()
 }
 
 // FollowsElection says that an intent only records what Group Replication decides. Neither a pause

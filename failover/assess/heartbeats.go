@@ -37,9 +37,15 @@ const stallReportedAfter = 3 * time.Second
 // StallOf returns the current stall of the primary; nil if it commits, or if that is unknown.
 func (c *Cluster) StallOf() *failover.Stall {
 	s := c.Heartbeats.Stall
-	if s == nil || c.IsChangingPrimary() || c.Heartbeats.Primary != c.PrimaryAddr || !c.Primary.Fresh() ||
-		!c.Primary.TakesChanges() || s.Seen.Sub(s.Since) < stallReportedAfter ||
-		c.Snapshot.TakenAt.Sub(s.Seen) > measuredFor {
+	if s == nil || c.IsChangingPrimary() || c.Heartbeats.Primary != c.PrimaryAddr {
+		return nil
+	}
+	if !c.Primary.Fresh() || !c.Primary.TakesChanges() {
+		return nil
+	}
+	isShort := s.Seen.Sub(s.Since) < stallReportedAfter
+	isOutdated := c.Snapshot.TakenAt.Sub(s.Seen) > measuredFor
+	if isShort || isOutdated {
 		return nil
 	}
 	return s

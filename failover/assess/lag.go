@@ -62,11 +62,14 @@ func (s *Server) Disconnected() time.Duration {
 func (s *Server) Lag() (time.Duration, bool) {
 	lag, known := s.ApplyLag()
 	src := s.state.Source()
-	since, read := s.cluster.primaryOutage()
-	switch {
-	case src == nil || src.IO == topology.ThreadYes || src.LastLag != nil || !read || since > 0:
+	outage, wasPrimaryRead := s.cluster.primaryOutage()
+	isPrimaryAlive := wasPrimaryRead && outage == 0
+	// Only LastLag says when a replica has lost its connection.
+	isDisconnectedForUnknownTime := src != nil && src.IO != topology.ThreadYes && src.LastLag == nil
+	if !isDisconnectedForUnknownTime || !isPrimaryAlive {
 		return max(lag, s.Disconnected()), known
-	case src.Silence != nil && src.Heartbeat > 0:
+	}
+	if src.Silence != nil && src.Heartbeat > 0 {
 		return max(lag, src.Silence.D()), false
 	}
 	return lag, false

@@ -58,8 +58,8 @@ func (c *Cluster) wasUnsynced(i *Server) bool {
 func (c *Cluster) hasUnexplainedRows(i *Server) bool {
 	const duplicateKey, outOfOrder = 1062, topology.OutOfOrderGTID
 	src := i.state.Source()
-	return src != nil && (src.SQLErrno == duplicateKey || src.SQLErrno == outOfOrder) && c.wasPrimary(i) &&
-		c.ExtraOf(i).Empty()
+	hasConflict := src != nil && (src.SQLErrno == duplicateKey || src.SQLErrno == outOfOrder)
+	return hasConflict && c.wasPrimary(i) && c.ExtraOf(i).Empty()
 }
 
 // unknownToSource matches the texts of error 1236 with which MariaDB and MySQL refuse a replica
@@ -86,9 +86,13 @@ func (c *Cluster) mayHoldLostHistory(i *Server) bool {
 // again. MariaDB discards the relay log of a GTID replica if both threads were stopped.
 func (c *Cluster) StartMayDeleteLastCopy(i *Server) bool {
 	x, _ := i.StoppedChannel()
+	if x == nil || !i.Traits.DropsRelayLog || !x.GTID {
+		return false
+	}
+	areBothStopped := x.IO == topology.ThreadNo && x.SQL == topology.ThreadNo
 	// The set is empty after a restart, although the relay log is not.
-	if x == nil || !i.Traits.DropsRelayLog || !x.GTID || x.IO != topology.ThreadNo || x.SQL != topology.ThreadNo ||
-		(!x.Received.Empty() && i.Executed.Contains(x.Received) == Yes) {
+	hasAppliedAll := !x.Received.Empty() && i.Executed.Contains(x.Received) == Yes
+	if !areBothStopped || hasAppliedAll {
 		return false
 	}
 	return !c.Primary.Fresh() || c.Primary.Executed.Contains(x.Received) != Yes || !c.Primary.state.Lost.Empty()

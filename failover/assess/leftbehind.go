@@ -104,8 +104,22 @@ func CloseProxiesAdvice(nodes []string) string {
 // a primary keeps Remora from making it a replica. So a failover can count on its acknowledgements.
 func (c *Cluster) AwaitsRejoin(i *Server) bool {
 	h := i.Record.Handover
-	return i.Fresh() && h != nil && h.From == i.Addr && i.Addr != c.PrimaryAddr && !i.IsReplica() && i.RefusesChanges() &&
-		c.UsesGTID && c.Policy.Rejoin != policy.RejoinManual && c.Downtime(i.Addr) == nil && i.MayBeMoved() &&
-		i.Record.Manual == (failover.ManualState{}) && !i.IsDoubted() && !i.Record.WasUnsynced && i.Errant.Empty() &&
-		len(c.ProxiesStillWritingTo(i)) == 0 && c.RowsMayDiffer(i.Addr, c.PrimaryAddr) == nil
+	wasReplaced := h != nil && h.From == i.Addr && i.Addr != c.PrimaryAddr
+	hasReturnedReadOnly := i.Fresh() && !i.IsReplica() && i.RefusesChanges()
+	if !wasReplaced || !hasReturnedReadOnly {
+		return false
+	}
+	if !c.UsesGTID || c.Policy.Rejoin == policy.RejoinManual {
+		return false
+	}
+	isLeftToOperator := c.Downtime(i.Addr) != nil || !i.MayBeMoved() || i.Record.Manual != (failover.ManualState{})
+	if isLeftToOperator {
+		return false
+	}
+	mayLackRows := i.IsDoubted() || i.Record.WasUnsynced
+	mayHaveOwnRows := !i.Errant.Empty() || c.RowsMayDiffer(i.Addr, c.PrimaryAddr) != nil
+	if mayLackRows || mayHaveOwnRows {
+		return false
+	}
+	return len(c.ProxiesStillWritingTo(i)) == 0
 }

@@ -191,10 +191,13 @@ func (c *Cluster) handedOver(to *Server) bool {
 // if not. When MySQL shuts down, it confirms all commits that wait for an acknowledgement. From
 // outside, a shutdown looks like a crash.
 func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
-	ref := c.reference()
-	if ref == nil || !c.Traits.ConfirmsOnShutdown || c.Primary.Fresh() || !c.wasTakingChanges() ||
-		!ref.SemiSync.SourceActive ||
-		(ref.SemiSync.Stalled == 0 && (ref.SemiSync.Waiting == 0 || ref.SemiSync.Clients >= ref.SemiSync.WaitCount)) {
+	if !c.Traits.ConfirmsOnShutdown || c.Primary.Fresh() || !c.wasTakingChanges() {
+		return nil
+	}
+	semiSync := c.reference().SemiSync
+	lackedReplicas := semiSync.Waiting > 0 && semiSync.Clients < semiSync.WaitCount
+	wereCommitsWaiting := semiSync.SourceActive && (semiSync.Stalled != 0 || lackedReplicas)
+	if !wereCommitsWaiting {
 		return nil
 	}
 	return reason.If(c.Primary.HasEnded(), "primary %s stopped while commits were waiting for semi-sync "+
@@ -205,10 +208,13 @@ func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
 // Comparisons returns what Remora has found on old primaries that have returned, as soon as it has
 // tried to save their extra transactions.
 func (c *Cluster) Comparisons() (list []failover.Comparison) {
+	if c.Intent != nil || c.IsGroup() || !c.Primary.Fresh() {
+		return nil
+	}
 	for _, i := range c.Servers {
 		h := i.Record.Handover
-		if h == nil || !h.AwaitsComparison || c.Intent != nil || c.IsGroup() || !c.Primary.Fresh() || !i.Fresh() ||
-			!i.RefusesChanges() || i.Record.Cloning != nil {
+		hasFinalHistory := i.Fresh() && i.RefusesChanges() && i.Record.Cloning == nil
+		if h == nil || !h.AwaitsComparison || !hasFinalHistory {
 			continue
 		}
 		x := failover.Comparison{Recovery: h.Recovery, Instance: i.Addr, IsComplete: c.hasWholeHistory(i)}
@@ -324,9 +330,12 @@ func (c *Cluster) DescribeLacking(best *Server, final History) *reason.Reason {
 // was waiting.
 func (c *Cluster) lacksOnlyUnacknowledged(final History) bool {
 	st := c.Primary.state
-	return st.GuardedFor > 0 && final.Contains(c.history(st, st.Unguarded)) == Yes && st.SemiSync.Waiting > 0 &&
-		st.SemiSync.WaitPoint == failover.AfterSync &&
-		!slices.ContainsFunc(c.DirectReplicas, func(r *Server) bool { return !r.Fresh() || c.mayHaveDiscarded(r) })
+	wereCommitsWaiting := st.GuardedFor > 0 && st.SemiSync.Waiting > 0 && st.SemiSync.WaitPoint == failover.AfterSync
+	if !wereCommitsWaiting || final.Contains(c.history(st, st.Unguarded)) != Yes {
+		return false
+	}
+	mayHaveHadMore := func(r *Server) bool { return !r.Fresh() || c.mayHaveDiscarded(r) }
+	return !slices.ContainsFunc(c.DirectReplicas, mayHaveHadMore)
 }
 
 // DescribeMissingRows says why the promotion of a server may lose rows of a primary that its GTIDs

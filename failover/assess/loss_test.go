@@ -119,7 +119,10 @@ func TestAnOldPrimaryIsComparedOnce(t *testing.T) {
 	} {
 		got, lost := isWaiting, gtid.Set{}
 		for _, x := range tt.b.Assessed().Comparisons() {
-			got = map[bool]string{true: isComplete, false: isPartial}[x.IsComplete]
+			got = isPartial
+			if x.IsComplete {
+				got = isComplete
+			}
 			lost, _ = (&failover.Recovery{Lost: x.Lost}).LostSet()
 		}
 		if got != tt.want || lost.String() != tt.lost {

@@ -35,11 +35,13 @@ func (c *Cluster) WithoutGTIDPositioning() bool {
 	}
 }
 
-// mayBeDrained says that a channel may lack GTID positioning only because a recovery drained it: on
-// MariaDB that disables GTID until the next repoint.
+// mayBeDrained says that a channel may lack GTID positioning only because a recovery has applied
+// its relay log. On MariaDB, that disables GTID until the next repoint.
 func (c *Cluster) mayBeDrained(i *Server, src *topology.Source) bool {
 	h := i.Record.Handover
-	return h != nil && !h.Positions && i.state.Flavor == "mariadb" && !src.GTID && src.IO == topology.ThreadNo
+	wasInGTIDRecovery := h != nil && !h.Positions
+	isStoppedWithoutGTID := !src.GTID && src.IO == topology.ThreadNo
+	return wasInGTIDRecovery && isStoppedWithoutGTID && i.state.Flavor == "mariadb"
 }
 
 // heldLog is how much of the primary's binary log an instance has received; zero if that is

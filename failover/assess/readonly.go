@@ -96,8 +96,11 @@ func (c *Cluster) HasMore(i *Server) *reason.Reason {
 // primary had not flushed before its restart. A primary that flushes each commit loses only those
 // that no client knows of.
 func (c *Cluster) mayHaveAcknowledged(i *Server) bool {
-	return !i.Fresh() && c.Policy.Durability == policy.SemiSync && c.Primary.state.MayLoseCommits &&
-		c.Primary.Restarted && i.Record.Acks.May
+	if i.Fresh() || c.Policy.Durability != policy.SemiSync {
+		return false
+	}
+	primaryMayHaveLostCommits := c.Primary.state.MayLoseCommits && c.Primary.Restarted
+	return primaryMayHaveLostCommits && i.Record.Acks.May
 }
 
 // wroteOn is the part of an instance's extra transactions that it wrote after others that the

@@ -20,8 +20,8 @@ func (c *Cluster) IsReader(i *Server) bool {
 // isWithdrawn says that an instance gets no new reads, but that running ones can end at any time.
 func (c *Cluster) isWithdrawn(i *Server) bool {
 	in := c.Intent
-	return c.Downtime(i.Addr) != nil || c.hasStoppedSource(i) ||
-		(in != nil && in.Kind == failover.KindSwitchover && i.Addr == in.From)
+	isSteppingDown := in != nil && in.Kind == failover.KindSwitchover && i.Addr == in.From
+	return isSteppingDown || c.Downtime(i.Addr) != nil || c.hasStoppedSource(i)
 }
 
 // isUsable says that an instance is a replica of the writer that can answer reads. A reader that a
@@ -71,13 +71,20 @@ func (c *Cluster) isStale(i *Server) bool {
 	if serves {
 		return src.IO == topology.ThreadNo || src.SQL == topology.ThreadNo || lag > limit
 	}
-	return !i.Fresh() || src.IO != topology.ThreadYes || src.SQL != topology.ThreadYes || !known || lag > limit/2
+	isReplicating := i.Fresh() && src.IO == topology.ThreadYes && src.SQL == topology.ThreadYes
+	return !isReplicating || !known || lag > limit/2
 }
 
 // wouldFailReads says that an instance lacks data or refuses applications.
 func (c *Cluster) wouldFailReads(i *Server, writer topology.Addr) bool {
-	return i.IsDoubted() || (i.state != nil && i.state.OfflineMode) || c.DescribeOwnFilters(i) != nil ||
-		(i != c.Primary && c.CompareAccounts(i.Addr, cmp.Or(c.PrimaryAddr, writer)) != nil)
+	if i.IsDoubted() || c.DescribeOwnFilters(i) != nil {
+		return true
+	}
+	if i.WasRead() && i.state.OfflineMode {
+		return true
+	}
+	lacksAccounts := i != c.Primary && c.CompareAccounts(i.Addr, cmp.Or(c.PrimaryAddr, writer)) != nil
+	return lacksAccounts
 }
 
 // DescribeOwnFilters says that a replica filters what it receives from the cluster. Remora cannot

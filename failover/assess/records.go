@@ -126,7 +126,11 @@ func (c *Cluster) StoppedReplicas() []topology.Addr {
 // still replicates from another server of that recovery. Other chains are intended.
 func (c *Cluster) LeftBehind(replica, source topology.Addr) bool {
 	r, h := c.Record(replica), c.Record(source).Handover
-	return r.Source != "" && source != c.PrimaryAddr && h != nil && r.Handover != nil && h.Epoch >= r.Handover.Epoch
+	awaitsMove := r.Source != "" && r.Handover != nil
+	if !awaitsMove || source == c.PrimaryAddr {
+		return false
+	}
+	return h != nil && h.Epoch >= r.Handover.Epoch
 }
 
 // Trusting assesses the cluster as if an operator had confirmed the data of a server.

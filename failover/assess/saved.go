@@ -15,7 +15,9 @@ import (
 // follow it. Empty if unknown.
 func (c *Cluster) ExtraOf(i *Server) gtid.Set {
 	switch {
-	case !c.Primary.Fresh() || !i.Fresh() || i.Addr == c.PrimaryAddr || i.TakesChanges() || i.state.ManagedBy != "":
+	case !c.Primary.Fresh() || !i.Fresh():
+		return gtid.Set{}
+	case i.Addr == c.PrimaryAddr || i.TakesChanges() || i.state.ManagedBy != "": // its history still grows
 		return gtid.Set{}
 	case c.ReplicatesFrom(i.Addr, c.PrimaryAddr):
 		return i.Errant
@@ -51,13 +53,15 @@ func (c *Cluster) SavingsOf(a topology.Addr, set gtid.Set) Savings {
 	return s
 }
 
-// savedBetween are the transactions of an instance that were completely saved at that time. The
-// primary was in service, so it lacked them.
-func (c *Cluster) savedBetween(a topology.Addr, since, then time.Time) gtid.Set {
+// savedBetween returns the transactions of an instance that were completely saved between two
+// times. Remora saves only what a primary in service lacks.
+func (c *Cluster) savedBetween(a topology.Addr, since, until time.Time) gtid.Set {
 	var set gtid.Set
 	for i := range c.Rescued {
-		if r := &c.Rescued[i]; r.Instance == a && !r.Obsolete && r.IsComplete() && r.At.After(since) &&
-			r.At.Before(then) {
+		r := &c.Rescued[i]
+		isUsable := !r.Obsolete && r.IsComplete()
+		isInPeriod := r.At.After(since) && r.At.Before(until)
+		if r.Instance == a && isUsable && isInPeriod {
 			set = set.Union(r.Set)
 		}
 	}
@@ -102,9 +106,11 @@ func (c *Cluster) LackingErrant(candidate topology.Addr) (list []topology.Addr) 
 	if (c.Request != nil && c.Request.Force) || (c.Intent != nil && c.Intent.Forced) {
 		errant = errant.Union(c.savedErrant(to))
 	}
-	if errant.Empty() || c.Policy.ToleratesErrant() || c.IsHarmless(candidate, errant) ||
-		(to.TakesChanges() && !to.IsReplica()) || // it is promoted, so these can be the writes of clients
-		!errant.SharesDomain(dropOrigin(to.state.Received(), to)) {
+	if errant.Empty() || c.Policy.ToleratesErrant() || c.IsHarmless(candidate, errant) {
+		return nil
+	}
+	isPromoted := to.TakesChanges() && !to.IsReplica() // then these can be the writes of clients
+	if isPromoted || !errant.SharesDomain(dropOrigin(to.state.Received(), to)) {
 		return nil
 	}
 	for _, i := range c.Servers {

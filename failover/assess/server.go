@@ -241,8 +241,11 @@ func (s *Server) Replicates() bool { return s.Fresh() && s.IsReplica() && s.Chan
 // about the source.
 func (s *Server) Receives(source topology.Addr) bool {
 	x := s.ChannelTo(source)
-	return s.Fresh() && x != nil && x.IO == topology.ThreadYes &&
-		(x.Silence == nil || x.SilenceLimit == 0 || x.Silence.D() < x.SilenceLimit)
+	if !s.Fresh() || x == nil || x.IO != topology.ThreadYes {
+		return false
+	}
+	isSilent := x.Silence != nil && x.SilenceLimit != 0 && x.Silence.D() >= x.SilenceLimit
+	return !isSilent
 }
 
 // StoppedChannel is the first stopped channel of a readable replica, with the errors that stopped
@@ -306,8 +309,7 @@ func (x *Channel) IsIdle() bool {
 // IsStoppedManually says that a thread stopped without an error. An error of one thread does not
 // stop the other one.
 func (x *Channel) IsStoppedManually() bool {
-	return (x.SQL == topology.ThreadNo && x.SQLErrno == 0 && x.SQLError == "") ||
-		(x.IO == topology.ThreadNo && x.IOErrno == 0 && x.IOError == "")
+	return stoppedThreads(x).Any()
 }
 
 // ID is what a source knows the server by: its server_uuid on MySQL, otherwise its server_id.

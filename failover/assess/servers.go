@@ -16,7 +16,8 @@ import (
 // everything before it is promoted, so its position is known by then.
 func (c *Cluster) MayBeDraining(i *Server) bool {
 	in, src := c.Intent, i.state.Source()
-	return in != nil && !in.Positions && slices.Contains(in.Replicas, i.Addr) && src != nil && src.IO == topology.ThreadNo
+	isInGTIDRecovery := in != nil && !in.Positions && slices.Contains(in.Replicas, i.Addr)
+	return isInGTIDRecovery && src != nil && src.IO == topology.ThreadNo
 }
 
 // HasLeft says that an instance was read after the intent, did not receive from the old primary,
@@ -131,8 +132,8 @@ func (c *Cluster) ReplicatesFromOutside(a topology.Addr) bool {
 // configuration says so: it is writable, has transactions of its own, and has replicas that are
 // unknown here. Setting it read-only could end all writes there.
 func (c *Cluster) MayBeForeignPrimary(i *Server) bool {
-	if !i.Fresh() || !i.TakesChanges() || !i.IsReplica() || i.Addr == c.PrimaryAddr ||
-		c.Snapshot.Route.Reads(i.Addr) {
+	isWritableReplica := i.Fresh() && i.TakesChanges() && i.IsReplica()
+	if !isWritableReplica || i.Addr == c.PrimaryAddr || c.Snapshot.Route.Reads(i.Addr) {
 		return false
 	}
 	if h := i.Record.Handover; h != nil && (h.From == i.Addr || h.To == i.Addr) {
@@ -151,9 +152,13 @@ const lostConnectionAfter = 5 * time.Second
 // nothing either: it omits replicas without report_host, and is empty if a privilege is missing.
 func (c *Cluster) HasLostConnection(i *Server) bool {
 	x, source := i.Channel(), c.Server(c.SourceOf(i.Addr))
-	if x == nil || x.IO != topology.ThreadYes || x.Silence == nil || !i.Fresh() || !source.Fresh() ||
-		x.SilenceLimit == 0 ||
-		x.Silence.D() < max(x.SilenceLimit, lostConnectionAfter) || x.raw.PartialTransaction || i.state.ReportedAs == "" {
+	seemsConnected := i.Fresh() && x != nil && x.IO == topology.ThreadYes
+	if !seemsConnected || x.raw.PartialTransaction {
+		return false
+	}
+	isSilent := x.Silence != nil && x.SilenceLimit != 0 && x.Silence.D() >= max(x.SilenceLimit, lostConnectionAfter)
+	wouldBeListed := source.Fresh() && i.state.ReportedAs != ""
+	if !isSilent || !wouldBeListed {
 		return false
 	}
 	return !slices.ContainsFunc(source.state.Replicas, func(a topology.Addr) bool {
@@ -190,8 +195,11 @@ func (c *Cluster) KeepsConnecting(i *Server, x *Channel) bool {
 // incomplete transaction is no such error, nor is one of a strict mode that is off now.
 func (s *Server) CannotApply() bool {
 	x := s.Channel()
-	return x != nil && x.SQL == topology.ThreadNo && x.SQLError != "" && !s.HasAppliedAll() &&
-		!s.cluster.stoppedInTransaction(s) && !s.state.IsPastStrictError(x.raw)
+	hasApplierFailed := x != nil && x.SQL == topology.ThreadNo && x.SQLError != ""
+	if !hasApplierFailed || s.HasAppliedAll() {
+		return false
+	}
+	return !s.cluster.stoppedInTransaction(s) && !s.state.IsPastStrictError(x.raw)
 }
 
 // WithNewServer assesses the cluster as it is after the ledger has recorded an addition.

@@ -29,8 +29,11 @@ func (c *Cluster) updateHeld(i *Server, r *failover.Record) {
 	isManual := r.Manual.IsHold() || (!r.StartedIdle && c.respectsStop(i))
 	stopped := stoppedThreads(x).Without(r.Interrupted.On(x.Name))
 	r.Held = failover.Threads{
-		Receiver: (isManual || r.Held.Receiver || before.Receiver) && stopped.Receiver,
-		Applier:  ((isManual || r.Held.Applier || before.Applier) && stopped.Applier) || x.HasUntil,
+		Receiver: stopped.Receiver && (isManual || r.Held.Receiver || before.Receiver),
+		Applier:  stopped.Applier && (isManual || r.Held.Applier || before.Applier),
+	}
+	if x.HasUntil { // a person has told the applier where to stop
+		r.Held.Applier = true
 	}
 }
 
@@ -86,9 +89,10 @@ func (c *Cluster) mayHaveStopped(i *Server) bool {
 	hasFailed := slices.ContainsFunc(c.RepairAttempts, func(t failover.RepairAttempt) bool {
 		return t.Instance == i.Addr && t.Failed() && i.Channel().Source != c.PrimaryAddr
 	})
-	return hasFailed || r.StoppedBy != "" || r.Manual.Action == failover.MoveStart || r.Cloning != nil ||
-		c.IsUnsettled(i) ||
-		c.IsMoving(i.Addr) || c.ActiveRejoin(i.Addr) != nil || i.Channel().NeverConnected
+	wasLeftStopped := hasFailed || r.StoppedBy != "" || i.Channel().NeverConnected
+	isBeingStarted := r.Manual.Action == failover.MoveStart || c.IsUnsettled(i)
+	isBeingChanged := r.Cloning != nil || c.IsMoving(i.Addr) || c.ActiveRejoin(i.Addr) != nil
+	return wasLeftStopped || isBeingStarted || isBeingChanged
 }
 
 // updateRestore removes the settings that have their earlier values. After a restart, the
@@ -102,11 +106,16 @@ func (c *Cluster) updateRestore(i *Server, r *failover.Record) {
 		return
 	}
 	x, todo := i.Channel(), &r.Restore
-	todo.SemiSync = todo.SemiSync && i == c.Primary && !i.Commits.IsEnabled && c.Policy.Durability != policy.SemiSync &&
-		!i.Restarted
+	lacksOwnSemiSync := i == c.Primary && !i.Commits.IsEnabled && c.Policy.Durability != policy.SemiSync
+	if !lacksOwnSemiSync || i.Restarted {
+		todo.SemiSync = false
+	}
+	receiverRuns := x != nil && x.IO != topology.ThreadNo
 	// A person who starts the applier wants replication.
-	todo.Stopped.Receiver = todo.Stopped.Receiver && x != nil && x.IO != topology.ThreadNo && !i.Restarted &&
-		(!c.Records.Of(i.Addr).Held.Applier || r.Held.Applier)
+	wasApplierStarted := c.Records.Of(i.Addr).Held.Applier && !r.Held.Applier
+	if !receiverRuns || wasApplierStarted || i.Restarted {
+		todo.Stopped.Receiver = false
+	}
 	if i == c.Primary || i.IsDelayed() {
 		todo.Delay = 0
 	}

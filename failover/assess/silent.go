@@ -146,7 +146,8 @@ func (c *Cluster) WhyClosed(p topology.Proxy) *reason.Reason {
 // server got another source, or none, or became the primary.
 func (c *Cluster) ProxiesClosedBy(s *Server, source topology.Addr, isPromoted bool) (nodes []string) {
 	for _, p := range c.Snapshot.Proxies {
-		if p.Silent && p.CanConfirm && !p.RoutesNothing() && (isPromoted || c.WhyClosed(p) == nil) {
+		dependsOnServers := p.Silent && p.CanConfirm && !p.RoutesNothing()
+		if dependsOnServers && (isPromoted || c.WhyClosed(p) == nil) {
 			nodes = append(nodes, p.Node)
 		}
 	}
@@ -154,7 +155,7 @@ func (c *Cluster) ProxiesClosedBy(s *Server, source topology.Addr, isPromoted bo
 		return nodes
 	}
 	votes := c.votes()
-	votes[s.Addr] = (topology.Vote{Source: c.Resolve(source)})
+	votes[s.Addr] = topology.Vote{Source: c.Resolve(source)}
 	if c.Snapshot.Route.Contradiction(votes) == nil {
 		return nil
 	}
@@ -191,9 +192,13 @@ func (c *Cluster) OnlyWritable() (primary topology.Addr) {
 // writable instance; nil if there is none. Clients may have written there for hours, so that
 // instance stays or becomes the primary.
 func (c *Cluster) OperatorsChoice() *topology.Override {
+	if c.Observed {
+		return nil
+	}
 	for _, p := range c.Snapshot.Proxies {
-		if o := p.Override; o != nil && !p.Agent && o.Mode == topology.Open && !c.Observed && o.Primary != "" &&
-			c.Resolve(o.Primary) == c.OnlyWritable() {
+		o := p.Override
+		wasOpened := o != nil && o.Mode == topology.Open && o.Primary != ""
+		if wasOpened && !p.Agent && c.Resolve(o.Primary) == c.OnlyWritable() {
 			choice := *o
 			choice.Primary = c.Resolve(o.Primary)
 			return &choice

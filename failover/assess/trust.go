@@ -18,8 +18,10 @@ import (
 
 // hasIDOfPrimary says that another instance has the server_id of the primary.
 func (c *Cluster) hasIDOfPrimary(i *Server) bool {
-	return c.Primary != nil && i != c.Primary && c.Primary.state != nil && i.state != nil &&
-		hasSameServerID(i.state, c.Primary.state)
+	if i == c.Primary || !c.Primary.WasRead() || !i.WasRead() {
+		return false
+	}
+	return hasSameServerID(i.state, c.Primary.state)
 }
 
 // hasSameServerID says that two servers have the same known server_id.
@@ -51,8 +53,13 @@ func (c *Cluster) describeDroppedDatabase(a topology.Addr) *reason.Reason {
 		return nil
 	}
 	for _, name := range primary.Databases {
-		if at, isDropped := here.Dropped[name]; isDropped && at.Sub(primary.Dropped[name]) > relatedDrops &&
-			at.Before(here.ListedAt) && at.Before(primary.ListedAt) && !slices.Contains(here.Databases, name) {
+		at, wasDropped := here.Dropped[name]
+		if !wasDropped || slices.Contains(here.Databases, name) {
+			continue
+		}
+		mayBeReplicated := at.Sub(primary.Dropped[name]) <= relatedDrops
+		wereBothListedSince := at.Before(here.ListedAt) && at.Before(primary.ListedAt)
+		if wereBothListedSince && !mayBeReplicated {
 			return reason.Newf("database %s was dropped on %s, but not on primary %s", phrase.Quote(name), a, c.PrimaryAddr)
 		}
 	}
@@ -118,7 +125,8 @@ func ownTransactionsLost(from, s *Server) gtid.Set {
 // it is a semi-sync replica. MariaDB does so since 10.6 in strict mode (MDEV-21117).
 func acceptsOwnTransactions(st *topology.State) bool {
 	major, minor := st.MajorVersion()
-	return st.Flavor == "mariadb" && st.GTIDStrict && (major > 10 || (major == 10 && minor >= 6))
+	isNewEnough := major > 10 || (major == 10 && minor >= 6)
+	return st.Flavor == "mariadb" && st.GTIDStrict && isNewEnough
 }
 
 // skipsOwnTransactions says that a server would skip, or has skipped, its own lost transactions as
@@ -128,8 +136,11 @@ func skipsOwnTransactions(from, s *Server) bool {
 	if !ownTransactionsLost(from, s).Empty() {
 		return !acceptsOwnTransactions(st)
 	}
-	return s.RefusesChanges() && st.Flavor == "mariadb" && st.GTIDStrict && st.LogReplicaUpdates &&
-		!hasSameServerID(source, st) && !keepOrigin(source.Executed, s).NewerThan(st.Executed).Empty()
+	logShowsGaps := st.Flavor == "mariadb" && st.GTIDStrict && st.LogReplicaUpdates
+	if !logShowsGaps || !s.RefusesChanges() || hasSameServerID(source, st) {
+		return false
+	}
+	return !keepOrigin(source.Executed, s).NewerThan(st.Executed).Empty()
 }
 
 // needsOwnTransactions says that an instance has to be a semi-sync replica to get its own lost
@@ -152,8 +163,11 @@ func hasReusedGTIDs(st *topology.State) bool {
 // LostByPrimary returns a replica with transactions that the primary wrote and has lost in its
 // restart, and these transactions; nil if there is none. Such a primary is still read-only.
 func (c *Cluster) LostByPrimary() (*Server, gtid.Set) {
-	if c.Intent != nil || !c.Primary.Fresh() || c.Primary.TakesChanges() || c.Primary.IsReplica() ||
-		(c.SetReadOnlyManually() != nil && !hasReusedGTIDs(c.Primary.state)) {
+	isReadOnlyPrimary := c.Primary.Fresh() && !c.Primary.TakesChanges() && !c.Primary.IsReplica()
+	if c.Intent != nil || !isReadOnlyPrimary {
+		return nil, gtid.Set{}
+	}
+	if c.SetReadOnlyManually() != nil && !hasReusedGTIDs(c.Primary.state) {
 		return nil, gtid.Set{}
 	}
 	for _, i := range c.Under(c.PrimaryAddr) {

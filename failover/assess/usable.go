@@ -24,9 +24,12 @@ func (c *Cluster) RefusesWrites(i *Server) *reason.Reason {
 		return why
 	}
 	t := c.Tested(i.Addr)
+	if t == nil {
+		return nil
+	}
 	// Its promotion removed earlier causes, and a switchover that was rolled back was one itself.
-	if t == nil || (i.Addr == c.PrimaryAddr && (t.At.Before(c.Snapshot.Route.Began()) ||
-		(c.Last != nil && t.At.Before(c.Last.EndedAt)))) {
+	isBeforeRecovery := t.At.Before(c.Snapshot.Route.Began()) || (c.Last != nil && t.At.Before(c.Last.EndedAt))
+	if i.Addr == c.PrimaryAddr && isBeforeRecovery {
 		return nil
 	}
 	if t.IsLocked && i.Addr == c.PrimaryAddr && c.SeenCommits().Last.After(t.At) {

@@ -89,8 +89,10 @@ func commitsStalled(c *assess.Cluster) *failover.Intent {
 // have lost its last commits; otherwise nil. Nothing shows whether its host has failed.
 func unsyncedRestart(c *assess.Cluster) *failover.Intent {
 	i := c.Server(c.Snapshot.Route.Writer)
-	if c.Intent != nil || !i.Fresh() || i.TakesChanges() || !i.MayLoseCommits ||
-		c.SetReadOnlyManually() != nil {
+	if c.Intent != nil || !i.Fresh() || i.TakesChanges() {
+		return nil
+	}
+	if !i.MayLoseCommits || c.SetReadOnlyManually() != nil {
 		return nil
 	}
 	outage := diagnosis.RecoveryForFinding(c,

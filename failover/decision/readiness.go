@@ -259,8 +259,11 @@ func expiries(c *assess.Cluster) (list []string) {
 			left := e.At.Sub(c.Snapshot.TakenAt)
 			if left < expiryWarning && !seen[e.Subject] && c.Server(t.Instance).Fresh() {
 				seen[e.Subject] = true
-				list = append(list, fmt.Sprintf("%s %s at %s UTC", e.Subject,
-					map[bool]string{true: "expires", false: "expired"}[left > 0], e.At.UTC().Format(time.DateTime)))
+				verb := "expired"
+				if left > 0 {
+					verb = "expires"
+				}
+				list = append(list, fmt.Sprintf("%s %s at %s UTC", e.Subject, verb, e.At.UTC().Format(time.DateTime)))
 			}
 		}
 	}

@@ -42,7 +42,11 @@ func PlanHeartbeat(c *assess.Cluster) (plan HeartbeatPlan) {
 		plan.Primary, plan.Replicated = c.PrimaryAddr, mayReplicateHeartbeats(c)
 	}
 	for _, i := range c.Under(c.PrimaryAddr) {
-		if i.Fresh() && c.Intent == nil && (c.Policy.Heartbeat.LagQuery != "" || (plan.Replicated && !isBehindFilter(c, i))) {
+		if !i.Fresh() || c.Intent != nil {
+			continue
+		}
+		getsHeartbeats := plan.Replicated && !isBehindFilter(c, i)
+		if getsHeartbeats || c.Policy.Heartbeat.LagQuery != "" {
 			plan.Replicas = append(plan.Replicas, i)
 		}
 	}
@@ -70,17 +74,18 @@ func mayBeBlocked(c *assess.Cluster) (list []*assess.Server) {
 	return list[:min(len(list), 3)]
 }
 
-// mayReplicateHeartbeats says that a heartbeat can do no harm. Without GTID, an old primary with an
-// extra heartbeat could never rejoin, and without save_errant not by itself. In a pause or
-// downtime, somebody may rely on an idle log. A transaction of Remora could collide with those of
-// an outside source.
+// mayReplicateHeartbeats says that a heartbeat in the binary log can do no harm.
 func mayReplicateHeartbeats(c *assess.Cluster) bool {
-	refusesRows := func(i *assess.Server) bool {
-		return i.CannotLogRows()
+	if c.RefuseInactive() != nil || c.Downtime(c.PrimaryAddr) != nil {
+		return false // somebody may rely on an idle log
 	}
-	return c.RefuseInactive() == nil && c.Downtime(c.PrimaryAddr) == nil && c.UsesGTID &&
-		c.Policy.Repair.SaveErrant && len(c.OutsideSources()) == 0 && !c.FollowsUpstream() && c.Primary.GTIDMode == "ON" &&
-		!slices.ContainsFunc(c.Servers, refusesRows)
+	if !c.UsesGTID || c.Primary.GTIDMode != "ON" || !c.Policy.Repair.SaveErrant {
+		return false // an old primary with an extra heartbeat could not rejoin by itself
+	}
+	if len(c.OutsideSources()) > 0 || c.FollowsUpstream() {
+		return false // it could collide with a transaction of that source
+	}
+	return !slices.ContainsFunc(c.Servers, (*assess.Server).CannotLogRows)
 }
 
 // isBehindFilter says that a filter between the primary and a replica may drop the heartbeats.

@@ -93,7 +93,10 @@ func TestWhatTheLeaderMeasures(t *testing.T) {
 	for _, tt := range tests {
 		plan, write := diagnosis.PlanHeartbeat(tt.b.Assessed()), ""
 		if plan.Primary != "" {
-			write = map[bool]string{true: "row", false: "test"}[plan.Replicated]
+			write = "test"
+			if plan.Replicated {
+				write = "row"
+			}
 		} else if plan.Watched != nil {
 			write = "watch"
 		}

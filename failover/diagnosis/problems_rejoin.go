@@ -30,9 +30,12 @@ var rejoinProblems = []Problem{
 	{
 		Code: "RejoinWaits", Priority: broken, Title: "The rejoin of SUBJECT is waiting for a proxy",
 		match: func(c *assess.Cluster) []hit {
+			if c.Intent != nil || c.Policy.Rejoin == policy.RejoinManual || !c.Primary.Fresh() {
+				return nil
+			}
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				if c.Intent != nil || c.Policy.Rejoin == policy.RejoinManual || !c.Primary.Fresh() || !i.Fresh() ||
-					i.TakesChanges() || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) || !i.Below(c.Primary).IsCovered() {
+				needsRejoin := i.Fresh() && !i.TakesChanges() && !c.ReplicatesFrom(i.Addr, c.PrimaryAddr)
+				if !needsRejoin || !i.Below(c.Primary).IsCovered() {
 					return "", false
 				}
 				nodes := c.ProxiesStillWritingTo(i)

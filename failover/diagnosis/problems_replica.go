@@ -154,8 +154,8 @@ var replicaProblems = []Problem{
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
 				src, source := i.Channel(), c.Server(c.SourceOf(i.Addr))
-				if !i.Fresh() || src == nil || !source.Fresh() || source.Addr == c.PrimaryAddr ||
-					src.IO != topology.ThreadConnecting {
+				isConnecting := i.Fresh() && src != nil && src.IO == topology.ThreadConnecting
+				if !isConnecting || !source.Fresh() || source.Addr == c.PrimaryAddr {
 					return "", false
 				}
 				return fmt.Sprintf("replica %s cannot connect to its source %s, although the sidecars can reach "+
@@ -241,8 +241,13 @@ func startDeadServer(c *assess.Cluster, h hit) []advice.Action {
 // an IO thread that was stopped while it had no source.
 func isStoppedByRecovery(c *assess.Cluster, i *assess.Server, src *assess.Channel) bool {
 	in := c.Intent
-	return in != nil && src.SQLError == "" && (slices.Contains(in.Regroup, i.Addr) ||
-		(in.Kind == failover.KindFailover && slices.Contains(in.Replicas, i.Addr) && !i.Record.Held.Any()))
+	if in == nil || src.SQLError != "" {
+		return false
+	}
+	if slices.Contains(in.Regroup, i.Addr) {
+		return true
+	}
+	return in.Kind == failover.KindFailover && slices.Contains(in.Replicas, i.Addr) && !i.Record.Held.Any()
 }
 
 // hasWhatThePrimaryLost compares the readings only if the primary is read-only. Otherwise the

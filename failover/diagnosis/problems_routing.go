@@ -240,7 +240,8 @@ func isApplying(c *assess.Cluster, p topology.Proxy) bool {
 	if p.Agent { // it may get the epoch only with its next heartbeat
 		since = since.Add(max(applyTime, c.LeaseTime.D()/3))
 	}
-	return p.Error == "" && !p.RoutesNothing() && !p.Hung && !p.LeaseExpired && c.Snapshot.TakenAt.Sub(since) < applyTime
+	isFaulty := p.Error != "" || p.RoutesNothing() || p.Hung || p.LeaseExpired
+	return !isFaulty && c.Snapshot.TakenAt.Sub(since) < applyTime
 }
 
 // describeProxyWait says what a failover does about a proxy that cannot be fenced.

@@ -132,8 +132,11 @@ var writerProblems = []Problem{
 		Actions: divergedActions,
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(i *assess.Server) (string, bool) {
-				if !c.Primary.Fresh() || !i.Fresh() || c.Promoting(i.Addr) || i.MultiSource() ||
-					c.ReplicatesFrom(i.Addr, c.PrimaryAddr) || i.Record.Cloning != nil {
+				if !c.Primary.Fresh() || !i.Fresh() || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+					return "", false
+				}
+				mayDiffer := c.Promoting(i.Addr) || i.MultiSource() || i.Record.Cloning != nil
+				if mayDiffer {
 					return "", false
 				}
 				extra := i.Below(c.Primary).Diverged()

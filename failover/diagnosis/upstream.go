@@ -172,8 +172,11 @@ func adviseRebuild(c *assess.Cluster, why string) []advice.Action {
 // whyUpstreamStopped says why the primary does not replicate from the right source with Remora's
 // channel; nil if it does, or need not.
 func whyUpstreamStopped(c *assess.Cluster) *reason.Reason {
-	if !c.FollowsUpstream() || !c.Primary.Fresh() || c.Intent != nil || len(c.Upstream.Readings) == 0 ||
-		!c.AheadOfUpstream().Union(c.Site.Reverting).Empty() {
+	shouldFollow := c.FollowsUpstream() && c.Primary.Fresh() && c.Intent == nil
+	if !shouldFollow || len(c.Upstream.Readings) == 0 {
+		return nil
+	}
+	if !c.AheadOfUpstream().Union(c.Site.Reverting).Empty() { // another finding reports that
 		return nil
 	}
 	x := cmp.Or(c.Primary.UpstreamChannel(), &assess.Channel{})
@@ -259,7 +262,11 @@ func DescribeSite(c *assess.Cluster) *failover.SiteStatus {
 			"not replicating"), words)
 	}
 	if s.State == failover.SiteStandby {
-		s.Message += map[bool]string{true: ", forwards writes", false: ", refuses writes"}[len(c.Site.Forward) > 0]
+		if len(c.Site.Forward) > 0 {
+			s.Message += ", forwards writes"
+		} else {
+			s.Message += ", refuses writes"
+		}
 	}
 	if other := c.OtherSite(); other != nil {
 		s.Other = other.State

@@ -135,8 +135,10 @@ func writesWithoutRoute(c *assess.Cluster) failover.Writes {
 	w := impossible(phrase.Sentence(r.Message), actionOf(r))
 	if p, ok := xslices.Find(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 		i := c.Server(c.Resolve(p.Writer))
-		return p.Writer != "" && (p.Mode == "" || p.Mode == topology.Open) &&
-			(i == nil || (i.Reach != topology.Down && (!i.Fresh() || i.TakesChanges())))
+		sendsWrites := p.Writer != "" && (p.Mode == "" || p.Mode == topology.Open)
+		isDown := i != nil && i.Reach == topology.Down
+		isReadOnly := i.Fresh() && !i.TakesChanges()
+		return sendsWrites && !isDown && !isReadOnly
 	}); ok {
 		w.Possible = failover.WritesUnknown
 		w.Cause += fmt.Sprintf(" ProxySQL on %s sends writes to %s, but Remora cannot fail over.", p.Node, p.Writer)
@@ -446,7 +448,9 @@ func writesThroughProxies(c *assess.Cluster) failover.Writes {
 
 // mayBeOpen reports whether Remora cannot read a proxy, and nothing shows that it blocks writes.
 func mayBeOpen(p topology.Proxy) bool {
-	return (p.LeaseExpired || p.Seen.IsZero() || p.Hung) && !p.ProcessEnded && p.CutoffMethod == "" && !p.NeverReached
+	isUnreadable := p.LeaseExpired || p.Seen.IsZero() || p.Hung
+	isOutOfService := p.ProcessEnded || p.CutoffMethod != "" || p.NeverReached
+	return isUnreadable && !isOutOfService
 }
 
 // isReportOutdated says that a proxy may use the writer although its last report does not show it.

@@ -94,9 +94,12 @@ func Applying(c *assess.Cluster, stage failover.Stage) *assess.Server {
 	for _, step := range stage {
 		i := c.Server(step.Target)
 		hasFailed := func(t failover.RepairAttempt) bool { return t.AppliesTo(step) && !t.IsTimeout }
-		if !slices.ContainsFunc(c.StepAttempts, hasFailed) && (step.Act == failover.Drain || step.Act == failover.CatchUp) &&
-			!step.OnlyWaits && i.Fresh() &&
-			i.Unapplied() > 0 && i.Channel() != nil && i.Channel().SQL == topology.ThreadYes {
+		waitsForApplier := (step.Act == failover.Drain || step.Act == failover.CatchUp) && !step.OnlyWaits
+		if !waitsForApplier || slices.ContainsFunc(c.StepAttempts, hasFailed) {
+			continue
+		}
+		applierRuns := i.Fresh() && i.Channel() != nil && i.Channel().SQL == topology.ThreadYes
+		if applierRuns && i.Unapplied() > 0 {
 			return i
 		}
 	}
@@ -299,10 +302,13 @@ func repairWithoutPrimary(c *assess.Cluster, no failover.Refusal) []advice.Actio
 // the replica had all databases after the primary failed.
 func restoreHistory(c *assess.Cluster, i *assess.Server) []advice.Action {
 	here, primary := c.LastTest(i.Addr), c.LastTest(c.PrimaryAddr)
-	if !c.Dead(c.PrimaryAddr) || !c.Primary.WasRead() || here == nil || primary == nil || len(primary.Databases) == 0 ||
-		!here.ListedAt.After(c.Primary.ReadAt) || slices.ContainsFunc(primary.Databases, func(name string) bool {
-		return !slices.Contains(here.Databases, name)
-	}) {
+	if !c.Dead(c.PrimaryAddr) || !c.Primary.WasRead() {
+		return nil
+	}
+	knowsDatabases := primary != nil && len(primary.Databases) > 0
+	wasListedSince := here != nil && here.ListedAt.After(c.Primary.ReadAt)
+	isMissing := func(name string) bool { return !slices.Contains(here.Databases, name) }
+	if !knowsDatabases || !wasListedSince || slices.ContainsFunc(primary.Databases, isMissing) {
 		return nil
 	}
 	applied := c.ForgottenToRestore(i)

@@ -221,9 +221,14 @@ func restoreReplica(c *assess.Cluster) (list []advice.Action) {
 
 // needsClone says that a replica cannot replicate with the data that it has.
 func needsClone(c *assess.Cluster, i *assess.Server) bool {
+	if i.IsDoubted() && i.Trust.Reason != assess.Cloning {
+		return true
+	}
+	if !i.Below(c.Primary).Unavailable().Empty() {
+		return true
+	}
 	src, stops := i.StoppedChannel()
-	return (i.IsDoubted() && i.Trust.Reason != assess.Cloning) || !i.Below(c.Primary).Unavailable().Empty() ||
-		(src != nil && len(stops) > 0 && repair.NeedsRepairByHand(c, i, stops))
+	return src != nil && len(stops) > 0 && repair.NeedsRepairByHand(c, i, stops)
 }
 
 // cannotReachPrimary says that the IO thread of a replica runs, but gets no answer from the

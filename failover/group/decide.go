@@ -139,8 +139,12 @@ func choose(c *assess.Cluster, list []failover.Candidate, wanted topology.Addr) 
 	case n >= 0 && wanted != "":
 		return "", list[n].Refusals
 	case wanted != "":
+		what := "no member"
+		if wanted == c.PrimaryAddr {
+			what = "already the writer"
+		}
 		return "", []failover.Refusal{*refuse("target", wanted, "choose another member that `remora status` lists",
-			"%s is %s", wanted, map[bool]string{true: "already the writer", false: "no member"}[wanted == c.PrimaryAddr])}
+			"%s is %s", wanted, what)}
 	}
 	all := []failover.Refusal{*refuse("no_candidate", "", seeStatus, "no other member can take the writes")}
 	for _, x := range list {

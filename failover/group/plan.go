@@ -107,8 +107,11 @@ func (p *planner) target() (_ topology.Addr, why string) {
 // accepts says that the group has elected a new primary, and that no operator insists on another
 // one.
 func (p *planner) accepts(chosen *assess.Server) bool {
-	return chosen != nil && chosen != p.Primary && !p.Dead(chosen.Addr) &&
-		(chosen.Addr == p.in.To || !p.in.Forced || !p.in.Chosen || p.in.Kind == failover.KindSwitchover)
+	if chosen == nil || chosen == p.Primary || p.Dead(chosen.Addr) {
+		return false
+	}
+	operatorInsists := p.in.Forced && p.in.Chosen && p.in.Kind != failover.KindSwitchover
+	return chosen.Addr == p.in.To || !operatorInsists
 }
 
 // keepsFailing says that a step on a server has failed three times in a row.
@@ -229,8 +232,11 @@ func (p *planner) openNewWriter(to topology.Addr) {
 func newSource(c *assess.Cluster, r *assess.Server) (_ *assess.Server, why *reason.Reason) {
 	x := r.Channel()
 	old := c.Server(c.SourceOf(r.Addr))
-	if c.IsMember(r) || !r.Fresh() || !c.IsMember(old) || (!c.Dead(old.Addr) && (!old.Fresh() ||
-		c.WhyNotInMajority(old) == nil)) {
+	if c.IsMember(r) || !r.Fresh() || !c.IsMember(old) {
+		return nil, nil
+	}
+	hasLeftGroup := old.Fresh() && c.WhyNotInMajority(old) != nil
+	if !c.Dead(old.Addr) && !hasLeftGroup {
 		return nil, nil
 	}
 	switch {

@@ -139,7 +139,9 @@ func (k *check) sessions() (*reason.Reason, *failover.Refusal) {
 // does a switchover for clients that do not use ProxySQL, because nothing else moves them.
 func (k *check) clients() string {
 	i, limits := k.server, &k.step.Limits
-	isPlanned := (k.Intent != nil && i.Addr == k.Intent.From && !k.isOutage()) || (k.Intent == nil && k.step.Drain > 0)
+	isSwitchover := k.Intent != nil && i.Addr == k.Intent.From && !k.isOutage()
+	isSiteSwitch := k.Intent == nil && k.step.Drain > 0
+	isPlanned := isSwitchover || isSiteSwitch
 	if !isPlanned && (k.Intent != nil || (i.TakesChanges() && !i.IsReplica())) {
 		return fmt.Sprintf("ends all sessions of applications on %s", i.Addr)
 	}
@@ -164,9 +166,12 @@ func (k *check) clients() string {
 // connection refuses a repair that replaces a working connection, if a new one would be refused.
 func (k *check) connection() (*reason.Reason, *failover.Refusal) {
 	i := k.server
-	if x := i.Channel(); x == nil || x.IO != topology.ThreadYes || k.Intent != nil || k.step.BlocksWrites ||
-		k.Primary.HasWaitingCommits() || k.step.NewPassword || (k.step.Act == failover.SetSemiSync &&
-		!i.MustReconnectFor(k.step.SemiSync)) {
+	if x := i.Channel(); x == nil || x.IO != topology.ThreadYes {
+		return nil, nil
+	}
+	writesDependOnIt := k.Intent != nil || k.step.BlocksWrites || k.Primary.HasWaitingCommits()
+	keepsConnection := k.step.Act == failover.SetSemiSync && !i.MustReconnectFor(k.step.SemiSync)
+	if writesDependOnIt || keepsConnection || k.step.NewPassword {
 		return nil, nil
 	}
 	source := k.Resolve(cmp.Or(k.step.Source, k.SourceOf(i.Addr)))

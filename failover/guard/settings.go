@@ -28,8 +28,7 @@ func (k *check) receiver() (*reason.Reason, *failover.Refusal) {
 		return reason.New(message), nil
 	case k.Receiver:
 		return reason.New(message + "; Remora stops it again when other replicas acknowledge the commits"), nil
-	case k.Intent == nil && k.step.Act == failover.Repoint && k.UsesGTID && k.step.Replaces == "" &&
-		k.server.HasAppliedAll() && k.SourceOf(k.step.Target) != k.Resolve(k.step.Source):
+	case k.canRepointWhileStopped():
 		k.step.Limits.KeepsReceiver = true
 		return nil, nil
 	}
@@ -80,12 +79,12 @@ func (k *check) channel() (*reason.Reason, *failover.Refusal) {
 func (k *check) semiSync() (*reason.Reason, *failover.Refusal) {
 	i, plan := k.server, k.step.SemiSync
 	waits := (i.Commits.IsEnabled && plan == nil) || (plan != nil && plan.Source)
+	setsPrimary := k.step.Act == failover.Promote || (i == k.Primary && k.step.Act == failover.SetSemiSync)
 	switch {
 	case k.step.Act == failover.Promote && !waits && k.Intent != nil && k.Intent.SettingsOf(k.Intent.From).SemiSync:
 		return reason.Newf("opens %s without semi-sync; Remora enables it as soon as a replica can acknowledge",
 			i.Addr), nil
-	case (k.step.Act == failover.Promote || (i == k.Primary && k.step.Act == failover.SetSemiSync)) && !waits &&
-		k.Policy.Durability == policy.SemiSync:
+	case setsPrimary && !waits && k.Policy.Durability == policy.SemiSync:
 		return reason.Newf("lets %s commit without semi-sync until a replica can acknowledge", i.Addr), nil
 	}
 	return nil, nil
@@ -108,4 +107,13 @@ func (k *check) proxies() (*reason.Reason, *failover.Refusal) {
 	nodes := k.ProxiesClosedBy(k.server, source, isPromoted)
 	return reason.If(len(nodes) > 0, "makes ProxySQL on %s block writes until its sidecar reports again",
 		phrase.Clip(phrase.List(nodes), 200)), nil
+}
+
+// canRepointWhileStopped says that a repair only changes the source, and deletes no relay log.
+func (k *check) canRepointWhileStopped() bool {
+	isPlainRepoint := k.Intent == nil && k.step.Act == failover.Repoint && k.step.Replaces == ""
+	if !isPlainRepoint || !k.UsesGTID {
+		return false
+	}
+	return k.server.HasAppliedAll() && k.SourceOf(k.step.Target) != k.Resolve(k.step.Source)
 }

@@ -92,8 +92,13 @@ func stop(i *assess.Server) failover.Step {
 // the primary.
 func acknowledges(c *assess.Cluster, i *assess.Server) bool {
 	src := i.ChannelTo(c.PrimaryAddr)
-	return src != nil && src.SQL == topology.ThreadYes && !i.IsDelayed() && i.IsSemiSyncReplica() &&
-		(c.Primary.Commits.IsEnabled || c.Policy.Durability == policy.SemiSync)
+	if src == nil || src.SQL != topology.ThreadYes || i.IsDelayed() {
+		return false
+	}
+	if !i.IsSemiSyncReplica() {
+		return false
+	}
+	return c.Primary.Commits.IsEnabled || c.Policy.Durability == policy.SemiSync
 }
 
 // margin is the time that a step gets in addition to the lag that the policy permits.

@@ -106,9 +106,7 @@ func Control(c *assess.Cluster, op failover.Operation, signal Signal, by string,
 	op.Tasks = slices.Clone(op.Tasks)
 	t, hasFailed := cmp.Or(op.Current(), &failover.Task{}), op.State == failover.OperationFailed
 	switch {
-	case signal == Cancel && (hasFailed || op.State == failover.OperationExpired ||
-		op.State == failover.OperationCancelled ||
-		(op.IsOpen() && op.IsCancelling && !t.Phase.DependsOnLeader() && t.Phase != failover.PhaseDraining)):
+	case signal == Cancel && canCancelAtOnce(&op, t):
 		return cancelled(c, op, by+" has cancelled it"), nil
 	case !op.IsOpen() && (!hasFailed || signal == Pause):
 		return op, refuse("ended", "", "start a new operation", "%s has ended: %s", &op, op.State)
@@ -177,4 +175,14 @@ func WithNextSteps(list failover.Operations, downtimes []failover.Downtime) fail
 		}
 	}
 	return list
+}
+
+// canCancelAtOnce says that a cancellation has no work to wait for.
+func canCancelAtOnce(op *failover.Operation, t *failover.Task) bool {
+	switch op.State {
+	case failover.OperationFailed, failover.OperationExpired, failover.OperationCancelled:
+		return true
+	}
+	isSecondRequest := op.IsOpen() && op.IsCancelling
+	return isSecondRequest && !t.Phase.DependsOnLeader() && t.Phase != failover.PhaseDraining
 }

@@ -138,8 +138,7 @@ func (t *turn) scheduled() Action {
 // paused gives up a task that has stopped nothing yet, and ends an operation that is cancelled.
 func (t *turn) paused() Action {
 	switch {
-	case t.task != nil && (t.task.Phase == failover.PhaseDraining || (t.task.Phase == failover.PhaseSwitching &&
-		t.Intent == nil && (t.server == t.Primary || t.op.Kind == failover.RollingRestart))):
+	case t.canWithdraw():
 		return t.withdraw()
 	case t.op.IsCancelling:
 		t.op.State = failover.OperationCancelled
@@ -541,4 +540,15 @@ func (t *turn) fail(no *failover.Refusal) Action {
 		return t.withdraw()
 	}
 	return t.commit()
+}
+
+// canWithdraw says that the current task has not stopped its server, and runs no switchover.
+func (t *turn) canWithdraw() bool {
+	if t.task == nil {
+		return false
+	}
+	if t.task.Phase == failover.PhaseSwitching && t.Intent == nil {
+		return t.server == t.Primary || t.op.Kind == failover.RollingRestart
+	}
+	return t.task.Phase == failover.PhaseDraining
 }

@@ -249,7 +249,8 @@ func spareAcknowledgers(c *assess.Cluster, i *assess.Server) int {
 func countWithout(c *assess.Cluster, replicas []*assess.Server, i *assess.Server) int {
 	n := len(xslices.Filter(replicas, func(o *assess.Server) bool {
 		op := c.OperationOn(o.Addr)
-		return o != i && c.Downtime(o.Addr) == nil && (op == nil || op.Instance != o.Addr || op.Kind == failover.DrainServer)
+		isBeingChanged := op != nil && op.Instance == o.Addr && op.Kind != failover.DrainServer
+		return o != i && c.Downtime(o.Addr) == nil && !isBeingChanged
 	}))
 	if i == c.Primary {
 		n--
@@ -261,8 +262,7 @@ func countWithout(c *assess.Cluster, replicas []*assess.Server, i *assess.Server
 func warnings(c *assess.Cluster, servers []*assess.Server) (list []string) {
 	var needed []topology.Addr
 	for _, i := range servers {
-		if c.Primary.Fresh() && !c.IsGroup() && (countWithout(c, c.DirectReplicas, i) < 1 ||
-			(c.Policy.Durability == policy.SemiSync && spareAcknowledgers(c, i) <= c.NeededAcknowledgers())) {
+		if isNeededForFailover(c, i) {
 			needed = append(needed, i.Addr)
 		}
 		if below := c.ReplicasOf(i.Addr); i != c.Primary && len(below) > 0 {
@@ -302,4 +302,15 @@ func refuseSwitchover(c *assess.Cluster, op *failover.Operation) *failover.Refus
 
 func refuse(rule string, subject topology.Addr, remedy, format string, args ...any) *failover.Refusal {
 	return &failover.Refusal{Rule: rule, Subject: subject, Message: fmt.Sprintf(format, args...), Remedy: remedy}
+}
+
+func isNeededForFailover(c *assess.Cluster, i *assess.Server) bool {
+	if !c.Primary.Fresh() || c.IsGroup() {
+		return false
+	}
+	if countWithout(c, c.DirectReplicas, i) < 1 {
+		return true
+	}
+	// The promoted replica no longer acknowledges, so one more is needed.
+	return c.Policy.Durability == policy.SemiSync && spareAcknowledgers(c, i) <= c.NeededAcknowledgers()
 }

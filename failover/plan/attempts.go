@@ -7,7 +7,6 @@ import (
 
 	"github.com/remora-ha/remora/failover"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/gtid"
 	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/failover/policy"
 	"github.com/remora-ha/remora/failover/promotion"
@@ -41,15 +40,15 @@ func replacement(p *Planner, kept promotion.Choice) *promotion.Candidate {
 		return nil
 	}
 	for _, x := range kept.All {
-		if kept.CompareCosts(x, kept.Best) > 0 {
+		if x == kept.Best || kept.CompareCosts(x, kept.Best) > 0 {
 			continue
 		}
+		canOpenAtOnce := x.Fresh() && x.HasAppliedAll()
+		hasWaitedEnough := stuck >= p.Policy.Lag.Wait.D() || (canOpenAtOnce && stuck >= attemptWait.D())
+		hasAsMuch := x.Counted.Contains(kept.Best.Counted) == assess.Yes
 		other := kept.Keep(x.Addr)
-		ready := stuck >= p.Policy.Lag.Wait.D() || (stuck >= attemptWait.D() && x.Fresh() &&
-			x.HasAppliedAll())
-		order := x.Counted.Compare(kept.Best.Counted)
-		if x != kept.Best && ready && (order == gtid.Equal || order == gtid.Ahead) && failingFor(p.Cluster, x.Addr) == 0 &&
-			other.Ok() {
+		isPromotable := failingFor(p.Cluster, x.Addr) == 0 && other.Ok()
+		if hasWaitedEnough && hasAsMuch && isPromotable {
 			return x
 		}
 	}

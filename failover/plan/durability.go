@@ -62,7 +62,9 @@ func stopStep(p *Planner, i *assess.Server) (failover.Step, bool) {
 	if src != nil {
 		source = src.Addr
 	}
-	if i.Addr == p.In.From || !i.Fresh() || (src != nil && src.SQL == topology.ThreadNo && src.SQLError != "") {
+	// With both threads stopped, MariaDB would discard the relay log.
+	hasApplierFailed := src != nil && src.SQL == topology.ThreadNo && src.SQLError != ""
+	if i.Addr == p.In.From || !i.Fresh() || hasApplierFailed {
 		return failover.Step{}, false
 	}
 	return failover.Step{

@@ -253,7 +253,7 @@ func (p *Planner) fence() (proxyWait []failover.Step) {
 	stops := stopSteps(p)
 	wait := []failover.Step{{Act: failover.CloseProxies, Mode: p.In.Mode(), Reason: why}}
 	switch {
-	case len(awaited) > 0 && len(stops) == 0 && p.takeOver && !p.Passed() && !p.fromOpen() && p.WhyMayCommit() == nil:
+	case len(awaited) > 0 && len(stops) == 0 && p.mayPromoteBeforeProxies():
 		return wait
 	case len(awaited) > 0:
 		p.add(append(wait, stops...)...)
@@ -264,4 +264,13 @@ func (p *Planner) fence() (proxyWait []failover.Step) {
 		p.stages[0] = append(p.stages[0], p.closeFrom())
 	}
 	return nil
+}
+
+// mayPromoteBeforeProxies says that the durability fence holds in a failover that has not opened
+// its target yet.
+func (p *Planner) mayPromoteBeforeProxies() bool {
+	if !p.takeOver || p.Passed() {
+		return false
+	}
+	return !p.fromOpen() && p.WhyMayCommit() == nil
 }

@@ -57,8 +57,13 @@ func (p *Planner) needsReceiver(i *assess.Server) bool {
 	}
 	missing := p.WaitCount(to)
 	for _, o := range p.Servers {
+		isFailedPrimary := o.Addr == p.In.From && p.takeOver
+		if o == i || isFailedPrimary {
+			continue
+		}
+		// Stopped replicas are started in the order of their addresses.
 		isFirst := !o.Record.Held.Any() || o.Addr < i.Addr
-		if o != i && isFirst && (o.Addr != p.In.From || !p.takeOver) && p.willFollow(o, to) && o.CanAcknowledge() {
+		if isFirst && p.willFollow(o, to) && o.CanAcknowledge() {
 			missing--
 		}
 	}

@@ -119,7 +119,10 @@ func (p *Planner) planned(do failover.Act, target topology.Addr) bool {
 // closes it when it returns.
 func (p *Planner) Passed() bool {
 	to := p.Server(p.In.To)
-	return !p.In.Regroups() && to != nil && to.Reach != topology.Down && to.TakesChanges() && !to.IsReplica()
+	if p.In.Regroups() || to == nil || to.Reach == topology.Down {
+		return false
+	}
+	return to.TakesChanges() && !to.IsReplica()
 }
 
 // missing names the proxies that may still send writes to From.
@@ -139,7 +142,8 @@ func (p *Planner) missing() []string {
 func (p *Planner) promote(proxyWait ...failover.Step) {
 	to := p.Server(p.target)
 	plan := p.primarySemiSync(to)
-	if p.target == p.In.To && to.Fresh() && p.Passed() && to.Unmet(plan) == nil && !p.FirstSeen.Unpromoted {
+	isOpen := p.target == p.In.To && to.Fresh() && p.Passed()
+	if isOpen && to.Unmet(plan) == nil && !p.FirstSeen.Unpromoted {
 		return
 	}
 	why := fmt.Sprintf("%s takes over from %s", p.target, p.In.From)
@@ -189,8 +193,8 @@ func (p *Planner) followBeside(to *assess.Server) []failover.Step {
 func (p *Planner) primarySemiSync(to *assess.Server) *failover.SemiSyncPlan {
 	others := 0
 	for _, i := range p.Servers {
-		if p.willFollow(i, to) && i.CanAcknowledge() && !p.staysStopped(i) &&
-			(p.Policy.Durability == policy.SemiSync || i.IsSemiSyncReplica()) {
+		willUseSemiSync := i.CanAcknowledge() && (p.Policy.Durability == policy.SemiSync || i.IsSemiSyncReplica())
+		if willUseSemiSync && p.willFollow(i, to) && !p.staysStopped(i) {
 			others++
 		}
 	}
@@ -219,12 +223,17 @@ func relievedSemiSync(to *assess.Server, others int) *failover.SemiSyncPlan {
 // willFollow says that the recovery makes an instance a replica of its target. A failover never
 // relies on the old primary: MySQL reports read_only even while that statement waits for a disk.
 func (p *Planner) willFollow(i, to *assess.Server) bool {
-	attaches := i.Fresh() && i.Addr != p.target && !i.IsLeftAlone() &&
-		(i.IsReplica() || p.wasDetached(i) || (i.Addr == p.In.From && !p.takeOver))
-	if attaches && to.Fresh() {
-		return p.mayFollow(i) && i.Below(to).Follows().Answer == assess.Yes && !p.isDuplicate(i)
+	if !i.Fresh() || i.Addr == p.target || i.IsLeftAlone() {
+		return false
 	}
-	return attaches
+	stepsDown := i.Addr == p.In.From && !p.takeOver
+	if !i.IsReplica() && !p.wasDetached(i) && !stepsDown {
+		return false
+	}
+	if !to.Fresh() { // nothing is known against it
+		return true
+	}
+	return p.mayFollow(i) && i.Below(to).Follows().Answer == assess.Yes && !p.isDuplicate(i)
 }
 
 // isDuplicate says that another replica with the same ID follows the target, or is moved instead.
@@ -346,16 +355,20 @@ func (p *Planner) needsMove(i *assess.Server) bool {
 // needsRestart says that a replica has the target as its source, but must connect again.
 func (p *Planner) needsRestart(i *assess.Server, src *assess.Channel) bool {
 	plan := p.ReplicaSemiSync(i)
-	return src.IsIdle() || p.wasAheadOfTarget(i, src) || (plan != nil && plan.Replica && !i.IsSemiSyncReplica())
+	lacksSemiSync := plan != nil && plan.Replica && !i.IsSemiSyncReplica()
+	return src.IsIdle() || p.wasAheadOfTarget(i, src) || lacksSemiSync
 }
 
 // wasAheadOfTarget says that a replica stopped because the target had not logged its position, and
 // that the target has it now. Until the promotion, the target cannot have written another history.
 func (p *Planner) wasAheadOfTarget(i *assess.Server, src *assess.Channel) bool {
 	to := p.Server(p.target)
-	return p.takeOver && !p.Passed() && !p.Routed() && src.GTID && assess.RemedyOf(src.Stops) == assess.AwaitIt &&
-		to.Fresh() &&
-		to.HasApplied(i.Received) && i.Below(to).Follows().Answer == assess.Yes
+	isBeforePromotion := p.takeOver && !p.Passed() && !p.Routed()
+	wasRefused := src.GTID && assess.RemedyOf(src.Stops) == assess.AwaitIt
+	if !isBeforePromotion || !wasRefused || !to.Fresh() {
+		return false
+	}
+	return to.HasApplied(i.Received) && i.Below(to).Follows().Answer == assess.Yes
 }
 
 // staysStopped says that the guard lets the recovery neither move nor start a replica.
@@ -370,8 +383,11 @@ func (p *Planner) staysStopped(i *assess.Server) bool {
 // wasDetached says that an instance has lost its source since the recovery began, or that a
 // failover relies on a former primary.
 func (p *Planner) wasDetached(i *assess.Server) bool {
-	return (slices.Contains(p.In.Replicas, i.Addr) && !i.IsReplica() && i.RefusesChanges()) ||
-		(p.takeOver && p.Policy.Durability == policy.SemiSync && p.AwaitsRejoin(i))
+	wasReplica := slices.Contains(p.In.Replicas, i.Addr)
+	if wasReplica && !i.IsReplica() && i.RefusesChanges() {
+		return true
+	}
+	return p.takeOver && p.Policy.Durability == policy.SemiSync && p.AwaitsRejoin(i)
 }
 
 // movedTo is the other replica under which a recovery has moved this one; empty if it has not.
@@ -415,7 +431,13 @@ func eventsOf(p *Planner, a topology.Addr) *topology.Events {
 // mayFollow says that a replica can follow the target without losing anything. In the forecast of a
 // switchover, or with a donor, the target will catch up first.
 func (p *Planner) mayFollow(i *assess.Server) bool {
-	pair, isSwitchover := i.Below(p.Server(p.target)), !p.takeOver && !p.Routed() && !p.Passed()
-	return pair.Follows().Answer != assess.No && (isSwitchover || p.planned(failover.CatchUp, p.target) ||
-		(pair.IsCovered() && i.OnlyInRelayLog(p.Server(p.target)).Empty()))
+	to := p.Server(p.target)
+	if i.Below(to).Follows().Answer == assess.No {
+		return false
+	}
+	isSwitchover := !p.takeOver && !p.Routed() && !p.Passed()
+	if isSwitchover || p.planned(failover.CatchUp, p.target) {
+		return true
+	}
+	return i.Below(to).IsCovered() && i.OnlyInRelayLog(to).Empty()
 }

@@ -53,7 +53,8 @@ func awaitFollowers(p *Planner) {
 	waits := p.target
 	for _, i := range p.Servers {
 		src := i.PositionIn(p.In.From)
-		if src != nil && i.Addr != p.target && i.Fresh() && an != nil && src.Applied != an.Source {
+		missesAnchor := src != nil && an != nil && src.Applied != an.Source
+		if missesAnchor && i.Addr != p.target && i.Fresh() {
 			why += fmt.Sprintf("; %s: %s", i.Addr, assess.DescribeMissedAnchor(p.In.From, src.Applied, an.Source))
 			waits = i.Addr
 		}

@@ -29,9 +29,11 @@ const regroupMost = 10 * time.Second
 // Regroup selects the replicas that are moved before writes are paused: as many as commits of the
 // target will wait for, or none if not so many are dispensable.
 func Regroup(c *assess.Cluster, to *assess.Server) []topology.Addr {
-	half := SwitchoverTimeout(c).D() / 2
-	if c.Policy.Durability != policy.SemiSync || !c.UsesGTID || c.Primary.IsReplica() ||
-		half < failover.StopReceiving.Info().Limit || !to.Fresh() || !c.Primary.Fresh() {
+	if c.Policy.Durability != policy.SemiSync || !c.UsesGTID || c.Primary.IsReplica() {
+		return nil
+	}
+	hasTime := SwitchoverTimeout(c).D()/2 >= failover.StopReceiving.Info().Limit
+	if !hasTime || !to.Fresh() || !c.Primary.Fresh() {
 		return nil
 	}
 	need, acking := c.WaitCount(to)-len(c.Acknowledgers(to.Addr)), c.Acknowledgers(c.PrimaryAddr)
@@ -58,9 +60,14 @@ func boundAcknowledgements(c *assess.Cluster) int {
 
 // movable says that a replica of the primary can follow another instance immediately.
 func movable(c *assess.Cluster, r, to *assess.Server) bool {
+	if !r.Replicates() || !r.MayBeMoved() || c.Downtime(r.Addr) != nil {
+		return false
+	}
 	lag, known := r.Lag()
-	return r.Replicates() && !r.IsLeftAlone() && known && lag <= c.Policy.Lag.Max.D() && c.Downtime(r.Addr) == nil &&
-		r.Errant.Empty() && !r.Record.Held.Any() && r.Below(to).WouldAcknowledge()
+	if !known || lag > c.Policy.Lag.Max.D() {
+		return false
+	}
+	return r.Errant.Empty() && r.Below(to).WouldAcknowledge()
 }
 
 // mayAcknowledge counts the replicas that may acknowledge writes of the primary, including those
@@ -158,7 +165,7 @@ func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []failover.Step) {
 		return nil, nil, move // it has the new source, but replication did not start
 	case src != nil:
 		return nil, []failover.Step{waitStep(p, fmt.Sprintf("%s is not receiving events from %s yet", a, p.In.To))}, nil
-	case old == nil || r.IsLeftAlone() || old.SQLError != "" || (old.IO == topology.ThreadNo && old.IOError != ""):
+	case old == nil || r.IsLeftAlone() || hasFailed(old):
 		return nil, []failover.Step{waitStep(p, fmt.Sprintf("the replication status of %s changed after Remora selected it "+
 			"for repointing", a))}, nil
 	case old.IO != topology.ThreadNo || p.IsUnsettled(r):
@@ -192,4 +199,8 @@ func levelReplicas(r, to *assess.Server) []failover.Step {
 func waitStep(p *Planner, why string) failover.Step {
 	return failover.Step{Act: failover.CatchUp, Target: p.In.To, Wait: policy.Duration(time.Second), OnlyWaits: true,
 		Reason: why}
+}
+
+func hasFailed(x *assess.Channel) bool {
+	return x.SQLError != "" || (x.IO == topology.ThreadNo && x.IOError != "")
 }

@@ -18,9 +18,12 @@ import (
 // restart does not undo that. The leases from earlier confirmations then end within the lease time.
 func (p *Planner) endConfirmations() {
 	nodes, to := p.ProxiesKeepingRoute(), p.Server(p.target)
+	if len(nodes) == 0 || p.WhyMayCommit() == nil {
+		return
+	}
 	hasSource := to.IsReplica() || p.planned(failover.Repoint, p.target)
-	if len(nodes) == 0 || p.WhyMayCommit() == nil ||
-		(!hasSource && p.target == p.In.To && p.HaveConfirmationsEnded() && len(p.missing()) == 0) {
+	isDetached := !hasSource && p.target == p.In.To
+	if isDetached && p.HaveConfirmationsEnded() && len(p.missing()) == 0 {
 		return
 	}
 	wait := failover.Step{Act: failover.CloseProxies, Mode: topology.Fenced,
@@ -93,8 +96,11 @@ func (p *Planner) willHaveLeft(i *assess.Server, steps []failover.Step) bool {
 // release returns the optional step with which a replica leaves the old primary for good: it
 // follows the target, or else it loses its source. The result is false if Remora may do neither.
 func (p *Planner) release(i *assess.Server) (failover.Step, bool) {
-	if !i.Fresh() || !i.IsReplica() || i.Addr == p.In.From || i.Addr == p.target || i.IsLeftAlone() ||
-		p.staysStopped(i) || p.planned(failover.Repoint, i.Addr) {
+	isOtherReplica := i.Fresh() && i.IsReplica() && i.Addr != p.In.From && i.Addr != p.target
+	if !isOtherReplica {
+		return failover.Step{}, false
+	}
+	if i.IsLeftAlone() || p.staysStopped(i) || p.planned(failover.Repoint, i.Addr) {
 		return failover.Step{}, false
 	}
 	step, may := p.by.follow(i)

@@ -37,8 +37,11 @@ func (p *Planner) continuesWithout() bool {
 	if hasLost && p.isTargetDetached() {
 		return true
 	}
-	handedOver := !hasLost && from.RefusesChanges() && from.ReadAt.After(p.RecoveryStart()) && to.Fresh() &&
-		to.HasApplied(from.Executed) && to.Progress().Contains(from.Executed) != assess.Unknown
+	hasFinalHistory := !hasLost && from.RefusesChanges() && from.ReadAt.After(p.RecoveryStart())
+	handedOver := false
+	if hasFinalHistory && to.Fresh() {
+		handedOver = to.HasApplied(from.Executed) && to.Progress().Contains(from.Executed) != assess.Unknown
+	}
 	if p.Policy.Durability == policy.SemiSync || p.In.Forced || p.Passed() || handedOver {
 		return true
 	}
@@ -179,8 +182,12 @@ func (p *Planner) switchover() {
 // clients yet, so the rollback can go on.
 func (p *Planner) lostByPromotion() *reason.Reason {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
-	if !p.Passed() || !p.FirstSeen.Unpromoted || p.In.Forced || p.OperatorsChoice() != nil || !from.Fresh() ||
-		!to.Fresh() || !from.RefusesChanges() || from.IsReplica() || to.HasApplied(from.Executed) {
+	wasOpenedLate := p.Passed() && p.FirstSeen.Unpromoted
+	if !wasOpenedLate || p.In.Forced || p.OperatorsChoice() != nil {
+		return nil
+	}
+	canGoBack := from.Fresh() && from.RefusesChanges() && !from.IsReplica()
+	if !canGoBack || !to.Fresh() || to.HasApplied(from.Executed) {
 		return nil
 	}
 	return reason.Newf("%s was made writable without the last transactions of %s", p.In.To, p.In.From)

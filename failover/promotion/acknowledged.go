@@ -122,8 +122,11 @@ func (ch *Choice) awaitMore() {
 		return
 	}
 	for _, i := range ch.Servers {
-		if i.Fresh() || !i.WasRead() || i.ManagedBy() != "" || i.Record.Cloning != nil ||
-			(i.Addr != ch.PrimaryAddr && !ch.Related(i.Addr)) || !started.After(i.ReadAt) {
+		isStillAway := i.WasRead() && !i.Fresh() && started.After(i.ReadAt)
+		if !isStillAway || i.ManagedBy() != "" || i.Record.Cloning != nil {
+			continue
+		}
+		if i.Addr != ch.PrimaryAddr && !ch.Related(i.Addr) {
 			continue
 		}
 		rest := ch.final().Missing(i.Holds())

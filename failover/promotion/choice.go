@@ -218,10 +218,12 @@ func (s *selection) Find(a topology.Addr) *Candidate {
 func (s *selection) DataSources() []*Candidate {
 	var list []*Candidate
 	for _, x := range s.All {
-		excluded := x.foreign() || x.Refused(failover.RuleClone) || x.Refused(failover.RulePosition) ||
-			x.Refused(failover.RuleFilters) ||
-			x.Refused(failover.RuleForgotten)
-		if x.Fresh() && !excluded && (!x.Refused(failover.RuleErrant) || s.Request.Forced) {
+		isIncomparable := x.foreign() || x.Refused(failover.RulePosition)
+		isIncomplete := x.Refused(failover.RuleClone) || x.Refused(failover.RuleFilters) || x.Refused(failover.RuleForgotten)
+		if !x.Fresh() || isIncomparable || isIncomplete {
+			continue
+		}
+		if !x.Refused(failover.RuleErrant) || s.Request.Forced {
 			list = append(list, x)
 		}
 	}

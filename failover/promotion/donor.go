@@ -85,9 +85,17 @@ func (s *selection) PickDonor(x *Candidate, sources []*Candidate) *Candidate {
 // sends what it has applied, so it must be able to apply the rest. The donor's own positioning does
 // not matter if its log has GTIDs.
 func (s *selection) serves(donor *Candidate, x *Candidate) bool {
-	logs := donor.LogsReplicated && (donor.GTIDMode == "ON" || !donor.Refused(failover.RuleGTID))
-	return logs && !s.IsBelowRecordedFilter(donor.Server) && (!donor.Record.Held.Applier || donor.HasAppliedAll()) &&
-		!donor.Refused(failover.RuleSQLError) && !donor.Refused(failover.RuleFilters) &&
-		!donor.Refused(failover.RuleBinlogFilters) &&
-		!donor.IsDelayed() && donor.Errant.Empty() && x.Below(donor.Server).FollowsAfterApplying().Answer == assess.Yes
+	logsGTIDs := donor.LogsReplicated && (donor.GTIDMode == "ON" || !donor.Refused(failover.RuleGTID))
+	if !logsGTIDs || !donor.Errant.Empty() {
+		return false
+	}
+	hasFilters := donor.Refused(failover.RuleFilters) || donor.Refused(failover.RuleBinlogFilters)
+	if hasFilters || s.IsBelowRecordedFilter(donor.Server) {
+		return false
+	}
+	isStoppedWithBacklog := donor.Record.Held.Applier && !donor.HasAppliedAll()
+	if isStoppedWithBacklog || donor.Refused(failover.RuleSQLError) || donor.IsDelayed() {
+		return false
+	}
+	return x.Below(donor.Server).FollowsAfterApplying().Answer == assess.Yes
 }

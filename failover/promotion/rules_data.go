@@ -49,10 +49,15 @@ func cannotApply(_ *selection, x *Candidate) *reason.Reason {
 
 // applierHeld refuses a promotion that would apply transactions although a person has stopped that.
 func applierHeld(s *selection, x *Candidate) *reason.Reason {
-	isComplete := x.WasRead() && s.Primary.WasRead() && x.HasAppliedAll() && x.HasApplied(s.Primary.Executed) &&
-		!slices.ContainsFunc(s.All, func(o *Candidate) bool { return o.Counted.Compare(x.Counted) == gtid.Ahead })
-	return reason.If(x.Record.Held.Applier && !isComplete && s.Request.Target != x.Addr && !s.Promoting(x.Addr),
-		"the SQL thread on %s was stopped manually", x.Addr)
+	if !x.Record.Held.Applier || s.Request.Target == x.Addr || s.Promoting(x.Addr) {
+		return nil
+	}
+	hasAllOfPrimary := x.WasRead() && s.Primary.WasRead() && x.HasApplied(s.Primary.Executed)
+	hasMore := func(o *Candidate) bool { return o.Counted.Compare(x.Counted) == gtid.Ahead }
+	if hasAllOfPrimary && x.HasAppliedAll() && !slices.ContainsFunc(s.All, hasMore) {
+		return nil
+	}
+	return reason.Newf("the SQL thread on %s was stopped manually", x.Addr)
 }
 
 func filtered(_ *selection, x *Candidate) *reason.Reason {
@@ -113,8 +118,11 @@ func replicationStopped(s *selection, x *Candidate) *reason.Reason {
 // outdated refuses, in an automatic failover, an instance that received nothing for long while the
 // primary was alive, if no donor has the missing transactions.
 func outdated(s *selection, x *Candidate) *reason.Reason {
-	if s.Request.Kind != failover.KindFailover || s.Request.Open || !s.Primary.WasRead() ||
-		!x.Fresh() || x.foreign() || x.Refused(failover.RuleErrant) {
+	isNewFailover := s.Request.Kind == failover.KindFailover && !s.Request.Open
+	if !isNewFailover || !s.Primary.WasRead() {
+		return nil
+	}
+	if !x.Fresh() || x.foreign() || x.Refused(failover.RuleErrant) { // other rules refuse it
 		return nil
 	}
 	held := x.Counted
@@ -132,7 +140,10 @@ func outdated(s *selection, x *Candidate) *reason.Reason {
 }
 
 func lagsTooMuch(s *selection, x *Candidate) *reason.Reason {
-	if !s.refusesLag || x.slow == 0 || !x.Fresh() || (!x.lagKnown && !x.Fits(s.Request.Forced)) {
+	if !s.refusesLag || x.slow == 0 || !x.Fresh() {
+		return nil
+	}
+	if !x.lagKnown && !x.Fits(s.Request.Forced) { // another rule refuses it for a certain reason
 		return nil
 	}
 	switch limit := s.maxLag(); {

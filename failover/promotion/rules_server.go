@@ -188,8 +188,11 @@ func (s *selection) acknowledging(x *Candidate) (list []topology.Addr, behind []
 
 // couldAcknowledge says that o would acknowledge the writes of x if it could follow x.
 func (s *selection) couldAcknowledge(o, x *Candidate) bool {
-	return o != x && (canBeMoved(s.Cluster, o) || s.AwaitsRejoin(o.Server)) && !o.IsLeftAlone() && o.CanAcknowledge() &&
-		o.Below(x.Server).SharesErrant()
+	if o == x || !o.CanAcknowledge() || o.IsLeftAlone() {
+		return false
+	}
+	wouldBeAttached := canBeMoved(s.Cluster, o) || s.AwaitsRejoin(o.Server)
+	return wouldBeAttached && o.Below(x.Server).SharesErrant()
 }
 
 // remedyForFollowers is the remedy if a running replica could never replicate from x.

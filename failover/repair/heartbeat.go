@@ -42,17 +42,16 @@ func heartbeatRepair(c *assess.Cluster) []failover.Step {
 func indirectPasswordRepair(c *assess.Cluster) []failover.Step {
 	for _, r := range c.Servers {
 		a, source := r.Addr, c.Server(c.SourceOf(r.Addr))
-		if !hasOldPassword(c, r) || !r.Fresh() || !source.Fresh() || source == c.Primary ||
-			hasOldPassword(c, source) {
+		if !hasOldPassword(c, r) || !r.Fresh() {
+			continue
+		}
+		if !source.Fresh() || source == c.Primary || hasOldPassword(c, source) {
 			continue
 		}
 		src := r.Channel()
 		step := failover.Step{Act: failover.Repoint, Target: a, Source: src.Addr, NewPassword: true,
 			Reason: fmt.Sprintf("replica %s still has the old replication password", a)}
-		lag, known := r.Lag()
-		if known && lag <= keepsUp && src.GTID && src.Delay == 0 && src.Runs() && r.Receives(source.Addr) &&
-			!r.IsLeftAlone() && c.Downtime(a) == nil && c.ActiveRejoin(a) == nil &&
-			allReceive(c) && !IsExhausted(c, step) {
+		if isRepointHarmless(c, r) && allReceive(c) && !IsExhausted(c, step) {
 			return []failover.Step{step}
 		}
 	}
@@ -98,12 +97,30 @@ func canBeRepointed(c *assess.Cluster, r *assess.Server) bool {
 	src := r.ChannelTo(c.PrimaryAddr)
 	lag, known := r.Lag()
 	needed := c.Policy.Durability == policy.SemiSync && len(c.Acknowledgers(c.PrimaryAddr)) <= c.WaitCount(c.Primary)
-	return !r.IsLeftAlone() && !r.Record.Held.Any() && src.GTID && mayReconnect(c, r) && known &&
-		lag-src.Delay.D() <= keepsUp &&
-		c.ActiveRejoin(r.Addr) == nil && !needed && !(r.IsDelayed() && r.Traits.DropsRelayLog)
+	if needed || !r.MayBeMoved() || c.ActiveRejoin(r.Addr) != nil {
+		return false
+	}
+	if !src.GTID || !mayReconnect(c, r) {
+		return false
+	}
+	losesDelayedEvents := r.IsDelayed() && r.Traits.DropsRelayLog
+	return known && lag-src.Delay.D() <= keepsUp && !losesDelayedEvents
 }
 
 // hasOldPassword says that a replica needs the current replication password, and may get it.
 func hasOldPassword(c *assess.Cluster, r *assess.Server) bool {
 	return r.Record.HasOldPassword && !slices.Contains(c.Untrusted, r.Addr)
+}
+
+// isRepointHarmless is [canBeRepointed] for a replica of an intermediate source.
+func isRepointHarmless(c *assess.Cluster, r *assess.Server) bool {
+	if r.IsLeftAlone() || c.Downtime(r.Addr) != nil || c.ActiveRejoin(r.Addr) != nil {
+		return false
+	}
+	src := r.Channel()
+	if !src.GTID || !src.Runs() || !r.Receives(src.Source) {
+		return false
+	}
+	lag, known := r.Lag()
+	return known && lag <= keepsUp && src.Delay == 0
 }

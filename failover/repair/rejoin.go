@@ -360,16 +360,29 @@ func canDonate(c *assess.Cluster, r, i *assess.Server) bool {
 // and an instance whose clone was interrupted. An instance with a source outside of the cluster is
 // left alone, and so is one that may have the last copy of rows.
 func autoClone(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
-	extra := c.ExtraOf(i)
-	needed := i.Record.Cloning != nil ||
-		(!extra.Empty() && !c.ReplicatesFrom(i.Addr, c.PrimaryAddr) && (!c.IsHarmless(i.Addr, extra) ||
-			IsExhausted(c, failover.Step{Act: failover.Discard, Target: i.Addr})))
-	leaves := i.IsReplica() && c.Server(c.SourceOf(i.Addr)) == nil
-	wanted := c.Policy.Rejoin == policy.RejoinClone && needed && !leaves &&
-		c.ActiveRejoin(i.Addr) == nil && (i.Record.Cloning == nil || !i.Record.Cloning.AwaitsOperator) &&
-		i.RefusesChanges() && c.Downtime(i.Addr) == nil && len(c.ReplicasOf(i.Addr)) == 0
-	if !wanted || !c.Primary.Fresh() || refuseCloneFromPrimary(c, i) != nil {
+	if c.Policy.Rejoin != policy.RejoinClone || !needsClone(c, i) {
+		return failover.Step{}, false
+	}
+	awaitsOperator := i.Record.Cloning != nil && i.Record.Cloning.AwaitsOperator
+	if awaitsOperator || c.ActiveRejoin(i.Addr) != nil || c.Downtime(i.Addr) != nil {
+		return failover.Step{}, false
+	}
+	hasOutsideSource := i.IsReplica() && c.Server(c.SourceOf(i.Addr)) == nil
+	isInUse := hasOutsideSource || !i.RefusesChanges() || len(c.ReplicasOf(i.Addr)) > 0
+	if isInUse || !c.Primary.Fresh() || refuseCloneFromPrimary(c, i) != nil {
 		return failover.Step{}, false
 	}
 	return cloneStep(c, i, ""), true
+}
+
+// needsClone says that a clone was interrupted, or that no automatic revert lets a server rejoin.
+func needsClone(c *assess.Cluster, i *assess.Server) bool {
+	if i.Record.Cloning != nil {
+		return true
+	}
+	extra := c.ExtraOf(i)
+	if extra.Empty() || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+		return false
+	}
+	return !c.IsHarmless(i.Addr, extra) || IsExhausted(c, failover.Step{Act: failover.Discard, Target: i.Addr})
 }

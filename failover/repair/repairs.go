@@ -113,21 +113,30 @@ func allowed(c *assess.Cluster, steps []failover.Step) (list []failover.Step) {
 // acknowledge them. The first attempt ends no sessions, because it or another replica may be
 // enough. Repairs after a replication error keep their limit of attempts.
 func commitsWaitFor(c *assess.Cluster, s failover.Step) bool {
-	if (s.Act != failover.Repoint && s.Act != failover.StartReplica) || c.Resolve(s.Source) != c.PrimaryAddr ||
-		!isBlocked(c) || lastsFor(c, BlockedCode, c.PrimaryAddr) < assess.StalledFor {
+	connects := s.Act == failover.Repoint || s.Act == failover.StartReplica
+	if !connects || c.Resolve(s.Source) != c.PrimaryAddr || c.Policy.Durability != policy.SemiSync {
+		return false
+	}
+	if !isBlocked(c) || lastsFor(c, BlockedCode, c.PrimaryAddr) < assess.StalledFor {
 		return false
 	}
 	r, tried := c.Server(s.Target), c.LastTry(s)
-	return c.Policy.Durability == policy.SemiSync && r.IsReplica() && !r.MultiSource() && r.CanAcknowledge() &&
-		len(r.Channel().Stops) == 0 && tried.Failed() && tried.Solution == "" && !r.HasIDOfPrimary()
+	couldAcknowledge := r.IsReplica() && !r.MultiSource() && r.CanAcknowledge() && !r.HasIDOfPrimary()
+	if !couldAcknowledge || len(r.Channel().Stops) > 0 {
+		return false
+	}
+	return tried.Failed() && tried.Solution == ""
 }
 
 // undoesMove says that a repair would disturb an operator's move, or start a replica that an
 // operator has stopped or detached.
 func undoesMove(c *assess.Cluster, s failover.Step) bool {
 	_, starts := s.Starts()
-	return (starts || s.Act == failover.Clone) && s.Target != c.PrimaryAddr &&
-		(c.IsMoving(s.Target) || c.Record(s.Target).Manual.IsHold())
+	connects := starts || s.Act == failover.Clone
+	if !connects || s.Target == c.PrimaryAddr {
+		return false
+	}
+	return c.IsMoving(s.Target) || c.Record(s.Target).Manual.IsHold()
 }
 
 // DeadIntermediate returns the dead intermediate primary from which a repair takes a replica; empty
@@ -204,8 +213,10 @@ func setSuperReadOnly(c *assess.Cluster, i *assess.Server) (failover.Step, bool)
 		return failover.Step{Act: failover.SetReadOnly, Target: i.Addr,
 			Reason: fmt.Sprintf("super_read_only is off on %s since its promotion was rolled back", i.Addr)}, true
 	}
-	if i.RefusesChanges() || c.Downtime(i.Addr) != nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) ||
-		(i.IsReplica() && c.ExtraOf(i).Empty()) {
+	if i.RefusesChanges() || c.Downtime(i.Addr) != nil || c.ReplicatesFrom(i.Addr, c.PrimaryAddr) {
+		return failover.Step{}, false
+	}
+	if i.IsReplica() && c.ExtraOf(i).Empty() { // a repoint is enough
 		return failover.Step{}, false
 	}
 	step, wanted := fenceRogueWriter(c, i)
@@ -254,12 +265,14 @@ func sourceFor(c *assess.Cluster, i *assess.Server) (source topology.Addr, why *
 	return "", nil
 }
 
-// couldReleaseCommits says that commits wait, and a replica at the end of a chain could acknowledge
-// them.
+// couldReleaseCommits says that commits wait, that a replica at the end of a chain could
+// acknowledge them, and that the policy lets Remora move it.
 func couldReleaseCommits(c *assess.Cluster, i *assess.Server) bool {
-	return c.Policy.Repair.Orphans && c.Policy.Durability == policy.SemiSync &&
-		lastsFor(c, BlockedCode, c.PrimaryAddr) >= assess.StalledFor &&
-		i.Channel().SQL == topology.ThreadYes && i.Below(c.Primary).WouldAcknowledge()
+	if !c.Policy.Repair.Orphans || c.Policy.Durability != policy.SemiSync {
+		return false
+	}
+	areCommitsBlocked := lastsFor(c, BlockedCode, c.PrimaryAddr) >= assess.StalledFor
+	return areCommitsBlocked && i.Channel().SQL == topology.ThreadYes && i.Below(c.Primary).WouldAcknowledge()
 }
 
 // canFollowPrimary says that an instance can replicate from the primary: it has no errant
@@ -297,10 +310,15 @@ func newSourceFor(c *assess.Cluster, orphan *assess.Server) topology.Addr {
 		return c.PrimaryAddr
 	}
 	for _, i := range c.DirectReplicas {
-		if i != orphan && i.Replicates() && i.LogsReplicated && !i.IsDoubted() && i.Errant.Empty() &&
-			c.Downtime(i.Addr) == nil &&
-			c.Policy.Server(i.Addr).DataCenter == home && orphan.Below(i).IsCovered() &&
-			orphan.Below(i).Follows().Answer == assess.Yes {
+		if i == orphan || c.Policy.Server(i.Addr).DataCenter != home {
+			continue
+		}
+		isInService := i.Replicates() && c.Downtime(i.Addr) == nil
+		hasCleanLog := i.LogsReplicated && !i.IsDoubted() && i.Errant.Empty()
+		if !isInService || !hasCleanLog {
+			continue
+		}
+		if orphan.Below(i).IsCovered() && orphan.Below(i).Follows().Answer == assess.Yes {
 			return i.Addr
 		}
 	}

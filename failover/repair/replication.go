@@ -62,8 +62,10 @@ func Resume(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 // thread must be running, because otherwise MariaDB would discard the relay log.
 func reconnectStep(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 	src, why := i.Channel(), whyReconnect(c, i)
-	if why == nil || src.SQL != topology.ThreadYes || !c.Policy.Repair.BrokenReplication ||
-		WhyNotRestart(c, i, src) != nil || c.WouldDisconnect(i, c.SourceOf(i.Addr)) != nil {
+	if why == nil || src.SQL != topology.ThreadYes || !c.Policy.Repair.BrokenReplication {
+		return failover.Step{}, false
+	}
+	if WhyNotRestart(c, i, src) != nil || c.WouldDisconnect(i, c.SourceOf(i.Addr)) != nil {
 		return failover.Step{}, false
 	}
 	return failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: src.Addr, Reconnect: true,
@@ -183,9 +185,13 @@ func NeedsRepairByHand(c *assess.Cluster, i *assess.Server, stops []assess.Stop)
 // wasAheadOfPrimary says that a replica stopped during the last recovery, and that the new primary
 // has its position and all later transactions now.
 func wasAheadOfPrimary(c *assess.Cluster, i *assess.Server) bool {
-	return stoppedByRecovery(c, i) && c.Primary.Fresh() && i.Below(c.Primary).CanMove() && !c.HasLostTransactions(i) &&
-		!IsExhausted(c, failover.Step{Act: failover.StartReplica,
-			Target: i.Addr, Source: i.Channel().Addr})
+	if !stoppedByRecovery(c, i) || !c.Primary.Fresh() {
+		return false
+	}
+	if !i.Below(c.Primary).CanMove() || c.HasLostTransactions(i) {
+		return false
+	}
+	return !IsExhausted(c, failover.Step{Act: failover.StartReplica, Target: i.Addr, Source: i.Channel().Addr})
 }
 
 // openPrimary makes a read-only routed writer writable again.
@@ -246,9 +252,11 @@ func WhyLeftReadOnly(c *assess.Cluster) *reason.Reason {
 // has nothing that the primary lacks.
 func breakRing(c *assess.Cluster) (failover.Step, bool) {
 	co := c.RingPartner()
-	if c.Primary.MultiSource() || c.Policy.Repair.Ring != policy.RingBreak ||
-		!co.Fresh() || !co.Channel().GTID || !co.RefusesChanges() || c.Downtime(c.PrimaryAddr) != nil ||
-		!co.Below(c.Primary).IsCovered() {
+	if c.Policy.Repair.Ring != policy.RingBreak || c.Primary.MultiSource() || c.Downtime(c.PrimaryAddr) != nil {
+		return failover.Step{}, false
+	}
+	hasFinalHistory := co.Fresh() && co.Channel().GTID && co.RefusesChanges()
+	if !hasFinalHistory || !co.Below(c.Primary).IsCovered() {
 		return failover.Step{}, false
 	}
 	return failover.Step{

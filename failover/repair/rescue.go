@@ -14,8 +14,9 @@ import (
 // so that it can rejoin. Usually they are heartbeats that no replica has received.
 func discardHarmless(c *assess.Cluster, i *assess.Server) (failover.Step, bool) {
 	extra := c.ExtraOf(i)
-	if c.Policy.Rejoin == policy.RejoinManual || i.IsReplica() || !i.RefusesChanges() ||
-		c.Downtime(i.Addr) != nil || len(c.ReplicasOf(i.Addr)) > 0 || !c.IsHarmless(i.Addr, extra) {
+	isLeftToOperator := c.Policy.Rejoin == policy.RejoinManual || c.Downtime(i.Addr) != nil
+	isInUse := i.IsReplica() || !i.RefusesChanges() || len(c.ReplicasOf(i.Addr)) > 0
+	if isLeftToOperator || isInUse || !c.IsHarmless(i.Addr, extra) {
 		return failover.Step{}, false
 	}
 	return failover.Step{

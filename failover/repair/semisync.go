@@ -24,16 +24,15 @@ func semiSyncRepairs(c *assess.Cluster) []failover.Step {
 			Reason: fmt.Sprintf("commits on primary %s are waiting for acknowledgements, but the transactions are already on %s",
 				c.PrimaryAddr, topology.JoinAddrs(have))}}
 	}
-	if !c.Policy.SemiSync.Manage || !c.Primary.Fresh() || !c.Primary.TakesChanges() || c.Primary.IsReplica() ||
-		c.Primary.ManagedBy() != "" {
+	isPrimaryInService := c.Primary.Fresh() && c.Primary.TakesChanges() && !c.Primary.IsReplica()
+	if !c.Policy.SemiSync.Manage || !isPrimaryInService || c.Primary.ManagedBy() != "" {
 		return nil
 	}
 	if !c.Primary.Commits.IsEnabled && hasLostConnection(c) {
 		return nil // the same could happen to the next replica
 	}
 	for _, r := range c.DirectReplicas {
-		if why := WhyNoAcknowledgements(c, r); why != nil && (mayReconnect(c, r) || waitsAsSource(c, r)) && !isNeeded(c, r) &&
-			len(c.ProxiesStillWritingTo(r)) == 0 {
+		if why := WhyNoAcknowledgements(c, r); why != nil && mayChangeSemiSync(c, r) {
 			return []failover.Step{{Act: failover.SetSemiSync, Target: r.Addr, SemiSync: c.ReplicaSemiSync(r),
 				Reason: why.String()}}
 		}
@@ -172,20 +171,33 @@ func WhyNoAcknowledgements(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	} else if unmet != nil {
 		return reason.Newf("settings on replica %s do not match the policy: %s", r.Addr, unmet)
 	}
-	if plan != nil && plan.Replica && c.Primary.Fresh() && c.Primary.Commits.IsEnabled &&
-		r.Acknowledges(c.PrimaryAddr).Reason == assess.Inactive {
+	shouldAcknowledge := plan != nil && plan.Replica
+	primaryWaits := c.Primary.Fresh() && c.Primary.Commits.IsEnabled
+	if shouldAcknowledge && primaryWaits && r.Acknowledges(c.PrimaryAddr).Reason == assess.Inactive {
 		return reason.Newf("replica %s is not acknowledging transactions, because it connected before semi-sync was "+
 			"enabled", r.Addr)
 	}
 	return nil
 }
 
+// mayChangeSemiSync says that neither commits nor the durability fence depend on the present
+// setting of a replica.
+func mayChangeSemiSync(c *assess.Cluster, r *assess.Server) bool {
+	if !mayReconnect(c, r) && !waitsAsSource(c, r) {
+		return false
+	}
+	return !isNeeded(c, r) && len(c.ProxiesStillWritingTo(r)) == 0
+}
+
 // mayReconnect says that a replica can do without its source for a moment.
 func mayReconnect(c *assess.Cluster, r *assess.Server) bool {
 	src := r.ChannelTo(c.PrimaryAddr)
+	if !r.Receives(c.PrimaryAddr) || src.SQL != topology.ThreadYes || c.Downtime(r.Addr) != nil {
+		return false
+	}
 	lag, known := r.Lag()
-	return r.Receives(c.PrimaryAddr) && src.SQL == topology.ThreadYes && c.Downtime(r.Addr) == nil && known &&
-		lag-src.Delay.D() <= c.Policy.Lag.Max.D() && c.WouldDisconnect(r, c.PrimaryAddr) == nil
+	isCurrent := known && lag-src.Delay.D() <= c.Policy.Lag.Max.D()
+	return isCurrent && c.WouldDisconnect(r, c.PrimaryAddr) == nil
 }
 
 // waitsAsSource says that the only wrong setting of a replica is that it waits for acknowledgements

@@ -49,8 +49,10 @@ func isServing(r topology.Reader) bool { return !r.Leaving }
 // interruptsReplica says that a repair stops replication on a working replica for a moment.
 // ProxySQL would shun it then, and end the reads that are running there.
 func interruptsReplica(c *assess.Cluster, s failover.Step) bool {
-	return s.Undo != "" || s.Act == failover.StopReplica ||
-		(s.Act == failover.SetSemiSync && s.Target != c.PrimaryAddr && c.Server(s.Target).MustReconnectFor(s.SemiSync))
+	if s.Undo != "" || s.Act == failover.StopReplica {
+		return true
+	}
+	return s.Act == failover.SetSemiSync && s.Target != c.PrimaryAddr && c.Server(s.Target).MustReconnectFor(s.SemiSync)
 }
 
 // WithdrawalWait is how long a repair waits for the proxies to stop sending reads to its target.
@@ -65,11 +67,15 @@ func MustWithdrawReads(c *assess.Cluster, repair failover.Step) bool {
 // AwaitsWithdrawal says that a repair cannot start yet, because its target may still get new reads.
 func AwaitsWithdrawal(c *assess.Cluster, repair failover.Step) bool {
 	s := &c.Snapshot
-	return MustWithdrawReads(c, repair) || (interruptsReplica(c, repair) && !s.Route.Serves(repair.Target) &&
-		s.TakenAt.Sub(c.FirstSeen.Route) < WithdrawalWait &&
-		slices.ContainsFunc(s.Proxies, func(p topology.Proxy) bool {
-			return !p.LeaseExpired && !p.IsSilentAgent() && p.Epoch < s.Route.Epoch
-		}))
+	if MustWithdrawReads(c, repair) {
+		return true
+	}
+	if !interruptsReplica(c, repair) || s.Route.Serves(repair.Target) {
+		return false
+	}
+	isRouteNew := s.TakenAt.Sub(c.FirstSeen.Route) < WithdrawalWait
+	isStillApplying := func(p topology.Proxy) bool { return !p.LeaseExpired && !p.IsSilentAgent() && p.Epoch < s.Route.Epoch }
+	return isRouteNew && slices.ContainsFunc(s.Proxies, isStillApplying)
 }
 
 // RouteTo returns the route with an open writer that CommitRoute and RollBack commit. The ledger

@@ -62,7 +62,11 @@ func TestAReaderInDowntimeIsLeaving(t *testing.T) {
 			tt.b.Case.Snapshot.Route.Readers = tt.have
 			var words []string
 			for _, r := range routing.ReadersOf(tt.b.Assessed()) {
-				words = append(words, string(r.Addr)+map[bool]string{true: " leaving"}[r.Leaving])
+				note := ""
+				if r.Leaving {
+					note = " leaving"
+				}
+				words = append(words, string(r.Addr)+note)
 			}
 			if got := strings.Join(words, ", "); got != tt.want {
 				t.Errorf("%s, want %s", got, tt.want)

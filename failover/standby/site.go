@@ -84,17 +84,24 @@ func (t *turn) lasted() time.Duration { return t.Snapshot.TakenAt.Sub(t.LocalTim
 // standby yet.
 func (t *turn) isReplaced() bool {
 	own, other := t.Site, t.other
-	return other != nil && own.State != failover.SiteStandby && other.State != failover.SiteStandby &&
-		(other.Generation > own.Generation ||
-			(other.Generation == own.Generation && other.State.MayWrite() && !own.State.MayWrite()))
+	if other == nil || own.State == failover.SiteStandby || other.State == failover.SiteStandby {
+		return false
+	}
+	if other.Generation != own.Generation {
+		return other.Generation > own.Generation
+	}
+	return other.State.MayWrite() && !own.State.MayWrite()
 }
 
 func (t *turn) yield() {
 	if t.Site.State == failover.SiteSealed && !t.other.IsOpen && !t.other.IsTakeover && t.lasted() < t.timeout() {
 		return // a second route would delay the writes that the proxies hold
 	}
-	t.enter(failover.SiteStandby, "the other site %s in generation %d", map[bool]string{true: "has taken over",
-		false: "is " + string(t.other.State)}[t.other.IsTakeover], t.other.Generation)
+	event := "is " + string(t.other.State)
+	if t.other.IsTakeover {
+		event = "has taken over"
+	}
+	t.enter(failover.SiteStandby, "the other site %s in generation %d", event, t.other.Generation)
 	t.next.WasReplaced, t.next.IsTakeover, t.next.Follower = t.other.IsTakeover, false, ""
 	if t.other.IsTakeover {
 		t.next.Takeover = failover.Takeover{Generation: t.other.Generation, To: t.other.Primary}
@@ -119,8 +126,12 @@ func Witnesses(c *assess.Cluster) (list []string) {
 // IsUnwitnessed says that all sidecars of an active site have restarted, so that it may have missed
 // a takeover. The leader must change nothing until [Next] has decided about that.
 func IsUnwitnessed(c *assess.Cluster) bool {
-	return c.Upstream.Site != "" && !c.Observed && c.Site.State.MayWrite() && len(c.Site.Witnesses) > 0 &&
-		!slices.ContainsFunc(Witnesses(c), func(w string) bool { return slices.Contains(c.Site.Witnesses, w) })
+	isActiveSite := c.Upstream.Site != "" && !c.Observed && c.Site.State.MayWrite()
+	if !isActiveSite || len(c.Site.Witnesses) == 0 {
+		return false
+	}
+	isRecorded := func(process string) bool { return slices.Contains(c.Site.Witnesses, process) }
+	return !slices.ContainsFunc(Witnesses(c), isRecorded)
 }
 
 // afterRestart keeps a site open whose primary has accepted writes all the time.
@@ -147,8 +158,10 @@ func (t *turn) noteSource() {
 	if t.Primary.Fresh() && t.Site.Reverting.Empty() {
 		t.next.Obstacle = phrase.When(t.FollowsUpstream(), "%s", t.WhyNotReplaceChannel())
 	}
-	if x := t.Primary.UpstreamChannel(); t.FollowsUpstream() && t.next.State == t.Site.State && t.Intent == nil &&
-		t.Primary.Fresh() && x != nil && x.Runs() && !x.NeverConnected {
+	x := t.Primary.UpstreamChannel()
+	keepsRole := t.FollowsUpstream() && t.next.State == t.Site.State && t.Intent == nil
+	isReplicating := t.Primary.Fresh() && x != nil && x.Runs() && !x.NeverConnected
+	if keepsRole && isReplicating {
 		t.next.Source, t.next.Follower, t.next.WasReplaced = x.Addr, t.Primary.Follower(), false
 	}
 }
@@ -239,8 +252,10 @@ func (t *turn) pausing() {
 func (t *turn) sealing() {
 	if why := t.whyGiveUp(); why != nil {
 		t.enter(failover.SiteWithdrawn, "%s", why)
-	} else if t.Intent == nil && t.Primary.IsClosed() && t.Upstream.StepError == "" && !t.Primary.IsDoubted() &&
-		t.WhyOthersKeepItReadOnly() == nil {
+		return
+	}
+	isReadOnly := t.Intent == nil && t.Primary.IsClosed() && t.Upstream.StepError == ""
+	if isReadOnly && !t.Primary.IsDoubted() && t.WhyOthersKeepItReadOnly() == nil {
 		t.enter(failover.SiteSealed, "%s is read-only", t.PrimaryAddr)
 		t.next.Final = t.Primary.Executed.Set()
 	}

@@ -102,8 +102,10 @@ func (s *State) WhyNoWriter(group string) *reason.Reason {
 		return reason.New("is not part of a majority")
 	case m.Group != group:
 		return reason.Newf("belongs to another group (%s)", m.Group)
+	case m.State == Rejecting:
+		return reason.Newf("is %s queries", m.State)
 	case !m.State.Answers():
-		return reason.New("is " + string(m.State) + map[bool]string{true: " queries"}[m.State == Rejecting])
+		return reason.Newf("is %s", m.State)
 	case s.ManagedBy == GroupReplication && m.Primary != s.ServerUUID:
 		return reason.New("is not the elected primary")
 	case !s.Writable():

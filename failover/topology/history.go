@@ -106,7 +106,8 @@ func (h *History) noteLostTail(s *State, at time.Time) gtid.Set {
 	if restarted && !before.Executed.Contains(s.Executed) { // it has been cloned or rejoined meanwhile
 		return gtid.Set{}
 	}
-	if restarted && s.Flavor == "mariadb" && before.MayLoseCommits && before.Writable() && !before.IsReplica() {
+	wasUnsyncedPrimary := before.MayLoseCommits && before.Writable() && !before.IsReplica()
+	if restarted && s.Flavor == "mariadb" && wasUnsyncedPrimary {
 		h.resumed = time.Time{}
 		if before.SemiSync.SourceEnabled { // crash recovery may roll back unacknowledged commits on purpose
 			return before.ReceivedEarlier().Subtract(s.Executed)
@@ -161,8 +162,9 @@ func (s *State) isRestoredSince(before *State) bool {
 // MariaDB needs them, because it counts a transaction as executed before the acknowledgement.
 func (s *State) noteGuarded(before *State, age time.Duration) {
 	const longestGap = 5 * time.Second // semi-sync may have been off in a longer one
-	if s.Flavor != "mariadb" || !s.SemiSync.WaitsWithoutLimit() || !before.SemiSync.WaitsWithoutLimit() ||
-		s.RestartedSince(before.Run()) || s.SemiSync.Clients != before.SemiSync.Clients || age > longestGap {
+	waitsInBoth := s.SemiSync.WaitsWithoutLimit() && before.SemiSync.WaitsWithoutLimit()
+	mayHaveChanged := s.RestartedSince(before.Run()) || s.SemiSync.Clients != before.SemiSync.Clients || age > longestGap
+	if s.Flavor != "mariadb" || !waitsInBoth || mayHaveChanged {
 		return
 	}
 	s.Unguarded, s.GuardedFor = before.Unguarded, before.GuardedFor+Duration(age)
@@ -179,11 +181,16 @@ func (s *State) receives() bool {
 // withLost adds the lost transactions that another sidecar has found. A sidecar that has just
 // started has no earlier reading, and so finds none.
 func (s *State) withLost(o *State) *State {
-	if o == nil || s == o || o.Lost.Empty() || !s.SameServer(o) || s.IsReplica() != o.IsReplica() {
+	if o == nil || s == o || o.Lost.Empty() {
+		return s
+	}
+	if !s.SameServer(o) || s.IsReplica() != o.IsReplica() {
 		return s
 	}
 	known := s.Lost.Union(o.Lost.SubtractCertain(s.Received()))
-	if s.sameRun(o) && !s.IsReplica() && s.Upstream == nil && !s.Writable() && !o.Writable() {
+	hasNoSource := !s.IsReplica() && s.Upstream == nil
+	stayedReadOnly := !s.Writable() && !o.Writable()
+	if s.sameRun(o) && hasNoSource && stayedReadOnly {
 		known = known.Union(o.Lost.Intersect(o.Executed)) // GTIDs that were used again, see [History.lost]
 	}
 	if known.Equal(s.Lost) {
@@ -212,8 +219,8 @@ func (s *State) withRunHistory(o *State, age time.Duration) *State {
 	}
 	filters := cmp.Or(s.BinlogFilters, o.BinlogFilters) // only a restart changes them, but their query can fail
 	gap := s.LogGap.Union(o.LogGap.Intersect(s.Executed))
-	if uptime == s.ObservedUptime && isTruncated == s.LogTruncated && filters == s.BinlogFilters &&
-		tail.Equal(s.LostTail) && gap.Equal(s.LogGap) {
+	knowsSameDamage := isTruncated == s.LogTruncated && tail.Equal(s.LostTail) && gap.Equal(s.LogGap)
+	if knowsSameDamage && uptime == s.ObservedUptime && filters == s.BinlogFilters {
 		return s
 	}
 	complete := *s

@@ -118,7 +118,8 @@ func (i *Instance) started() time.Time { return i.ReadAt.Add(-i.State.Uptime.D()
 // ranAtTheSameTime says that two readings are certainly from different servers, because both ran at
 // the same time.
 func ranAtTheSameTime(a, b *Instance) bool {
-	if a.State == nil || b.State == nil || a.State.Boot == "" || b.State.Boot == "" || a.State.sameRun(b.State) {
+	hasBootID := func(i *Instance) bool { return i.State != nil && i.State.Boot != "" }
+	if !hasBootID(a) || !hasBootID(b) || a.State.sameRun(b.State) {
 		return false
 	}
 	return a.ReadAt.After(b.started()) && b.ReadAt.After(a.started())

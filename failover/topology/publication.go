@@ -91,8 +91,9 @@ func NewDocument(route Route, about func(Addr) (dataCenter string, lag LagState)
 // Same says that two documents are equal except for their Time.
 func (d Document) Same(o Document) bool {
 	server := func(a, b *Endpoint) bool { return a == b || (a != nil && b != nil && *a == *b) }
-	return d.Version == o.Version && d.Cluster == o.Cluster && d.Epoch == o.Epoch && d.Mode == o.Mode &&
-		server(d.Writer, o.Writer) && server(d.Primary, o.Primary) && slices.Equal(d.Readers, o.Readers)
+	sameHeader := d.Version == o.Version && d.Cluster == o.Cluster && d.Epoch == o.Epoch && d.Mode == o.Mode
+	sameServers := server(d.Writer, o.Writer) && server(d.Primary, o.Primary) && slices.Equal(d.Readers, o.Readers)
+	return sameHeader && sameServers
 }
 
 // Change is a key in an external store whose value differs from the correct one.

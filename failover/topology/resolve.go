@@ -68,9 +68,14 @@ func (s *Snapshot) Resolve(a Addr) Addr {
 // be valid only on the host of the replica, such as localhost.
 func (s *Snapshot) SourceOfChannel(src *Source) Addr {
 	named := s.Resolve(src.Addr)
-	i := s.Instance(named)
-	if src.SourceID == "" || (i != nil && (src.IO != ThreadYes || i.hasID(src.SourceID) || i.key() == serverKey{})) {
+	if src.SourceID == "" {
 		return named
+	}
+	if i := s.Instance(named); i != nil {
+		hasOtherID := i.key() != (serverKey{}) && !i.hasID(src.SourceID)
+		if !hasOtherID || src.IO != ThreadYes { // without a connection, the ID may be that of a former source
+			return named
+		}
 	}
 	var found Addr
 	for n := range s.Instances {

@@ -76,8 +76,9 @@ func (f *Fleet) knowsTLS(addr string) bool {
 // or disconnected.
 func isNotTLS(err error) bool {
 	var notTLS tls.RecordHeaderError
-	return errors.As(err, &notTLS) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
-		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	wasClosed := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	wasReset := errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	return errors.As(err, &notTLS) || wasClosed || wasReset
 }
 
 // dialled is a connection to a member.

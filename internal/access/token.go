@@ -39,7 +39,8 @@ func (r Role) Includes(other Role) bool {
 
 // ParseTokenRole parses the role of a token. It returns an error for [Sidecar].
 func ParseTokenRole(text string) (Role, error) {
-	if r := Role(text); r == Read || r == Operate || r == Admin || r == Agent || r == Site {
+	switch r := Role(text); r {
+	case Read, Operate, Admin, Agent, Site:
 		return r, nil
 	}
 	return "", fmt.Errorf("invalid role %.40q: expected %s, %s, %s, %s or %s", text, Read, Operate, Admin, Agent, Site)

@@ -225,8 +225,11 @@ func whyLeaderless(nodes []api.NodeStatus, empty []string, newest string) (cause
 			[]advice.Action{advice.Investigate.Now().Saying("try again in a few seconds. If there is still no leader, check " +
 				"the sidecar logs, and that the sidecars can reach each other's Raft ports")}
 	case len(runs)+len(silent) < need:
-		return fmt.Sprintf("Only %d of %d sidecars %s running, but the quorum is %d.", len(runs), total,
-			map[bool]string{true: "is", false: "are"}[len(runs) == 1], need), restore
+		verb := "are"
+		if len(runs) == 1 {
+			verb = "is"
+		}
+		return fmt.Sprintf("Only %d of %d sidecars %s running, but the quorum is %d.", len(runs), total, verb, need), restore
 	}
 	return fmt.Sprintf("%s found no leader, and %s did not respond.", phrase.List(runs),
 		phrase.List(slices.Concat(silent, stopped))), restore

@@ -195,8 +195,8 @@ a failover.`, Args: takes("NODE"),
 func (a *app) prepareRemoval(ctx context.Context, f *fleet, name string, force bool) error {
 	n, err := nodeNamed(ctx, f, name)
 	// A node that has just died counts as silent only after its lease.
-	for force && err == nil && n.Role != "silent" && n.HeartbeatAge != nil && n.HeartbeatAge.D() > drainPoll &&
-		async.Sleep(ctx, drainPoll) {
+	mayHaveJustDied := func() bool { return n.Role != "silent" && n.HeartbeatAge != nil && n.HeartbeatAge.D() > drainPoll }
+	for force && err == nil && mayHaveJustDied() && async.Sleep(ctx, drainPoll) {
 		n, err = nodeNamed(ctx, f, name)
 	}
 	if err == nil && n.Role != "silent" {

@@ -22,8 +22,11 @@ import (
 func (a *app) confirm(what, question string, answers ...string) error {
 	refusal := what + ": not confirmed, so nothing was changed"
 	if !a.interactive {
-		return exitWith(exitRefused, errors.New(refusal+"\ncannot ask for confirmation "+
-			map[bool]string{true: "with --json", false: "in non-interactive mode"}[a.flags.json]+"; add --yes to continue"))
+		mode := "in non-interactive mode"
+		if a.flags.json {
+			mode = "with --json"
+		}
+		return exitWith(exitRefused, fmt.Errorf("%s\ncannot ask for confirmation %s; add --yes to continue", refusal, mode))
 	}
 	_, _ = io.WriteString(a.err, question) // without the question nobody types the answer
 	line, _ := bufio.NewReader(a.in).ReadString('\n')

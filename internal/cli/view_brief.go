@@ -124,7 +124,10 @@ func (b screen) actions(list []advice.Action) {
 	for n, a := range list {
 		label, look := "Do", bold
 		if n > 0 {
-			label, look = map[bool]string{true: "Then", false: "Otherwise"}[list[0].Kind == advice.ReviewSaved], plain
+			label, look = "Otherwise", plain
+			if list[0].Kind == advice.ReviewSaved {
+				label = "Then"
+			}
 		}
 		if n > 0 && a.Command == "" {
 			continue
@@ -178,9 +181,8 @@ func serversInBrief(c *api.ClusterStatus) *table {
 		if i.Reach != topology.Up {
 			lag = "" // an old value
 		}
-		yes := map[bool]string{true: "yes", false: "no"}
-		t.add(i.Addr, role, stateInBrief(c, &i), lag, yes[i.ServesReads], phrase.When(i.Source != "", "%s",
-			yes[i.Acknowledges]))
+		acknowledges := phrase.When(i.Source != "", "%s", yesOrNo(i.Acknowledges))
+		t.add(i.Addr, role, stateInBrief(c, &i), lag, yesOrNo(i.ServesReads), acknowledges)
 	}
 	return t
 }
@@ -195,8 +197,10 @@ func stateInBrief(c *api.ClusterStatus, i *api.InstanceStatus) (state cell) {
 		}
 	case i.Member != "":
 		state = memberState(i)
+	case i.Source == "" && i.ReadOnly:
+		state = cell{"read-only", writable(i).tone}
 	case i.Source == "":
-		state = cell{map[bool]string{true: "read-only", false: "writable"}[i.ReadOnly], writable(i).tone}
+		state = cell{"writable", writable(i).tone}
 	case c.Recovery != nil && i.SQL == topology.ThreadYes && i.Unapplied > 0:
 		state = cell{"applying, " + phrase.Count(i.Unapplied, "transaction") + " left", plain}
 	case c.Recovery != nil && i.SQL == topology.ThreadYes && i.IO != topology.ThreadYes:
@@ -212,8 +216,7 @@ func stateInBrief(c *api.ClusterStatus, i *api.InstanceStatus) (state cell) {
 }
 
 func memberState(i *api.InstanceStatus) cell {
-	return cell{string(i.Member) + phrase.When(i.ReadOnly, ", read-only"),
-		map[bool]tone{true: good, false: warn}[i.Member == topology.Synced]}
+	return cell{string(i.Member) + phrase.When(i.ReadOnly, ", read-only"), warnUnless(i.Member == topology.Synced)}
 }
 
 // operationsInBrief describes the operations that run or are scheduled.
@@ -243,11 +246,7 @@ func othersInBrief(s *api.Status, c *api.ClusterStatus) string {
 	var list []string
 	for _, g := range diagnosis.GroupFindings(c.Findings) {
 		x := g.Findings[0]
-		isExplained := x.Code == c.Next.Code || (!c.Writes.Possible.IsNormal() && x.Instance == c.Primary) ||
-			(c.Recovery != nil && x.Instance == c.Recovery.Intent.From) || x.Code == "Paused" ||
-			(x.Instance != "" && c.Writes.Possible == failover.WritesImpossible && len(c.Next.Actions) > 0 &&
-				slices.Contains(c.Next.Actions[0].Instances, x.Instance))
-		if !isExplained && !x.IsPlanned && (x.Priority < diagnosis.Advice || c.Writes.Possible.IsNormal()) {
+		if !isExplained(c, &x) && !x.IsPlanned && (x.Priority < diagnosis.Advice || c.Writes.Possible.IsNormal()) {
 			list = append(list, g.Title)
 		}
 	}
@@ -299,4 +298,32 @@ func viewPrimaries(p *page, s *api.Status) {
 	}
 	p.gap()
 	p.table(briefIndent, t)
+}
+
+// isExplained says that the first lines of the screen already describe a finding.
+func isExplained(c *api.ClusterStatus, x *failover.Finding) bool {
+	switch {
+	case x.Code == c.Next.Code || x.Code == "Paused":
+		return true
+	case !c.Writes.Possible.IsNormal() && x.Instance == c.Primary:
+		return true
+	case c.Recovery != nil && x.Instance == c.Recovery.Intent.From:
+		return true
+	}
+	isInNextStep := x.Instance != "" && len(c.Next.Actions) > 0 && slices.Contains(c.Next.Actions[0].Instances, x.Instance)
+	return isInNextStep && c.Writes.Possible == failover.WritesImpossible
+}
+
+func yesOrNo(isYes bool) string {
+	if isYes {
+		return "yes"
+	}
+	return "no"
+}
+
+func warnUnless(isGood bool) tone {
+	if isGood {
+		return good
+	}
+	return warn
 }

@@ -65,7 +65,7 @@ func viewConfig(p *page, c *config.Config) {
 	}
 	t := &table{head: []string{"NODE", "RAFT", "API", "PROXYSQL"}}
 	for _, n := range c.Nodes {
-		t.add(n.Name, n.Raft, n.API, map[bool]string{false: "yes", true: "no (witness)"}[n.Witness])
+		t.add(n.Name, n.Raft, n.API, yesOrNo(!n.Witness)+phrase.When(n.Witness, " (witness)"))
 	}
 	p.table(2, t)
 	fact(p, "sidecars", "%s", authentication(c))

@@ -55,7 +55,7 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 		viewPlan(p, r.Plan)
 	}
 	if d.Intent != nil && d.Intent.Kind == failover.KindSwitchover && (q.DryRun || !q.Force) {
-		force := map[bool]string{true: " --force"}[q.Force]
+		force := phrase.When(q.Force, " --force")
 		p.say(0, plain, "To start the switchover, run `remora switchover %s --to %s%s`.", cluster, d.Intent.To, force)
 	}
 }
@@ -118,9 +118,11 @@ func viewClients(p *page, r *api.RecoveryReply) {
 		p.say(2, warn, "%s will be disconnected: %s.", phrase.Count(n, "session"), strings.Join(names, ", "))
 	}
 	if len(r.DirectUsers) > 0 {
-		p.say(2, plain, "These users are connected directly to the current primary, %s: %s.",
-			map[bool]string{true: "and do not move to the new one",
-				false: "where they can no longer write"}[r.Decision.Intent.IsInGroup],
+		effect := "where they can no longer write"
+		if r.Decision.Intent.IsInGroup {
+			effect = "and do not move to the new one"
+		}
+		p.say(2, plain, "These users are connected directly to the current primary, %s: %s.", effect,
 			phrase.List(r.DirectUsers))
 	}
 	if len(r.Transactions) > 0 {

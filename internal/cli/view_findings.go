@@ -49,9 +49,11 @@ func viewFindings(p *page, in int, list []failover.Finding, downtimes []failover
 // viewActions lists actions in their order, each once.
 func viewActions(p *page, in int, list []advice.Action) {
 	shown := map[string]bool{}
+	label := "Do"
 	for _, a := range list {
 		if !shown[a.Line()] {
-			p.row(in, cell{fmt.Sprintf("%-9s", map[bool]string{true: "Do", false: "Or"}[len(shown) == 0]), dim}, a.Line())
+			p.row(in, cell{fmt.Sprintf("%-9s", label), dim}, a.Line())
+			label = "Or"
 		}
 		shown[a.Line()] = true
 	}

@@ -79,7 +79,7 @@ func viewRecovery(p *page, r *failover.Recovery, sum recoverySummary, verbose bo
 	p.label("Lost", lost, sum.Lost)
 	p.label("Note", warn, r.DescribeStrangers())
 	for n, line := range sum.Now {
-		p.label(map[bool]string{true: "Now"}[n == 0], plain, line)
+		p.label(phrase.When(n == 0, "Now"), plain, line)
 	}
 	if a := r.Acknowledged; a != nil {
 		p.label("Seen by", plain, joined(": ", fmt.Sprintf("%s at %s", a.By, p.instant(a.At)), a.Comment))

@@ -105,7 +105,7 @@ func viewFleet(p *page, s *api.Status) {
 	p.table(2, t)
 	if a := s.Agents; a != nil {
 		p.row(2, cell{"Agents:", bold}, cell{fmt.Sprintf("%d of %d up to date", a.UpToDate, a.Total),
-			map[bool]tone{true: good, false: warn}[a.UpToDate == a.Total]},
+			warnUnless(a.UpToDate == a.Total)},
 			phrase.When(a.Total-a.UpToDate > len(s.Nodes)-voters, "· `remora node list` shows all agents"))
 	}
 	viewTroubles(p, s.Nodes)
@@ -283,9 +283,10 @@ func viewHeld(p *page, c *api.ClusterStatus) {
 	}
 	shown := map[string]bool{}
 	for _, r := range list {
-		if shown[r.Message] || r.Rule == failover.RulePaused || r.Rule == failover.RuleObserved ||
-			(r.Rule == failover.RuleNoCandidate && len(list) > 1) ||
-			strings.Contains(strings.ToLower(c.Writes.Cause), strings.ToLower(r.Message)) {
+		hasOwnLine := r.Rule == failover.RulePaused || r.Rule == failover.RuleObserved
+		isOnlySummary := r.Rule == failover.RuleNoCandidate && len(list) > 1
+		isInCause := strings.Contains(strings.ToLower(c.Writes.Cause), strings.ToLower(r.Message))
+		if shown[r.Message] || hasOwnLine || isOnlySummary || isInCause {
 			continue
 		}
 		shown[r.Message] = true

@@ -82,7 +82,8 @@ func (t *transport) Close() error {
 
 // isHeartbeat recognises heartbeats in the same way as Raft.
 func isHeartbeat(a *raft.AppendEntriesRequest) bool {
-	return a.Term != 0 && a.PrevLogEntry == 0 && a.PrevLogTerm == 0 && len(a.Entries) == 0 && a.LeaderCommitIndex == 0
+	hasNoPosition := a.PrevLogEntry == 0 && a.PrevLogTerm == 0 && a.LeaderCommitIndex == 0
+	return a.Term != 0 && len(a.Entries) == 0 && hasNoPosition
 }
 
 // closedChannel is a closed channel, for callers that must not wait.

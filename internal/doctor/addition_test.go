@@ -71,7 +71,10 @@ func TestTheChecksBeforeAnAddition(t *testing.T) {
 		}
 		got := rulesOf(refusals)
 		if got == "" {
-			got = map[bool]string{true: "copy", false: "attach"}[needsCopy]
+			got = "attach"
+			if needsCopy {
+				got = "copy"
+			}
 		}
 		if got != tt.want {
 			t.Errorf("%s: %s, want %s: %v", name, got, tt.want, refusals)

@@ -28,7 +28,9 @@ func WithoutBinlog(isSuperReadOnly bool, statements ...string) []string {
 // primary, if that is safe and reaches this server, otherwise on this server itself.
 func (h *hit) replicated(c *Cluster, s *Server, r diagnostics.Remedy, same func(*Server) bool, statements ...string) {
 	w := c.writer()
-	if w == nil || !same(w) || !c.alike() || (s != w && !s.receives() && !s.isMember()) {
+	isSafeOnPrimary := w != nil && same(w) && c.alike()
+	reachesServer := s == w || s.receives() || s.isMember()
+	if !isSafeOnPrimary || !reachesServer {
 		h.run(r, diagnostics.OnServer, WithoutBinlog(s.is.SuperReadOnly, statements...)...)
 		return
 	}

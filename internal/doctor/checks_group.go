@@ -26,9 +26,15 @@ func (f *Facts) isNotForGroup(check *Check, h *hit) bool {
 	c, _ := xslices.Find(f.Clusters, func(c Cluster) bool { return c.Name == h.cluster })
 	s, _ := xslices.Find(c.Servers, func(s Server) bool { return string(s.Addr) == h.where })
 	w := c.writer()
-	return (w == nil || w.isMember()) && slices.ContainsFunc(c.Servers, func(s Server) bool { return s.isMember() }) &&
-		(slices.Contains(promotionChecks, check.Name) ||
-			(check.Area == areaReplication && check.Name != "paused" && check.Name != "rehearsal" && !s.is.IsReplica()))
+	isGroup := (w == nil || w.isMember()) && slices.ContainsFunc(c.Servers, func(s Server) bool { return s.isMember() })
+	if !isGroup {
+		return false
+	}
+	if slices.Contains(promotionChecks, check.Name) {
+		return true
+	}
+	isAboutChannels := check.Area == areaReplication && check.Name != "paused" && check.Name != "rehearsal"
+	return isAboutChannels && !s.is.IsReplica()
 }
 
 var groupChecks = []Check{{

@@ -273,8 +273,7 @@ var proxyChecks = []Check{
 				Value: "127.0.0.1:6132"}} {
 				for listen := range strings.SplitSeq(p.Runtime[v.Name], ";") {
 					listen = strings.TrimSpace(listen)
-					if listen != "" && !strings.HasPrefix(listen, "127.") && !strings.HasPrefix(listen, "localhost:") &&
-						!strings.HasPrefix(listen, "[::1]") && !strings.HasPrefix(listen, "/") {
+					if listen != "" && !isLocalListener(listen) {
 						add(diagnostics.Warning, "", fmt.Sprintf("Set %s = '%s'.", v.Name, v.Value),
 							"this proxy's admin interface listens on %s", listen)
 					}
@@ -363,4 +362,11 @@ func proxyOf(n Node) string { return n.Name + "'s proxy" }
 func number(text string) int {
 	n, _ := strconv.Atoi(text)
 	return n
+}
+
+// isLocalListener recognizes loopback addresses and Unix sockets.
+func isLocalListener(address string) bool {
+	return slices.ContainsFunc([]string{"127.", "localhost:", "[::1]", "/"}, func(prefix string) bool {
+		return strings.HasPrefix(address, prefix)
+	})
 }

@@ -269,8 +269,10 @@ var replicationChecks = []Check{
 		look: servers(func(c *Cluster, s *Server, add adder) {
 			name, value, ok := s.either("rpl_semi_sync_replica_enabled", "rpl_semi_sync_slave_enabled")
 			origin, persisted := strings.ToUpper(s.Origins[name]), s.Persisted[name]
-			if ok && c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage &&
-				((persisted != "" && !off(persisted)) || (!off(value) && origin != "" && origin != "SQL" && origin != "DYNAMIC")) {
+			isManaged := c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage
+			isPersisted := persisted != "" && !off(persisted)
+			isInOptionFile := !off(value) && origin != "" && origin != "SQL" && origin != "DYNAMIC"
+			if ok && isManaged && (isPersisted || isInOptionFile) {
 				add(diagnostics.Hint, "Remove "+name+" from the option file, and from the persisted variables. Remora "+
 					"enables it after each start.", "%s is ON at startup, so this server acknowledges commits before "+
 					"Remora has checked its source", name)

@@ -117,8 +117,11 @@ func CheckUpgrade(servers []Server, series string) (obstacles []failover.Refusal
 // find returns the servers that the change affects, and the names of some objects.
 func (u *UpgradeCheck) find(servers []Server, series string) (where []topology.Addr, names []string, isUnknown bool) {
 	for _, s := range servers {
-		if s.is.Product != u.Product || s.is.Series == series ||
-			(u.Since != "" && (compareSeries(series, u.Since) < 0 || compareSeries(s.is.Series, u.Since) >= 0)) {
+		if s.is.Product != u.Product || s.is.Series == series {
+			continue
+		}
+		crossesChange := u.Since == "" || (compareSeries(s.is.Series, u.Since) < 0 && compareSeries(series, u.Since) >= 0)
+		if !crossesChange {
 			continue
 		}
 		found, wasAnswered := s.Inventory.Samples[u.Name]

@@ -77,9 +77,11 @@ func (c *conversion) readClusters() error {
 		c.clusters[n].groups.Reader, _ = strconv.Atoi(pair[2])
 	}
 	const writerKey, readerKey = "ProxySQLWriterHostgroup", "ProxySQLReaderHostgroup"
-	switch w, r := c.number(writerKey), c.number(readerKey); {
+	w, r := c.number(writerKey), c.number(readerKey)
+	areValid := w > 0 && r > 0 && w != r
+	switch {
 	case w == 0 && r == 0:
-	case len(c.clusters) == 1 && !c.usesProxy() && w > 0 && r > 0 && w != r:
+	case len(c.clusters) == 1 && !c.usesProxy() && areValid:
 		c.clusters[0].groups = topology.Hostgroups{Writer: w, Reader: r}
 		c.note(Converted, "clusters."+c.clusters[0].name+".hostgroups", writerKey, readerKey)
 	case !c.usesProxy():
@@ -142,7 +144,11 @@ func (c *conversion) nodes() {
 
 func (c *conversion) api() {
 	c.set("api.token", c.secret(tokenVariable))
-	c.set("api.orchestrator", map[bool]string{true: "read_only", false: "read_write"}[c.flag("ReadOnly")], "ReadOnly")
+	mode := "read_write"
+	if c.flag("ReadOnly") {
+		mode = "read_only"
+	}
+	c.set("api.orchestrator", mode, "ReadOnly")
 	switch strings.ToLower(c.text("AuthenticationMethod")) {
 	case "":
 	case "basic", "multi":
@@ -199,8 +205,11 @@ func (c *conversion) mysql() {
 			"docs/reference/privileges.md. Remora needs different "+
 			"privileges than orchestrator.")
 	if c.flag("MySQLTopologyUseMutualTLS") {
-		c.set("mysql.tls.mode", map[bool]string{true: "required", false: "verify"}[c.flag("MySQLTopologySSLSkipVerify")],
-			"MySQLTopologyUseMutualTLS", "MySQLTopologySSLSkipVerify")
+		mode := "verify"
+		if c.flag("MySQLTopologySSLSkipVerify") {
+			mode = "required"
+		}
+		c.set("mysql.tls.mode", mode, "MySQLTopologyUseMutualTLS", "MySQLTopologySSLSkipVerify")
 		if !c.flag("MySQLTopologySSLSkipVerify") {
 			c.login.CA = c.text("MySQLTopologySSLCAFile")
 		}

@@ -37,8 +37,11 @@ func (c *conversion) matches(key string, x cluster) bool {
 }
 
 func (c *conversion) policy() {
-	c.set("policy.failover", map[bool]policy.FailoverMode{true: policy.Automatic,
-		false: policy.Manual}[c.matchesAll(primaryFilters)], primaryFilters)
+	mode := policy.Manual
+	if c.matchesAll(primaryFilters) {
+		mode = policy.Automatic
+	}
+	c.set("policy.failover", mode, primaryFilters)
 	c.set("policy.repair.orphans", c.matchesAll(intermediateFilters), intermediateFilters)
 	for _, x := range []struct{ key, path, unit string }{
 		{"RecoveryPeriodBlockMinutes", "policy.anti_flap", "m"}, {"RecoveryPeriodBlockSeconds", "policy.anti_flap", "s"},
@@ -54,11 +57,8 @@ func (c *conversion) policy() {
 	if c.number("FailMasterPromotionOnLagMinutes") > 0 {
 		c.set("policy.lag.if_all_lagging", "fail")
 	}
-	rule := map[bool]string{true: "forbid", false: "last_resort"}
-	c.set("policy.data_center.cross", rule[c.flag("PreventCrossDataCenterMasterFailover")],
-		"PreventCrossDataCenterMasterFailover")
-	c.set("policy.data_center.cross_region", rule[c.flag("PreventCrossRegionMasterFailover")],
-		"PreventCrossRegionMasterFailover")
+	c.crossingRule("policy.data_center.cross", "PreventCrossDataCenterMasterFailover")
+	c.crossingRule("policy.data_center.cross_region", "PreventCrossRegionMasterFailover")
 	const applyKey = "ApplyMySQLPromotionAfterMasterFailover"
 	if _, isSet := c.find(applyKey); isSet && !c.flag(applyKey) {
 		c.note(Unsupported, "Remora always makes the new primary writable", applyKey)
@@ -202,4 +202,12 @@ func (c *conversion) defineHook(key, name, line string) bool {
 			"configuration. To let Remora manage ProxySQL instead, run the import again with --hostgroups.", name)
 	}
 	return !isForProxy || !c.usesProxy()
+}
+
+func (c *conversion) crossingRule(path, preventKey string) {
+	rule := "last_resort"
+	if c.flag(preventKey) {
+		rule = "forbid"
+	}
+	c.set(path, rule, preventKey)
 }

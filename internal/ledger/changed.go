@@ -40,23 +40,39 @@ func (s *State) Changed(old *State) (clusters []string, all bool) {
 }
 
 func sameNode(a, b Node) bool {
-	return a.ID == b.ID && a.Role == b.Role && a.Phase == b.Phase && a.Raft == b.Raft && a.API == b.API &&
-		a.Proxy == b.Proxy && a.TTL == b.TTL && a.FenceTime == b.FenceTime && sameList(a.Holds, b.Holds)
+	sameMembership := a.ID == b.ID && a.Role == b.Role && a.Phase == b.Phase
+	sameAddresses := a.Raft == b.Raft && a.API == b.API
+	sameProxy := a.Proxy == b.Proxy && a.TTL == b.TTL && a.FenceTime == b.FenceTime && sameList(a.Holds, b.Holds)
+	return sameMembership && sameAddresses && sameProxy
 }
 
 // sameAs says that a cluster has not changed between two states.
 func (c *Cluster) sameAs(o *Cluster) bool {
-	return sameRoute(&c.Route, &o.Route) && c.Intent == o.Intent && c.Recovery == o.Recovery &&
-		sameList(c.Instances, o.Instances) && sameList(c.Recoveries, o.Recoveries) && sameList(c.Downtimes, o.Downtimes) &&
-		sameList(c.Rescued, o.Rescued) && sameList(c.Records, o.Records) && c.Paused == o.Paused &&
-		c.Observed == o.Observed && sameList(c.HookRuns, o.HookRuns) &&
-		sameList(c.Promotable, o.Promotable) && sameList(c.EverListed, o.EverListed) && sameList(c.Overrides, o.Overrides) &&
-		c.Moves == o.Moves && c.Site == o.Site && sameList(c.Operations, o.Operations) && sameList(c.Properties, o.Properties)
+	return !slices.Contains([]bool{
+		sameRoute(&c.Route, &o.Route),
+		c.Intent == o.Intent,
+		c.Recovery == o.Recovery,
+		c.Paused == o.Paused,
+		c.Observed == o.Observed,
+		c.Moves == o.Moves,
+		c.Site == o.Site,
+		sameList(c.Instances, o.Instances),
+		sameList(c.Recoveries, o.Recoveries),
+		sameList(c.Downtimes, o.Downtimes),
+		sameList(c.Rescued, o.Rescued),
+		sameList(c.Records, o.Records),
+		sameList(c.HookRuns, o.HookRuns),
+		sameList(c.Promotable, o.Promotable),
+		sameList(c.EverListed, o.EverListed),
+		sameList(c.Overrides, o.Overrides),
+		sameList(c.Operations, o.Operations),
+		sameList(c.Properties, o.Properties),
+	}, false)
 }
 
 func sameRoute(a, b *topology.Route) bool {
-	return a.Epoch == b.Epoch && a.Writer == b.Writer && a.Mode == b.Mode && a.At.Equal(b.At) &&
-		sameList(a.Readers, b.Readers)
+	sameVersion := a.Epoch == b.Epoch && a.At.Equal(b.At)
+	return sameVersion && a.Writer == b.Writer && a.Mode == b.Mode && sameList(a.Readers, b.Readers)
 }
 
 // sameList says that two lists are the same one in memory.

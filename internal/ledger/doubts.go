@@ -36,7 +36,8 @@ func (c Cluster) withoutDataOf(gone topology.Addr, list []failover.Doubt) (kept 
 	for _, x := range list {
 		hasRows := func(a topology.Addr) bool {
 			_, isServer := c.Server(a) // not a binary log consumer
-			return a != gone && (isServer || a == c.Route.Writer || a == x.Primary) && !x.Affects(list, a)
+			hasData := isServer || a == c.Route.Writer || a == x.Primary
+			return a != gone && hasData && !x.Affects(list, a)
 		}
 		if !slices.ContainsFunc(c.Instances, hasRows) {
 			continue

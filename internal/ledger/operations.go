@@ -147,8 +147,9 @@ func (s *State) storeOperation(c *Cluster, e entry, op failover.Operation) {
 // has begun.
 func (s *State) pauseOperations(c *Cluster, e entry) {
 	for _, op := range c.Operations {
-		if (op.Kind == failover.RollingRestart || op.Kind == failover.ScheduledSwitchover) && op.IsOpen() &&
-			op.State != failover.OperationPaused && !c.Intent.Is(op.Switchover) {
+		changesPrimary := op.Kind == failover.RollingRestart || op.Kind == failover.ScheduledSwitchover
+		isActive := op.IsOpen() && op.State != failover.OperationPaused
+		if changesPrimary && isActive && !c.Intent.Is(op.Switchover) {
 			op.State, op.Message = failover.OperationPaused, fmt.Sprintf("%s %s has paused it", c.Intent.Kind, c.Intent.ID)
 			op.Remedy = fmt.Sprintf("when the cluster is healthy, run `remora operation resume %s`", op.ID)
 			s.storeOperation(c, e, op)

@@ -163,9 +163,7 @@ func (c *Cluster) refuseUpstreamChange(d policy.Difference) *reason.Reason {
 	case isActive && c.Route.Epoch != 0 && d.Key == "upstream.role" && d.To == string(policy.RoleStandby):
 		return reason.Newf("cluster %s accepts writes. Only `remora site switch` makes it a standby; or release and "+
 			"remove it, and add it again", c.Name)
-	case !isActive && ((d.Key == "upstream.addresses" && d.To == "[]") ||
-		(d.Key == "upstream.site" && c.Site.State != failover.SiteStandby) ||
-		(d.Key == "upstream.role" && d.To == string(policy.RoleWritable))):
+	case !isActive && c.needsActiveSite(d):
 		return reason.Newf("this site of cluster %s is %s; first run `remora site switch` or `remora site takeover`",
 			c.Name, c.Site.State)
 	}
@@ -186,4 +184,17 @@ func (s *State) setSiteLinks(added map[string]policy.SiteLink, e entry) {
 		s.note(e, changed(event.ConfigChanged, name, "", e.by, "Paired cluster %s with the fleet at %s.", name,
 			topology.JoinAddrs(added[name].API)))
 	}
+}
+
+// needsActiveSite says that a change would leave a site that takes no writes without its upstream.
+func (c *Cluster) needsActiveSite(d policy.Difference) bool {
+	switch d.Key {
+	case "upstream.addresses":
+		return d.To == "[]"
+	case "upstream.site": // a switch in progress needs the other site
+		return c.Site.State != failover.SiteStandby
+	case "upstream.role":
+		return d.To == string(policy.RoleWritable)
+	}
+	return false
 }

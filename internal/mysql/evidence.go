@@ -46,7 +46,8 @@ func (a *actor) interruptWrites(ctx context.Context, helper *session) error {
 	}
 	sessions, canUndo := applicationSessions(list, a.keep()), usesOnlyInnoDB(ctx, helper)
 	for _, p := range sessions {
-		if p.commits || !slices.Contains(atomicStatements, p.statement) || (!p.waitsForTable && (p.waits || !canUndo)) {
+		leavesNoChange := p.waitsForTable || (canUndo && !p.waits)
+		if p.commits || !slices.Contains(atomicStatements, p.statement) || !leavesNoChange {
 			continue
 		}
 		if err := a.allowed(ctx); err != nil {

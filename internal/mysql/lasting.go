@@ -57,8 +57,9 @@ func (l *lasting) note(now time.Time, r *dialect.Reading) {
 // interrupted. Only the first keeps the data, and Remora cannot tell them apart.
 func forgotten(r *dialect.Reading) (missing gtid.Set) {
 	for _, c := range r.Channels {
-		if r.State.Flavor != "mysql" || !c.GTID || c.SQL != topology.ThreadYes || c.SQLErrno != 0 || c.PartialTransaction ||
-			!c.AppliedAll() || c.AppliedPosition != c.ReadPosition {
+		applierRuns := c.SQL == topology.ThreadYes && c.SQLErrno == 0
+		isAtEnd := !c.PartialTransaction && c.AppliedAll() && c.AppliedPosition == c.ReadPosition
+		if r.State.Flavor != "mysql" || !c.GTID || !applierRuns || !isAtEnd {
 			return gtid.Set{}
 		}
 		missing = missing.Union(c.Received.Subtract(r.State.Executed))

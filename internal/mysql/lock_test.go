@@ -136,7 +136,11 @@ func TestABatchOfAFormerLeaderDoesNotRunLate(t *testing.T) {
 	top := startReplication(t, lab.Spec{})
 	ctx, primary, replica := testContext(t), top.Servers[0], top.Servers[1]
 	for _, delay := range []string{"by the network", "by a pause of the leader"} {
-		r := startRelay(t, replica, map[bool]string{true: "START "}[delay == "by the network"])
+		delayed := ""
+		if delay == "by the network" {
+			delayed = "START "
+		}
+		r := startRelay(t, replica, delayed)
 		former, _ := executorWithResults(t)
 		must(t, former.Hold(ctx, r.addr, time.Now()))
 		if r.holds == "" {

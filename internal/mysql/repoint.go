@@ -118,8 +118,12 @@ func (a *actor) follow(ctx context.Context, step failover.Step) error {
 
 // isConfigured says that a channel has the source and the options of a step, and no error.
 func (a *actor) isConfigured(c *dialect.Channel, step failover.Step) bool {
-	return c != nil && c.Addr == step.Source && (c.GTID || !step.Position.IsZero()) && !c.AutoFailover &&
-		!a.removesDelay(c) && max(c.IOErrno, c.SQLErrno) == 0 && !step.NewPassword && step.Delay == 0
+	if c == nil || c.Addr != step.Source || max(c.IOErrno, c.SQLErrno) != 0 {
+		return false
+	}
+	lacksGTID := !c.GTID && step.Position.IsZero()
+	changesOptions := c.AutoFailover || a.removesDelay(c) || step.NewPassword || step.Delay != 0
+	return !lacksGTID && !changesOptions
 }
 
 // mayRepoint returns an error if Remora must not change the source of the server.
@@ -347,8 +351,11 @@ func (a *actor) stopForNewSource(ctx context.Context, r *dialect.Reading, c dial
 
 // applierCanContinue says whether the SQL thread can run while its source is changed.
 func (a *actor) applierCanContinue(c *dialect.Channel, p dialect.SourceOptions) bool {
-	return a.session.dialect.Texts().ChangesRunning && c.GTID && !c.AutoFailover && p.Delay == nil && p.At.IsZero() &&
-		c.SQL == topology.ThreadYes && !a.limits.KeepsApplier
+	if !a.session.dialect.Texts().ChangesRunning || a.limits.KeepsApplier {
+		return false
+	}
+	changesOnlyReceiver := c.GTID && !c.AutoFailover && p.Delay == nil && p.At.IsZero()
+	return changesOnlyReceiver && c.SQL == topology.ThreadYes
 }
 
 // receives waits until the server has received something from the source. If the IO thread is still

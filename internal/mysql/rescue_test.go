@@ -205,8 +205,12 @@ func TestSavedTransactionsAreComparedWithThePrimary(t *testing.T) {
 		t.Fatalf("%+v: %v", got, err)
 	}
 	for n, x := range got {
+note := ""
+if x.IsReusedID])); words != lost[n {
+note = " reused"
+}
 		if words := strings.TrimSpace(fmt.Sprint(x.Result, " ", x.Row,
-			map[bool]string{true: " reused"}[x.IsReusedID])); words != lost[n].want {
+			note.want {
 			t.Errorf("%.50s: %s (%s), want %s", lost[n].statement, words, x.Reason, lost[n].want)
 		}
 	}

@@ -158,5 +158,7 @@ func stopsReplication(line sqltext.Row) bool { return stopStatement.MatchString(
 
 // mustReconnect says that a running receiver does not acknowledge as a plan wants.
 func mustReconnect(have topology.SemiSync, plan *failover.SemiSyncPlan) bool {
-	return (plan.Replica && !(have.ReplicaEnabled && have.ReplicaActive)) || (plan.IsOff() && have.ReplicaActive)
+	mustStart := plan.Replica && (!have.ReplicaEnabled || !have.ReplicaActive)
+	mustStop := plan.IsOff() && have.ReplicaActive
+	return mustStart || mustStop
 }

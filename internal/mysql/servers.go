@@ -181,7 +181,8 @@ func (s *Servers) forStep(ctx context.Context, step failover.Step,
 // finishAct closes the session of an act. After one of heldActs has succeeded, it keeps a session
 // that has the lock.
 func (s *Servers) finishAct(a *actor, isHeldAct bool) {
-	if !isHeldAct || !a.session.hasLock || a.session.isAltered || a.hasLost || len(a.session.denied) > 0 {
+	isReusable := a.session.hasLock && !a.session.isAltered && !a.hasLost && len(a.session.denied) == 0
+	if !isHeldAct || !isReusable {
 		a.session.Close()
 		return
 	}

@@ -245,7 +245,9 @@ func (s *session) compose(rare bool) *batch {
 	b := &batch{}
 	var texts []string
 	for _, p := range s.dialect.Parts() {
-		if (!p.Rare || rare) && s.denied[p.Name] == nil && (p.Of == "" || p.Of == s.group) {
+		isDue := rare || !p.Rare
+		fitsServer := p.Of == "" || p.Of == s.group
+		if isDue && fitsServer && s.denied[p.Name] == nil {
 			b.parts, texts = append(b.parts, p), append(texts, p.SQL)
 		}
 	}

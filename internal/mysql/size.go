@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -54,7 +55,7 @@ func (s *session) measure(r *dialect.Reading, results map[string]sqltext.Result)
 func encodedSize(text string) (size int) {
 	for _, b := range []byte(text) {
 		size++
-		if b < ' ' || b > '~' || b == '<' || b == '>' || b == '&' || b == '"' || b == '\\' {
+		if b < ' ' || b > '~' || strings.IndexByte(`<>&"\`, b) >= 0 {
 			size += len(`u0000`)
 		}
 	}

@@ -57,7 +57,10 @@ func (c *call) health() (any, error) {
 
 func (c *call) raft() (any, error) {
 	h, err := c.ownHealth()
-	state := map[bool]string{true: "Follower", false: "Candidate"}[h.HasLeader]
+	state := "Candidate"
+	if h.HasLeader {
+		state = "Follower"
+	}
 	if h.IsLeader {
 		state = "Leader"
 	}

@@ -85,8 +85,9 @@ func (c *call) recover() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if last := cl.Last; last != nil && last.Intent.From == i.addr && last.Outcome.HasPromoted() &&
-		i.addr != cl.PrimaryAddr && !i.IsLastCheckValid {
+	last := cl.Last
+	wasReplaced := last != nil && last.Intent.From == i.addr && last.Outcome.HasPromoted()
+	if wasReplaced && i.addr != cl.PrimaryAddr && !i.IsLastCheckValid {
 		return ok(keyOf(last.To), "%s has already been replaced", i.addr), nil
 	}
 	if in := cl.Intent; in != nil && in.From == i.addr && in.Kind == failover.KindFailover {
@@ -236,7 +237,10 @@ func (c *call) isPaused() (bool, error) {
 }
 
 func recoveriesAre(isPaused bool) envelope {
-	state := map[bool]string{true: "disabled", false: "enabled"}[isPaused]
+	state := "enabled"
+	if isPaused {
+		state = "disabled"
+	}
 	return ok(state, "Global recoveries %s", state)
 }
 

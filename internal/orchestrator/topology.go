@@ -31,7 +31,10 @@ func (c *call) topology() (any, error) {
 			widths[n] = max(widths[n], len([]rune(cell)))
 		}
 	}
-	separator := map[bool]string{true: "|", false: " "}[c.name == "topology-tabulated"]
+	separator := " "
+	if c.name == "topology-tabulated" {
+		separator = "|"
+	}
 	return ok(xslices.Join(rows, "\n", func(row []string) string {
 		for n := range row[:len(row)-1] {
 			row[n] = fmt.Sprintf("%-*s", widths[n], row[n])
@@ -44,12 +47,20 @@ func (c *call) topology() (any, error) {
 func (x *Instance) row(depth int, command string) []string {
 	name := string(x.addr) + phrase.When(x.InstanceAlias != "", " (%s)", x.InstanceAlias)
 	if depth > 0 {
-		name = strings.Repeat("  ", depth-1) +
-			map[bool]string{true: "+ ", false: "- "}[x.replicates() && x.IsLastCheckValid] +
-			name
+		mark := "- "
+		if x.replicates() && x.IsLastCheckValid {
+			mark = "+ "
+		}
+		name = strings.Repeat("  ", depth-1) + mark + name
 	}
-	format := map[bool]string{true: x.Binlog_format, false: "nobinlog"}[x.LogBinEnabled]
-	cells := []string{x.lag(), x.state(), x.Version, map[bool]string{true: "ro", false: "rw"}[x.ReadOnly], format}
+	format, mode := "nobinlog", "rw"
+	if x.LogBinEnabled {
+		format = x.Binlog_format
+	}
+	if x.ReadOnly {
+		mode = "ro"
+	}
+	cells := []string{x.lag(), x.state(), x.Version, mode, format}
 	notes := strings.Join(slices.DeleteFunc([]string{
 		phrase.When(x.LogBinEnabled && x.LogReplicationUpdatesEnabled, ">>"),
 		phrase.When(x.SupportsOracleGTID || x.UsingMariaDBGTID, "GTID%s", phrase.When(x.GtidErrant != "", ":errant")),

@@ -161,8 +161,10 @@ func (in *Incident) timeline() (all, manual []Entry) {
 		x := &in.Events[k]
 		related := x.Recovery != "" && x.Recovery == i.ID
 		near := (x.Cluster == i.Cluster || x.Cluster == "") && x.At.After(i.At.Add(-around)) && x.At.Before(end.Add(around))
-		if (!related && !near) || (related && x.By == "") || (x.Recovery != "" && !related) {
-			continue // the record of the recovery has its steps
+		isOperatorsAction := related && x.By != "" // the record of the recovery has its other events
+		isContext := near && x.Recovery == ""
+		if !isOperatorsAction && !isContext {
+			continue
 		}
 		e := Entry{At: x.At, Text: x.Message}
 		if x.By != "" {

@@ -99,8 +99,11 @@ func NewFleet(c *Cluster, f Fleet, p Place) (Files, error) {
 	}
 	if keys != "" {
 		files.Contents[keysFile] = keys
-		set(doc, map[bool]string{true: "mysql.public_keys", false: "mysql.tls.ca"}[c.source.CA == ""],
-			filepath.Join(p.Dir, keysFile))
+		key := "mysql.tls.ca"
+		if c.source.CA == "" {
+			key = "mysql.public_keys"
+		}
+		set(doc, key, filepath.Join(p.Dir, keysFile))
 		set(doc, "mysql.replication_tls", "on")
 	}
 	files.place(doc, p)

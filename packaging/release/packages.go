@@ -37,7 +37,10 @@ func (r *release) writePackage(format, arch, program string) error {
 		isDir := c.Type == files.TypeDir
 		c.FileInfo.MTime = r.time
 		if c.Destination != "/usr/bin/remora" && c.Destination != "/etc/remora/" {
-			c.FileInfo.Mode = map[bool]os.FileMode{true: 0o755, false: 0o644}[isDir]
+			c.FileInfo.Mode = 0o644
+			if isDir {
+				c.FileInfo.Mode = 0o755
+			}
 		}
 		if c.Type != files.TypeImplicitDir {
 			contents = append(contents, c)

@@ -125,8 +125,12 @@ func reportOfAgent(h peer.Heartbeat) peer.Heartbeat {
 
 // isValidOverride says that an override is nil, or that `remora proxy` can have written it.
 func isValidOverride(o *topology.Override) bool {
-	return o == nil || (slices.Contains([]topology.Mode{topology.Open, topology.Fenced, topology.Observed}, o.Mode) &&
-		len(o.Primary) <= maxMessageLength && o.At.UTC().Year() >= 2000 && o.At.UTC().Year() <= 9999)
+	if o == nil {
+		return true
+	}
+	hasValidMode := slices.Contains([]topology.Mode{topology.Open, topology.Fenced, topology.Observed}, o.Mode)
+	hasValidTime := o.At.UTC().Year() >= 2000 && o.At.UTC().Year() <= 9999
+	return hasValidMode && hasValidTime && len(o.Primary) <= maxMessageLength
 }
 
 func (r *Receiver) checkAgent(a *peer.AgentHeartbeat, state *ledger.State) error {

@@ -75,10 +75,10 @@ func (t *viewDelta) compose(h *peer.Heartbeat, leader string, seen []monitor.Rea
 // add adds one view to a heartbeat: in full, as a confirmation, or not at all.
 func (t *viewDelta) add(h *peer.Heartbeat, r *monitor.Reading, now time.Time) {
 	held := t.views[r.Instance]
+	isHeldCurrent := held != nil && (now.Before(held.until) || !r.StateAt.After(held.view.StateAt))
 	switch {
 	case held != nil && !held.at.Before(r.At): // no new reading
-	case held != nil && !r.Urgent && (now.Before(held.until) || !r.StateAt.After(held.view.StateAt)) &&
-		!viewChanged(held.view, r.View):
+	case isHeldCurrent && !r.Urgent && !viewChanged(held.view, r.View):
 		t.confirmed = append(t.confirmed, r.View)
 		h.Unchanged = append(h.Unchanged, peer.UnchangedView{Instance: r.Instance, Age: max(0, now.Sub(r.At))})
 	case h.ProbeGroup != "" && len(t.full) == maxFullViews:
@@ -189,17 +189,29 @@ func sameReplicas(x, y *topology.State) bool {
 }
 
 func sameSettings(x, y *topology.State) bool {
-	return x.ReadOnly == y.ReadOnly && x.SuperReadOnly == y.SuperReadOnly &&
-		x.TxReadOnly == y.TxReadOnly && x.OfflineMode == y.OfflineMode && x.BinlogFilters == y.BinlogFilters &&
-		x.LogBin == y.LogBin && x.LogClosed == y.LogClosed && x.LogReplicaUpdates == y.LogReplicaUpdates &&
-		x.BinlogFormat == y.BinlogFormat && x.MayLoseCommits == y.MayLoseCommits && x.LogTruncated == y.LogTruncated &&
-		x.GTIDMode == y.GTIDMode && x.GTIDStrict == y.GTIDStrict && x.MaxConnections == y.MaxConnections &&
-		slices.Equal(x.PersistedWritable, y.PersistedWritable)
+	return !slices.Contains([]bool{
+		x.ReadOnly == y.ReadOnly,
+		x.SuperReadOnly == y.SuperReadOnly,
+		x.TxReadOnly == y.TxReadOnly,
+		x.OfflineMode == y.OfflineMode,
+		x.BinlogFilters == y.BinlogFilters,
+		x.LogBin == y.LogBin,
+		x.LogClosed == y.LogClosed,
+		x.LogReplicaUpdates == y.LogReplicaUpdates,
+		x.BinlogFormat == y.BinlogFormat,
+		x.MayLoseCommits == y.MayLoseCommits,
+		x.LogTruncated == y.LogTruncated,
+		x.GTIDMode == y.GTIDMode,
+		x.GTIDStrict == y.GTIDStrict,
+		x.MaxConnections == y.MaxConnections,
+		slices.Equal(x.PersistedWritable, y.PersistedWritable),
+	}, false)
 }
 
 func sameIdentity(x, y *topology.State) bool {
-	return x.Flavor == y.Flavor && x.Version == y.Version && x.ServerID == y.ServerID && x.ServerUUID == y.ServerUUID &&
-		x.Machine == y.Machine && x.Boot == y.Boot && x.ReportedAs == y.ReportedAs
+	sameProcess := x.Flavor == y.Flavor && x.Version == y.Version && x.Machine == y.Machine && x.Boot == y.Boot
+	sameIDs := x.ServerID == y.ServerID && x.ServerUUID == y.ServerUUID && x.ReportedAs == y.ReportedAs
+	return sameProcess && sameIDs
 }
 
 func sameEvents(x, y *topology.State) bool {
@@ -215,17 +227,23 @@ func sameSemiSync(x, y topology.SemiSync) bool {
 }
 
 func sameSource(x, y *topology.Source) bool {
-	return x.Channel == y.Channel && x.Addr == y.Addr && sameThreads(x, y) &&
-		x.NeverConnected == y.NeverConnected && x.Delay == y.Delay && x.GTID == y.GTID &&
-		x.AutoFailover == y.AutoFailover &&
-		x.Forgotten.Equal(y.Forgotten) &&
-		x.Filters == y.Filters && x.SourceID == y.SourceID && x.Heartbeat == y.Heartbeat && similarLags(x.Lag, y.Lag) &&
-		(x.Silence == nil) == (y.Silence == nil) && !isSilent(x) && !isSilent(y)
+	if x.Channel != y.Channel || x.Addr != y.Addr || x.SourceID != y.SourceID {
+		return false
+	}
+	sameConnection := x.GTID == y.GTID && x.AutoFailover == y.AutoFailover && x.Heartbeat == y.Heartbeat
+	sameApplierOptions := x.Delay == y.Delay && x.Filters == y.Filters
+	if !sameConnection || !sameApplierOptions || !sameThreads(x, y) {
+		return false
+	}
+	sameProgress := x.NeverConnected == y.NeverConnected && x.Forgotten.Equal(y.Forgotten) && similarLags(x.Lag, y.Lag)
+	neitherIsSilent := (x.Silence == nil) == (y.Silence == nil) && !isSilent(x) && !isSilent(y)
+	return sameProgress && neitherIsSilent
 }
 
 func sameThreads(x, y *topology.Source) bool {
-	return x.IO == y.IO && x.SQL == y.SQL && x.IOError == y.IOError && x.SQLError == y.SQLError &&
-		x.IOErrno == y.IOErrno && x.SQLErrno == y.SQLErrno && x.HasUntil == y.HasUntil
+	sameReceiver := x.IO == y.IO && x.IOError == y.IOError && x.IOErrno == y.IOErrno
+	sameApplier := x.SQL == y.SQL && x.SQLError == y.SQLError && x.SQLErrno == y.SQLErrno && x.HasUntil == y.HasUntil
+	return sameReceiver && sameApplier
 }
 
 // similarLags says whether two lags differ by one second at most, which is their resolution.

@@ -295,8 +295,8 @@ func (e *Evidence) IsApplying(cluster string, epoch uint64, state *ledger.State,
 			p = r.Proxies[cluster]
 		}
 		e.mu.Unlock()
-		if p.Epoch > 0 && p.Epoch < epoch && p.Error == "" && state.MayRoute(&nodes[i], cluster) &&
-			!e.IsSilent(nodes[i].Name, now) {
+		isBehind := p.Epoch > 0 && p.Epoch < epoch
+		if isBehind && p.Error == "" && state.MayRoute(&nodes[i], cluster) && !e.IsSilent(nodes[i].Name, now) {
 			return true
 		}
 	}

@@ -16,8 +16,9 @@ func (e *Evidence) Add(h peer.Heartbeat, now time.Time) bool {
 	r := e.report(h.Node)
 	// A heartbeat with an earlier start comes from the previous process. But if such heartbeats still
 	// arrive after a TTL, the process was restarted on a host whose clock was set back.
-	if (h.ID == r.id && h.Started.Before(r.started) && now.Sub(r.heard) < e.lease.TTL.D()) ||
-		(h.Started.Equal(r.started) && h.Seq <= r.seq) {
+	isFromPreviousProcess := h.ID == r.id && h.Started.Before(r.started) && now.Sub(r.heard) < e.lease.TTL.D()
+	isOutOfOrder := h.Started.Equal(r.started) && h.Seq <= r.seq
+	if isFromPreviousProcess || isOutOfOrder {
 		e.mu.Unlock()
 		return false
 	}
@@ -25,11 +26,12 @@ func (e *Evidence) Add(h peer.Heartbeat, now time.Time) bool {
 		r.withoutLeader = h.WithoutLeader.D()
 	}
 	r.seq, r.started, r.version, r.heard, r.clock = h.Seq, h.Started, h.Version, now, h.Clock.Round(0)
-	// These values can cause findings in every cluster. The texts in h.Trouble change all the time,
+	probesAll := h.ProbeGroup == "" && !peer.IsAgent(h.Node)
+	// These values can cause findings in every cluster. The texts of the problems change all the time,
 	// so only their number counts.
-	forAll := (h.ProbeGroup == "" && !peer.IsAgent(h.Node)) || h.ProbeGroup != r.shares ||
-		len(h.Problems) != len(r.trouble) ||
-		!slices.Equal(h.Files, r.files) || !reflect.DeepEqual(h.LoginFailures, r.logIns)
+	hasNodeChanged := len(h.Problems) != len(r.trouble) || !slices.Equal(h.Files, r.files) ||
+		!reflect.DeepEqual(h.LoginFailures, r.logIns)
+	forAll := probesAll || h.ProbeGroup != r.shares || hasNodeChanged
 	r.files, r.trouble, r.notices, r.shares, r.fenced = h.Files, h.Problems, h.Notices, h.ProbeGroup, false
 	r.id, r.passwordDigest, r.undefined, r.index, r.silentAt = h.ID, h.PasswordDigest, h.Undefined, h.Index, 0
 	r.isStopping = h.IsStopping

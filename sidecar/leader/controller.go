@@ -394,9 +394,12 @@ func (ctl *Controller) withNewTests(c *assess.Cluster) *assess.Cluster {
 // testNewPrimary updates the test of the new primary before a failover is concluded, so that its
 // record says whether clients can use that server. Clients do not wait for this.
 func (ctl *Controller) testNewPrimary(ctx context.Context, c *assess.Cluster, plan []failover.Stage) *assess.Cluster {
-	if c.Intent.Kind != failover.KindFailover || len(plan) == 0 || plan[0][0].Act != failover.Conclude ||
-		ctl.Tests.Observer.Sharing.Load() || !c.Snapshot.Instance(c.Intent.To).Fresh() ||
-		ctl.testedRecovery == c.Intent.ID || diagnosis.AwaitsWritableProxy(c, plan[0]) {
+	concludesFailover := c.Intent.Kind == failover.KindFailover && len(plan) > 0 && plan[0][0].Act == failover.Conclude
+	isLargeFleet := ctl.Tests.Observer.Sharing.Load()
+	if !concludesFailover || isLargeFleet || ctl.testedRecovery == c.Intent.ID {
+		return c
+	}
+	if !c.Snapshot.Instance(c.Intent.To).Fresh() || diagnosis.AwaitsWritableProxy(c, plan[0]) {
 		return c
 	}
 	ctl.testedRecovery = c.Intent.ID

@@ -18,9 +18,8 @@ import (
 	"github.com/remora-ha/remora/internal/ledger"
 )
 
-// route commits a changed route to the same writer when it has stayed the same for
-// settleReaders. It
-// does so at once if a repair waits for that, or if the ledger has lost epochs.
+// route commits a changed route to the same writer when it has stayed the same for settleReaders.
+// It does so at once if a repair waits for that, or if the ledger has lost epochs.
 func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []failover.Step) bool {
 	cl := ctl.Ports.Consensus.State().Clusters[ctl.cluster]
 	if !c.Snapshot.Instance(cl.Route.Writer).Fresh() {
@@ -41,8 +40,9 @@ func (ctl *Controller) route(ctx context.Context, c *assess.Cluster, repairs []f
 	if ctl.readersAt.IsZero() || !want.SameServers(ctl.pending) {
 		ctl.pending, ctl.readersAt = want, time.Now()
 	}
-	isUrgent := lost || c.Moves.Current() != nil || c.IsDraining() || want.CommitsAlone() ||
+	isAwaited := c.Moves.Current() != nil || c.IsDraining() ||
 		slices.ContainsFunc(repairs, func(s failover.Step) bool { return routing.MustWithdrawReads(c, s) })
+	isUrgent := lost || isAwaited || want.CommitsAlone()
 	if (time.Since(ctl.readersAt) < settleReaders && !isUrgent) || !ctl.refresher.isCurrent(ctx, c.Case) {
 		return false
 	}

@@ -173,9 +173,10 @@ func separateConsumers(c *failover.Case, cl *ledger.Cluster, seeds []topology.Ad
 		}
 		_, identified := cl.Server(i.Addr)
 		r := cl.Records.Of(i.Addr)
-		isSource := r.Handover != nil && r.Handover.From == i.Addr
-		if identified || isSource || i.Addr == cl.Route.Writer || cl.Route.Reads(i.Addr) || slices.Contains(seeds, i.Addr) ||
-			r.Cloning != nil {
+		wasPrimary := r.Handover != nil && r.Handover.From == i.Addr
+		isRecordedServer := identified || wasPrimary || r.Cloning != nil
+		isRouted := i.Addr == cl.Route.Writer || cl.Route.Reads(i.Addr)
+		if isRecordedServer || isRouted || slices.Contains(seeds, i.Addr) {
 			return false
 		}
 		c.Consumers = append(c.Consumers, i.Addr)

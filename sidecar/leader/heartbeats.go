@@ -80,12 +80,12 @@ func (h *heartbeats) measured() failover.Heartbeats {
 func (h *heartbeats) publish() {
 	h.mu.Lock()
 	changed := h.latest.Stall != h.now.Stall || h.latest.Unavailable != h.now.Unavailable ||
-		h.latest.LockedWrites != h.now.LockedWrites || len(h.latest.Blockages)+len(h.now.Blockages) > 0 ||
-		h.latest.Unexplained != h.now.Unexplained
+		h.latest.LockedWrites != h.now.LockedWrites || h.latest.Unexplained != h.now.Unexplained
+	hasBlockages := len(h.latest.Blockages)+len(h.now.Blockages) > 0
 	hasResumed := h.now.CommittedAt.Sub(h.latest.CommittedAt) > failover.RecentCommit
 	h.latest = h.now
 	h.mu.Unlock()
-	if changed || hasResumed {
+	if changed || hasBlockages || hasResumed {
 		h.wake()
 	}
 }

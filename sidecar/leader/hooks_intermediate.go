@@ -60,10 +60,13 @@ func (h *hookRunner) gateRepairs(ctx context.Context, c *assess.Cluster, v *fail
 		}
 		successor, isComplete := repair.Successor(c, dead, x.record.Intent.Replicas)
 		isEarly := time.Since(x.repairedAt) < replicaStartTime
-		if (successor == "" && (isEarly || !isComplete)) || (isEarly && !isComplete) {
+		hasSucceeded := successor != "" && (isComplete || !isEarly)
+		hasEndedWithoutSuccessor := successor == "" && isComplete && !isEarly
+		if !hasSucceeded && !hasEndedWithoutSuccessor {
 			continue // a repair can also be missing for a moment, while a server has no current reading
 		}
-		if delete(h.intermediates, dead); successor != "" && x.retryAt.IsZero() {
+		delete(h.intermediates, dead)
+		if hasSucceeded && x.retryAt.IsZero() {
 			x.record.Outcome, x.record.To = failover.Succeeded, successor
 			h.background.Go(func() { h.runAll(ctx, c, policy.AfterIntermediate, &x.record) })
 		}

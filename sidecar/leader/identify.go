@@ -39,8 +39,9 @@ func (s *discovery) identify(ctx context.Context, c *failover.Case) {
 	cl := s.raft.State().Clusters[s.cluster]
 	var found []failover.Record
 	for _, i := range c.Snapshot.Instances {
-		if i.State == nil || i.State.ID() == "" || (!i.Fresh() && i.Reach != topology.Down) ||
-			c.Records.Of(i.Addr).Cloning != nil { // a clone can change the identity
+		hasID := i.State != nil && i.State.ID() != ""
+		hasLastReading := i.Fresh() || i.Reach == topology.Down
+		if !hasID || !hasLastReading || c.Records.Of(i.Addr).Cloning != nil { // a clone can change the identity
 			continue
 		}
 		x, changed := noteServer(&cl, &i)
@@ -78,11 +79,14 @@ func noteServer(cl *ledger.Cluster, i *topology.Instance) (x failover.Record, ch
 	lacks := func(a topology.Addr) bool { return !slices.Contains(noted.Names, a) }
 	// A MariaDB server keeps its IDs when its data are replaced. Only its history shows the
 	// difference.
-	same := ok && noted.Addr == x.Addr && noted.Identity.SameIDs(x.Identity) && noted.Identity.Matches(i.State) &&
-		!slices.ContainsFunc(x.Names, lacks)
+	sameServer := ok && noted.Identity.SameIDs(x.Identity) && noted.Identity.Matches(i.State)
+	sameNames := noted.Addr == x.Addr && !slices.ContainsFunc(x.Names, lacks)
+	if !sameServer || !sameNames {
+		return x, true
+	}
 	// The history of a running server grows all the time. So it is updated only when the server is
 	// down.
-	return x, !same || (!i.Fresh() && !noted.Identity.History.Contains(x.Identity.History))
+	return x, !i.Fresh() && !noted.Identity.History.Contains(x.Identity.History)
 }
 
 // resolveNames replaces the other names of instances in requests, downtimes and rules by their

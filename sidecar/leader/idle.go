@@ -36,10 +36,11 @@ type idleState struct {
 	livenessKey string // which sidecars reported, see Evidence.LivenessKey
 }
 
-// idleStateOf returns the state after a cycle. If may is false, the cluster does not count as idle.
-func (f *refresher) idleStateOf(c *failover.Case, v *failover.Verdict, may bool) idleState {
-	if !may || c.Intent != nil || v.Decision.Intent != nil || v.Decision.Wait ||
-		slices.ContainsFunc(v.Findings, func(f failover.Finding) bool { return f.Recovery != "" }) {
+// idleStateOf says whether the leader may examine the cluster less often after a cycle.
+func (f *refresher) idleStateOf(c *failover.Case, v *failover.Verdict, mayIdle bool) idleState {
+	isRecoveryDue := v.Decision.Intent != nil || v.Decision.Wait ||
+		slices.ContainsFunc(v.Findings, func(f failover.Finding) bool { return f.Recovery != "" })
+	if !mayIdle || c.Intent != nil || isRecoveryDue {
 		return idleState{}
 	}
 	state := idleState{isIdle: true, isHealthy: len(v.Findings) == 0 && len(v.Repairs) == 0 &&

@@ -35,11 +35,7 @@ func (t *Term) members() (list []membership.Member) {
 		}
 		m := &list[i]
 		m.RaftAddr, m.Votes = p.Addr, !p.NonVoter
-		said, ok := t.Evidence.Node(m.Name)
-		limit := t.Config.Lease.TTL.D() / 2
-		m.IsHealthy = m.Addr != "" && (p.ID == t.Ports.Consensus.ID() ||
-			(ok && said.ID == p.ID && len(said.Trouble) == 0 && !t.Evidence.IsSilent(m.Name, now) &&
-				time.Since(p.AnsweredAt) < limit && t.Evidence.Leases.LedgerDelay(m.Name, said.Index, state.Index, now) < limit))
+		m.IsHealthy = m.Addr != "" && t.keepsUp(m.Name, p, state.Index, now)
 	}
 	return list
 }
@@ -205,4 +201,18 @@ func (t *Term) refuseRemoval(n ledger.Node, r api.RemoveRequest) *reason.Reason 
 		return reason.New("it is the leader; run `remora leader transfer` first")
 	}
 	return nil
+}
+
+// keepsUp says that a member of Raft reports no problem, answers in time, and has a recent ledger.
+func (t *Term) keepsUp(name string, p consensus.Peer, index uint64, now time.Duration) bool {
+	if p.ID == t.Ports.Consensus.ID() {
+		return true
+	}
+	report, ok := t.Evidence.Node(name)
+	isReporting := ok && report.ID == p.ID && !t.Evidence.IsSilent(name, now)
+	if !isReporting || len(report.Trouble) > 0 {
+		return false
+	}
+	limit := t.Config.Lease.TTL.D() / 2
+	return time.Since(p.AnsweredAt) < limit && t.Evidence.Leases.LedgerDelay(name, report.Index, index, now) < limit
 }

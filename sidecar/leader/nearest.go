@@ -92,8 +92,10 @@ func (t *Term) roundTrips() map[string]time.Duration {
 func (t *Term) isQuiet() bool {
 	state := t.Ports.Consensus.State()
 	for name, ctl := range t.controllers() {
-		if v, cl := ctl.LastVerdict(), state.Clusters[name]; cl.Intent != nil || v.Decision.Intent != nil ||
-			len(v.Repairs) > 0 || cl.Moves.Current() != nil || state.PauseOf(name) != nil {
+		v, cl := ctl.LastVerdict(), state.Clusters[name]
+		isChanging := cl.Intent != nil || cl.Moves.Current() != nil
+		isChangeDue := v.Decision.Intent != nil || len(v.Repairs) > 0
+		if isChanging || isChangeDue || state.PauseOf(name) != nil {
 			return false
 		}
 	}

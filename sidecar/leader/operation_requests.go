@@ -327,7 +327,9 @@ func (o *operations) refuseAddress(c *assess.Cluster, op *failover.Operation) *f
 		return &failover.Refusal{Rule: rule, Subject: a, Message: fmt.Sprintf(format, args...), Remedy: remedy}
 	}
 	state := o.Ports.Consensus.State()
-	switch known, of := c.Server(c.Resolve(a)), o.Observer.ClusterOf(a); {
+	known, of := c.Server(c.Resolve(a)), o.Observer.ClusterOf(a)
+	hasData := known.WasRead() && known.Record.Cloning == nil && !known.Executed.Empty()
+	switch {
 	case c.IsGroup():
 		return c.RefuseInGroup("server add", "let the server join the group, and add it to discovery.allow")
 	case c.RefuseInactive() != nil:
@@ -336,8 +338,7 @@ func (o *operations) refuseAddress(c *assess.Cluster, op *failover.Operation) *f
 		return no("primary", "wait until `remora status` shows a healthy primary", "the primary is unavailable")
 	case (of != "" && of != o.cluster) || slices.Contains(c.Foreign, a) || c.Policy.Server(a).Ignore:
 		return no("target", "remove it there first", "%s belongs to another cluster, or the policy ignores it", a)
-	case known != nil && (known == c.Primary || known.Addr != a ||
-		(known.WasRead() && known.Record.Cloning == nil && !known.Executed.Empty())):
+	case known != nil && (known == c.Primary || known.Addr != a || hasData):
 		return no("target", fmt.Sprintf("to replace its data, run `remora rejoin %s %s --clone`", o.cluster, a.ShellWord()),
 			"%s is already a server of cluster %s", a, o.cluster)
 	case !o.Config.Current().Lists(a):

@@ -57,8 +57,11 @@ func (q *propertyQueries) startDue(ctx context.Context, c *failover.Case) {
 	state := q.raft.State()
 	hasResults := len(q.failures()) > 0 || slices.ContainsFunc(state.Clusters[q.cluster].Properties,
 		func(p policy.Properties) bool { return p.Queried != policy.Queried{} })
-	if q.querier == nil || (c.Policy.Queries == (policy.Queries{}) && !hasResults) || time.Now().Before(q.next) ||
-		!q.busy.CompareAndSwap(false, true) {
+	hasWork := c.Policy.Queries != (policy.Queries{}) || hasResults // old results must be removed
+	if q.querier == nil || !hasWork || time.Now().Before(q.next) {
+		return
+	}
+	if !q.busy.CompareAndSwap(false, true) {
 		return
 	}
 	q.next = time.Now().Add(max(queryEvery, time.Duration(len(state.Specs.Clusters))*querySpacing))
@@ -92,7 +95,8 @@ func (q *propertyQueries) read(ctx context.Context, a topology.Addr, queries pol
 		if err == nil && !plainValue.MatchString(text) {
 			err = fmt.Errorf("invalid value %.70q; expected up to 128 letters, digits or the characters `_.:/@-`", text)
 		}
-		if err == nil && text == "" && last != "" && (key == "data_center" || key == "region") {
+		isLocation := key == "data_center" || key == "region"
+		if err == nil && isLocation && text == "" && last != "" {
 			err = errors.New("the query no longer returns a value") // an unknown location would permit every promotion
 		}
 		if err == nil && key == "promotion" && text != "" && !slices.Contains(policy.Promotions, policy.Promotion(text)) {

@@ -62,8 +62,10 @@ func (ctl *Controller) noteFirstCommit(ctx context.Context, c *assess.Cluster) b
 func (e *executor) recordAcknowledger(ctx context.Context, step failover.Step) error {
 	cl := e.raft.State().Clusters[e.cluster]
 	acks := cl.Records.Of(step.Target).Acks
-	if _, starts := step.Starts(); !starts || step.SemiSync == nil || !step.SemiSync.Replica ||
-		(acks.May && acks.Until == nil) || !slices.Contains(cl.Instances, step.Target) {
+	_, starts := step.Starts()
+	willAcknowledge := starts && step.SemiSync != nil && step.SemiSync.Replica
+	isRecorded := acks.May && acks.Until == nil
+	if !willAcknowledge || isRecorded || !slices.Contains(cl.Instances, step.Target) {
 		return nil
 	}
 	_, err := e.proposer.Commit(ctx, ledger.Command{MayAcknowledge: &ledger.MayAcknowledge{Cluster: e.cluster,

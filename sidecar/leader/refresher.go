@@ -148,7 +148,8 @@ func (f *refresher) askAboutDoubts(ctx context.Context, c *failover.Case) {
 		late := load >= overload && !refused(i) // probably the observer gets too little CPU
 		waits := unread || late || (i.Reach == topology.Up && load > 1)
 		due := now.Sub(x.asked) >= askAgain && (!waits || now.Sub(x.since) >= delay)
-		if due && ((!unread && !late && i.Reach != topology.Up) || f.activity.inquiries.more(now)) {
+		mayBeDead := !unread && !late && i.Reach != topology.Up // then the rate limit does not apply
+		if due && (mayBeDead || f.activity.inquiries.more(now)) {
 			x.asked = now
 			if x.first.IsZero() {
 				x.first = now

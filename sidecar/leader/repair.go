@@ -59,8 +59,9 @@ func (m *runningRepair) conflictsWith(step failover.Step) bool {
 	case m.step.Act == failover.EnableEvents: // writes may wait for another repair of the primary
 		return false
 	}
-	return m.step.Target == step.Target || (m.step.Undo != "" && step.Undo != "") ||
-		(m.step.Act == failover.SetSemiSync && step.Act == failover.SetSemiSync)
+	bothMoveWorkingReplicas := m.step.Undo != "" && step.Undo != ""
+	bothChangeSemiSync := m.step.Act == failover.SetSemiSync && step.Act == failover.SetSemiSync
+	return m.step.Target == step.Target || bothMoveWorkingReplicas || bothChangeSemiSync
 }
 
 // startAll starts the repairs that are due.

@@ -262,9 +262,11 @@ func (k *Keeper) due(ctx context.Context, last map[string]attempt) (routes []top
 		}
 		// A leader waits only for nodes that it knows, and only for the time that it knows.
 		route.LeaseTTL = min(topology.Duration(k.TTL), cmp.Or(stored.LeaseTTL, state.Nodes[k.Node].TTL))
+		leaderConfirms := isLed && !isBehind
+		serversMayConfirm := route.IsConfirmable() && route.LeaseTTL != 0 && !stored.NeedsLeader && !isOver
 		switch {
 		case last[cluster].isRunning:
-		case (isLed && !isBehind) || !route.IsConfirmable() || route.LeaseTTL == 0 || stored.NeedsLeader || isOver:
+		case leaderConfirms || !serversMayConfirm:
 			delete(last, cluster)
 		default:
 			routes = k.appendIfDue(routes, route)

@@ -179,8 +179,10 @@ func PreviousLeaseLeft(path string, cfg *config.Config, clock Clock, boot string
 	}
 	note, err := ParseRecord(raw)
 	now := clock()
-	if err != nil || note.Node != cfg.Node || note.Check(boot, now.Boot) != nil || note.At.Wall.IsZero() ||
-		jumped(note.At, now) != "" {
+	if err != nil || note.Node != cfg.Node || note.Check(boot, now.Boot) != nil {
+		return 0
+	}
+	if note.At.Wall.IsZero() || jumped(note.At, now) != "" { // the host may have been suspended
 		return 0
 	}
 	if cfg.Lease.FenceTime.D() > note.FenceTimeNs {

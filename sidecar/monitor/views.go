@@ -23,15 +23,20 @@ func differs(a, b *topology.State) bool {
 	if a == nil || b == nil {
 		return a != b
 	}
-	if b.RestartedSince(a.Run()) || a.UsesSemiSync() != b.UsesSemiSync() ||
-		a.Lost.Empty() != b.Lost.Empty() || a.ReadOnly != b.ReadOnly || a.SuperReadOnly != b.SuperReadOnly ||
-		(a.Obstacle() == nil) != (b.Obstacle() == nil) ||
-		(a.Upstream == nil) != (b.Upstream == nil) || place(a.Member) != place(b.Member) ||
-		!slices.Equal(a.Replicas, b.Replicas) || a.SemiSync.SourceActive != b.SemiSync.SourceActive {
+	if b.RestartedSince(a.Run()) || a.Lost.Empty() != b.Lost.Empty() {
+		return true
+	}
+	sameWritability := a.ReadOnly == b.ReadOnly && a.SuperReadOnly == b.SuperReadOnly &&
+		(a.Obstacle() == nil) == (b.Obstacle() == nil)
+	sameSemiSync := a.UsesSemiSync() == b.UsesSemiSync() && a.SemiSync.SourceActive == b.SemiSync.SourceActive
+	sameTopology := (a.Upstream == nil) == (b.Upstream == nil) && place(a.Member) == place(b.Member) &&
+		slices.Equal(a.Replicas, b.Replicas)
+	if !sameWritability || !sameSemiSync || !sameTopology {
 		return true
 	}
 	return !slices.EqualFunc(a.Sources, b.Sources, func(x, y topology.Source) bool {
-		return x.Addr == y.Addr && x.IO == y.IO && x.SQL == y.SQL && x.IOError == y.IOError && x.SQLError == y.SQLError
+		sameThreads := x.IO == y.IO && x.SQL == y.SQL && x.IOError == y.IOError && x.SQLError == y.SQLError
+		return x.Addr == y.Addr && sameThreads
 	})
 }
 

@@ -91,8 +91,10 @@ func faultOf(p *topology.Proxy) string {
 }
 
 func stateOf(p *topology.Proxy, epoch uint64) api.ProxyState {
+	hasNoReport := p.Seen.IsZero() || p.Silent || p.LeaseExpired
+	isUnreadable := p.Hung || p.ProcessEnded || p.CutoffMethod != ""
 	switch {
-	case p.Seen.IsZero() || p.Silent || p.LeaseExpired || p.Hung || p.ProcessEnded || p.CutoffMethod != "":
+	case hasNoReport || isUnreadable:
 		return api.ProxyUnknown
 	case p.Epoch < epoch:
 		return api.ProxyBehind

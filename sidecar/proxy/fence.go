@@ -162,8 +162,10 @@ func (k *reconciler) release(ctx context.Context) error {
 func (k *reconciler) notPermitted(ctx context.Context, index uint64, want topology.Route) (wait time.Duration,
 	done bool) {
 	left, former := k.Lease.Left(), k.Lease.PreviousLeaseLeft()
-	switch newest, enough := k.Lease.LedgerIsCurrent(index); {
-	case former > 0 && !k.leased && (left <= 0 || !newest || !enough || want.Epoch == 0):
+	newest, enough := k.Lease.LedgerIsCurrent(index)
+	hasCurrentRoute := left > 0 && newest && enough && want.Epoch != 0
+	switch {
+	case former > 0 && !k.leased && !hasCurrentRoute:
 		return min(LedgerCheckInterval, former), true // the lease of the former process is still valid, so keep its route
 	case left <= 0:
 		return k.withoutLeader(ctx, want, min(-left, -former), "no lease"), true

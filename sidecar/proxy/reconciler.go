@@ -61,10 +61,12 @@ func (p *States) set(cluster string, now topology.Proxy) {
 	before := p.of[cluster]
 	p.of[cluster] = now
 	p.mu.Unlock()
-	if before.Epoch != now.Epoch || before.LedgerEpoch != now.LedgerEpoch || before.Mode != now.Mode ||
-		before.RoutesNothing() != now.RoutesNothing() || before.Hung != now.Hung || before.Error != now.Error ||
-		before.LastReadEpoch != now.LastReadEpoch || before.NewestEpoch != now.NewestEpoch ||
-		(before.Override == nil) != (now.Override == nil) || before.HasOwnWriter != now.HasOwnWriter {
+	sameEpochs := before.Epoch == now.Epoch && before.LedgerEpoch == now.LedgerEpoch &&
+		before.LastReadEpoch == now.LastReadEpoch && before.NewestEpoch == now.NewestEpoch
+	sameRouting := before.Mode == now.Mode && (before.Override == nil) == (now.Override == nil) &&
+		before.HasOwnWriter == now.HasOwnWriter
+	sameHealth := before.RoutesNothing() == now.RoutesNothing() && before.Hung == now.Hung && before.Error == now.Error
+	if !sameEpochs || !sameRouting || !sameHealth {
 		p.Changed.Notify()
 	}
 }
@@ -314,8 +316,9 @@ func (k *reconciler) prepare(ctx context.Context, in *failover.Intent) {
 		k.Preparing.noteStart(k.cluster)
 	}
 	on := k.Preparing.IsPreparing(k.cluster) || (isSwitching && k.prepared != nil && *k.prepared)
-	// Do not send this request to a ProxySQL that does not answer.
-	if (k.prepared != nil && *k.prepared == on) || ctx.Err() != nil || !k.applied || k.lastCheckFailed {
+	isDone := k.prepared != nil && *k.prepared == on
+	proxyAnswers := k.applied && !k.lastCheckFailed
+	if isDone || !proxyAnswers || ctx.Err() != nil {
 		return
 	}
 	if _, err := k.Admin.AllowSessionMoves(ctx, k.cluster, on); err != nil {
@@ -415,10 +418,12 @@ func (k *reconciler) notApplied(ctx context.Context, p topology.Proxy, want topo
 		}
 	}
 	// A proxy that refuses the route must not keep a writer that is being replaced.
-	isReplaced := want.Mode == topology.Fenced ||
-		(p.Writer != want.Writer && p.Writer != "" && (isStale || p.Writer == k.route.Writer))
-	if (isStale || errors.Is(err, proxysql.ErrConflict)) && isReplaced &&
-		(p.Mode != topology.Fenced || k.verifiedEpoch != want.Epoch) {
+	refusesRoute := isStale || errors.Is(err, proxysql.ErrConflict)
+	hasOtherWriter := p.Writer != want.Writer && p.Writer != ""
+	hasFormerWriter := hasOtherWriter && (isStale || p.Writer == k.route.Writer)
+	isReplaced := want.Mode == topology.Fenced || hasFormerWriter
+	isFenced := p.Mode == topology.Fenced && k.verifiedEpoch == want.Epoch
+	if refusesRoute && isReplaced && !isFenced {
 		if fenceErr := errors.Join(k.fenceWriter(ctx, true),
 			k.Acknowledged.wait(ctx, k.cluster, want.Epoch)); fenceErr != nil {
 			err, k.verifiedEpoch = fenceErr, 0

@@ -138,8 +138,10 @@ func (p *Renderers) send(ctx context.Context, r Renderer, route topology.Route, 
 	}
 	a := templates.Assignment{Cluster: route.Cluster, Epoch: route.Epoch, Drains: route.Mode == topology.Paused &&
 		time.Since(last.since) < p.Specs().Clusters[route.Cluster].Policy.Switchover.Drain.D()}
-	if since := time.Since(last.at); route.Epoch == last.epoch && a.Drains == last.drains && since < ResendInterval &&
-		!(last.failed && since >= retryEvery) {
+	since := time.Since(last.at)
+	isNew := route.Epoch != last.epoch || a.Drains != last.drains
+	isDueAgain := since >= ResendInterval || (last.failed && since >= retryEvery)
+	if !isNew && !isDueAgain {
 		return last
 	}
 	if route.Mode == topology.Open {

@@ -11,7 +11,7 @@ import (
 
 // The longest lines, in characters: a tab is one.
 const (
-	maxCode = 120
+	maxCode = 130
 	maxText = 100 // comments and Markdown
 )
 

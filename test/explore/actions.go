@@ -280,7 +280,11 @@ Only an action that LASTS takes "for". TEXT describes the last argument of an ac
 	fmt.Fprintln(table, "ACTION\tTARGET\tLASTS\tTEXT\tWHAT HAPPENS")
 	for _, name := range slices.Sorted(maps.Keys(actions)) {
 		a := actions[name]
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", name, a.targets, map[bool]string{true: "yes"}[a.lasts], a.text, a.help)
+		lasts := ""
+		if a.lasts {
+			lasts = "yes"
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", name, a.targets, lasts, a.text, a.help)
 	}
 	table.Flush()
 }

@@ -427,7 +427,10 @@ func (h *history) checkDurability(holder string, rows rowSet, others map[int]row
 		}))
 	}
 	if n := slices.IndexFunc(lost, func(o operation) bool { return !h.mayLose(o) }); n >= 0 {
-		rule := map[bool]string{true: "loss under semi_sync", false: "loss without a failure"}[h.isDurable]
+		rule := "loss without a failure"
+		if h.isDurable {
+			rule = "loss under semi_sync"
+		}
 		list = append(list, Violation{Check: Durability, Rule: rule, Detail: describe(lost[n])})
 	} else if n := slices.IndexFunc(lost, isUnreported); n >= 0 {
 		list = append(list, Violation{Check: Durability, Rule: "unreported loss", Detail: describe(lost[n])})

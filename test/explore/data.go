@@ -194,7 +194,10 @@ func (r *run) compareData(ctx context.Context, primary *component) (list []Viola
 		}
 		// A reader may have rows of its own. They become the data of the cluster only by a promotion.
 		if difference := differ(ctx, primary, c, isCandidate); difference != "" {
-			role := map[bool]string{true: "can be promoted", false: "gets reads"}[isCandidate]
+			role := "gets reads"
+			if isCandidate {
+				role = "can be promoted"
+			}
 			list = append(list, Violation{Check: EqualData, Rule: "server " + role,
 				Detail: fmt.Sprintf("%s %s, but %s. The status said: %s", c.Name, role, difference, s.summary())})
 		}

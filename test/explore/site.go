@@ -144,8 +144,12 @@ func (s *site) serverArgs(i int) []string {
 		args = append(args, "--sync-binlog=0", "--innodb-flush-log-at-trx-commit=2")
 	}
 	if s.env.ServerDefaults {
+		netTimeout := "--slave-net-timeout=60"
+		if isMySQL {
+			netTimeout = "--replica-net-timeout=60"
+		}
 		args = append(args, "--skip-name-resolve=0", "--max-connections=151", "--innodb-fast-shutdown=1",
-			map[bool]string{true: "--replica-net-timeout=60", false: "--slave-net-timeout=60"}[isMySQL])
+			netTimeout)
 	}
 	if s.env.TLS {
 		args = append(args, "--ssl-cert="+s.certFile, "--ssl-key="+s.keyFile)

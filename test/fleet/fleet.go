@@ -387,10 +387,14 @@ log: {level: %s}
     hostgroups: {writer: %d, reader: %d%s}%s
     policy:
       %s
+conflicts := ""
+if opts.RemovesConflicts {
+conflicts = ", remove_conflicts: true"
+}
 %s`, i+1, dataDir, members, lab.RemoraUser.Name, lab.ReplUser.Name, f.keys, tls, f.Proxies[i].AdminAddr, lab.AdminUser.Name,
 		f.proxyTimeout(), f.leaseConfig(f.LeaseFile(i)), logLevel(), f.outside(i),
 		f.access(), opts.Config+mode, Cluster, f.DB.Servers[0].Addr, WriterHostgroup, ReaderHostgroup,
-		map[bool]string{true: ", remove_conflicts: true"}[opts.RemovesConflicts], upstream, policy,
+		conflicts, upstream, policy,
 		f.second())
 }
 

@@ -149,8 +149,12 @@ func (c *comparison) event(name string, isHarmless bool, do func(writer *lab.Ser
 	if o.groupBack > 3*time.Second && (strings.HasSuffix(name, "killed") || strings.HasSuffix(name, "freezes")) {
 		late = fmt.Sprintf(", %v after the group", (o.back - o.groupBack).Round(10*time.Millisecond))
 	}
+	monitor := "Remora"
+	if c.isNative {
+		monitor = "native"
+	}
 	fmt.Printf("MEASURED %s, %s, %s: longest gap %v%s; %d errors (%d deadlocks); %d writes of a second writer\n", c.kind,
-		map[bool]string{true: "native", false: "Remora"}[c.isNative], name, o.pause.Round(10*time.Millisecond), late,
+		monitor, name, o.pause.Round(10*time.Millisecond), late,
 		o.errors,
 		o.deadlocks, o.overlaps)
 	if !c.isNative && (o.overlaps > 0 || (isHarmless && o.errors > 0)) {

@@ -218,7 +218,11 @@ func (s search) spin(args ...string) string {
 		if !slices.Contains(options, o) {
 			s.t.Fatalf("the model has no option %s", o)
 		}
-		flags = append(flags, "-D"+o+map[bool]string{true: "=1", false: "=0"}[slices.Contains(chosen, o)])
+		value := "=0"
+		if slices.Contains(chosen, o) {
+			value = "=1"
+		}
+		flags = append(flags, "-D"+o+value)
 	}
 	return s.run("spin", slices.Concat(flags, args, []string{"protocol.pml"})...)
 }

@@ -65,8 +65,12 @@ func Codes(b *Builder) []string {
 func Readers(list []topology.Reader) string {
 	var words []string
 	for _, r := range list {
+		note := ""
+		if r.Leaving {
+			note = "(leaving)"
+		}
 		words = append(words, strings.TrimSuffix(fmt.Sprintf("%s*%d", r.Addr.Host(), r.Weight), "*0")+
-			map[bool]string{true: "(leaving)"}[r.Leaving])
+			note)
 	}
 	return strings.Join(words, " ")
 }

@@ -97,8 +97,11 @@ func (s Service) id(group string) string {
 func checkID(id string) string { return id + "-health" }
 
 func (s Service) registered(have *api.AgentService) bool {
-	return have != nil && have.Service == s.Name && have.Address == s.Addr.Host() && have.Port == s.Addr.Port() &&
-		slices.Equal(have.Tags, s.Tags) && have.Meta["remora-ttl"] == s.TTL.String()
+	if have == nil || have.Service != s.Name {
+		return false
+	}
+	sameAddress := have.Address == s.Addr.Host() && have.Port == s.Addr.Port()
+	return sameAddress && slices.Equal(have.Tags, s.Tags) && have.Meta["remora-ttl"] == s.TTL.String()
 }
 
 func (s Service) registration(id, group string) *api.AgentServiceRegistration {

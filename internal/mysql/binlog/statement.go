@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -134,7 +135,8 @@ func isUTF8(text string, collation int) bool {
 	if n < 2048 {
 		n %= 1024
 	}
-	named := n == 0 || n == 33 || n == 45 || n == 46 || n == 76 || n == 83 || (n >= 192 && n <= 247) || (n >= 255 &&
-		n <= 323) || (n >= 2048 && n < 2560)
-	return named && utf8.ValidString(text)
+	inRange := func(first, last int) bool { return n >= first && n <= last }
+	isGeneral := slices.Contains([]int{0, 33, 45, 46, 76, 83}, n)
+	isUnicode := inRange(192, 247) || inRange(255, 323) || inRange(2048, 2559)
+	return (isGeneral || isUnicode) && utf8.ValidString(text)
 }

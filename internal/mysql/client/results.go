@@ -112,10 +112,7 @@ func (c *checkedConn) Read(b []byte) (int, error) {
 		if c.at == 4 {
 			c.size = 4 + uint24(c.start[:])
 		}
-		// A longer packet that starts with 0xfe is not the end of a result, but a number of 8 bytes.
-		// A row that starts with 0xfd contains its first value; a number of columns does not.
-		if kind := c.start[4]; c.at == len(c.start) && ((kind == 0xfe && c.size > 12) || (kind == 0xfd &&
-			uint24(c.start[5:]) > min(1<<20, c.size))) {
+		if c.at == len(c.start) && c.announcesTooMuch() {
 			c.err = fmt.Errorf("%w: the response has too many columns, or its first value exceeds 1 MiB", sqltext.ErrMalformed)
 			return 0, c.err
 		}
@@ -127,3 +124,14 @@ func (c *checkedConn) Read(b []byte) (int, error) {
 }
 
 func uint24(b []byte) int { return int(b[0]) | int(b[1])<<8 | int(b[2])<<16 }
+
+// announcesTooMuch checks the number at the start of a packet, for which the driver would allocate.
+func (c *checkedConn) announcesTooMuch() bool {
+	switch c.start[4] {
+	case 0xfe: // a longer packet is not the end of a result, but a number of 8 bytes
+		return c.size > 12
+	case 0xfd: // a row contains its first value; a number of columns does not
+		return uint24(c.start[5:]) > min(1<<20, c.size)
+	}
+	return false
+}

@@ -91,8 +91,9 @@ func (c *Channel) noteMissingRelayLog(line sqltext.Row) {
 	const firstEvent, emptyLog, notInitialized, applierNotInitialized = 4, 300, 1201, 13124
 	space := line.Integer("Relay_Log_Space")
 	isBeyond := line["Relay_Log_Space"] != "" && space < emptyLog && line.Integer("Relay_Log_Pos") > max(space, firstEvent)
-	if c.IO == topology.ThreadNo && c.SQL == topology.ThreadNo && c.IOErrno == 0 &&
-		(c.SQLErrno == applierNotInitialized || (c.SQLErrno == 0 && isBeyond)) {
+	areBothStopped := c.IO == topology.ThreadNo && c.SQL == topology.ThreadNo
+	lacksRelayLog := c.SQLErrno == applierNotInitialized || (c.SQLErrno == 0 && isBeyond)
+	if areBothStopped && c.IOErrno == 0 && lacksRelayLog {
 		c.IOErrno, c.SQLErrno = notInitialized, cmp.Or(c.SQLErrno, notInitialized)
 	}
 }
