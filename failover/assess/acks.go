@@ -157,8 +157,8 @@ func (c *Cluster) clearAcks() {
 	}
 }
 
-// keepsAcknowledging says that a failover would wait for this server, and that it still has all that
-// it has acknowledged.
+// keepsAcknowledging says that a failover would wait for this server, and that it still has all
+// that it has acknowledged.
 func (s *Server) keepsAcknowledging() bool {
 	r := s.Record
 	isRecorded := r.Acks.May && r.Acks.Until == nil

@@ -73,7 +73,7 @@ type Planner struct {
 // NewPlanner returns a planner without stages for the open intent.
 func NewPlanner(c *assess.Cluster) *Planner {
 	p := &Planner{Cluster: c, In: c.Intent}
-	p.by = (byPosition{p})
+	p.by = byPosition{p}
 	if c.UsesGTID {
 		p.by = byGTID{p}
 	}

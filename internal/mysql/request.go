@@ -66,7 +66,7 @@ func (a *actor) flushAndRead(ctx context.Context, b *batch, watch watchFunc, que
 
 // noteReading keeps the reading of a replica as the result of the act.
 func (a *actor) noteReading(r *dialect.Reading) *dialect.Reading {
-	a.result = (stepResult{})
+	a.result = stepResult{}
 	if r != nil && r.State.IsReplica() {
 		a.result = stepResult{r, time.Now()}
 	}

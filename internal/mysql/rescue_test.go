@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover/gtid"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -205,12 +206,8 @@ func TestSavedTransactionsAreComparedWithThePrimary(t *testing.T) {
 		t.Fatalf("%+v: %v", got, err)
 	}
 	for n, x := range got {
-note := ""
-if x.IsReusedID])); words != lost[n {
-note = " reused"
-}
 		if words := strings.TrimSpace(fmt.Sprint(x.Result, " ", x.Row,
-			note.want {
+			phrase.When(x.IsReusedID, " reused"))); words != lost[n].want {
 			t.Errorf("%.50s: %s (%s), want %s", lost[n].statement, words, x.Reason, lost[n].want)
 		}
 	}

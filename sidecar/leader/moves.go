@@ -96,7 +96,7 @@ func (ctl *Controller) beginMoves(ctx context.Context, r api.MoveRequest) (reply
 		return reply, &api.RefusedError{Message: fmt.Sprintf("%s: nothing was changed: %s", ctl.cluster, refusal),
 			Refusals: []failover.Refusal{*refusal}}
 	}
-	reply = (api.MoveReply{Moves: list.Moves, Plan: steps})
+	reply = api.MoveReply{Moves: list.Moves, Plan: steps}
 	if r.DryRun {
 		return reply, nil
 	}

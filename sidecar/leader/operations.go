@@ -96,7 +96,7 @@ func (o *operations) advance(ctx context.Context, id string) bool {
 	}
 	o.note(id, func(p *failover.Progress) {
 		since := p.BlockedSince
-		*p = (failover.Progress{Activity: a.Activity})
+		*p = failover.Progress{Activity: a.Activity}
 		if a.IsBlocked {
 			p.BlockedSince = since
 			if since.IsZero() {

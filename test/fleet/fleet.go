@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/phrase"
 	"github.com/remora-ha/remora/internal/doctor"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -387,14 +388,10 @@ log: {level: %s}
     hostgroups: {writer: %d, reader: %d%s}%s
     policy:
       %s
-conflicts := ""
-if opts.RemovesConflicts {
-conflicts = ", remove_conflicts: true"
-}
 %s`, i+1, dataDir, members, lab.RemoraUser.Name, lab.ReplUser.Name, f.keys, tls, f.Proxies[i].AdminAddr, lab.AdminUser.Name,
 		f.proxyTimeout(), f.leaseConfig(f.LeaseFile(i)), logLevel(), f.outside(i),
 		f.access(), opts.Config+mode, Cluster, f.DB.Servers[0].Addr, WriterHostgroup, ReaderHostgroup,
-		conflicts, upstream, policy,
+		phrase.When(opts.RemovesConflicts, ", remove_conflicts: true"), upstream, policy,
 		f.second())
 }
 

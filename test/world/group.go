@@ -120,7 +120,7 @@ func (g *group) update() {
 
 func (g *group) install(view []*server) {
 	joiners := xslices.Filter(view, func(s *server) bool { return !g.contains(s) })
-	g.brokenAt = (time.Time{})
+	g.brokenAt = time.Time{}
 	if len(joiners) == 0 && len(view) == len(g.view) {
 		return
 	}

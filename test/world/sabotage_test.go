@@ -2,6 +2,7 @@ package world
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"go/parser"
 	"go/token"
@@ -281,6 +282,7 @@ const moduleDir = "../.."
 // absolute names of the originals, as go build -overlay expects them.
 func replacements(dir, root string, edits []edit) (map[string]string, error) {
 	replace := map[string]string{}
+	var mismatches error
 	for _, e := range edits {
 		source, err := filepath.Abs(filepath.Join(root, e.file))
 		if err != nil {
@@ -295,7 +297,8 @@ func replacements(dir, root string, edits []edit) (map[string]string, error) {
 			return nil, err
 		}
 		if n := bytes.Count(text, []byte(e.old)); n != 1 {
-			return nil, fmt.Errorf("%s contains %d times what is to be replaced, want once: %q", e.file, n, e.old)
+			mismatches = errors.Join(mismatches,
+				fmt.Errorf("%s contains %d times what is to be replaced, want once: %q", e.file, n, e.old))
 		}
 		copied := filepath.Join(dir, strings.ReplaceAll(e.file, "/", "_"))
 		if err := os.WriteFile(copied, bytes.Replace(text, []byte(e.old), []byte(e.new), 1), 0o600); err != nil {
@@ -303,5 +306,5 @@ func replacements(dir, root string, edits []edit) (map[string]string, error) {
 		}
 		replace[source] = copied
 	}
-	return replace, nil
+	return replace, mismatches
 }
